@@ -1,29 +1,20 @@
 package unet
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/model/internal/diffusers"
 )
 
 // The files of a base model's folder, as diffusers names them.
 const (
-	ConfigFile  = "config.json"
-	WeightsFile = "diffusion_pytorch_model.safetensors"
+	ConfigFile  = diffusers.ConfigFile
+	WeightsFile = diffusers.WeightsFile
 )
-
-// maxConfigBytes bounds config.json; real ones have 1 to 2 kB.
-const maxConfigBytes = 1 << 20
 
 // Base is a network with its weights, float32 in PyTorch's order.
 type Base struct {
@@ -39,7 +30,7 @@ type Base struct {
 // network that was wrapped to be compiled or trained in parallel.
 func LoadBase(folder string) (*Base, error) {
 	path := filepath.Join(folder, ConfigFile)
-	content, err := readSmall(path)
+	content, err := diffusers.ReadConfig(path)
 	if err != nil {
 		return nil, err
 	}
@@ -47,40 +38,16 @@ func LoadBase(folder string) (*Base, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	path = filepath.Join(folder, WeightsFile)
-	tensors, _, err := safetensors.Read(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, missingWeights(folder, err)
-	}
+	tensors, _, err := diffusers.ReadWeights(folder)
 	if err != nil {
 		return nil, err
 	}
 	base, err := FromTensors(c, tensors)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, WeightsFile), err)
 	}
 	base.Notes = notes
 	return base, nil
-}
-
-// missingWeights says what to do about a folder without WeightsFile.
-func missingWeights(folder string, err error) error {
-	others, _ := filepath.Glob(filepath.Join(folder, "diffusion_pytorch_model*.safetensors*")) // the pattern is right
-	if len(others) > 0 {
-		return fmt.Errorf("%w; there is %s: load that variant or those shards in diffusers and save them again as one file with save_pretrained", err, filepath.Base(others[0]))
-	}
-	return fmt.Errorf("%w; dploda reads safetensors only, so save a .bin checkpoint again with safe_serialization=True", err)
-}
-
-func readSmall(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxConfigBytes {
-		return nil, fmt.Errorf("%s is not a model's config: it is no regular file of at most %d bytes", path, maxConfigBytes)
-	}
-	return os.ReadFile(path)
 }
 
 // FromTensors returns the base of a config and its tensors, in any order.
@@ -89,38 +56,16 @@ func FromTensors(c Config, tensors []safetensors.Tensor) (*Base, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &Base{Config: c, params: params, tensors: map[string][]float32{}}
-	given := map[string]safetensors.Tensor{}
-	for _, t := range tensors {
-		name := modernName(t.Name)
-		if _, twice := given[name]; twice {
-			return nil, fmt.Errorf("it holds tensor %q twice, under two names", name)
-		}
-		given[name] = t
+	wanted := make([]device.Param, len(params))
+	for i, p := range params {
+		wanted[i] = device.Param{Name: p.Name, Dims: p.Dims}
 	}
-	for _, p := range params {
-		t, ok := given[p.Name]
-		if !ok {
-			return nil, fmt.Errorf("tensor %q of dimensions %v is missing; config and weights do not belong together", p.Name, p.Dims)
-		}
-		if !fits(t.Dims, p) || len(t.Data) != p.Len() {
-			return nil, fmt.Errorf("tensor %q has dimensions %v where the config asks for %v", t.Name, t.Dims, p.Dims)
-		}
-		if slices.ContainsFunc(t.Data, notFinite) {
-			return nil, fmt.Errorf("tensor %q holds values that are not finite numbers: the file is damaged, or the training diverged", t.Name)
-		}
-		b.tensors[p.Name] = t.Data
-		delete(given, p.Name)
+	values, err := diffusers.Match(wanted, tensors)
+	if err != nil {
+		return nil, err
 	}
-	for _, t := range tensors {
-		if _, extra := given[modernName(t.Name)]; extra {
-			return nil, fmt.Errorf("tensor %q has no place in the network of the config", t.Name)
-		}
-	}
-	return b, nil
+	return &Base{Config: c, params: params, tensors: values}, nil
 }
-
-func notFinite(v float32) bool { return v-v != 0 }
 
 // Tensor returns the values of a tensor, shared with the base; nil if it has
 // none of the name.
@@ -195,20 +140,11 @@ func (b *Base) list() []safetensors.Tensor {
 // Save writes the folder, which diffusers' from_pretrained reads. Equal bases
 // give equal bytes.
 func (b *Base) Save(folder string) error {
-	if err := os.MkdirAll(folder, 0o755); err != nil {
-		return err
-	}
-	content, err := b.configBytes()
+	config, err := b.configBytes()
 	if err != nil {
 		return err
 	}
-	// Weights first: a folder with a config is whole. The format key is what
-	// diffusers and transformers ask for.
-	path := filepath.Join(folder, WeightsFile)
-	if err := safetensors.Write(path, b.list(), map[string]string{"format": "pt"}); err != nil {
-		return err
-	}
-	return disk.Replace(filepath.Join(folder, ConfigFile), content, 0o644)
+	return diffusers.Save(folder, config, b.list(), nil)
 }
 
 func (b *Base) configBytes() ([]byte, error) {
@@ -223,15 +159,5 @@ func (b *Base) Hash() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	weights, err := safetensors.Encode(b.list(), nil)
-	if err != nil {
-		return "", err
-	}
-	parts := append(digest(config), digest(weights)...)
-	return hex.EncodeToString(digest(parts)), nil
-}
-
-func digest(content []byte) []byte {
-	sum := sha256.Sum256(content)
-	return sum[:]
+	return diffusers.Hash(config, b.list())
 }
