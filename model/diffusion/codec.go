@@ -1,6 +1,7 @@
 package diffusion
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/dploda/dploda/internal/device"
@@ -10,37 +11,49 @@ import (
 // Factor x Factor block of pixels to channels, in the order of PyTorch's
 // PixelUnshuffle (channel c, row and column in the block: c·f² + row·f + col).
 // A smaller grid with more channels makes small networks much cheaper.
+//
+// Where an autoencoder lies between, it is an image's latent that is cut into blocks.
 type Codec struct {
 	Image  device.Shape
-	Factor int // 1: as it is
+	Latent device.Shape // zero: there is no autoencoder
+	Factor int          // 1: as it is
 }
 
-// Validate says whether the blocks tile the image.
+// Source is the shape of what is cut into blocks: the latent's, if there is one, else the image's.
+func (c Codec) Source() device.Shape { return cmp.Or(c.Latent, c.Image) }
+
+// Validate says whether the blocks tile the source.
 func (c Codec) Validate() error {
-	s := c.Image
+	s, what := c.Source(), "images"
+	if c.latent() {
+		what = "latents"
+	}
 	if c.Factor < 1 || s.C < 1 || s.H < 1 || s.W < 1 || s.H%c.Factor != 0 || s.W%c.Factor != 0 {
-		return fmt.Errorf("images of %dx%dx%d cannot be cut into blocks of %d x %d pixels", s.C, s.H, s.W, c.Factor, c.Factor)
+		return fmt.Errorf("%s of %dx%dx%d cannot be cut into blocks of %d x %d pixels", what, s.C, s.H, s.W, c.Factor, c.Factor)
 	}
 	return nil
 }
 
+func (c Codec) latent() bool { return c.Latent != device.Shape{} }
+
 // Grid is the shape that the network sees.
 func (c Codec) Grid() device.Shape {
-	return device.Shape{C: c.Image.C * c.Factor * c.Factor, H: c.Image.H / c.Factor, W: c.Image.W / c.Factor}
+	s := c.Source()
+	return device.Shape{C: s.C * c.Factor * c.Factor, H: s.H / c.Factor, W: s.W / c.Factor}
 }
 
 // Size is the number of values of an image.
 func (c Codec) Size() int { return c.Image.C * c.Image.H * c.Image.W }
 
-// each calls f with the offset of every pixel in the grid and in the image.
+// each calls f with the offset of every pixel in the grid and in the source.
 func (c Codec) each(f func(grid, image int)) {
-	g := c.Grid()
+	g, s := c.Grid(), c.Source()
 	grid := 0
 	for ch := range g.C {
 		row, col := ch/c.Factor%c.Factor, ch%c.Factor
-		plane := ch / (c.Factor * c.Factor) * c.Image.H
+		plane := ch / (c.Factor * c.Factor) * s.H
 		for y := range g.H {
-			line := (plane + y*c.Factor + row) * c.Image.W
+			line := (plane + y*c.Factor + row) * s.W
 			for x := range g.W {
 				f(grid, line+x*c.Factor+col)
 				grid++
@@ -49,12 +62,12 @@ func (c Codec) each(f func(grid, image int)) {
 	}
 }
 
-// Shuffle fills dst, an image in CHW order, from src in the grid's order.
+// Shuffle fills dst, the source in CHW order, from src in the grid's order.
 func (c Codec) Shuffle(dst, src []float32) {
 	c.each(func(grid, image int) { dst[image] = src[grid] })
 }
 
-// Unshuffle fills dst in the grid's order from src, an image in CHW order.
+// Unshuffle fills dst in the grid's order from src, the source in CHW order.
 func (c Codec) Unshuffle(dst, src []float32) {
 	c.each(func(grid, image int) { dst[grid] = src[image] })
 }

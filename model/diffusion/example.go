@@ -1,6 +1,7 @@
 package diffusion
 
 import (
+	"errors"
 	"fmt"
 	"math"
 
@@ -109,7 +110,8 @@ type Example struct {
 
 // NewExample allocates an example, to be prepared again and again.
 func (p *Preparation) NewExample() *Example {
-	n, g := p.Codec.Size(), p.Codec.Grid()
+	g := p.Codec.Grid()
+	n := g.Len()
 	return &Example{
 		Sample: make([]float32, n+p.PrototypeChannels*g.H*g.W),
 		Target: make([]float32, n),
@@ -121,15 +123,26 @@ func (p *Preparation) NewExample() *Example {
 // (CHW bytes), label and prototype (PrototypeChannels x grid, nil when the
 // network has none). All that is random is a function of d's key, id and k.
 func (p *Preparation) Prepare(e *Example, d *draws.Draws, id uint64, k int, image []uint8, label int, prototype []float32) error {
-	n := p.Codec.Size()
-	if len(image) != n || len(prototype) != len(e.Sample)-n {
+	if p.Codec.latent() {
+		return errors.New("the network works on latents: an example is prepared from its image's")
+	}
+	if n := len(e.Target); len(image) != n || len(prototype) != len(e.Sample)-n {
 		return fmt.Errorf("an example needs %d bytes of image and %d values of prototype, but has %d and %d", n, len(e.Sample)-n, len(image), len(prototype))
+	}
+	Levels(e.image, image)
+	return p.PrepareValues(e, d, id, k, e.image, label, prototype)
+}
+
+// PrepareValues is Prepare from the values of the codec's source: a latent, or an image in [-1, 1].
+func (p *Preparation) PrepareValues(e *Example, d *draws.Draws, id uint64, k int, values []float32, label int, prototype []float32) error {
+	n := len(e.Target)
+	if len(values) != n || len(prototype) != len(e.Sample)-n {
+		return fmt.Errorf("an example needs %d values and %d of prototype, but has %d and %d", n, len(e.Sample)-n, len(values), len(prototype))
 	}
 	if k < 0 || k > math.MaxUint16 {
 		return fmt.Errorf("copy %d of an example is out of range", k)
 	}
-	Levels(e.image, image)
-	p.Codec.Unshuffle(e.clean, e.image)
+	p.Codec.Unshuffle(e.clean, values)
 	d.Open(&e.draws, id, uint16(k), draws.Noise).Normals(e.noise)
 	e.Timestep = p.Times.From + d.Open(&e.draws, id, uint16(k), draws.Time).Intn(p.Times.To-p.Times.From)
 	a, s := p.Tables.Signal[e.Timestep], p.Tables.Noise[e.Timestep]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
@@ -37,7 +38,8 @@ type lane struct {
 }
 
 func newGroup(s *Sampler, d *Denoiser, steps []Step) (*group, error) {
-	n, grid := s.Codec.Size(), s.Codec.Grid()
+	grid := s.Codec.Grid()
+	n := grid.Len()
 	g := &group{
 		s: s, d: d, steps: steps, draws: draws.New(s.Key), lanes: make([]lane, d.Lanes),
 		pixels: make([]float32, n), bytes: make([]uint8, n),
@@ -61,7 +63,7 @@ func newGroup(s *Sampler, d *Denoiser, steps []Step) (*group, error) {
 
 // sample draws the images of at most one request per lane.
 func (g *group) sample(ctx context.Context, requests []Request, out func(lane int, image []uint8)) error {
-	n := g.s.Codec.Size()
+	n := g.s.Codec.Grid().Len()
 	for i, r := range requests {
 		g.draws.Open(&g.stream, r.Index, 0, draws.Start).Normals(g.lanes[i].x[:n])
 	}
@@ -78,7 +80,21 @@ func (g *group) sample(ctx context.Context, requests []Request, out func(lane in
 			}
 		}
 	}
-	for i := range requests {
+	return g.finish(ctx, len(requests), out)
+}
+
+// finish makes images of what the first lanes hold.
+func (g *group) finish(ctx context.Context, lanes int, out func(lane int, image []uint8)) error {
+	n := g.s.Codec.Grid().Len()
+	if g.s.Codec.latent() {
+		latents := make([][]float32, lanes)
+		for i := range latents {
+			latents[i] = g.lanes[i].z // the last step has used it
+			g.s.Codec.Shuffle(latents[i], g.lanes[i].x[:n])
+		}
+		return g.s.Decoder.Decode(ctx, latents, out)
+	}
+	for i := range lanes {
 		g.s.Codec.Shuffle(g.pixels, g.lanes[i].x[:n])
 		Bytes(g.bytes, g.pixels)
 		out(i, g.bytes)
@@ -112,7 +128,7 @@ func (g *group) predict(step Step, requests []Request) error {
 
 // evaluate runs the network with the requests' conditions or with none.
 func (g *group) evaluate(stream device.Stream, timestep int, requests []Request, conditional bool) error {
-	n := g.s.Codec.Size()
+	n := g.s.Codec.Grid().Len()
 	for i, r := range requests {
 		l := &g.lanes[i]
 		class := g.d.NoLabel
@@ -148,11 +164,15 @@ func (g *group) setInputs(stream device.Stream, lane, timestep, class int) error
 
 // advance takes step i of one lane from its prediction.
 func (g *group) advance(l *lane, r Request, i int) error {
-	step, x := g.steps[i], l.x[:g.s.Codec.Size()]
+	step, x := g.steps[i], l.x[:g.s.Codec.Grid().Len()]
 	l.clean, l.last = l.last, l.clean
 	t := step.Timestep
 	g.s.Prediction.Clean(l.clean, x, l.prediction, g.s.Tables.Signal[t], g.s.Tables.Noise[t])
-	if !kernel.Clamp(l.clean, 1) {
+	limit := float32(1)
+	if g.s.Codec.latent() {
+		limit = math.MaxFloat32 // latents have no range
+	}
+	if !kernel.Clamp(l.clean, limit) {
 		return fmt.Errorf("the network's prediction at timestep %d %w", t, ErrNotNumbers)
 	}
 	if step.Noise != 0 {

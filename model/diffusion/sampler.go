@@ -2,6 +2,7 @@ package diffusion
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -40,11 +41,19 @@ type Request struct {
 	Prototype []float32 // PrototypeChannels x grid; nil for none
 }
 
+// Decoder makes images of latents.
+type Decoder interface {
+	// Decode lends out the image of each latent, as bytes in CHW order. Several goroutines
+	// may call it at once.
+	Decode(ctx context.Context, latents [][]float32, out func(i int, image []uint8)) error
+}
+
 // Sampler draws images from a denoiser.
 type Sampler struct {
 	Tables     *Tables
 	Prediction Prediction
 	Codec      Codec
+	Decoder    Decoder // where the codec has latents
 	Kind       Kind
 	Steps      int
 	Eta        float64
@@ -110,6 +119,9 @@ func (s *Sampler) check(d *Denoiser, requests []Request) ([]Step, error) {
 	}
 	if err := s.Prediction.Validate(); err != nil {
 		return nil, err
+	}
+	if s.Codec.latent() && s.Decoder == nil {
+		return nil, errors.New("a network that draws latents needs a decoder")
 	}
 	if d.Lanes < 1 || len(d.Time) != s.Tables.Timesteps() {
 		return nil, fmt.Errorf("a denoiser needs at least one lane and a time input for each of %d timesteps, but has %d and %d", s.Tables.Timesteps(), d.Lanes, len(d.Time))

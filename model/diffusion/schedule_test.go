@@ -105,9 +105,9 @@ func TestRefusals(t *testing.T) {
 		"eta is no number":   func() error { _, err := Steps(tables, DDIM, 10, math.NaN()); return err },
 		"unknown sampler":    func() error { _, err := Steps(tables, "heun", 10, 0); return err },
 		"unknown prediction": Prediction("sample").Validate,
-		"odd image":          Codec{device.Shape{C: 1, H: 28, W: 27}, 2}.Validate,
-		"no factor":          Codec{device.Shape{C: 1, H: 28, W: 28}, 0}.Validate,
-		"empty image":        Codec{device.Shape{C: 0, H: 28, W: 28}, 1}.Validate,
+		"odd image":          Codec{Image: device.Shape{C: 1, H: 28, W: 27}, Factor: 2}.Validate,
+		"no factor":          Codec{Image: device.Shape{C: 1, H: 28, W: 28}, Factor: 0}.Validate,
+		"empty image":        Codec{Image: device.Shape{C: 0, H: 28, W: 28}, Factor: 1}.Validate,
 	} {
 		if try() == nil {
 			t.Errorf("%s: accepted", name)

@@ -18,7 +18,7 @@ import (
 type Spec struct {
 	Classes  int `json:"classes"`
 	Clusters int `json:"clusters"` // centres a class
-	Channels int `json:"channels"` // of the images: 1 for grey, 3 for RGB
+	Channels int `json:"channels"` // of the images: 1 for grey, 3 for RGB; or of their latents
 	Side     int `json:"side"`     // pooled images are Side x Side
 	Rounds   int `json:"rounds"`   // releases: one of class means, then Rounds-1 of cluster means
 }
@@ -32,8 +32,8 @@ func (s Spec) Validate() error {
 		return fmt.Errorf("prototypes.clusters must be 1 to 64, not %d", s.Clusters)
 	case s.Rounds < 1 || s.Rounds > 32:
 		return fmt.Errorf("prototypes.rounds must be 1 to 32, not %d", s.Rounds)
-	case s.Channels < 1 || s.Channels > 4:
-		return fmt.Errorf("prototypes are images of 1 to 4 channels, not %d", s.Channels)
+	case s.Channels < 1 || s.Channels > 64:
+		return fmt.Errorf("prototypes are images of 1 to 64 channels, not %d", s.Channels)
 	case s.Side < 2 || s.Side > 64:
 		return fmt.Errorf("prototypes are pooled to a side of 2 to 64 pixels, not %d", s.Side)
 	}
@@ -80,8 +80,21 @@ func Pool(image []uint8, c, h, w, side int) []float32 {
 	return out
 }
 
-// pool appends one channel.
-func pool(out []float32, channel []uint8, h, w, side int) []float32 {
+// PoolLatent is Pool of a latent, whose values have a variance of about 1: -2 to 2 become 0 to 1.
+// It is cut off there before it is pooled, as pixels are.
+func PoolLatent(latent []float32, c, h, w, side int) []float32 {
+	out, levels := make([]float32, 0, c*side*side), make([]float32, h*w)
+	for ch := range c {
+		for i, z := range latent[ch*h*w : (ch+1)*h*w] {
+			levels[i] = (min(max(z, -2), 2) + 2) * (255.0 / 4)
+		}
+		out = pool(out, levels, h, w, side)
+	}
+	return out
+}
+
+// pool appends one channel of values from 0 to 255.
+func pool[T uint8 | float32](out []float32, channel []T, h, w, side int) []float32 {
 	const scale = float32(1) / 255
 	for oy := range side {
 		y0, y1 := float32(oy*h)/float32(side), float32((oy+1)*h)/float32(side)

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/safeguard"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
@@ -36,13 +37,14 @@ type Gradient struct {
 	Preparation *diffusion.Preparation
 	Time        [][]float32 // time input of each timestep
 	Data        dataset.Dataset
-	Units       *dataset.Units     // of Data; ids count them
-	Absent      float64            // clip.Indicator's; 0 where the clipping norm stays
-	Copies      int                // K: noise draws of an example, averaged before clipping
-	Centers     *prototype.Centers // nil without prototypes
-	Threads     int                // that have a stream each
-	Loaders     int                // goroutines that fill the lanes of one stream; 0 means 1
-	MicroBatch  int                // examples computed together, at most Lanes; 0: as many; changes no bit
+	Latents     *autoencoder.Latents // of Data; nil: the network sees pixels
+	Units       *dataset.Units       // of Data; ids count them
+	Absent      float64              // clip.Indicator's; 0 where the clipping norm stays
+	Copies      int                  // K: noise draws of an example, averaged before clipping
+	Centers     *prototype.Centers   // nil without prototypes
+	Threads     int                  // that have a stream each
+	Loaders     int                  // goroutines that fill the lanes of one stream; 0 means 1
+	MicroBatch  int                  // examples computed together, at most Lanes; 0: as many; changes no bit
 
 	weights []float32
 	threads []*gradientThread
@@ -251,14 +253,13 @@ func (g *Gradient) load(t *gradientThread, d *draws.Draws, channel []float32, la
 		return err
 	}
 	i := int(images[turn(d, id, k, len(images))])
-	image, label := g.Data.Image(i), g.Data.Label(i)
+	source, label := Source{g.Data, g.Latents}, g.Data.Label(i)
 	if g.Centers != nil {
-		c, h, w := g.Data.Shape()
-		pooled := prototype.Pool(image, c, h, w, g.Centers.Spec.Side)
+		pooled := source.Pooled(i, g.Centers.Spec.Side)
 		prototype.Channel(channel, g.Centers.Center(label, g.Centers.Nearest(pooled, label)))
 	}
 	e := t.examples[lane]
-	if err := g.Preparation.Prepare(e, d, uint64(id), k, image, label, channel); err != nil {
+	if err := source.Prepare(g.Preparation, e, d, uint64(id), k, i, channel); err != nil {
 		return err
 	}
 	return LoadExample(t.stream, lane, e, g.Time)

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/prototype"
 )
 
@@ -17,7 +18,8 @@ import (
 type Prototypes struct {
 	Mechanism plan.Mechanism
 	Data      dataset.Dataset
-	Units     *dataset.Units // of Data; ids count them
+	Latents   *autoencoder.Latents // of Data; nil: prototypes are of pixels
+	Units     *dataset.Units       // of Data; ids count them
 	Centers   *prototype.Centers
 }
 
@@ -69,9 +71,8 @@ type span struct{ from, to int }
 // sum adds the parts of a unit's images to dst and returns the spans that they
 // touch, in ascending order and each once.
 func (p *Prototypes) sum(dst []float32, images []uint32, touched []span) []span {
-	c, h, w := p.Data.Shape()
 	for _, i := range images {
-		pooled := prototype.Pool(p.Data.Image(int(i)), c, h, w, p.Centers.Spec.Side)
+		pooled := Source{p.Data, p.Latents}.Pooled(int(i), p.Centers.Spec.Side)
 		from, to := p.Centers.Contribute(dst, pooled, p.Data.Label(int(i)))
 		touched = append(touched, span{from, to})
 	}

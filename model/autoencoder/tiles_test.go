@@ -1,0 +1,91 @@
+package autoencoder
+
+import (
+	"math"
+	"testing"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/model/unet"
+)
+
+// TestTilesCoverEverySide: whatever the length, tiles are no larger than allowed and each place's
+// shares sum to one.
+func TestTilesCoverEverySide(t *testing.T) {
+	for _, most := range []int{8, 16, 32, 64, 128} {
+		for length := 1; length <= 8*most; length++ {
+			a := newAxis(length, most)
+			for _, scale := range []int{1, 4} {
+				total := make([]float64, length*scale)
+				for i, shares := range a.weights(scale) {
+					for x, share := range shares {
+						total[a.starts[i]*scale+x] += float64(share)
+					}
+				}
+				for x, sum := range total {
+					if !(math.Abs(sum-1) < 1e-6) || a.tile > most {
+						t.Fatalf("%+v at scale %d: the shares of place %d sum to %v", a, scale, x, sum)
+					}
+				}
+			}
+		}
+	}
+}
+
+// inOnePiece computes half an autoencoder without tiles.
+func inOnePiece(t *testing.T, a *Autoencoder, shape device.Shape, input []float32, build func(graph, device.Value) device.Value) []float32 {
+	g := graph{b: device.NewBuilder(), c: a.Config}
+	y := build(g, g.b.Input(tileInput, shape))
+	g.b.Output(tileOutput, y)
+	list, err := g.b.Forward()
+	must(t, err)
+	exe, err := choice.Current().Compile(list)
+	must(t, err)
+	must(t, unet.SetParams(exe, list, func(name string) []float32 { return a.tensors[name] }))
+	s, err := exe.NewStream()
+	must(t, err)
+	must(t, s.SetInput(tileInput, 0, input))
+	must(t, s.Run())
+	out := make([]float32, g.b.Shape(y).Len())
+	must(t, s.Output(tileOutput, 0, out))
+	return out
+}
+
+// TestTilesHaveNoSeams: a network that sees no further than a tile's margin gives in tiles what it
+// gives in one piece, and its memory is that of a tile.
+func TestTilesHaveNoSeams(t *testing.T) {
+	c := Small(1, 4, 2, 3)
+	c.EncoderBlocks, c.DecoderBlocks = []int{0, 0, 0}, []int{0, 1, 0}
+	_, a := untrained(t, c)
+	shape := device.Shape{C: 1, H: 264, W: 288}
+	e, err := a.Encoder(choice.Current(), 1, shape)
+	must(t, err)
+	d, err := a.Decoder(choice.Current(), 1, shape)
+	must(t, err)
+	if e.tiles() != 4 {
+		t.Fatalf("%d tiles", e.tiles())
+	}
+	image := make([]float32, shape.Len())
+	c.levels(image, randomPictures(1, shape)[0])
+	latent := image
+	for _, side := range []struct {
+		*half
+		build func(graph, device.Value) device.Value
+	}{{e.half, graph.encode}, {d.half, graph.decode}} {
+		input := latent
+		latent = inOnePiece(t, a, side.whole(side.in), input, side.build)
+		must(t, side.run(t.Context(), 1, func(_ int, dst []float32) { copy(dst, input) }, func(_ int, got []float32) {
+			if far := distance(got, latent); !(far < 1e-4) {
+				t.Errorf("%v in tiles is %.1e from the whole", side.whole(side.out), far)
+			}
+		}))
+	}
+	memory := func(side int) int64 {
+		d, err := a.Decoder(choice.Current(), 1, device.Shape{C: 1, H: side, W: side})
+		must(t, err)
+		return d.Memory()
+	}
+	if whole, tiled := memory(tileSide), memory(MaxSide); tiled > whole {
+		t.Errorf("%d bytes at %d pixels, %d at %d", tiled, MaxSide, whole, tileSide)
+	}
+}
