@@ -21,6 +21,8 @@ func TestSameBytesEverywhere(t *testing.T) {
 		{"shapes", Shapes(1, 200), "88e9426c5c0d7ff1"},
 		{"characters", NewAlphabet(1, 50).Draw(200), "58fc5089355f0599"},
 		{"objects", NewObjects(1, 50).Draw(200), "cbf55fa8aab5c4e1"},
+		{"surfaces", Surfaces(1, 36, 36, Format{Side: 40, Colour: true}), "9d29a2390c9952ce"},
+		{"parts", Parts(1, 12, Format{Side: 40}), "1c218f7400ad18de"},
 	} {
 		h := sha256.New()
 		for i := range c.d.Len() {
