@@ -162,8 +162,8 @@ func TestOpenFolderRefuses(t *testing.T) {
 			`DIR: some images are grey (b/1.png) and some RGB (a/1.png): say what they shall be with data.transform.channels: grey or rgb`},
 		{"too small for the crop", map[string][]byte{"a/1.png": one, "b/1.png": two}, Source{Transform: Transform{Crop: [2]int{4, 4}}},
 			`a/1.png in DIR has 3 x 4 pixels, too few for the crop to 4 x 4: give data.transform a resize, or a smaller crop (and 1 more cannot be used); or leave such files out with data.unusable: leave_out; 'dploda inspect data DIR' lists them`},
-		{"photographs", map[string][]byte{"a/1.png": greyPNG(t, 300, 400, 1), "b/1.png": one}, Source{},
-			`DIR: a/1.png has 400 x 300 pixels, and at most 256 x 256 are trained on: scale the images with data.transform.resize: [HEIGHT, WIDTH]`},
+		{"photographs", map[string][]byte{"a/1.png": greyPNG(t, 300, 600, 1), "b/1.png": one}, Source{},
+			`DIR: a/1.png has 600 x 300 pixels, and at most 512 x 512 are trained on: scale the images with data.transform.resize: [HEIGHT, WIDTH]`},
 	} {
 		dir := tree(t, c.files)
 		s := c.with

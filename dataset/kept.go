@@ -165,7 +165,7 @@ func (k *kept) keep(images *builder) {
 }
 
 // makeRoom removes data sets that were not opened for long until one of so many bytes may be kept.
-func (k *kept) makeRoom(path string, size int64) bool {
+func (k Kept) makeRoom(path string, size int64) bool {
 	entries, err1 := os.ReadDir(k.Folder)
 	room, err2 := k.Room(k.Folder)
 	if err1 != nil || err2 != nil {

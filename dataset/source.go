@@ -312,7 +312,7 @@ func refuse(folder string, files []Unreadable) error {
 
 // maxSide bounds an image after its transform: photographs that nobody scaled
 // down would fill the memory before a network refuses them.
-const maxSide = 256
+const maxSide = 512
 
 // builder joins pictures of one shape to a data set.
 type builder struct {

@@ -1,0 +1,163 @@
+package dataset
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"fmt"
+	"hash"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/dploda/dploda/internal/disk"
+)
+
+// Derivation makes a vector of an image, such as its latent: a function of its pixels alone.
+type Derivation struct {
+	// Name says which function, in one line: all that decides a bit of a vector. Vectors that
+	// were kept under another name are never taken.
+	Name string
+	Size int // of a vector
+	// Compute returns the vectors of the images with these indices, at most AtOnce of them.
+	Compute func(ids []int) ([][]float32, error)
+	AtOnce  int
+	// Progress, unless it is nil, is told how many of the vectors that were not kept are there.
+	Progress func(done, of int)
+}
+
+// derivedMagic begins a file of kept vectors. A line with the derivation's name follows, and then
+// of each image the hash of its pixels, its vector, and a checksum of the name and these two.
+const derivedMagic = "dploda derived vectors 1\n"
+
+// keepEvery is how much computing a killed process loses.
+const keepEvery = 5 * time.Minute
+
+// Derive returns the vector of each image. They are kept as decoded images are and are as private;
+// place tells this data set from others. Those of images that are gone are not kept any longer.
+func (k Kept) Derive(place string, images Dataset, how Derivation) ([][]float32, error) {
+	c, h, w := images.Shape()
+	d := &derived{Kept: k, head: fmt.Sprintf("%s%s, of %dx%dx%d\n", derivedMagic, how.Name, c, h, w), size: how.Size, vectors: make([][]float32, images.Len())}
+	name := sha256.Sum256([]byte(d.head + place))
+	d.path = filepath.Join(k.Folder, hex.EncodeToString(name[:16])+".vectors")
+	current := k.Folder == "" || d.recall(images)
+	var missing []int
+	for i, v := range d.vectors {
+		if v == nil {
+			missing = append(missing, i)
+		}
+	}
+	defer func() { // also what was computed before an error
+		if !current {
+			d.keep()
+		}
+	}()
+	saved, done := time.Now(), 0
+	for some := range slices.Chunk(missing, how.AtOnce) {
+		vectors, err := how.Compute(some)
+		if err != nil {
+			return nil, err
+		}
+		for at, i := range some {
+			d.vectors[i] = vectors[at]
+		}
+		if current = k.Folder == ""; !current && time.Since(saved) > keepEvery {
+			d.keep()
+			saved, current = time.Now(), true
+		}
+		if done += len(some); how.Progress != nil {
+			how.Progress(done, len(missing))
+		}
+	}
+	return d.vectors, nil
+}
+
+// derived are a data set's vectors and their file.
+type derived struct {
+	Kept
+	path, head string
+	size       int
+	pixels     [][sha256.Size]byte // the hash of each image's
+	vectors    [][]float32         // nil: not known yet
+}
+
+func (d *derived) entrySize() int { return 2*sha256.Size + 4*d.size }
+
+// checksum is that of an entry without it.
+func (d *derived) checksum(h hash.Hash, entry []byte) []byte {
+	h.Reset()
+	h.Write([]byte(d.head))
+	h.Write(entry)
+	return h.Sum(nil)
+}
+
+// recall takes what is whole in the file, and says whether that holds nothing else.
+func (d *derived) recall(images Dataset) (current bool) {
+	alike := map[[sha256.Size]byte][]int{}
+	for i, sum := range inOrder(images.Len(), func(i int) [sha256.Size]byte { return sha256.Sum256(images.Image(i)) }) {
+		d.pixels, alike[sum] = append(d.pixels, sum), append(alike[sum], i)
+	}
+	file, err := os.Open(d.path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	r, head := bufio.NewReader(file), make([]byte, len(d.head))
+	if _, err := io.ReadFull(r, head); err != nil || string(head) != d.head {
+		return false
+	}
+	now := time.Now()
+	_ = os.Chtimes(d.path, now, now) // it is still of use
+	h, entry, end := sha256.New(), make([]byte, d.entrySize()), d.entrySize()-sha256.Size
+	for current = true; ; {
+		if _, err := io.ReadFull(r, entry); err != nil {
+			return current && err == io.EOF
+		}
+		ids := alike[[sha256.Size]byte(entry)]
+		if len(ids) == 0 || !slices.Equal(d.checksum(h, entry[:end]), entry[end:]) {
+			current = false
+			continue
+		}
+		vector := make([]float32, d.size)
+		for k := range vector {
+			vector[k] = math.Float32frombits(binary.LittleEndian.Uint32(entry[sha256.Size+4*k:]))
+		}
+		for _, i := range ids {
+			d.vectors[i] = vector
+		}
+	}
+}
+
+// keep stores the vectors that are known. A full disk costs time alone.
+func (d *derived) keep() {
+	if os.MkdirAll(d.Folder, 0o700) != nil || !d.makeRoom(d.path, int64(len(d.vectors))*int64(d.entrySize())) {
+		_ = os.Remove(d.path) // it may hold those of images that are gone
+		return
+	}
+	f, err := disk.Begin(d.path, 0o600)
+	if err != nil {
+		return
+	}
+	defer f.Cleanup() // no effect on one that is whole
+	w, h := bufio.NewWriterSize(f, 1<<20), sha256.New()
+	w.WriteString(d.head)
+	var entry []byte
+	for i, vector := range d.vectors {
+		if vector == nil {
+			continue
+		}
+		entry = append(entry[:0], d.pixels[i][:]...)
+		for _, v := range vector {
+			entry = binary.LittleEndian.AppendUint32(entry, math.Float32bits(v))
+		}
+		w.Write(entry)
+		w.Write(d.checksum(h, entry))
+	}
+	if w.Flush() == nil { // also the error of a Write
+		_ = f.CloseAtomicallyReplace()
+	}
+}
