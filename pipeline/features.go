@@ -43,6 +43,10 @@ func MakeFeatures(ctx context.Context, spec *config.PretrainSpec, opts FeaturesO
 	if err != nil {
 		return err
 	}
+	channels, height, width := data.Shape()
+	if err := classifier.CheckFeatures(device.Shape{C: channels, H: height, W: width}); err != nil {
+		return err
+	}
 	if opts.Threads < 1 {
 		opts.Threads = runtime.NumCPU()
 	}

@@ -20,7 +20,7 @@ type Grid struct {
 	Title     string
 	RowLabels []string
 	Panels    []Panel
-	Scale     int // each pixel becomes Scale x Scale
+	Scale     int // each pixel of small images becomes Scale x Scale
 }
 
 // Panel is one block of columns, with an entry in Rows for each row label.
@@ -47,7 +47,33 @@ var (
 )
 
 // Write renders the grid into a PNG file.
-func (g Grid) Write(path string) error { return writePNG(path, g.render()) }
+func (g Grid) Write(path string) error { return writePNG(path, g.fitted().render()) }
+
+// Images with a longer side than smallSide pixels are shown at their own size, and of a row only as
+// many as fit into rowWidth pixels, two at least.
+const (
+	smallSide = 64
+	rowWidth  = 1024
+)
+
+// fitted is the grid as it is drawn.
+func (g Grid) fitted() Grid {
+	own := g
+	own.Scale = 1
+	h, w := own.cell()
+	if max(h, w) <= smallSide {
+		return g
+	}
+	own.Panels = nil
+	for _, p := range g.Panels {
+		cut := Panel{Title: p.Title}
+		for _, row := range p.Rows {
+			cut.Rows = append(cut.Rows, row[:min(len(row), max(2, rowWidth/w))])
+		}
+		own.Panels = append(own.Panels, cut)
+	}
+	return own
+}
 
 func (g Grid) render() *image.RGBA {
 	h, w := g.cell()

@@ -202,7 +202,7 @@ func TestImpossibleTrainingIsRefused(t *testing.T) {
 		"augmentation":   func(c *Config, _ *bars) { c.Augment.Scale = 1 },
 		"no network":     func(c *Config, _ *bars) { c.Network = "" },
 		"tiny images":    func(_ *Config, b *bars) { *b = *makeBars(9, 1, 7, 1) },
-		"huge images":    func(_ *Config, b *bars) { *b = *makeBars(1, 1, 65, 1) },
+		"huge images":    func(_ *Config, b *bars) { *b = *makeBars(1, 1, 513, 1) },
 		"no images":      func(_ *Config, b *bars) { *b = *makeBars(0, 1, 8, 1) },
 		"divergence":     func(c *Config, _ *bars) { c.LR = 1e30 },
 	} {

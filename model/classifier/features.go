@@ -42,11 +42,22 @@ const (
 // IsFeatures says whether a safetensors file with such metadata is a features file.
 func IsFeatures(metadata map[string]string) bool { return metadata[keyFeatures] != "" }
 
+// CheckFeatures says why there are no features of images of a shape, if there are none.
+func CheckFeatures(s device.Shape) error {
+	if max(s.H, s.W) > plainSide {
+		return fmt.Errorf("a CNN's features are of images with sides of %d to %d pixels, not %dx%d; a ResNet's folder serves larger ones", minSide, plainSide, s.H, s.W)
+	}
+	return Check(CNN, s, 2)
+}
+
 // SaveFeatures writes the convolutions of a CNN that was trained on public images,
 // called by name, in half precision. Equal classifiers give equal bytes.
 func (c *Classifier) SaveFeatures(path, publicData string) error {
 	if c.net.network != CNN {
 		return fmt.Errorf("features are those of a %s, not of a %s", CNN, c.net.network)
+	}
+	if err := CheckFeatures(c.net.shape); err != nil {
+		return err
 	}
 	var tensors []safetensors.Tensor
 	for _, p := range c.net.gradient.Params()[:2*len(widths)] {
@@ -79,7 +90,7 @@ func ParseFeatures(content []byte) (*Features, error) {
 	if _, err := fmt.Sscanf(metadata[keyImage], imageFormat, &s.C, &s.H, &s.W); err != nil {
 		return nil, fmt.Errorf("its metadata key %s is %s, not three numbers", keyImage, strconv.Quote(metadata[keyImage]))
 	}
-	if err := Check(CNN, *s, 2); err != nil {
+	if err := CheckFeatures(*s); err != nil {
 		return nil, err
 	}
 	list, err := f.list()

@@ -38,10 +38,12 @@ func (n Network) Describe() string {
 }
 
 // The sides of images that the networks take: three halvings must leave a
-// pixel, and the CNN's last layer spans what is left.
+// pixel, and the CNN's last layer spans what is left. Images larger than
+// plainSide pass through a stem first.
 const (
-	minSide = 8
-	maxSide = 64
+	minSide   = 8
+	plainSide = 64
+	maxSide   = 512
 )
 
 // widths are the channels of the CNN's three convolutions.
@@ -104,7 +106,7 @@ func newNet(network Network, shape device.Shape, classes int) (*net, error) {
 }
 
 func (n *net) layers(b *device.Builder) device.Value {
-	x := b.Input(imageInput, n.shape)
+	x := stem(b, b.Input(imageInput, n.shape))
 	if n.network == WRN {
 		return wideResidual(b, x, n.classes)
 	}
@@ -112,6 +114,20 @@ func (n *net) layers(b *device.Builder) device.Value {
 	s := b.Shape(x)
 	w, bias := b.Param("linear.weight", true, n.classes, s.C, s.H, s.W), b.Param("linear.bias", true, n.classes)
 	return b.Conv2D(x, w, bias, device.Conv{Stride: 1})
+}
+
+// stem brings large images to 32 pixels or fewer, by a strided convolution whose patches overlap by
+// half. Unlike scaling, it can learn to keep what fine textures tell.
+func stem(b *device.Builder, x device.Value) device.Value {
+	const channels, side = 16, 32
+	s := b.Shape(x)
+	if max(s.H, s.W) <= plainSide {
+		return x
+	}
+	stride := min((max(s.H, s.W)+side-1)/side, min(s.H, s.W)/minSide)
+	w, bias := b.Param("patches.weight", true, channels, s.C, 2*stride, 2*stride), b.Param("patches.bias", true, channels)
+	before, after := stride/2, stride-stride/2
+	return b.ReLU(b.Conv2D(x, w, bias, device.Conv{Stride: stride, Top: before, Left: before, Bottom: after, Right: after}))
 }
 
 // convolutions are the CNN's layers before the last.
