@@ -101,9 +101,11 @@ func (n benchNet) base() (*pretrained.Base, error) {
 }
 
 // workData are random images of the classes in turn: no file is read.
-func workData(image device.Shape, classes []string) *dataset.Memory {
+func workData(image device.Shape, classes []string) dataset.Dataset {
+	const mostBytes = 1 << 24 // large images come again and again
+	n := min(workDataImages, max(1, mostBytes/image.Len()))
 	s := draws.New(draws.SeedKey(1, "bench data")).Stream(0, 0, draws.Noise)
-	pixels, labels := make([]uint8, workDataImages*image.Len()), make([]uint16, workDataImages)
+	pixels, labels := make([]uint8, n*image.Len()), make([]uint16, n)
 	for i := range pixels {
 		pixels[i] = uint8(s.Uint64())
 	}
@@ -114,7 +116,11 @@ func workData(image device.Shape, classes []string) *dataset.Memory {
 	if err != nil {
 		panic(err) // the shapes above are right
 	}
-	return m
+	ids := make([]int, workDataImages)
+	for i := range ids {
+		ids[i] = i % n
+	}
+	return chosen{m, ids}
 }
 
 func workClassNames() []string {
@@ -224,7 +230,7 @@ func (r *resolved) finetuneStep(data dataset.Dataset, dev device.Device, threads
 	if err != nil {
 		return nil, err
 	}
-	g, err := (&taskFactory{resolved: r, data: data, units: dataset.EachImage(data.Len()), dev: dev, threads: threads}).gradient()
+	g, err := (&taskFactory{resolved: r, data: data, latents: r.blankLatents(data.Len()), units: dataset.EachImage(data.Len()), dev: dev, threads: threads}).gradient()
 	if err != nil {
 		return nil, err
 	}
@@ -265,12 +271,13 @@ func sampleWork(n benchNet, dev device.Device, threads int) (*bench.Step, error)
 	return drawStep(g, filled(sampleImages, dev))
 }
 
-// drawStep draws n images and forgets them.
+// drawStep draws n images, or latents, and forgets them.
 func drawStep(g *sampling.Generator, n int) (*bench.Step, error) {
 	d, err := g.Compile()
 	if err != nil {
 		return nil, err
 	}
+	d.Sampler.Decoder = undecoded{}
 	return &bench.Step{Images: n, Run: func(ctx context.Context) error {
 		return d.Draw(ctx, sampling.UpTo(n), func(int, []uint8) error { return nil })
 	}}, nil

@@ -29,6 +29,9 @@ var draftSteps = []int{60, 100, 150, 250, 400, 600, 900}
 
 const draftNoise = 0.3
 
+// mostDrawnBytes bounds the pixels of a draft's synthetic images: a cluster can hand over as many.
+const mostDrawnBytes = 256 << 20
+
 // chooseSettings scales what worked on MNIST and the demo's images
 // (docs/results) to the nominal size and ε.
 func (d *draft) chooseSettings() (settings, error) {
@@ -48,7 +51,7 @@ func (d *draft) chooseSettings() (settings, error) {
 	if n < 20_000 {
 		s.images = 5_000
 	}
-	s.images = max(s.images, 10*classes)
+	s.images = max(min(s.images, mostDrawnBytes/d.base.Codec().Size()/100*100), 10*classes)
 	s.teacher = d.chooseTeacher()
 	if !d.base.PrototypeChannel() {
 		return s, nil
@@ -93,7 +96,7 @@ func choosePrototypes(base *pretrained.Base, nominal, classes int, epsilon, delt
 			return nil, fmt.Errorf("the noise of the prototypes: %w", err)
 		}
 		z = twoDigitsUp(z)
-		p := prototype.Spec{Classes: classes, Clusters: 1, Channels: base.Traits.Image[0], Side: base.Config.SampleHeight, Rounds: rounds}
+		p := prototype.Spec{Classes: classes, Clusters: 1, Channels: base.PrototypeChannels(), Side: base.Config.SampleHeight, Rounds: rounds}
 		noise := z * p.Norm()
 		clusters := min(mostClusters, int(perClass/max(2*p.LeastCount(noise), noise/mostPixelNoise)))
 		if rounds == 1 {

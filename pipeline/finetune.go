@@ -39,6 +39,9 @@ func (r *run) finetuneStage(ctx context.Context) error {
 	if err := r.probe(ctx); err != nil {
 		return err
 	}
+	if err := r.encodeImages(ctx); err != nil {
+		return err
+	}
 	start, err := r.startAdapter()
 	if err != nil {
 		return err

@@ -38,6 +38,7 @@ type Forecast struct {
 	PrototypeChannel bool                `json:"prototype_channel"` // the base has one
 	Prototypes       *ForecastPrototypes `json:"prototypes"`        // null: the config has no such section
 	Teacher          *ForecastTeacher    `json:"teacher,omitempty"`
+	Latents          *ForecastLatents    `json:"latents,omitempty"`
 	Work             workload            `json:"work"`
 	Rates            *Rates              `json:"rates"` // null: not measured
 	Cluster          string              `json:"cluster,omitempty"`
@@ -131,6 +132,9 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 	if f.Prototypes, err = r.forecastPrototypes(); err != nil {
 		return nil, err
 	}
+	if f.Latents, err = r.forecastLatents(); err != nil {
+		return nil, err
+	}
 	held, heldErr := r.at(spec.Privacy.Epsilon)
 	if heldErr == nil {
 		f.HeldSigma = held.finetune().NoiseMultiplier()
@@ -181,7 +185,7 @@ func (f *Forecast) cost(ctx context.Context, r *resolved, o ForecastOptions) err
 	for i := range f.Rows {
 		if row := &f.Rows[i]; row.Problem == "" {
 			row.Hours, row.Cluster = f.hours, f.cluster
-			row.MemoryBytes = int64(r.spec.Workers.Count) * memory(streams(r.spec.Workers))
+			row.MemoryBytes = r.allMemory(memory(streams(r.spec.Workers)), f.Latents)
 		}
 	}
 	return nil

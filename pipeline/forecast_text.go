@@ -160,6 +160,9 @@ func (f *Forecast) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: base %s, %s trained parameters; nominal %s, batch %d of %s; δ %g, %s\n",
 		f.Name, f.Base, grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
+	if f.Latents != nil {
+		b.WriteString(f.Latents.text(f.Unit) + "\n")
+	}
 	if p := f.Prototypes; p != nil {
 		fmt.Fprintf(&b, "prototypes: ε %.3g by themselves, out of each ε below; noise %.2g in a pixel of range 1, clusters of about %.0f\n", p.Epsilon, p.PixelNoise, p.ClusterImages)
 	}
@@ -290,6 +293,9 @@ func (f *Forecast) timing(b *strings.Builder) {
 	}
 	fmt.Fprintf(b, "\nmeasured in %.0f s on random images (%s): fine-tuning %s %s a second on %s, sampling %s on %d",
 		r.Seconds, r.Device, terminal.Rate(r.Finetune), f.counted(), terminal.Count(r.FinetuneThreads, "thread"), terminal.Rate(r.Sample), r.Cores)
+	if f.Latents != nil {
+		fmt.Fprintf(b, ", encoding %s, decoding %s", terminal.Rate(r.Encode), terminal.Rate(r.Decode))
+	}
 	for _, network := range slices.Sorted(maps.Keys(r.Classifiers)) {
 		fmt.Fprintf(b, ", classifier %s %s", network, terminal.Rate(r.Classifiers[network]))
 	}
@@ -302,6 +308,9 @@ func (f *Forecast) timing(b *strings.Builder) {
 
 func (f *Forecast) parts(b *strings.Builder, where string, h *Hours) {
 	fmt.Fprintf(b, "%s: ", where)
+	if f.Latents != nil {
+		fmt.Fprintf(b, "latents %s, ", hoursText(h.Latents))
+	}
 	if f.Prototypes != nil {
 		fmt.Fprintf(b, "prototypes %s, ", hoursText(h.Prototypes))
 	}

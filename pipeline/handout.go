@@ -86,7 +86,11 @@ func (r *run) partOf(n, size int) int {
 	w, lanes := r.spec.Workers, r.workerLanes()
 	groups := lanes * threads(w)
 	part := (n/(partsEach*max(1, w.Count)) + groups - 1) / groups * groups
-	return max(1, min(max(part, groups), max(mostPartImages, 2*lanes), mostInPart(size)))
+	most := mostInPart(size)
+	if most > lanes {
+		most -= most % lanes // a group that is not full takes as long
+	}
+	return max(1, min(max(part, groups), max(mostPartImages, 2*lanes), most))
 }
 
 // drawImages lets the workers draw the first n images of a generator. All are black if its

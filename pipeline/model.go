@@ -60,6 +60,6 @@ func (r *run) loadModel() (*model, error) {
 func (r *run) recipe() *results.Recipe {
 	return &results.Recipe{
 		Format: results.RecipeFormat, Name: r.spec.Name, RunID: ledger.RunID(r.drawID()).String(), Public: r.spec.Data.Public, Classes: r.train.Classes(),
-		TimeRange: [2]int{r.times.From, r.times.To}, Sample: r.spec.Sample,
+		TimeRange: [2]int{r.times.From, r.times.To}, Sample: r.spec.Sample, Autoencoder: r.base.Traits.Autoencoder,
 	}
 }

@@ -262,6 +262,7 @@ type ResolvedPlan struct {
 	MemoryBytes   int64                    `json:"memory_bytes"`    // of the workers, from the plan itself
 	Config        string                   `json:"config"`          // resolved YAML
 	Notes         []string                 `json:"notes,omitempty"` // what to know before the budget is spent
+	Latents       *ForecastLatents         `json:"latents,omitempty"`
 	// Domain is nil where the images are public.
 	Domain *DomainPreview `json:"data_domain,omitempty"`
 }
@@ -284,13 +285,17 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 	if err != nil {
 		return nil, err
 	}
+	latents, err := r.forecastLatents()
+	if err != nil {
+		return nil, err
+	}
 	perWorker := streams(spec.Workers)
 	p := &ResolvedPlan{
 		Name: spec.Name, Base: spec.Base, BaseHash: r.base.Hash, Trained: r.finetune().GradientDim(),
 		EpsilonBudget: spec.Privacy.Epsilon, EpsilonFinal: g.Epsilon, Adjacency: r.spec.Privacy.Adjacency, Delta: spec.Privacy.Delta,
 		Unit: r.unit(), Nominal: spec.Data.NominalSize, Workers: spec.Workers.Count, Threads: perWorker,
-		MemoryBytes: int64(spec.Workers.Count) * memory(perWorker),
-		Config:      string(spec.Resolved()),
+		MemoryBytes: r.allMemory(memory(perWorker), latents), Latents: latents,
+		Config: string(spec.Resolved()),
 	}
 	for _, mechanism := range r.mechanisms {
 		p.Mechanisms = append(p.Mechanisms, privacy.DescribePhase(mechanism, 0))
@@ -333,6 +338,9 @@ func (r *resolved) hostBytes(threads int) int64 {
 func (p *ResolvedPlan) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n# base %s (sha256 %s)\n# %d trained parameters\n", p.Config, p.Base, p.BaseHash, p.Trained)
+	if p.Latents != nil {
+		fmt.Fprintf(&b, "# %s\n", p.Latents.text(p.Unit))
+	}
 	for _, m := range p.Mechanisms {
 		fmt.Fprintf(&b, "# %s: q %.6g, noise multiplier %.6g (σ %d, Δ %d grid units), %d steps + %d reserved\n",
 			m.Phase, m.SampleRate, m.NoiseMultiplier, m.SigmaGrid, m.DeltaGrid, m.StepsPlanned, m.StepsReserved)

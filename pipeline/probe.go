@@ -34,7 +34,11 @@ func (r *run) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	factory := &taskFactory{resolved: r.resolved, data: images, units: dataset.EachImage(images.Len()), dev: r.dev, threads: 1}
+	latents, err := r.tryAutoencoder(ctx, images)
+	if err != nil {
+		return err
+	}
+	factory := &taskFactory{resolved: r.resolved, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: r.dev, threads: 1}
 	if r.opts.Replica == nil {
 		factory.threads = threads(r.spec.Workers)
 	}

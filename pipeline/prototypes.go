@@ -22,7 +22,7 @@ var prototypesPhase = earlyPhase{
 	name: phasePrototypes,
 	fit:  (*resolved).fitPrototypes,
 	task: func(f *taskFactory) worker.Task {
-		return &task.Prototypes{Mechanism: f.mechanism(phasePrototypes), Data: f.data, Units: f.units, Centers: f.emptyCenters()}
+		return &task.Prototypes{Mechanism: f.mechanism(phasePrototypes), Data: f.data, Latents: f.latents, Units: f.units, Centers: f.emptyCenters()}
 	},
 	learner: func(r *resolved, m *model) coordinator.Learner {
 		return &prototypeLearner{mechanism: r.mechanism(phasePrototypes), centers: m.centers, base: r.base.Hash}
@@ -48,7 +48,7 @@ func (r *resolved) fitPrototypes() error {
 	case p.Size != side:
 		return fmt.Errorf("prototypes.size is %d, but base %s takes prototypes of %dx%d", p.Size, r.base.Source, side, side)
 	}
-	s := prototype.Spec{Classes: r.classes, Clusters: p.Clusters, Channels: r.base.Traits.Image[0], Side: side, Rounds: p.Rounds}
+	s := prototype.Spec{Classes: r.classes, Clusters: p.Clusters, Channels: r.base.PrototypeChannels(), Side: side, Rounds: p.Rounds}
 	if err := s.Validate(); err != nil {
 		return err
 	}

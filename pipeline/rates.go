@@ -32,8 +32,11 @@ type Rates struct {
 	// as many as keep a GPU busy.
 	Sample      float64            `json:"sample"`
 	Classifiers map[string]float64 `json:"classifiers,omitempty"`
-	Cores       int                `json:"cores"`
-	Device      string             `json:"device"`
+	// Encode and Decode are an autoencoder's, on as many; Sample is without decoding.
+	Encode float64 `json:"encode,omitempty"`
+	Decode float64 `json:"decode,omitempty"`
+	Cores  int     `json:"cores"`
+	Device string  `json:"device"`
 	// Busy is the share of the processors' time that the measured threads got: well below
 	// 1, other programs ran beside them.
 	Busy    float64 `json:"busy"`
@@ -45,11 +48,12 @@ type Rates struct {
 // The parts of the time that each work is measured for; compiling and first steps
 // come on top.
 const (
-	shareFinetune   = 0.4
-	shareSample     = 0.2
-	shareClassifier = 0.1
-	shareTeacher    = 0.05
-	sharePrototypes = 0.03
+	shareFinetune    = 0.4
+	shareSample      = 0.2
+	shareClassifier  = 0.1
+	shareTeacher     = 0.05
+	sharePrototypes  = 0.03
+	shareAutoencoder = 0.05
 )
 
 // rate is images a second by the clock on the wall, and the share of its threads'
@@ -104,6 +108,13 @@ func (r *resolved) measure(ctx context.Context, about time.Duration) (*Rates, er
 		}
 		rates.Encoder, rates.Teacher, alone.Encoder, alone.Teacher = encoding.perSecond, step.perSecond, encoding.alone(), step.alone()
 	}
+	if r.base.Autoencoder != nil {
+		encode, decode, err := probe.autoencoderRates(ctx, part(shareAutoencoder))
+		if err != nil {
+			return nil, err
+		}
+		rates.Encode, rates.Decode, alone.Encode, alone.Decode = encode.perSecond, decode.perSecond, encode.alone(), decode.alone()
+	}
 	rates.alone = &alone
 	return &rates, nil
 }
@@ -143,7 +154,7 @@ func rateOf(ctx context.Context, step *bench.Step, threads int, atLeast time.Dur
 // prototypesRate takes the images of one worker for the first round.
 func (r *run) prototypesRate(ctx context.Context, atLeast time.Duration) (rate, error) {
 	t := &task.Prototypes{
-		Mechanism: r.mechanism(phasePrototypes), Data: r.train, Units: dataset.EachImage(r.train.Len()), Centers: r.emptyCenters(),
+		Mechanism: r.mechanism(phasePrototypes), Data: r.train, Latents: r.blankLatents(r.train.Len()), Units: dataset.EachImage(r.train.Len()), Centers: r.emptyCenters(),
 	}
 	// Later rounds look for the nearest of the centres.
 	t.Centers.Round = 1
@@ -245,6 +256,7 @@ func (r *resolved) workload() workload {
 // Hours is how long the stages take. Reading the images, the probe and writing
 // are not in it.
 type Hours struct {
+	Latents    float64 `json:"latents,omitempty"` // of all images: each machine computes them, unless it has kept them
 	Prototypes float64 `json:"prototypes"`
 	Teacher    float64 `json:"teacher,omitempty"` // its steps, and its labels
 	Finetune   float64 `json:"finetune"`
@@ -289,6 +301,10 @@ func (r *resolved) hours(rates *Rates, on machines) *Hours {
 		return perHour(perSecond / float64(rates.Cores) * float64(cores))
 	}
 	sample := perCore(rates.Sample, on.cores)
+	if r.base.Autoencoder != nil {
+		h.Latents = float64(r.spec.Data.NominalSize) / perCore(rates.Encode, on.cores)
+		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
+	}
 	h.Sample = float64(r.spec.Sample.Images) / sample
 	h.Evaluate = float64(w.Sample-r.spec.Sample.Images) / sample
 	// A classifier's batch has work for so many threads and no more.
@@ -297,7 +313,7 @@ func (r *resolved) hours(rates *Rates, on machines) *Hours {
 	for network, images := range w.Classifiers {
 		h.Evaluate += float64(images) / perCore(rates.Classifiers[network], useful)
 	}
-	h.Total = h.Prototypes + h.Teacher + h.Finetune + h.Sample + h.Evaluate
+	h.Total = h.Latents + h.Prototypes + h.Teacher + h.Finetune + h.Sample + h.Evaluate
 	return h
 }
 

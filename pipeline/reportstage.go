@@ -317,6 +317,9 @@ func (r *run) writeStatement(view ledger.View) (*privacy.Statement, error) {
 	run, _ := view.Run(ledger.RunID(r.identity.RunID))
 	s.ComputedOn(ledger.AddKinds(run.Kinds, r.retaken()...))
 	s.Base = privacy.StatementBase{SHA256: r.base.Hash, PublicData: r.base.Traits.PublicData}
+	if a := r.base.Autoencoder; a != nil {
+		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
+	}
 	s.EarlierAdapters = r.base.Traits.PrivateRuns()
 	s.Version = buildinfo.Version
 	content, err := s.JSON()

@@ -27,6 +27,7 @@ import (
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/tags"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/results"
@@ -80,9 +81,10 @@ type run struct {
 	dev      device.Device
 	identity rundir.Identity
 	train    dataset.Dataset
-	units    *dataset.Units  // of train; a step samples them
-	test     dataset.Dataset // nil unless the data are declared public
-	features *features       // nil without evaluate.features
+	units    *dataset.Units       // of train; a step samples them
+	latents  *autoencoder.Latents // of train, for workers in this process; nil where they need none
+	test     dataset.Dataset      // nil unless the data are declared public
+	features *features            // nil without evaluate.features
 	timings  *rundir.Timings
 	workers  *crew.Crew // nil until a stage needs them; they serve all stages
 	replaced bool       // others took over pieces of a stage's work

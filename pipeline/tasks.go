@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -14,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/crew"
@@ -27,6 +29,7 @@ import (
 type taskFactory struct {
 	*resolved
 	data    dataset.Dataset
+	latents *autoencoder.Latents // of data; nil where the network sees pixels, or has been trained
 	units   *dataset.Units
 	dev     device.Device
 	threads int
@@ -37,6 +40,9 @@ type taskFactory struct {
 // tasks are a worker's, by phase.
 func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: &evaluateTask{factory: f}}
+	if f.base.Autoencoder != nil && f.latents == nil {
+		return tasks, nil
+	}
 	for _, p := range f.early() {
 		tasks[p.name] = p.task(f)
 	}
@@ -70,7 +76,7 @@ func (f *taskFactory) gradient() (*task.Gradient, error) {
 		return nil, err
 	}
 	g := &task.Gradient{
-		Mechanism: f.finetune(), Executable: exe, Lanes: f.dev.Lanes(), Time: times, Data: f.data, Units: f.units,
+		Mechanism: f.finetune(), Executable: exe, Lanes: f.dev.Lanes(), Time: times, Data: f.data, Latents: f.latents, Units: f.units,
 		Centers: f.emptyCenters(), Absent: absentShare(f.spec.Finetune), Copies: f.spec.Finetune.Copies,
 		Threads: f.dev.Streams(f.threads), Loaders: device.Loaders(f.dev, f.threads), MicroBatch: f.spec.Workers.MicroBatch,
 		Preparation: &diffusion.Preparation{
@@ -252,8 +258,15 @@ func newTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	if got := dataset.Sequence(j.DataKey, data, units); string(got[:]) != string(j.Fingerprint) {
 		return nil, fmt.Errorf("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
 	}
-	return (&taskFactory{
+	f := &taskFactory{
 		resolved: r, data: data, units: units, dev: choice.Current(), threads: cmp.Or(j.Threads, runtime.NumCPU()),
 		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },
-	}).tasks()
+	}
+	if !j.Trained {
+		e := encoding{resolved: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
+		if f.latents, err = e.latents(context.Background(), data); err != nil {
+			return nil, err
+		}
+	}
+	return f.tasks()
 }

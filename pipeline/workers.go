@@ -74,7 +74,7 @@ func (r *run) job() ([]byte, error) {
 	return json.Marshal(crew.Job{
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.base), Threads: cores, Public: r.spec.Data.Public,
 		Domain:  r.spec.Privacy.Domain,
-		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.mechanisms, Contributions: task.Version,
+		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.mechanisms, Contributions: task.Version, Trained: r.trained(),
 	})
 }
 
@@ -89,7 +89,7 @@ func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus
 // tasks are those of a worker in this process, on the images already in memory.
 func (r *run) tasks() (map[string]worker.Task, error) {
 	return (&taskFactory{
-		resolved: r.resolved, data: r.train, units: r.units, dev: r.dev, threads: threads(r.spec.Workers),
+		resolved: r.resolved, data: r.train, latents: r.latents, units: r.units, dev: r.dev, threads: threads(r.spec.Workers),
 		openTest: func() (dataset.Dataset, error) { return r.test, nil },
 	}).tasks()
 }

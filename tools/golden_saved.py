@@ -5,14 +5,13 @@ package pretrained.
 
     averaged   a moving average, by EMAModel.save_pretrained
     compiled   the same weights as a compiled network's state_dict names them
-    latent     a latent pipeline with such a network, by LDMPipeline.save_pretrained, without weights
 """
 
 import pathlib
 import shutil
 
 import torch
-from diffusers import DDIMScheduler, LDMPipeline, UNet2DModel, VQModel
+from diffusers import UNet2DModel
 from diffusers.training_utils import EMAModel
 from safetensors.torch import save_file
 
@@ -29,10 +28,6 @@ def main() -> None:
     EMAModel(unet.parameters(), use_ema_warmup=True, model_cls=UNet2DModel, model_config=unet.config).save_pretrained(OUT / "averaged")
     unet.save_config(OUT / "compiled")
     save_file(torch.compile(unet).state_dict(), OUT / "compiled" / "diffusion_pytorch_model.safetensors", metadata={"format": "pt"})
-    coder = VQModel(block_out_channels=(4,), norm_num_groups=2)
-    LDMPipeline(vqvae=coder, unet=unet, scheduler=DDIMScheduler()).save_pretrained(OUT / "latent")
-    for weights in (OUT / "latent").rglob("*.safetensors"):
-        weights.unlink()
 
 
 if __name__ == "__main__":

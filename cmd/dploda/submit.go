@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/pretraining"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 
@@ -191,6 +192,9 @@ func (f *submitFlags) readPretrain(cmd *cobra.Command, path string, q *submissio
 	}
 	q.Kind = jobs.Pretrain
 	spec, err := config.LoadPretrain(path)
+	if err == nil {
+		err = pretraining.FitsCluster(spec)
+	}
 	if err != nil {
 		return err
 	}

@@ -75,6 +75,9 @@ func TestLaterFiles(t *testing.T) {
 	if err != nil || plain.Later() != nil {
 		t.Fatal(plain, err)
 	}
+	if err := os.Mkdir(filepath.Join(dir, "vae"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for _, name := range LaterFiles {
 		paths[name] = filepath.Join(dir, name)
 		if err := os.WriteFile(paths[name], []byte("knowledge"), 0o600); err != nil {

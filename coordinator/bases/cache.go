@@ -188,6 +188,9 @@ func (c *Cache) fetch(ctx context.Context, dir string, base Hash, from Origin) e
 
 // fetchFile writes the pieces of a file that path does not hold whole.
 func (c *Cache) fetchFile(ctx context.Context, path string, f File, piece func(k int) ([]byte, error)) (err error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return c.explain(err)
+	}
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
 	if err != nil {
 		return c.explain(err)

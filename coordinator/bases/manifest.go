@@ -39,10 +39,12 @@ var files = []struct {
 	{"encoder.safetensors", 256 << 20, false},
 	{"public.safetensors", 512 << 20, false},
 	{"scheduler_config.json", maxSmall, false},
+	{"vae/config.json", maxSmall, false},
+	{"vae/diffusion_pytorch_model.safetensors", 1 << 30, false},
 }
 
 // LaterFiles are those that the first release did not know, and refuses.
-var LaterFiles = []string{"encoder.safetensors", "public.safetensors"}
+var LaterFiles = []string{"encoder.safetensors", "public.safetensors", "vae/config.json", "vae/diffusion_pytorch_model.safetensors"}
 
 // Later are those of the LaterFiles that the base has.
 func (m Manifest) Later() (names []string) {

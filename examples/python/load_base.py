@@ -11,6 +11,7 @@ UNet2DModel's config has no place for (a base made elsewhere has scheduler_confi
     prototype_channel    as many more input channels as the image has: a class prototype in [-1, 1], or zeros
     prediction_type, beta_schedule, beta_start, beta_end, num_train_timesteps
                          as diffusers' schedulers name them; the betas only where they are not its own
+    autoencoder_sha256   there if the network works on the latents of the autoencoder in vae/, in place of images
     no_label_row         the last row of the class embedding stands for "no label"
 """
 
@@ -19,6 +20,7 @@ import hashlib
 import json
 import pathlib
 
+import diffusers
 import torch
 from diffusers import UNet2DModel
 from safetensors.torch import load_file, save
@@ -38,6 +40,16 @@ def load_base(folder, **config):
     said = next((json.loads(path.read_text()) for path in places if path.exists()), {})
     noise |= {k: said[k] for k in noise if said.get(k) is not None}
     return unet, {"image": [unet.config.out_channels, h, w], "unshuffle": 1, "prototype_channel": False, **noise}
+
+
+def load_autoencoder(folder: str) -> "diffusers.ModelMixin | None":
+    """That of a base whose network works on latents, in the base's folder or beside a pipeline's unet/."""
+    places = ["vae"] if pathlib.Path(folder, "dploda.json").exists() else ["vae", "../vae", "../vqvae"]
+    for place in places:
+        config = pathlib.Path(folder, place, "config.json")
+        if config.exists():
+            return getattr(diffusers, json.loads(config.read_text())["_class_name"]).from_pretrained(config.parent).eval()
+    return None
 
 
 def base_sha256(folder):

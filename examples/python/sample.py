@@ -19,6 +19,7 @@ from safetensors.torch import load_file
 from torch.nn import functional as F
 
 from load_adapter import load_adapter
+from load_base import load_autoencoder
 
 DEVICE = "cuda" if torch.cuda.is_available() else "cpu"
 BATCH = 256  # images at once: the network's memory grows with them
@@ -29,15 +30,15 @@ class Model:
         self.unet, self.traits, meta = load_adapter(share / "adapter.safetensors", base)
         self.plain, _, _ = load_adapter(share / "adapter.safetensors", base, on=False)
         self.unet.to(DEVICE), self.plain.to(DEVICE)
+        self.vae = load_autoencoder(base)
         self.run = json.loads(meta["dploda.sampling"])
         path = share / "prototypes.safetensors"
         self.prototypes = load_file(path) if path.exists() else None
 
     def request(self, n, generator):
         """Noise, classes and prototypes of n images."""
-        c, h, w = self.traits["image"]
-        f = self.traits["unshuffle"]
-        noise = torch.randn(n, c * f * f, h // f, w // f, generator=generator)
+        size = self.unet.config.sample_size
+        noise = torch.randn(n, self.unet.config.out_channels, *((size, size) if isinstance(size, int) else size), generator=generator)
         classes = torch.arange(n) % len(self.run["classes"])
         if self.prototypes is None:
             return noise, classes, None
@@ -50,7 +51,7 @@ class Model:
         unet = self.unet if first <= t < end else self.plain  # adapters are off elsewhere
         labels = torch.where(classes < 0, unet.config.num_class_embeds - 1, classes)
         if self.traits["prototype_channel"]:
-            none = torch.zeros_like(x[:, : self.traits["image"][0]])
+            none = torch.zeros_like(x[:, : unet.config.in_channels - unet.config.out_channels])
             x = torch.cat([x, none if prototypes is None else prototypes], dim=1)
         return unet(x, t, class_labels=labels, return_dict=False)[0]
 
@@ -59,7 +60,7 @@ class Model:
         """Images as bytes [n, channels, height, width]."""
         keys = "num_train_timesteps", "beta_schedule", "beta_start", "beta_end", "prediction_type"
         schedule = {k: self.traits[k] for k in keys if k in self.traits}
-        scheduler = DDIMScheduler(**schedule, timestep_spacing="trailing", clip_sample=True)
+        scheduler = DDIMScheduler(**schedule, timestep_spacing="trailing", clip_sample=self.vae is None)
         scheduler.set_timesteps(steps)
         x, classes = noise.to(DEVICE), classes.to(DEVICE)
         prototypes = None if prototypes is None else prototypes.to(DEVICE)
@@ -69,6 +70,9 @@ class Model:
                 y = (1 + guidance) * y - guidance * self.predict(x, t, torch.full_like(classes, -1), None)
             x = scheduler.step(y, t, x, use_clipped_model_output=True).prev_sample
         x = F.pixel_shuffle(x, self.traits["unshuffle"])
+        if self.vae is not None:  # one at a time: images may be large
+            latents = x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)
+            x = torch.cat([self.vae.to(DEVICE).decode(z).sample for z in latents.split(1)])
         return ((x.clamp(-1, 1) + 1) * 127.5 + 0.5).to(torch.uint8).cpu()
 
 

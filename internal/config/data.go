@@ -12,14 +12,16 @@ import (
 
 // The kinds of data.
 const (
-	KindFolder       = "folder"        // a sub-folder of image files for each class
-	KindIdx          = "idx"           // a folder with MNIST's file names
-	KindNPZ          = "npz"           // a folder with numpy arrays
-	KindCIFAR        = "cifar"         // a folder with CIFAR's binary batches
-	KindStrip        = "strip"         // a folder with tall PNG files and labels as idx
-	KindDrawnPrivate = "drawn-private" // the demo's shapes
-	KindDrawnPublic  = "drawn-public"  // characters of random strokes
-	KindDrawnObjects = "drawn-objects" // filled silhouettes on a dark ground
+	KindFolder        = "folder"         // a sub-folder of image files for each class
+	KindIdx           = "idx"            // a folder with MNIST's file names
+	KindNPZ           = "npz"            // a folder with numpy arrays
+	KindCIFAR         = "cifar"          // a folder with CIFAR's binary batches
+	KindStrip         = "strip"          // a folder with tall PNG files and labels as idx
+	KindDrawnPrivate  = "drawn-private"  // the demo's shapes
+	KindDrawnPublic   = "drawn-public"   // characters of random strokes
+	KindDrawnObjects  = "drawn-objects"  // filled silhouettes on a dark ground
+	KindDrawnSurfaces = "drawn-surfaces" // large: textures, shapes and plates
+	KindDrawnParts    = "drawn-parts"    // large: machine parts, which stand for private images
 )
 
 // Data says where images come from.
@@ -50,8 +52,10 @@ type Data struct {
 	Corrupt string `yaml:"corrupt,omitempty"` // folder
 
 	TrainImages int    `yaml:"train_images,omitempty"` // drawn: how many
-	TestImages  int    `yaml:"test_images,omitempty"`  // drawn-private
-	Classes     int    `yaml:"classes,omitempty"`      // drawn-public, drawn-objects
+	TestImages  int    `yaml:"test_images,omitempty"`  // drawn-private, drawn-parts
+	Classes     int    `yaml:"classes,omitempty"`      // drawn-public, drawn-objects, drawn-surfaces
+	Side        int    `yaml:"side"`                   // drawn-surfaces, drawn-parts: in pixels
+	Colour      bool   `yaml:"colour"`                 // the same: RGB, not grey
 	Seed        uint64 `yaml:"seed"`                   // drawn
 
 	// Units is a table that gives every image its unit, such as its patient
@@ -109,6 +113,15 @@ func (d *Data) fill() {
 	case KindDrawnPublic, KindDrawnObjects:
 		fillInt(&d.TrainImages, 40_000)
 		fillInt(&d.Classes, 200)
+	case KindDrawnParts:
+		fillInt(&d.TrainImages, 12_000)
+		fillInt(&d.TestImages, 1_200)
+		fillInt(&d.NominalSize, d.TrainImages)
+		fillInt(&d.Side, 128)
+	case KindDrawnSurfaces:
+		fillInt(&d.TrainImages, 12_000)
+		fillInt(&d.Classes, 180)
+		fillInt(&d.Side, 128)
 	}
 }
 
@@ -130,7 +143,14 @@ func (d *Data) counted() string {
 }
 
 func (d *Data) check(c *checker) {
-	c.oneOf("data.kind", d.Kind, KindFolder, KindIdx, KindNPZ, KindCIFAR, KindStrip, KindDrawnPrivate, KindDrawnPublic, KindDrawnObjects)
+	c.oneOf("data.kind", d.Kind, KindFolder, KindIdx, KindNPZ, KindCIFAR, KindStrip, KindDrawnPrivate, KindDrawnPublic, KindDrawnObjects, KindDrawnSurfaces, KindDrawnParts)
+	if d.Kind == KindDrawnSurfaces || d.Kind == KindDrawnParts {
+		c.within("data.side", d.Side, 8, maxSide)
+	} else {
+		const large = "is for the kinds " + KindDrawnSurfaces + " and " + KindDrawnParts + "; images in files get their shape by data.transform"
+		c.require("data.side", d.Side == 0, large)
+		c.require("data.colour", !d.Colour, large)
+	}
 	d.checkLayout(c)
 	if !d.Drawn() {
 		d.checkFiles(c)
@@ -141,7 +161,7 @@ func (d *Data) check(c *checker) {
 	c.require("data.transform", d.Transform.none(), "is for images in files: drawn images have the size that they have")
 	c.require("data.public", d.Public, "must be true for drawn data, which anybody can draw")
 	c.positive("data.train_images", d.TrainImages, maxImages)
-	if d.Kind == KindDrawnPrivate {
+	if d.DrawnForRuns() {
 		c.positive("data.test_images", d.TestImages, maxImages)
 	} else {
 		c.positive("data.classes", d.Classes, maxClasses)
@@ -150,8 +170,11 @@ func (d *Data) check(c *checker) {
 
 // Drawn says that the images are drawn and in no file.
 func (d *Data) Drawn() bool {
-	return d.Kind == KindDrawnPrivate || d.Kind == KindDrawnPublic || d.Kind == KindDrawnObjects
+	return d.DrawnForRuns() || d.Kind == KindDrawnPublic || d.Kind == KindDrawnObjects || d.Kind == KindDrawnSurfaces
 }
+
+// DrawnForRuns says that the images are drawn ones that stand for private ones.
+func (d *Data) DrawnForRuns() bool { return d.Kind == KindDrawnPrivate || d.Kind == KindDrawnParts }
 
 func (d *Data) checkFiles(c *checker) {
 	c.require("data.class_names", d.Public || len(d.ClassNames) > 0, "must be given: which labels occur in private data is itself private")
@@ -216,7 +239,7 @@ func (d *Data) checkLayout(c *checker) {
 }
 
 // maxSide bounds images, in pixels.
-const maxSide = 256
+const maxSide = 512
 
 func (t Transform) none() bool {
 	return !t.Upright && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0

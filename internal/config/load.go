@@ -104,6 +104,9 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	if r, ok := any(s).(*RunSpec); ok && doc.has("teacher") {
 		r.Teacher = DefaultTeacher()
 	}
+	if p, ok := any(s).(*PretrainSpec); ok && doc.has("autoencoder") {
+		p.Autoencoder = DefaultAutoencoder()
+	}
 	if err := doc.decode(s); err != nil {
 		return nil, err
 	}
@@ -205,6 +208,8 @@ func find(v reflect.Value, key string) reflect.Value {
 				switch p := field.Interface().(type) {
 				case *Prototypes:
 					*p = *DefaultPrototypes()
+				case *Autoencoder:
+					*p = *DefaultAutoencoder()
 				case *Teacher:
 					*p = *DefaultTeacher()
 				}

@@ -15,10 +15,11 @@ type PretrainSpec struct {
 	Start string `yaml:"start,omitempty"`
 	// Classes is what the network is told of an image: its class in the data
 	// (the default), which of BroadClasses it belongs to, or nothing.
-	Classes      string     `yaml:"classes,omitempty"`       // own, broad or none
-	BroadClasses [][]string `yaml:"broad_classes,omitempty"` // names of the data's classes, each in one list
-	UNet         UNet       `yaml:"unet"`
-	Codec        Codec      `yaml:"codec"`
+	Classes      string       `yaml:"classes,omitempty"`       // own, broad or none
+	BroadClasses [][]string   `yaml:"broad_classes,omitempty"` // names of the data's classes, each in one list
+	UNet         UNet         `yaml:"unet"`
+	Codec        Codec        `yaml:"codec"`
+	Autoencoder  *Autoencoder `yaml:"autoencoder,omitempty"` // nil: the network works on what its start does, else on pixels
 	// PrototypeChannel gives the network an extra input image, of as many channels: the
 	// mean of other drawings of the class.
 	PrototypeChannel bool   `yaml:"prototype_channel"`
@@ -179,6 +180,10 @@ func (p *PretrainSpec) Validate() error {
 	m := p.Train.ConditionMix
 	c.require("train.condition_mix", p.Classes != ClassesNone || m.Class == 0 && m.Both == 0, "asks for classes, but classes is none")
 	c.within("grids", p.Grids, 0, 1000)
+	if p.Autoencoder != nil {
+		c.require("autoencoder", p.Start == "", "is for a network that begins anew: one with a start works on what that does, pixels or its autoencoder's latents")
+		p.Autoencoder.check(&c)
+	}
 	if p.Knowledge != nil {
 		p.Knowledge.check(&c)
 	}

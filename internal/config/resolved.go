@@ -39,9 +39,15 @@ func (r *RunSpec) Hash() string {
 }
 
 // Hash identifies what the pre-training computes. Left out are the pictures on its way, what
-// lies beside the network, and where its start lies, which says nothing of the start.
+// lies beside the network, and where its start or a finished autoencoder lies, which says nothing of these.
 func (p *PretrainSpec) Hash() string {
-	text := p.text(func(p PretrainSpec) PretrainSpec { p.Start, p.Knowledge = "", nil; return p })
+	text := p.text(func(p PretrainSpec) PretrainSpec {
+		p.Start, p.Knowledge = "", nil
+		if p.Autoencoder != nil && p.Autoencoder.From != "" {
+			p.Autoencoder = &Autoencoder{From: "elsewhere"}
+		}
+		return p
+	})
 	return hash(slices.DeleteFunc(text, func(key yaml.MapItem) bool { return key.Key == "grids" }))
 }
 
@@ -58,7 +64,7 @@ func (r *RunSpec) text(part func(RunSpec) RunSpec) yaml.MapSlice {
 
 func (p *PretrainSpec) text(part func(PretrainSpec) PretrainSpec) yaml.MapSlice {
 	defaults := defaultPretrain()
-	defaults.Train.Handwriting, defaults.Knowledge = &Handwriting{}, &Knowledge{}
+	defaults.Train.Handwriting, defaults.Knowledge, defaults.Autoencoder = &Handwriting{}, &Knowledge{}, DefaultAutoencoder()
 	return textOf(part(*p), part(defaults), FirstPretrainKeys)
 }
 

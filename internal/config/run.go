@@ -190,7 +190,7 @@ func (r *RunSpec) Validate() error {
 	var c checker
 	c.name("name", r.Name)
 	r.Data.check(&c)
-	c.require("data.kind", r.Data.Kind != KindDrawnPublic && r.Data.Kind != KindDrawnObjects,
+	c.require("data.kind", !r.Data.Drawn() || r.Data.DrawnForRuns(),
 		"is %s, which is for pre-training; a run fine-tunes on images of its own or on drawn-private", r.Data.Kind)
 	c.require("data.images", len(r.Data.Images) == 0 || r.Data.Kind != KindIdx, "is for pre-training; a run reads MNIST's file names in its folder")
 	c.require("data.nominal_size", r.Data.NominalSize != 0, "must be given: the declared number of private %s", r.Data.counted())

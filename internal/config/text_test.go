@@ -64,8 +64,8 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	first := defaultPretrain()
-	base.Knowledge = &Knowledge{}
-	first.Train.Handwriting, first.Knowledge = &Handwriting{}, &Knowledge{}
+	base.Knowledge, base.Autoencoder = &Knowledge{}, DefaultAutoencoder()
+	first.Train.Handwriting, first.Knowledge, first.Autoencoder = &Handwriting{}, &Knowledge{}, DefaultAutoencoder()
 	everySection(t, *base, first, FirstPretrainKeys)
 }
 

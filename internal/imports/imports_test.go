@@ -99,7 +99,7 @@ var layers = map[string][]string{
 	"pipeline/watch":    {},
 	"pipeline/inputs":   {"dataset", "internal/config", "internal/disk", "internal/terminal"},
 	"pipeline/privacy":  {"dp", "internal/disk", "internal/terminal"}, // a function of the ledger
-	"pipeline/results":  {"pipeline/privacy", "model", "internal/charts", "internal/config", "internal/disk", "internal/terminal"},
+	"pipeline/results":  {"pipeline/privacy", "model", "internal/charts", "internal/config", "internal/disk", "internal/images", "internal/terminal"},
 	"pipeline/crew":     {"coordinator", "worker", "dp/plan", "internal"},                    // workers; not of what
 	"pipeline/statedir": {"pipeline/privacy", "coordinator", "checkpoint", "dp", "internal"}, // no model
 	// Released values: no ledger and no noise.

@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/unet"
@@ -40,7 +41,7 @@ const traitsFile = "dploda.json"
 // Traits is dploda.json: how images become the network's input, and what the
 // network predicts.
 type Traits struct {
-	Format           int                  `json:"format"` // 1
+	Format           int                  `json:"format"` // 1; 2 with an autoencoder
 	Image            [3]int               `json:"image"`  // channels, height, width
 	Unshuffle        int                  `json:"unshuffle"`
 	PrototypeChannel bool                 `json:"prototype_channel"`
@@ -57,6 +58,8 @@ type Traits struct {
 	ImagesSeen int    `json:"images_seen"`
 	ConfigHash string `json:"config_hash"`          // of the pre-training config
 	StartHash  string `json:"start_hash,omitempty"` // of the base that the pre-training began from
+	// Autoencoder is the hash of the one on whose latents the network works; "": on pixels.
+	Autoencoder string `json:"autoencoder_sha256,omitempty"`
 }
 
 // What PublicData says of a base that runs on private images are in.
@@ -92,6 +95,8 @@ type Base struct {
 	Traits Traits
 	Hash   string // sha256 over config and weights
 	Source string // as the config names it
+	// Autoencoder takes images to what the network works on, and back; nil: that is pixels.
+	Autoencoder *autoencoder.Autoencoder
 
 	// What runs may know of public images; nil: the folder has none of it.
 	Encoder *encoder.Encoder
@@ -119,6 +124,9 @@ func Load(source string) (*Base, error) {
 		return nil, err
 	}
 	b := &Base{Base: network, Traits: traits, Hash: hash, Source: source}
+	if err := b.loadAutoencoder(place); err != nil {
+		return nil, err
+	}
 	if err := b.check(source); err != nil || IsBuiltin(source) {
 		return b, err
 	}
@@ -136,7 +144,7 @@ func baseFiles(source string) (fs.FS, location, error) {
 		if err != nil {
 			return nil, location{}, fmt.Errorf("there is no base %q: shipped are %s", source, strings.Join(Builtin(), ", "))
 		}
-		return files, location{network: source}, nil
+		return files, location{network: source, traits: true}, nil
 	}
 	if strings.HasPrefix(source, bases.Prefix) {
 		return nil, location{}, fmt.Errorf("base %s is a hash, as a cluster's job names its base: give the folder of its files", source)
@@ -215,14 +223,22 @@ func loadTraits(files fs.FS, place location, network *unet.Base) (Traits, error)
 	if err := json.Unmarshal(content, &t); err != nil {
 		return t, fmt.Errorf("%s/%s is damaged: %w", place.network, traitsFile, err)
 	}
-	if t.Format != 1 {
-		return t, fmt.Errorf("%s/%s has format %d; this version reads format 1", place.network, traitsFile, t.Format)
+	if err := t.CheckFormat(); err != nil {
+		return t, fmt.Errorf("%s/%s %w", place.network, traitsFile, err)
 	}
 	if strings.ContainsFunc(t.PublicData, unicode.IsControl) {
 		// Lines of its own would read as the statement's.
 		return t, fmt.Errorf("%s/%s: public_data must be one line of text: the privacy statements of runs quote it", place.network, traitsFile)
 	}
 	return t, nil
+}
+
+// CheckFormat refuses the traits of a later version; its words follow a path.
+func (t Traits) CheckFormat() error {
+	if t.Format != 1 && (t.Format != latentFormat || t.Autoencoder == "") {
+		return fmt.Errorf("has format %d; this version reads format 1, and %d with an autoencoder", t.Format, latentFormat)
+	}
+	return nil
 }
 
 func readTraits(files fs.FS, place location) ([]byte, error) {
@@ -248,7 +264,7 @@ func (b *Base) check(label string) error {
 			label, c.InChannels, c.OutChannels, traitsFile)
 	}
 	if channels := codec.Image.C; channels != 1 && channels != 3 {
-		return fmt.Errorf("base %s: its images have %d channels: dploda takes networks on grey images (1 channel) and RGB ones (3); networks with 4 mostly work on a coder's latents", label, channels)
+		return fmt.Errorf("base %s: its images have %d channels: dploda takes networks on grey images (1 channel) and RGB ones (3); networks with 4 mostly work on a coder's latents: name their whole pipeline, with its vae/", label, channels)
 	}
 	if grid != (device.Shape{C: c.OutChannels, H: c.SampleHeight, W: c.SampleWidth}) {
 		return fmt.Errorf("base %s: %s's image and codec do not fit %s's channels and sample_size", label, traitsFile, unet.ConfigFile)
@@ -275,20 +291,23 @@ func (b *Base) PublicClasses() int {
 
 // Codec maps images to the network's grid.
 func (b *Base) Codec() diffusion.Codec {
-	i := b.Traits.Image
-	return diffusion.Codec{Image: device.Shape{C: i[0], H: i[1], W: i[2]}, Factor: b.Traits.Unshuffle}
+	c := diffusion.Codec{Image: b.image(), Factor: b.Traits.Unshuffle}
+	if b.Autoencoder != nil {
+		c.Latent, _ = b.Autoencoder.Config.Latent(c.Image) // UseAutoencoder has seen to it
+	}
+	return c
 }
 
 // PrototypeChannel says whether the network takes a class prototype.
 func (b *Base) PrototypeChannel() bool { return b.Traits.PrototypeChannel }
 
 // PrototypeChannels is the number of its extra input channels: one for each of the
-// image's.
+// image's, or of its latent's.
 func (b *Base) PrototypeChannels() int {
 	if !b.Traits.PrototypeChannel {
 		return 0
 	}
-	return b.Traits.Image[0]
+	return b.Codec().Source().C
 }
 
 // Schedule returns the tables of the base's noise schedule and time input.
@@ -326,6 +345,11 @@ func (b *Base) Save(folder string) error {
 	}
 	if err := b.SaveKnowledge(folder); err != nil {
 		return err
+	}
+	if b.Autoencoder != nil {
+		if err := b.Autoencoder.Save(filepath.Join(folder, AutoencoderFolder)); err != nil {
+			return err
+		}
 	}
 	if err := b.Base.Save(folder); err != nil {
 		return err

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -22,7 +21,7 @@ func TestAPipelineMadeElsewhere(t *testing.T) {
 }
 
 // TestSavedInOtherWays takes what tools/golden_saved.py made with diffusers and torch: a moving
-// average and a compiled network are the network, a latent pipeline's is none for images.
+// average and a compiled network are the network.
 func TestSavedInOtherWays(t *testing.T) {
 	folder := filepath.Join("testdata", "saved")
 	averaged, err := Load(filepath.Join(folder, "averaged"))
@@ -35,11 +34,6 @@ func TestSavedInOtherWays(t *testing.T) {
 	}
 	if averaged.Hash != compiled.Hash {
 		t.Error("the same weights are two bases")
-	}
-	for _, latent := range []string{"latent", "latent/unet"} {
-		if _, err := Load(filepath.Join(folder, latent)); err == nil || !strings.Contains(err.Error(), `model_index.json names a "vqvae"`) {
-			t.Errorf("%s: %v", latent, err)
-		}
 	}
 }
 

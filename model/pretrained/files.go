@@ -30,6 +30,11 @@ func filesOf(source string) (map[string]string, error) {
 	case place.scheduler != "":
 		files[SchedulerFile] = place.scheduler
 	}
+	if place.coder != "" {
+		for _, name := range []string{unet.ConfigFile, unet.WeightsFile} {
+			files[AutoencoderFolder+"/"+name] = filepath.Join(place.coder, name)
+		}
+	}
 	for _, name := range []string{EncoderFile, ImagesFile} {
 		if disk.Exists(place.network, name) {
 			files[name] = filepath.Join(place.network, name)

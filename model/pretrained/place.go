@@ -1,6 +1,7 @@
 package pretrained
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -23,15 +24,17 @@ const (
 )
 
 // coders are the names under which pipelines keep what turns images into latents.
-var coders = []string{"vae", "vqvae"}
+var coders = []string{AutoencoderFolder, "vqvae"}
 
 // location is where a base that is no shipped one has its files.
 type location struct {
 	network   string // the folder of config.json
 	scheduler string // scheduler_config.json, or ""
+	coder     string // the autoencoder's folder, or ""
+	traits    bool   // there is a dploda.json
 }
 
-// locate finds the network and the scheduler of a UNet2DModel folder, of one
+// locate finds the network, the scheduler and the autoencoder of a UNet2DModel folder, of one
 // inside a diffusers pipeline, or of the pipeline's folder. What surrounds the
 // network decides what it is, whichever of the folders is named; only dploda.json
 // says more of it.
@@ -45,14 +48,17 @@ func locate(source string) (location, error) {
 		}
 		l.network = filepath.Join(source, pipelineNetwork)
 	}
-	if disk.Exists(l.network, traitsFile) {
+	l.coder = partOf(l.network, coders)
+	if l.traits = disk.Exists(l.network, traitsFile); l.traits {
 		return l, nil
 	}
 	folders := []string{l.network}
 	if pipeline := pipelineOf(l.network); pipeline != "" {
-		if err := checkPipeline(pipeline); err != nil {
+		coder, err := coderOf(pipeline)
+		if err != nil {
 			return location{}, err
 		}
+		l.coder = cmp.Or(coder, l.coder)
 		// The first pipelines kept all in one folder.
 		folders = []string{filepath.Join(pipeline, pipelineScheduler), pipeline, l.network}
 	}
@@ -111,36 +117,43 @@ func baseName(folder string) string {
 
 // hasParts knows a pipeline that was copied without its index.
 func hasParts(folder string) bool {
-	return disk.Exists(folder, pipelineScheduler, SchedulerFile) ||
-		slices.ContainsFunc(coders, func(coder string) bool { return disk.Exists(folder, coder, unet.ConfigFile) })
+	return disk.Exists(folder, pipelineScheduler, SchedulerFile) || partOf(folder, coders) != ""
 }
 
-// checkPipeline refuses pipelines whose network does not see images.
-func checkPipeline(folder string) error {
-	const latent = "its network works on that coder's latents, and dploda takes networks that work on images"
+// partOf is the first of a folder's sub-folders of these names that holds a network, or "".
+func partOf(folder string, names []string) string {
+	for _, name := range names {
+		if disk.Exists(folder, name, unet.ConfigFile) {
+			return filepath.Join(folder, name)
+		}
+	}
+	return ""
+}
+
+// coderOf is the folder of a pipeline's autoencoder, or "" if its network sees images.
+func coderOf(folder string) (string, error) {
 	path := filepath.Join(folder, PipelineIndex)
 	if !disk.Exists(path) {
-		for _, coder := range coders {
-			if disk.Exists(folder, coder, unet.ConfigFile) {
-				return fmt.Errorf("%s holds a %q: %s", folder, coder, latent)
-			}
-		}
-		return nil
+		return partOf(folder, coders), nil
 	}
 	content, err := readBounded(path, maxSchedulerBytes)
 	if err != nil {
-		return err
+		return "", err
 	}
 	var parts map[string]json.RawMessage
 	if json.Unmarshal(content, &parts) != nil {
-		return fmt.Errorf("%s is damaged: it is not a JSON object", path)
+		return "", fmt.Errorf("%s is damaged: it is not a JSON object", path)
 	}
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
-		if slices.Contains(coders, name) || isCoder(parts[name]) {
-			return fmt.Errorf("%s names a %q: %s", path, name, latent)
+		if !slices.Contains(coders, name) && !isCoder(parts[name]) {
+			continue
 		}
+		if !filepath.IsLocal(name) || !disk.Exists(folder, name, unet.ConfigFile) {
+			return "", fmt.Errorf("%s names a %q, on whose latents the network works, and its folder is missing: copy the whole pipeline", path, name)
+		}
+		return filepath.Join(folder, name), nil
 	}
-	return nil
+	return partOf(folder, coders), nil
 }
 
 // isCoder says whether a part of a pipeline, as ["diffusers", "VQModel"], is of one of

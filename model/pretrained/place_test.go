@@ -67,14 +67,14 @@ func TestWhereABaseLies(t *testing.T) {
 		want      string // of the error
 	}{
 		{"alone", 1000, ""}, {"pipe", 500, ""}, {"pipe/unet", 500, ""}, {"old", 500, ""},
-		{"latent", 0, `latent/model_index.json names a "vqvae": its network works on that coder's latents`},
-		{"latent/unet", 0, `latent/model_index.json names a "vqvae": its network works on that coder's latents`},
+		{"latent", 0, `latent/model_index.json names a "vqvae", on whose latents the network works, and its folder is missing`},
+		{"latent/unet", 0, `latent/model_index.json names a "vqvae", on whose latents the network works`},
 		{"latent/unet_ema", 0, `latent/model_index.json names a "vqvae"`},
 		{"latent/checkpoint-500/unet", 0, `latent/model_index.json names a "vqvae"`},
 		{"link", 0, `latent/model_index.json names a "vqvae"`},
 		{"latent-flat", 0, `latent-flat/model_index.json names a "vae"`},
 		{"renamed/unet", 0, `renamed/model_index.json names a "movq"`},
-		{"copied/unet", 0, `copied holds a "vae": its network works on that coder's latents`},
+		{"copied/unet", 0, `copied/vae/config.json: _class_name is ""`},
 		{"collection/mine", 1000, ""}, {"parts/unet", 500, ""}, {"pipe/checkpoint-9/unet", 500, ""},
 		{"ve/unet", 0, "ve/scheduler/scheduler_config.json: _class_name is"},
 		{"ve", 0, "ve/scheduler/scheduler_config.json: _class_name is"},

@@ -95,7 +95,7 @@ func (t *Traits) SchedulerConfig() ([]byte, error) {
 		"beta_schedule":       t.Schedule,
 		"beta_start":          first,
 		"beta_end":            last,
-		"clip_sample":         true,
+		"clip_sample":         t.Autoencoder == "",
 		"num_train_timesteps": t.Timesteps,
 		"prediction_type":     t.Prediction,
 		"timestep_spacing":    "trailing",

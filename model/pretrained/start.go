@@ -86,7 +86,7 @@ func (b *Base) sameNetwork(other *Base) error {
 		ours, their any
 	}{
 		{"prediction", t.Prediction, o.Prediction}, {"schedule", t.Schedule, o.Schedule}, {"codec.unshuffle", t.Unshuffle, o.Unshuffle},
-		{"channels of the images", t.Image[0], o.Image[0]},
+		{"channels of the images", t.Image[0], o.Image[0]}, {"autoencoder", t.Autoencoder, o.Autoencoder},
 	} {
 		if k.ours != k.their {
 			return differs(k.key, k.their, k.ours)

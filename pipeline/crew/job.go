@@ -28,6 +28,8 @@ type Job struct {
 	Mechanisms []plan.Mechanism `json:"mechanisms,omitempty"`
 	// Contributions is the coordinator's worker/task.Version.
 	Contributions int `json:"contributions,omitempty"`
+	// Trained says that a run on latents has taken its private steps: none need be computed.
+	Trained bool `json:"trained,omitempty"`
 }
 
 // Replica is what a run shares with the other coordinators of a cluster. All of

@@ -24,6 +24,10 @@ func (r Reader) Train(d config.Data, folder string) (dataset.Dataset, error) {
 		return drawn.NewAlphabet(d.Seed, d.Classes).Draw(d.TrainImages), nil
 	case config.KindDrawnObjects:
 		return drawn.NewObjects(d.Seed, d.Classes).Draw(d.TrainImages), nil
+	case config.KindDrawnSurfaces:
+		return drawn.Surfaces(d.Seed, d.Classes, d.TrainImages, drawn.Format{Side: d.Side, Colour: d.Colour}), nil
+	case config.KindDrawnParts:
+		return drawn.Parts(d.Seed, d.TrainImages, drawn.Format{Side: d.Side, Colour: d.Colour}), nil
 	}
 	folder, err := Folder(d, folder)
 	if err != nil {
@@ -109,9 +113,10 @@ func ForOwner(err error) string {
 // Test opens the real held-out images. Only data declared public have
 // exact accuracies, so nothing else opens it.
 func (r Reader) Test(d config.Data, folder string) (dataset.Dataset, error) {
-	if d.Kind == config.KindDrawnPrivate {
+	if d.DrawnForRuns() {
 		// The generator's seeds are independent: the next one draws others.
-		return drawn.Shapes(d.Seed+1, d.TestImages), nil
+		d.Seed, d.TrainImages = d.Seed+1, d.TestImages
+		return r.Train(d, folder)
 	}
 	folder, err := Folder(d, folder)
 	if err != nil {
@@ -122,7 +127,7 @@ func (r Reader) Test(d config.Data, folder string) (dataset.Dataset, error) {
 
 // ExportDrawn writes the demo's drawn sets under MNIST's file names.
 func ExportDrawn(d config.Data, folder string, train, test dataset.Dataset) error {
-	if d.Kind != config.KindDrawnPrivate {
+	if !d.DrawnForRuns() {
 		return fmt.Errorf("--export-data writes drawn data; the data of kind %s are files already", d.Kind)
 	}
 	if err := dataset.WriteIdx(folder, dataset.Train, train); err != nil {
@@ -134,8 +139,11 @@ func ExportDrawn(d config.Data, folder string, train, test dataset.Dataset) erro
 // ClassNames are the classes that a run's config declares; which labels occur
 // is never read off private data.
 func ClassNames(d config.Data) []string {
-	if d.Kind == config.KindDrawnPrivate {
+	switch d.Kind {
+	case config.KindDrawnPrivate:
 		return drawn.ShapeNames()
+	case config.KindDrawnParts:
+		return drawn.PartNames()
 	}
 	return d.ClassNames
 }

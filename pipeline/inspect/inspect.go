@@ -202,6 +202,8 @@ func inspectKnownFolder(path string, entries []fs.DirEntry) (facts, error) {
 	switch {
 	case disk.Exists(path, "run.json"):
 		return inspectRun(path)
+	case isAutoencoder(path):
+		return inspectAutoencoder(path)
 	case pretrained.IsFolder(path):
 		return inspectBase(path)
 	case disk.Exists(path, pretrainState):

@@ -32,6 +32,7 @@ var jsonKinds = []struct {
 	{[]string{"epsilon_granted", "mechanisms"}, inspectStatement},
 	{[]string{"epsilon_budget", "trained_parameters"}, inspectReport},
 	{[]string{"prediction_type", "unshuffle"}, inspectTraits},
+	{[]string{"latent_channels"}, inspectAutoencoderConfig},
 	{[]string{"block_out_channels"}, inspectNetwork},
 	{[]string{"adapter_sha256", "turn"}, inspectSampled},
 	{[]string{"format", "config_hash"}, inspectRunMark},

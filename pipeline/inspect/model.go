@@ -51,7 +51,12 @@ func (f *baseFacts) rows(t *terminal.Table) {
 
 func traitsRows(t *terminal.Table, b *pretrained.Traits) {
 	t.Row("images", "%d x %d x %d (channels, height, width)", b.Image[0], b.Image[1], b.Image[2])
-	t.Row("codec", "%s", codecName(b.Unshuffle))
+	if b.Autoencoder != "" {
+		t.Row("autoencoder", "sha256 %s", b.Autoencoder)
+	}
+	if b.Autoencoder == "" || b.Unshuffle > 1 {
+		t.Row("codec", "%s", codecName(b.Unshuffle))
+	}
 	t.Row("prototype channel", "%s", yesNo(b.PrototypeChannel))
 	t.Row("predicts", "%s, %s schedule of %d timesteps", b.Prediction, b.Schedule, b.Timesteps)
 	seen := ""
@@ -144,8 +149,8 @@ func inspectTraits(path string, content []byte) (facts, error) {
 	if err := json.Unmarshal(content, &f.Traits); err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if f.Traits.Format != 1 {
-		return nil, fmt.Errorf("%s has format %d; this version reads format 1", path, f.Traits.Format)
+	if err := f.Traits.CheckFormat(); err != nil {
+		return nil, fmt.Errorf("%s %w", path, err)
 	}
 	return f, nil
 }

@@ -27,7 +27,7 @@ const (
 )
 
 // save stores everything that the step numbered next needs.
-func (p *pretrainer) save(path string, next int) error {
+func (p *descent) save(path string, next int) error {
 	state, err := p.state()
 	if err != nil {
 		return err
@@ -45,7 +45,7 @@ func (p *pretrainer) save(path string, next int) error {
 }
 
 // load restores a saved state and returns the next step, 0 if there is none.
-func (p *pretrainer) load(path string) (int, error) {
+func (p *descent) load(path string) (int, error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return 0, nil
@@ -93,7 +93,7 @@ func (p *pretrainer) load(path string) (int, error) {
 }
 
 // state is everything that a step depends on beside its number.
-func (p *pretrainer) state() ([]checkpoint.Section, error) {
+func (p *descent) state() ([]checkpoint.Section, error) {
 	moments, err := p.optimizer.MarshalState()
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func (p *pretrainer) state() ([]checkpoint.Section, error) {
 }
 
 // setState is the inverse of state. It ignores other sections.
-func (p *pretrainer) setState(sections []checkpoint.Section) error {
+func (p *descent) setState(sections []checkpoint.Section) error {
 	var parts [4][]byte
 	for i, name := range []string{"exponent", "weights", "moments", "average"} {
 		var err error

@@ -88,7 +88,8 @@ func (t *clusterTraining) carryOut(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t.pretrainer, err = newPretrainerAt(t.spec, cmp.Or(t.opts.Start, t.spec.Start), data); err != nil {
+	g := given{start: cmp.Or(t.opts.Start, t.spec.Start), threads: t.opts.Threads, obs: t.obs}
+	if t.pretrainer, err = g.pretrainer(ctx, t.spec, data); err != nil {
 		return err
 	}
 	if err := t.prepareDescent(t.spec.Train); err != nil {

@@ -26,6 +26,13 @@ func gridAt(done, total, count int) bool {
 	return done*count/total > (done-1)*count/total
 }
 
+func (p *pretrainer) picture(ctx context.Context, folder string, done int) error {
+	if done == 0 || !gridAt(done, len(p.rates), p.grids) {
+		return nil
+	}
+	return p.drawGrid(ctx, folder, done)
+}
+
 // drawGrid draws what the average of the weights so far makes of the same noise
 // as in every such picture, into folder/samples-STEP.png.
 func (p *pretrainer) drawGrid(ctx context.Context, folder string, step int) error {

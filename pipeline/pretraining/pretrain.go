@@ -3,6 +3,7 @@
 package pretraining
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -13,7 +14,6 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"time"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
@@ -24,6 +24,7 @@ import (
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/tags"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
@@ -60,6 +61,9 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		opts.Threads = runtime.NumCPU()
 	}
 	if opts.Replica != nil {
+		if err := FitsCluster(spec); err != nil {
+			return err
+		}
 		return runOnCluster(ctx, spec, opts, obs)
 	}
 	if err := os.MkdirAll(opts.Out, 0o755); err != nil {
@@ -90,26 +94,27 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 	if err != nil {
 		return err
 	}
-	p, err := newPretrainer(spec, data)
+	coder, err := provideAutoencoder(ctx, spec, opts, data, obs)
 	if err != nil {
 		return err
+	}
+	p, err := given{start: spec.Start, coder: coder, threads: opts.Threads, obs: obs}.pretrainer(ctx, spec, data)
+	if err != nil {
+		return err
+	}
+	if p.latents != nil {
+		if err := p.showReconstructions(ctx, opts.Out, obs); err != nil {
+			return err
+		}
 	}
 	if err := p.prepareDescent(spec.Train); err != nil {
 		return err
 	}
 	p.images = numbered(make([]byte, 32), data)
-	state := filepath.Join(opts.Out, pretrainState)
-	begin, err := p.load(state)
+	begin, err := p.resume(opts.Out, obs)
 	if err != nil {
 		return err
 	}
-	if begin > 0 {
-		obs.Note(fmt.Sprintf("going on from step %d", begin))
-	}
-	if now := choice.Current().Kind(); p.before != "" && p.before != now {
-		obs.Note(fmt.Sprintf("the base was trained on %s, and goes on on %s: its bits are of both", p.before, now))
-	}
-	obs.Stage(stagePretrain)
 	if err := p.trainBy(ctx, spec, opts, begin, obs); err != nil {
 		return err
 	}
@@ -126,7 +131,7 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		return err
 	}
 	obs.Note(fmt.Sprintf("base of %d parameters in %s", len(p.weights), opts.Out))
-	if err := os.Remove(state); err != nil && !errors.Is(err, os.ErrNotExist) { // a short one never saved
+	if err := os.Remove(filepath.Join(opts.Out, pretrainState)); err != nil && !errors.Is(err, os.ErrNotExist) { // a short one never saved
 		return err
 	}
 	return os.Remove(lockPath)
@@ -199,6 +204,27 @@ func Open(spec *config.PretrainSpec, folder string) (data dataset.Dataset, leftO
 // Untrained is a base of a spec before its first step; the base that it begins from,
 // if any, lies at start.
 func Untrained(spec *config.PretrainSpec, start string, data dataset.Dataset, d *draws.Draws) (*pretrained.Base, error) {
+	return given{start: start}.untrained(spec, data, d)
+}
+
+// given is what a pre-training takes from elsewhere than its config.
+type given struct {
+	start   string                   // where the base lies that it begins from
+	coder   *autoencoder.Autoencoder // of the config's section
+	latents *autoencoder.Latents     // of the images, if they are known
+	threads int                      // that compute them if not
+	obs     watch.Observer           // is told of that; may be nil
+}
+
+func (g given) untrained(spec *config.PretrainSpec, data dataset.Dataset, d *draws.Draws) (*pretrained.Base, error) {
+	var start *pretrained.Base
+	if spec.Start != "" {
+		var err error
+		if start, err = pretrained.Load(g.start); err != nil {
+			return nil, err
+		}
+		start.Source, g.coder = spec.Start, start.Autoencoder
+	}
 	c, h, w := data.Shape()
 	traits := pretrained.Traits{
 		Format: 1, Image: [3]int{c, h, w}, Unshuffle: spec.Codec.Unshuffle, PrototypeChannel: spec.PrototypeChannel,
@@ -215,6 +241,11 @@ func Untrained(spec *config.PretrainSpec, start string, data dataset.Dataset, d 
 		traits.Schedule = diffusion.ScaledLinear
 	}
 	base := &pretrained.Base{Traits: traits}
+	if g.coder != nil {
+		if err := base.UseAutoencoder(g.coder); err != nil {
+			return nil, err
+		}
+	}
 	codec := base.Codec()
 	if err := codec.Validate(); err != nil {
 		return nil, err
@@ -227,27 +258,21 @@ func Untrained(spec *config.PretrainSpec, start string, data dataset.Dataset, d 
 	if err != nil {
 		return nil, err
 	}
-	if base.Base, err = unet.NewBase(network, d); err != nil || spec.Start == "" {
+	if base.Base, err = unet.NewBase(network, d); err != nil || start == nil {
 		return base, err
 	}
-	other, err := pretrained.Load(start)
-	if err != nil {
-		return nil, err
-	}
-	other.Source = spec.Start
-	return base, base.BeginFrom(other)
+	return base, base.BeginFrom(start)
 }
 
-// newPretrainer builds the network and everything that its steps need.
+// newPretrainer is that of a config which needs nothing from elsewhere.
 func newPretrainer(spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
-	return newPretrainerAt(spec, spec.Start, data)
+	return given{start: spec.Start}.pretrainer(context.Background(), spec, data)
 }
 
-// newPretrainerAt is newPretrainer where the base that the training begins from lies
-// at start.
-func newPretrainerAt(spec *config.PretrainSpec, start string, data dataset.Dataset) (*pretrainer, error) {
+// pretrainer builds the network and everything that its steps need.
+func (g given) pretrainer(ctx context.Context, spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
 	d := draws.New(draws.SeedKey(spec.Seed, "pretrain"))
-	base, err := Untrained(spec, start, data, d)
+	base, err := g.untrained(spec, data, d)
 	if err != nil {
 		return nil, err
 	}
@@ -257,19 +282,27 @@ func newPretrainerAt(spec *config.PretrainSpec, start string, data dataset.Datas
 	}
 	m := spec.Train.ConditionMix
 	p := &pretrainer{
-		base: base, data: data, time: times, draws: d, batch: spec.Train.Batch, weights: base.Flat(),
-		exponent: firstExponent, hash: pretrainHash(spec, base.Traits.StartHash), grids: spec.Grids,
+		base: base, data: data, latents: g.latents, time: times, draws: d, grids: spec.Grids,
 		preparation: &diffusion.Preparation{
 			Tables: tables, Prediction: base.Traits.Prediction, Codec: base.Codec(), Times: diffusion.Range{From: 0, To: base.Traits.Timesteps},
 			Mix:     diffusion.Mix{None: m.None, Class: m.Class, Both: m.Both, Prototype: m.Prototype},
 			NoLabel: base.Config.NumClassEmbeds - 1, PrototypeChannels: base.PrototypeChannels(),
 		},
 	}
+	p.descent = descent{
+		objective: p, stage: stagePretrain, hash: pretrainHash(spec, cmp.Or(base.Traits.StartHash, base.Traits.Autoencoder)),
+		batch: spec.Train.Batch, weights: base.Flat(), exponent: firstExponent,
+	}
 	if err := p.preparation.Validate(); err != nil {
 		return nil, err
 	}
+	if base.Autoencoder != nil && p.latents == nil {
+		if p.latents, err = g.encodeAll(ctx, base.Autoencoder, data); err != nil {
+			return nil, err
+		}
+	}
 	if base.PrototypeChannel() {
-		p.flow = newPublicPrototypes(data, base.Codec().Grid().H, spec.Train.PrototypeClusters)
+		p.flow = newPublicPrototypes(p.source(), base.Codec().Grid().H, spec.Train.PrototypeClusters)
 	}
 	steps := max(1, spec.Train.Images/spec.Train.Batch)
 	if p.rates, err = (optim.Schedule{Shape: optim.Cosine, Peak: spec.Train.LearningRate, WarmUp: spec.Train.Warmup, Steps: steps}).Table(); err != nil {
@@ -282,17 +315,11 @@ func newPretrainerAt(spec *config.PretrainSpec, start string, data dataset.Datas
 func (p *pretrainer) prepareDescent(t config.Train) error {
 	adam := optim.DefaultAdam()
 	adam.WeightDecay = float32(t.WeightDecay)
-	var err error
-	if p.optimizer, err = optim.NewAdam(len(p.weights), adam); err != nil {
-		return err
-	}
-	p.gradient, p.sum = make([]float32, len(p.weights)), make([]int32, len(p.weights))
-	p.average, err = optim.NewEMA(p.weights, float32(t.EMA))
-	return err
+	return p.allocate(adam, t.EMA)
 }
 
 // pretrainHash is what a checkpoint belongs to: the config and, where there is
-// one, the base that the training began from.
+// one, the base that the training began from, or else its autoencoder.
 func pretrainHash(spec *config.PretrainSpec, start string) string {
 	if start == "" {
 		return spec.Hash()
@@ -312,73 +339,9 @@ func Network(u config.UNet, grid device.Shape, prototypes, classRows int) (unet.
 		return c, err
 	}
 	if h, w := u.SampleSize[0], u.SampleSize[1]; h != grid.H || w != grid.W {
-		return c, fmt.Errorf("unet.sample_size is %dx%d, but the images become %dx%d after codec.unshuffle (heights first)", h, w, grid.H, grid.W)
+		return c, fmt.Errorf("unet.sample_size is %dx%d, but the images become %dx%d after codec.unshuffle and any autoencoder (heights first)", h, w, grid.H, grid.W)
 	}
 	c.InChannels, c.OutChannels = grid.C+prototypes, grid.C
 	c.NumClassEmbeds = classRows
 	return c, c.Validate()
-}
-
-// train is trainOn with the sums computed in this process.
-func (p *pretrainer) train(ctx context.Context, begin int, folder string, obs watch.Observer) error {
-	return p.trainOn(ctx, begin, folder, obs, func(take func(step int) error) error {
-		for i := begin; i < len(p.rates); i++ {
-			if err := p.differentiate(ctx, i); err != nil {
-				return err
-			}
-			if err := take(i); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// trainOn takes the steps from begin on, with pictures into folder on the way, and saves the
-// state there now and then, and when it is stopped. sums puts each step's sum into p.sum and
-// calls take.
-func (p *pretrainer) trainOn(ctx context.Context, begin int, folder string, obs watch.Observer, sums func(take func(step int) error) error) error {
-	state := filepath.Join(folder, pretrainState)
-	m, saved, done := watch.NewMeter(time.Now, begin), time.Now(), begin
-	picture := func() error {
-		if done == 0 || !gridAt(done, len(p.rates), p.grids) {
-			return nil
-		}
-		return p.drawGrid(ctx, folder, done)
-	}
-	if err := picture(); err != nil { // the training may have ended between a step and its picture
-		return p.ended(ctx, err, state, done)
-	}
-	err := sums(func(step int) error {
-		if err := p.descend(step); err != nil {
-			return err
-		}
-		done = step + 1
-		progress := watch.Progress{Stage: stagePretrain, Done: done, Total: len(p.rates), Unit: "steps"}
-		m.Advance(&progress, p.batch)
-		obs.Progress(progress)
-		if done%checkpointSteps == 0 || time.Since(saved) >= checkpointTime {
-			if err := p.save(state, done); err != nil {
-				return err
-			}
-			saved = time.Now()
-		}
-		return picture()
-	})
-	if err != nil {
-		return p.ended(ctx, err, state, done)
-	}
-	return nil
-}
-
-// ended is why the training ends before the step numbered next: err or, after the state was
-// saved, that it was stopped.
-func (p *pretrainer) ended(ctx context.Context, err error, state string, next int) error {
-	if ctx.Err() == nil {
-		return err
-	}
-	if err := p.save(state, next); err != nil { // not together with ctx's error, which is taken for an end in order
-		return fmt.Errorf("the training was stopped, and what it did since its last checkpoint is lost: %w", err)
-	}
-	return ctx.Err()
 }

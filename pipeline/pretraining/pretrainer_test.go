@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/worker/task"
 )
 
 func sameBits(a, b []float32) bool {
@@ -219,7 +220,7 @@ func TestPretrainingRefusesCheckpoints(t *testing.T) {
 func TestPublicPrototypesLeaveTheExampleOut(t *testing.T) {
 	d, dst := draws.New(draws.SeedKey(1, "prototypes")), make([]float32, 64)
 	for _, clusters := range []int{0, 4} {
-		f := newPublicPrototypes(tinyImages(t, 3, 4), 8, clusters)
+		f := newPublicPrototypes(task.Source{Data: tinyImages(t, 3, 4)}, 8, clusters)
 		for n := range uint64(20) {
 			f.draw(dst, d.Stream(n, 0, draws.Prototype), 1, 1)
 			for _, v := range dst {
@@ -236,7 +237,7 @@ func TestPublicPrototypesLeaveTheExampleOut(t *testing.T) {
 func TestAClassWithoutImagesHasAPrototype(t *testing.T) {
 	images := tinyImages(t, 2, 4) // of the first two of three classes
 	for _, clusters := range []int{0, 3} {
-		newPublicPrototypes(images, 8, clusters).draw(make([]float32, 64), draws.New(draws.SeedKey(1, "none")).Stream(0, 0, draws.Prototype), -1, 2)
+		newPublicPrototypes(task.Source{Data: images}, 8, clusters).draw(make([]float32, 64), draws.New(draws.SeedKey(1, "none")).Stream(0, 0, draws.Prototype), -1, 2)
 	}
 }
 
@@ -254,7 +255,7 @@ func TestPublicPrototypesOfClusters(t *testing.T) {
 	}
 	d := draws.New(draws.SeedKey(1, "clusters"))
 	for clusters, want := range map[int]float64{0: 0.5, 16: 0.04} {
-		f := newPublicPrototypes(images, 8, clusters)
+		f := newPublicPrototypes(task.Source{Data: images}, 8, clusters)
 		var white, all float64
 		for i := range uint64(4000) {
 			for _, m := range f.others(d.Stream(i, 0, draws.Prototype), 1, 0) {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/worker/task"
 )
 
 // publicPrototypes draws training prototypes: the pooled mean of a few other
@@ -25,11 +25,11 @@ const (
 	mostPrototypeNoise         = 0.15
 )
 
-func newPublicPrototypes(d dataset.Dataset, side, clusters int) *publicPrototypes {
-	c, h, w := d.Shape()
-	f := &publicPrototypes{members: make([][]int, len(d.Classes())), pixels: c * side * side, clusters: clusters}
+func newPublicPrototypes(source task.Source, side, clusters int) *publicPrototypes {
+	d := source.Data
+	f := &publicPrototypes{members: make([][]int, len(d.Classes())), pixels: len(source.Pooled(0, side)), clusters: clusters}
 	for i := range d.Len() {
-		f.pooled = append(f.pooled, prototype.Pool(d.Image(i), c, h, w, side))
+		f.pooled = append(f.pooled, source.Pooled(i, side))
 		f.members[d.Label(i)] = append(f.members[d.Label(i)], i)
 	}
 	return f

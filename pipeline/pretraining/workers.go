@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -61,7 +62,12 @@ func (p *pretrainer) trainWithWorkers(stop context.Context, spec *config.Pretrai
 // caller closes the crew.
 func (p *pretrainer) startWorkers(ctx context.Context, spec *config.PretrainSpec, opts Options, run [16]byte, broken context.CancelCauseFunc) (*crew.Crew, error) {
 	threads := max(1, opts.Threads/opts.Workers)
-	content, err := pretrainJob(spec, opts.Data, p.identity(make([]byte, 32)), threads)
+	told := *spec
+	if spec.Autoencoder != nil { // it is finished by now
+		told.Autoencoder = config.DefaultAutoencoder()
+		told.Autoencoder.From = autoencoderFolder(spec, opts)
+	}
+	content, err := pretrainJob(&told, opts.Data, p.identity(make([]byte, 32)), threads)
 	if err != nil {
 		return nil, err
 	}
@@ -71,7 +77,9 @@ func (p *pretrainer) startWorkers(ctx context.Context, spec *config.PretrainSpec
 		Goroutine: func(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
 			return worker.Run(ctx, worker.Options{
 				Connection: worker.InProcess(c.Server.Server, credentials), Kind: p.dev.Kind(), Logger: log, Sound: choice.Process().Check,
-				NewTasks: func([]byte) (map[string]worker.Task, error) { return pretrainTasks(spec, spec.Start, p.data, threads) },
+				NewTasks: func([]byte) (map[string]worker.Task, error) {
+					return given{start: spec.Start, coder: p.base.Autoencoder, latents: p.latents, threads: threads}.tasks(spec, p.data)
+				},
 			})
 		},
 	}, broken)
@@ -97,9 +105,14 @@ func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	if err != nil {
 		return nil, err
 	}
-	start := spec.Start
-	if find != nil && start != "" {
-		if start, err = find(start); err != nil {
+	g := given{start: spec.Start, threads: max(1, cmp.Or(j.Threads, runtime.NumCPU()))}
+	if find != nil && g.start != "" {
+		if g.start, err = find(g.start); err != nil {
+			return nil, err
+		}
+	}
+	if find == nil && spec.Autoencoder != nil {
+		if g.coder, err = autoencoder.Load(spec.Autoencoder.From); err != nil {
 			return nil, err
 		}
 	}
@@ -110,7 +123,7 @@ func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	if !sameImages(j.Fingerprint, j.DataKey, data) {
 		return nil, errors.New("this worker's images are not those that the training began with: every worker must read the same data, in files of the same names")
 	}
-	tasks, err := pretrainTasks(spec, start, data, max(1, cmp.Or(j.Threads, runtime.NumCPU())))
+	tasks, err := g.tasks(spec, data)
 	if err != nil {
 		return nil, err
 	}
@@ -120,12 +133,12 @@ func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	return tasks, nil
 }
 
-func pretrainTasks(spec *config.PretrainSpec, start string, data dataset.Dataset, threads int) (map[string]worker.Task, error) {
-	p, err := newPretrainerAt(spec, start, data)
+func (g given) tasks(spec *config.PretrainSpec, data dataset.Dataset) (map[string]worker.Task, error) {
+	p, err := g.pretrainer(context.Background(), spec, data)
 	if err != nil {
 		return nil, err
 	}
-	return map[string]worker.Task{phasePretrain: &pretrainTask{p}}, p.compile(choice.Current(), threads)
+	return map[string]worker.Task{phasePretrain: &pretrainTask{p}}, p.compile(choice.Current(), g.threads)
 }
 
 // pretrainTask is a worker's part of the steps. Its ids are groups of the

@@ -63,6 +63,14 @@ type Statement struct {
 type StatementBase struct {
 	SHA256     string `json:"sha256"` // of configuration and weights
 	PublicData string `json:"public_data"`
+	// Autoencoder takes each image to the latent on which the model works; nil: it works on pixels.
+	Autoencoder *StatementAutoencoder `json:"autoencoder,omitempty"`
+}
+
+// StatementAutoencoder is a public network, which no run changes.
+type StatementAutoencoder struct {
+	SHA256     string `json:"sha256"` // of configuration and weights
+	PublicData string `json:"public_data"`
 }
 
 // StatementPhase is one mechanism as it ran.

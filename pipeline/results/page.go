@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/charts"
+	"github.com/dploda/dploda/internal/images"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -68,6 +69,7 @@ type page struct {
 	*Report
 	Statement        *privacy.Statement // nil in test mode
 	Samples, Picture template.URL       // of pictures, "" without
+	Preview          bool               // Samples stands for a file that is too large for the page
 	Loss             template.HTML      // the curve, drawn here; "" without
 	Rows             []pageRow          // data declared public
 	Details          []pageScores
@@ -95,6 +97,9 @@ type pageScores struct {
 	Picture template.URL
 }
 
+// mostInline is the size of the largest picture that a page holds as it is, in bytes.
+const mostInline = 1 << 20
+
 // HTML is the report as a page of its own, pictures inside. Equal reports with equal
 // pictures give equal bytes. statement is nil in test mode; pictures are PNG files by
 // their name in share/.
@@ -102,6 +107,13 @@ func (r *Report) HTML(statement *privacy.Statement, pictures map[string][]byte) 
 	p := page{
 		Report: r, Statement: statement, Rows: r.rows(),
 		Samples: inline(pictures[SamplesFile]), Picture: inline(pictures[CurveFile]),
+	}
+	if samples := pictures[SamplesFile]; len(samples) > mostInline {
+		preview, err := images.Preview(samples)
+		if err != nil {
+			return nil, fmt.Errorf("%s is damaged: %w", SamplesFile, err)
+		}
+		p.Samples, p.Preview = template.URL("data:image/jpeg;base64,"+base64.StdEncoding.EncodeToString(preview)), true
 	}
 	var err error
 	if p.Loss, err = r.Loss.HTML(); err != nil {

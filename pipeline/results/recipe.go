@@ -21,10 +21,11 @@ type Recipe struct {
 	Public  bool     `json:"public,omitempty"` // the run's images were declared public
 	Classes []string `json:"classes"`
 	// TimeRange are the timesteps [from, to) at which the adapters are on.
-	TimeRange  [2]int        `json:"time_range"`
-	Prototypes string        `json:"prototypes_sha256,omitempty"` // of prototypes.safetensors
-	Teacher    *Teaching     `json:"teacher,omitempty"`
-	Sample     config.Sample `json:"sample"` // of the run's own images
+	TimeRange   [2]int        `json:"time_range"`
+	Prototypes  string        `json:"prototypes_sha256,omitempty"`  // of prototypes.safetensors
+	Autoencoder string        `json:"autoencoder_sha256,omitempty"` // of the base; the adapter itself names its network
+	Teacher     *Teaching     `json:"teacher,omitempty"`
+	Sample      config.Sample `json:"sample"` // of the run's own images
 }
 
 // RecipeFormat is its version.

@@ -56,7 +56,8 @@ Draws {{template "images" .}}.
     images = pipe(batch_size=4).images
 {{if not .OwnPipeline}}
 The code that diffusers is to trust is pipeline.py, which lies beside this page: its own
-pipelines give a network neither labels nor prototypes, and do not undo pixel-unshuffle.
+pipelines give a network neither labels nor prototypes, and do not undo pixel-unshuffle.{{if .Traits.Autoencoder}}
+The network works on the latents of the public autoencoder in vae/.{{end}}
 {{end}}{{if .Labels}}
 Without labels the classes take turns; ` + "`class_labels=[0, 0, 1]`" + ` names them.
 {{end}}{{template "classes" .}}{{template "origin" .}}{{end}}
@@ -72,7 +73,8 @@ tags:
 # An adapter for images of {{printf "%q" .Run.Name}}
 
 LoRA for a UNet2DModel that then draws {{template "images" .}}. Its base is the one of
-sha256 {{.BaseHash}}, which ` + "`dploda inspect`" + ` prints.
+sha256 {{.BaseHash}}, which ` + "`dploda inspect`" + ` prints.{{with .Traits.Autoencoder}} It works on the latents of that
+base's autoencoder, sha256 {{.}}.{{end}}
 
     from diffusers import UNet2DModel
     from peft import PeftModel

@@ -20,7 +20,7 @@ import (
 
 // CheckFile is what ExportCheck writes, all float32: sample [n, channels,
 // height, width], timestep [n], label [n] where the network has classes, and
-// prediction; of a run also the images that it samples from given noise.
+// prediction; of a run, and of a base with an autoencoder, also the images that it samples from given noise.
 const CheckFile = "check.safetensors"
 
 // checkExamples is how many inputs a check has.
@@ -29,13 +29,25 @@ const checkExamples = 4
 // checkSteps are those of its sampler, DDIM without fresh noise.
 const checkSteps = 10
 
-// writeBaseCheck writes what the base predicts.
+// writeBaseCheck writes what the base predicts and, where that is latents, the images that it samples
+// from given noise.
 func writeBaseCheck(b *pretrained.Base, folder string) error {
 	c := newCheck(b, nil, diffusion.Range{From: 0, To: b.Traits.Timesteps})
 	if err := c.predict(b, nil); err != nil {
 		return err
 	}
-	return safetensors.Write(filepath.Join(folder, CheckFile), c.tensors(b.Config), nil)
+	tensors := c.tensors(b.Config)
+	if b.Autoencoder != nil {
+		images, err := sampled(&Generator{
+			Base: b, Classes: make([]string, max(1, b.PublicClasses())), Settings: config.Sample{Sampler: "ddim", Steps: checkSteps},
+			Key: draws.SeedKey(1, "check"), Threads: 1, Device: choice.Current(),
+		})
+		if err != nil {
+			return err
+		}
+		tensors = append(tensors, images...)
+	}
+	return safetensors.Write(filepath.Join(folder, CheckFile), tensors, nil)
 }
 
 // writeCheck writes what the network predicts at timesteps where the adapter is
@@ -45,29 +57,29 @@ func (m *sharedModel) writeCheck(folder string) error {
 	if err := c.predict(m.base, m.adapter); err != nil {
 		return err
 	}
-	sampled, err := m.sampled()
+	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance}}, choice.Current(), 1)
 	if err != nil {
 		return err
 	}
-	return safetensors.Write(filepath.Join(folder, CheckFile), append(c.tensors(m.base.Config), sampled...), nil)
+	images, err := sampled(g)
+	if err != nil {
+		return err
+	}
+	return safetensors.Write(filepath.Join(folder, CheckFile), append(c.tensors(m.base.Config), images...), nil)
 }
 
-// sampled is the run's first images by DDIM: noise [n, channels, height, width]
+// sampled is a generator's first images: noise [n, channels, height, width]
 // in the network's grid, class [n], prototype [n, image channels, height, width] where there
 // are some, and images [n, channels, height, width] as bytes, 0 to 255.
-func (m *sharedModel) sampled() ([]safetensors.Tensor, error) {
-	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance}}, choice.Current(), 1)
-	if err != nil {
-		return nil, err
-	}
+func sampled(g *Generator) ([]safetensors.Tensor, error) {
 	images, err := g.Sample(context.Background(), checkExamples)
 	if err != nil {
 		return nil, err
 	}
-	codec := m.base.Codec()
-	grid, size := codec.Grid(), codec.Size()
+	codec := g.Base.Codec()
+	grid, size := codec.Grid(), codec.Grid().Len()
 	noise, class := make([]float32, checkExamples*size), make([]float32, checkExamples)
-	pixels := make([]float32, checkExamples*size)
+	pixels := make([]float32, checkExamples*codec.Size())
 	var prototypes []float32
 	random := draws.New(g.Key)
 	indices := slices.Collect(UpTo(checkExamples))
@@ -76,7 +88,7 @@ func (m *sharedModel) sampled() ([]safetensors.Tensor, error) {
 		class[i] = float32(r.Class)
 		prototypes = append(prototypes, r.Prototype...)
 		for p, b := range images.Image(i) {
-			pixels[i*size+p] = float32(b)
+			pixels[i*codec.Size()+p] = float32(b)
 		}
 	}
 	tensors := []safetensors.Tensor{
@@ -85,7 +97,7 @@ func (m *sharedModel) sampled() ([]safetensors.Tensor, error) {
 		{Name: "images", Dims: []int{checkExamples, codec.Image.C, codec.Image.H, codec.Image.W}, Data: pixels},
 	}
 	if prototypes != nil {
-		tensors = append(tensors, safetensors.Tensor{Name: "prototype", Dims: []int{checkExamples, m.base.PrototypeChannels(), grid.H, grid.W}, Data: prototypes})
+		tensors = append(tensors, safetensors.Tensor{Name: "prototype", Dims: []int{checkExamples, g.Base.PrototypeChannels(), grid.H, grid.W}, Data: prototypes})
 	}
 	return tensors, nil
 }

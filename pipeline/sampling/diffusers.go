@@ -50,7 +50,7 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 // ownPipeline says whether diffusers' own pipelines can draw with the network: they give it
 // images as they are, and nothing besides.
 func ownPipeline(b *pretrained.Base) bool {
-	return b.Traits.Unshuffle == 1 && !b.PrototypeChannel() && b.Config.NumClassEmbeds == 0
+	return b.Autoencoder == nil && b.Traits.Unshuffle == 1 && !b.PrototypeChannel() && b.Config.NumClassEmbeds == 0
 }
 
 // pipelineIndex is model_index.json: which class draws, of which parts, with which settings.
@@ -66,6 +66,9 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 	index["_class_name"] = []string{"pipeline", "DplodaPipeline"}
 	index["unshuffle"] = b.Traits.Unshuffle
 	index["no_label_row"] = b.Traits.NoLabelRow
+	if a := b.Autoencoder; a != nil {
+		index[pretrained.AutoencoderFolder] = []any{"diffusers", a.Config.Class}
+	}
 	if run != nil {
 		labels := map[string]string{}
 		for i, name := range run.Classes {

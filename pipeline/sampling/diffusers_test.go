@@ -140,6 +140,12 @@ func TestDiffusersDraws(t *testing.T) {
 		to(ExportCheck, r.files, name, "check")
 		folders = append(folders, to(ExportDiffusers, r.files, name, "merged"))
 	}
+	for _, theirs := range latentPipelines {
+		name := filepath.Base(theirs)
+		must(t, os.Mkdir(filepath.Join(root, name), 0o755))
+		to(ExportCheck, SharedFiles{Base: theirs}, name, "check")
+		folders = append(folders, to(ExportDiffusers, SharedFiles{Base: theirs}, name, "latent"))
+	}
 	cmd := exec.Command(python, append([]string{"-c", drawInDiffusers}, folders...)...)
 	cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "HF_HOME="+t.TempDir())
 	output, err := cmd.CombinedOutput()

@@ -81,7 +81,7 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 		if err != nil {
 			return nil, fmt.Errorf("%w: export the base with --base and attach the adapter with examples/python/load_adapter.py", err)
 		}
-		b := &pretrained.Base{Base: merged, Traits: m.base.Traits}
+		b := &pretrained.Base{Base: merged, Traits: m.base.Traits, Autoencoder: m.base.Autoencoder}
 		b.Traits.NoLabelRow = b.Traits.NoLabelRow || m.adapter.Spec.Classes > 0
 		b.Traits.HoldRun(m.RunID, m.Public || m.adapter.TestMode) // which needs public images
 		return diffusersWriter(b, m, report), nil

@@ -93,8 +93,14 @@ func (g *Generator) Compile() (*Drawer, error) {
 			return nil, err
 		}
 	}
+	var decoder diffusion.Decoder
+	if a := g.Base.Autoencoder; a != nil {
+		if decoder, err = a.Decoder(g.Device, max(1, g.Threads), g.Base.Codec().Image); err != nil {
+			return nil, err
+		}
+	}
 	return &Drawer{Generator: g, mapper: mapper, Denoiser: denoiser, Sampler: &diffusion.Sampler{
-		Tables: tables, Prediction: g.Base.Traits.Prediction, Codec: g.Base.Codec(),
+		Tables: tables, Prediction: g.Base.Traits.Prediction, Codec: g.Base.Codec(), Decoder: decoder,
 		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
 		Guidance: float32(g.Settings.Guidance), Key: g.Key, Threads: g.Device.Streams(g.Threads),
 	}}, nil

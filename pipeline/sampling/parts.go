@@ -40,6 +40,14 @@ type sampling struct {
 // little more than one part for each thread.
 const partImages = 256
 
+// inPart is partImages, and fewer of images so large that as many would burden the memory.
+func (f *sampling) inPart() int {
+	if f.size() > 3*256*256 {
+		return partImages / 4
+	}
+	return partImages
+}
+
 func (f *sampling) close() {
 	if f.lock != nil {
 		f.lock.Close()
@@ -95,10 +103,10 @@ func (f *sampling) size() int { return f.Shape[0] * f.Shape[1] * f.Shape[2] }
 
 // span is the images [from, to) of a part.
 func (f *sampling) span(part int) (from, to int) {
-	return part * partImages, min((part+1)*partImages, f.Sample.Images)
+	return part * f.inPart(), min((part+1)*f.inPart(), f.Sample.Images)
 }
 
-func (f *sampling) count() int { return (f.Sample.Images + partImages - 1) / partImages }
+func (f *sampling) count() int { return (f.Sample.Images + f.inPart() - 1) / f.inPart() }
 
 func partLabel(part int) string { return fmt.Sprintf("images-%09d", part) }
 
@@ -211,7 +219,7 @@ type openPart struct {
 
 // add takes an image into its part and stores the part that it completes.
 func (f *sampling) add(ctx context.Context, d *Drawer, open map[int]*openPart, i int, image []uint8) error {
-	part := i / partImages
+	part := i / f.inPart()
 	from, to := f.span(part)
 	p := open[part]
 	if p == nil {

@@ -5,7 +5,7 @@
     images = pipe(batch_size=8).images
 
 `dploda export` wrote it, since UNet2DModel alone does not say how images go in: through
-pixel-unshuffle, under a class's label, beside a prototype of their class.
+an autoencoder and pixel-unshuffle, under a class's label, beside a prototype of their class.
 """
 
 import inspect
@@ -14,7 +14,7 @@ from collections.abc import Sequence
 from typing import Optional, Union
 
 import torch
-from diffusers import DDIMScheduler, DiffusionPipeline, ImagePipelineOutput, UNet2DModel
+from diffusers import AutoencoderKL, AutoencoderTiny, DDIMScheduler, DiffusionPipeline, ImagePipelineOutput, UNet2DModel, VQModel
 from diffusers.utils.torch_utils import randn_tensor
 from huggingface_hub import hf_hub_download
 from safetensors.torch import load_file
@@ -24,12 +24,14 @@ PROTOTYPES = "prototypes.safetensors"
 
 
 class DplodaPipeline(DiffusionPipeline):
-    model_cpu_offload_seq = "unet"
+    model_cpu_offload_seq = "unet->vae"
+    _optional_components = ["vae"]
 
     def __init__(
         self,
         unet: UNet2DModel,
         scheduler: DDIMScheduler,
+        vae: Optional[Union[AutoencoderKL, AutoencoderTiny, VQModel]] = None,  # on whose latents the network works
         unshuffle: int = 1,  # images come out of the network as pixel_unshuffle(unshuffle) makes them
         no_label_row: bool = False,  # the class embedding's last row stands for "no label"
         has_prototypes: bool = False,  # PROTOTYPES lies beside this file
@@ -37,7 +39,7 @@ class DplodaPipeline(DiffusionPipeline):
         id2label: Optional[dict] = None,  # diffusers compares these types, and does not know "dict | None"
     ) -> None:
         super().__init__()
-        self.register_modules(unet=unet, scheduler=scheduler)
+        self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
         self.register_to_config(
             unshuffle=unshuffle, no_label_row=no_label_row, has_prototypes=has_prototypes, guidance_scale=guidance_scale, id2label=id2label
         )
@@ -108,7 +110,10 @@ class DplodaPipeline(DiffusionPipeline):
                 plain = self.unet(torch.cat([scaled, no_prototype], 1), t, class_labels=no_label).sample
                 y = plain + scale * (y - plain)
             x = self.scheduler.step(y, t, x, **options).prev_sample
-        images = (F.pixel_shuffle(x, self.config.unshuffle) / 2 + 0.5).clamp(0, 1)
+        x = F.pixel_shuffle(x, self.config.unshuffle)
+        if self.vae is not None:
+            x = self.vae.decode(x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)).sample
+        images = (x / 2 + 0.5).clamp(0, 1)
         images = images.cpu().permute(0, 2, 3, 1).float().numpy()
         if output_type == "pil":
             images = self.numpy_to_pil(images)

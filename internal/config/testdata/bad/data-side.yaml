@@ -1,0 +1,1 @@
+data: {kind: drawn-private, public: true, side: 128}

@@ -1,0 +1,4 @@
+data: {kind: drawn-surfaces, public: true}
+start: base
+autoencoder: {from: vae}
+unet: {sample_size: 14, block_out_channels: [32], down_block_types: [DownBlock2D], up_block_types: [UpBlock2D]}

@@ -1,0 +1,60 @@
+package pretrained
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/model/autoencoder"
+	"github.com/dploda/dploda/model/unet"
+)
+
+// AutoencoderFolder lies in the folder of a base that dploda saves, if its network works on latents.
+const AutoencoderFolder = "vae"
+
+// latentFormat is that of the Traits of such a base, which versions that know no latents refuse.
+const latentFormat = 2
+
+// UseAutoencoder makes the base one whose network works on this autoencoder's latents.
+func (b *Base) UseAutoencoder(a *autoencoder.Autoencoder) error {
+	if _, err := a.Config.Latent(b.image()); err != nil {
+		return err
+	}
+	b.Autoencoder, b.Traits.Autoencoder, b.Traits.Format = a, a.Hash, latentFormat
+	return nil
+}
+
+func (b *Base) image() device.Shape {
+	i := b.Traits.Image
+	return device.Shape{C: i[0], H: i[1], W: i[2]}
+}
+
+// loadAutoencoder reads the one that dploda.json names by its hash or, in a pipeline made elsewhere,
+// the one beside the network, from which the size of the images follows.
+func (b *Base) loadAutoencoder(place location) error {
+	named := b.Traits.Autoencoder
+	switch {
+	case place.coder == "" && named == "", place.traits && named == "":
+		return nil
+	case place.coder == "":
+		return fmt.Errorf("base %s works on an autoencoder's latents, and %s is missing: copy the base's whole folder",
+			b.Source, filepath.Join(place.network, AutoencoderFolder, unet.ConfigFile))
+	}
+	a, err := autoencoder.Load(place.coder)
+	if err != nil {
+		return fmt.Errorf("base %s works on the latents of an autoencoder that cannot be used: %w", b.Source, err)
+	}
+	if !place.traits {
+		f := a.Config.Factor()
+		b.Traits.Image = [3]int{a.Config.ImageChannels, f * b.Config.SampleHeight, f * b.Config.SampleWidth}
+	} else if a.Hash != named {
+		return fmt.Errorf("%s is not the autoencoder on whose latents base %s was trained (sha256 %.12s…): bring that one back", place.coder, b.Source, named)
+	}
+	if err := b.UseAutoencoder(a); err != nil {
+		return fmt.Errorf("base %s: %w", b.Source, err)
+	}
+	if latent := b.Codec().Latent; !place.traits && latent.C != b.Config.OutChannels {
+		return fmt.Errorf("base %s: its network predicts %d channels, and the latents of %s have %d: they do not belong together", b.Source, b.Config.OutChannels, place.coder, latent.C)
+	}
+	return nil
+}
