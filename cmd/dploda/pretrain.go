@@ -23,7 +23,8 @@ func newPretrain() *cobra.Command {
 		Long: `pretrain trains a base model on public images, without privacy, and writes it
 as a diffusers UNet2DModel folder. The same command in the same folder goes on
 where it was stopped, with another number of workers too; whatever their number,
-the same base comes out.`,
+the same base comes out. For large images, a config's section autoencoder trains
+that first, and then the base on its latents.`,
 		Args: oneArg("the config file, for example examples/pretrain-drawn.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.Out == "" {

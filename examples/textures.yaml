@@ -1,0 +1,38 @@
+# Photographs of brick, grass and gravel of 128x128 pixels as the private set at ε = 10, on a base's latents.
+#   dploda pretrain examples/pretrain-surfaces.yaml --out bases/surfaces
+#   python tools/crop_textures.py textures
+#   dploda run examples/textures.yaml --data textures
+name: textures
+data:
+  kind: folder
+  public: true # real images may be shown, exact accuracies printed
+  class_names: [brick, grass, gravel]
+  nominal_size: 9000
+base: bases/surfaces
+privacy:
+  epsilon: 10
+  delta: 1e-5
+prototypes:
+  clusters: 4
+  rounds: 4
+  noise_multiplier: 3
+  size: 16
+finetune:
+  batch: 384
+  steps: 100
+  learning_rate: 0.015
+  final_learning_rate: 0.002
+  ema: 0.92
+sample:
+  images: 600
+evaluate:
+  hold_out: 0
+  choose: last
+  epochs: 8
+  batch: 32
+  augment: false
+  baselines: false
+workers:
+  count: 2
+  min: 2
+  threads: 1
