@@ -90,7 +90,7 @@ func ServeWorker(ctx context.Context, o WorkerOptions) error {
 func work(ctx context.Context, o WorkerOptions, client *api.Client, state *workerState) error {
 	tasks := pipeline.NewWorkerTasks(o.Data, o.Threads)
 	servers := &servers{sessions: wire.NewSessions()}
-	tasks.FindBase, tasks.KeepImages = newWorkerBases(ctx, o, client).find, o.KeepImages
+	tasks.FindBase, tasks.KeepImages, tasks.Process = newWorkerBases(ctx, o, client).find, o.KeepImages, ctx
 	retry, said := firstRetry, ""
 	for ctx.Err() == nil {
 		state.loop.Ping()

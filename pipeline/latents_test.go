@@ -2,7 +2,9 @@ package pipeline
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
@@ -216,5 +218,27 @@ func TestPlansCountLatents(t *testing.T) {
 	must(t, err)
 	if more := many.MemoryBytes - few.MemoryBytes; more != 9*f.Latents.MemoryBytes || !strings.Contains(many.Text(), "# latents: 2x9x9") {
 		t.Errorf("ten times the images take %d bytes more:\n%s", more, many.Text())
+	}
+}
+
+// TestAWorkerEncodesOnlyWhileThatIsOfUse: not once its process is to end, and not for a run that has
+// taken its private steps.
+func TestAWorkerEncodesOnlyWhileThatIsOfUse(t *testing.T) {
+	spec, opts, _ := latentRun(t)
+	r := &run{opts: opts}
+	var err error
+	r.resolved, err = resolve(spec)
+	must(t, err)
+	r.folder, err = rundir.Open(opts.Out, spec.Hash(), spec.Resolved())
+	must(t, err)
+	defer r.folder.Close()
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if _, err := (&WorkerTasks{Process: ended}).New(jobOnFolder(t, r)); !errors.Is(err, context.Canceled) {
+		t.Errorf("a worker that is to end: %v", err)
+	}
+	must(t, r.folder.MarkDone(rundir.StageFinetune))
+	if tasks, err := (&WorkerTasks{Process: ended}).New(jobOnFolder(t, r)); err != nil || tasks[phaseSample] == nil || tasks[phaseFinetune] != nil {
+		t.Errorf("after the private steps: %v, %v", tasks, err)
 	}
 }

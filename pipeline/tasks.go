@@ -148,6 +148,9 @@ type WorkerTasks struct {
 	// which decoded images are kept, "" for none.
 	FindBase   func(base string) (string, error)
 	KeepImages string
+	// Process, if it is set, ends with the worker's process. Computing latents may take hours: it
+	// ends then, too, and outlasts a change of leader.
+	Process context.Context
 
 	data    inputs.Folders // in place of the jobs'
 	threads int            // in place of theirs
@@ -189,7 +192,7 @@ func (w *WorkerTasks) New(content []byte) (map[string]worker.Task, error) {
 		j.Kept = w.KeepImages // no other machine says where private images are written
 	}
 	w.tasks = nil // before the next ones take their memory
-	tasks, err := newTasks(j, w.FindBase)
+	tasks, err := newTasks(cmp.Or(w.Process, context.Background()), j, w.FindBase)
 	if err != nil {
 		return nil, err
 	}
@@ -209,9 +212,9 @@ func jobHash(j crew.Job) [sha256.Size]byte {
 
 // newTasks makes a worker's tasks from a job, after checking that base and images are the
 // coordinator's. find, unless it is nil, knows where the base lies that the job names.
-func newTasks(j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
+func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
 	if j.Pretrain {
-		return pretraining.NewTasks(j, find)
+		return pretraining.NewTasksContext(ctx, j, find)
 	}
 	if j.Contributions != task.Version {
 		return nil, fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts on version %d: use the same dploda everywhere", task.Version, j.Contributions)
@@ -264,7 +267,7 @@ func newTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	}
 	if !j.Trained {
 		e := encoding{resolved: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
-		if f.latents, err = e.latents(context.Background(), data); err != nil {
+		if f.latents, err = e.latents(ctx, data); err != nil {
 			return nil, err
 		}
 	}

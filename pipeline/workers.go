@@ -101,5 +101,5 @@ func ServeWorker(ctx context.Context, credentials io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return worker.Run(ctx, worker.Options{Connection: worker.Dial(c), Kind: choice.Current().Kind(), NewTasks: new(WorkerTasks).New, Sound: choice.Process().Check})
+	return worker.Run(ctx, worker.Options{Connection: worker.Dial(c), Kind: choice.Current().Kind(), NewTasks: (&WorkerTasks{Process: ctx}).New, Sound: choice.Process().Check})
 }

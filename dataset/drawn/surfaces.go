@@ -24,8 +24,7 @@ const (
 	styleDomain   = 0x5354594c45
 )
 
-// A family paints a sheet; what it draws from style, all drawings of a class have in common. An odd
-// number of them keeps classes that are picked at even intervals from being of one.
+// A family paints a sheet; what it draws from style, all drawings of a class have in common.
 var families = []struct {
 	name  string
 	paint func(p *sheet, style *stream)

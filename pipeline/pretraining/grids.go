@@ -68,12 +68,13 @@ func (p *pretrainer) drawGrid(ctx context.Context, folder string, step int) erro
 	return g.Write(filepath.Join(folder, fmt.Sprintf("samples-%d.png", step)))
 }
 
-// shownClasses are a few of all classes, evenly.
+// shownClasses are a few of all classes, one from each even part of them. Its place in the part
+// moves on, or classes whose kinds take turns might all be shown by one kind.
 func (p *pretrainer) shownClasses() []int {
 	all := len(p.data.Classes())
 	shown := make([]int, min(all, gridClasses))
 	for i := range shown {
-		shown[i] = i * all / len(shown)
+		shown[i] = i*all/len(shown) + i%(all/len(shown))
 	}
 	return shown
 }

@@ -78,7 +78,7 @@ func (p *pretrainer) startWorkers(ctx context.Context, spec *config.PretrainSpec
 			return worker.Run(ctx, worker.Options{
 				Connection: worker.InProcess(c.Server.Server, credentials), Kind: p.dev.Kind(), Logger: log, Sound: choice.Process().Check,
 				NewTasks: func([]byte) (map[string]worker.Task, error) {
-					return given{start: spec.Start, coder: p.base.Autoencoder, latents: p.latents, threads: threads}.tasks(spec, p.data)
+					return given{start: spec.Start, coder: p.base.Autoencoder, latents: p.latents, threads: threads}.tasks(ctx, spec, p.data)
 				},
 			})
 		},
@@ -101,6 +101,11 @@ func pretrainJob(spec *config.PretrainSpec, folder string, id pretrainIdentity, 
 // NewTasks makes a worker process's task from a job. find, unless it is nil,
 // knows where the base lies that the training begins from.
 func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
+	return NewTasksContext(context.Background(), j, find)
+}
+
+// NewTasksContext is NewTasks that stops computing latents when ctx ends.
+func NewTasksContext(ctx context.Context, j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
 	spec, err := config.ParsePretrain("the job's config", []byte(j.Config), nil)
 	if err != nil {
 		return nil, err
@@ -123,7 +128,7 @@ func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	if !sameImages(j.Fingerprint, j.DataKey, data) {
 		return nil, errors.New("this worker's images are not those that the training began with: every worker must read the same data, in files of the same names")
 	}
-	tasks, err := g.tasks(spec, data)
+	tasks, err := g.tasks(ctx, spec, data)
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +138,8 @@ func NewTasks(j crew.Job, find func(base string) (string, error)) (map[string]wo
 	return tasks, nil
 }
 
-func (g given) tasks(spec *config.PretrainSpec, data dataset.Dataset) (map[string]worker.Task, error) {
-	p, err := g.pretrainer(context.Background(), spec, data)
+func (g given) tasks(ctx context.Context, spec *config.PretrainSpec, data dataset.Dataset) (map[string]worker.Task, error) {
+	p, err := g.pretrainer(ctx, spec, data)
 	if err != nil {
 		return nil, err
 	}
