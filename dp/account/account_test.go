@@ -119,6 +119,7 @@ func holds(t *testing.T, name string, sigma, target, delta, q float64, steps int
 }
 
 func TestCalibrateBesideOtherPhases(t *testing.T) {
+	t.Parallel()
 	fixed := []Event{{1, 10, 1}, {0.05, 2, 30}}
 	alone, err := Calibrate(2, 1e-5, 0.01, 1000, nil, AddRemove)
 	if err != nil {
@@ -165,11 +166,12 @@ func TestCalibrateRefuses(t *testing.T) {
 	}
 }
 
-// Invariant 8: ε is a pure function of the events: asking twice, splitting them
+// ε is a pure function of the events: asking twice, splitting them
 // or reordering them changes nothing; another step never lowers it.
 func TestEpsilonIsAFunctionOfTheEvents(t *testing.T) {
 	ask := func(events ...Event) float64 {
 		t.Helper()
+		forget()
 		g, err := Epsilon(events, 1e-5, AddRemove)
 		if err != nil {
 			t.Fatal(err)
@@ -199,6 +201,7 @@ func TestEpsilonIsAFunctionOfTheEvents(t *testing.T) {
 }
 
 func TestEpsilonAtTheEdges(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		event Event
@@ -232,6 +235,7 @@ func TestSmallDelta(t *testing.T) {
 }
 
 func TestEventsAreChecked(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		event Event
 		delta float64

@@ -5,6 +5,7 @@ import "testing"
 func benchmarkEpsilon(b *testing.B, delta float64, events ...Event) {
 	b.ReportAllocs()
 	for b.Loop() {
+		forget()
 		if _, err := Epsilon(events, delta, AddRemove); err != nil {
 			b.Fatal(err)
 		}
@@ -44,6 +45,7 @@ func BenchmarkMeter(b *testing.B) {
 func benchmarkCalibrate(b *testing.B, target, q float64, steps int, fixed ...Event) {
 	b.ReportAllocs()
 	for b.Loop() {
+		forget()
 		if _, err := Calibrate(target, 1e-5, q, steps, fixed, AddRemove); err != nil {
 			b.Fatal(err)
 		}
@@ -57,6 +59,7 @@ func BenchmarkCalibrateDemo(b *testing.B) { benchmarkCalibrate(b, 10, 512./60000
 func BenchmarkCalibrateSlowest(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
+		forget()
 		if _, err := Calibrate(0.5, 1e-8, 0.0001, 200_000, nil, AddRemove); err != nil {
 			b.Fatal(err)
 		}

@@ -24,16 +24,25 @@ func newMoments(steps []step, logMass []float64) moments {
 	return m
 }
 
+// absorbed is the logarithm of a term that changes no bit of a sum of one or more:
+// below half a unit in the last place.
+const absorbed = -38
+
+// cumulant returns K(s). Most of the accountant's time is spent here.
 func (m moments) cumulant(s float64) float64 {
 	var sum float64
 	for i, step := range m.steps {
 		most := math.Inf(-1)
 		for _, a := range m.atoms[i] {
-			most = math.Max(most, a.logMass+s*a.loss)
+			if x := a.logMass + s*a.loss; x > most {
+				most = x
+			}
 		}
 		var moment float64
 		for _, a := range m.atoms[i] {
-			moment += math.Exp(a.logMass + s*a.loss - most)
+			if x := a.logMass + s*a.loss - most; !(x < absorbed && moment >= 1) {
+				moment += math.Exp(x)
+			}
 		}
 		sum += step.count * (most + math.Log(moment))
 	}

@@ -62,6 +62,7 @@ func Epsilon(events []Event, delta float64, a Adjacency) (Guarantee, error) {
 	if err != nil {
 		return Guarantee{}, err
 	}
+	m.recalls = true
 	return m.Epsilon(events)
 }
 

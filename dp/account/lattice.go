@@ -54,7 +54,7 @@ func (p pair) discretize(spacing, logMass, floor float64) lattice {
 	cell := first
 	split := 1 / math.Expm1(-spacing)
 	put := func(mass, loss float64) {
-		upper := mass * math.Max(0, math.Min(1, math.Expm1(float64(cell)*spacing-loss)*split))
+		upper := mass * max(0, min(1, math.Expm1(float64(cell)*spacing-loss)*split))
 		l.mass[cell-first] += mass - upper
 		l.mass[cell-first+1] += upper
 	}
@@ -94,7 +94,7 @@ func (l lattice) logMoment(s float64) float64 {
 	most := math.Inf(-1)
 	for i, m := range l.mass {
 		if m > 0 {
-			most = math.Max(most, math.Log(m)+s*l.loss(i))
+			most = max(most, math.Log(m)+s*l.loss(i))
 		}
 	}
 	var sum float64

@@ -45,6 +45,9 @@ type Meter struct {
 	// directions are those looked at: all of the adjacency's.
 	directions []direction
 	curves     map[direction]*curvature
+	// recalls says that it goes through answers. A training's meter does not: it
+	// never asks twice.
+	recalls bool
 }
 
 // curvature is a window with its spectra, and what it was made for.
@@ -63,7 +66,7 @@ func NewMeter(delta float64, a Adjacency) (*Meter, error) {
 	if a > ReplaceOne {
 		return nil, fmt.Errorf("there is no adjacency %d", a)
 	}
-	return &Meter{delta, a, discretization, a.directions(), map[direction]*curvature{}}, nil
+	return &Meter{delta, a, discretization, a.directions(), map[direction]*curvature{}, false}, nil
 }
 
 // Epsilon returns what Epsilon does.
@@ -122,6 +125,14 @@ func (m *Meter) along(d direction, c composition) float64 {
 		all := step{pair{removing, 1, 1 / math.Sqrt(c.mu2) * (1 - 0x1p-50)}, 1}
 		exact, rounded = append(exact, all), append(rounded, all)
 	}
+	if m.recalls {
+		return answers.recall(exact, m.delta, m.tolerance, func() float64 { return m.solve(d, exact, rounded) })
+	}
+	return m.solve(d, exact, rounded)
+}
+
+// solve returns ε of the exact steps, by the spectra made for the rounded ones.
+func (m *Meter) solve(d direction, exact, rounded []step) float64 {
 	curve := m.curves[d]
 	if curve == nil || !slices.Equal(curve.steps, rounded) {
 		curve = newCurvature(rounded, m.delta, m.tolerance)
