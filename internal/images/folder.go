@@ -21,12 +21,19 @@ type Folder struct {
 	added   int
 }
 
+// oneBuffer lets an encoder use its compressor again: making one, of a megabyte,
+// takes longer than compressing a small image.
+type oneBuffer struct{ kept *png.EncoderBuffer }
+
+func (p *oneBuffer) Get() *png.EncoderBuffer  { return p.kept }
+func (p *oneBuffer) Put(b *png.EncoderBuffer) { p.kept = b }
+
 // CreateFolder begins a folder as torchvision's ImageFolder reads it: a folder
 // for each class, with PNG files numbered through all classes from 000000.
 // Until it is closed it lies beside its place, under a name that ends in
 // disk.PartialSuffix.
 func CreateFolder(path string, l Layout) (*Folder, error) {
-	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: png.Encoder{CompressionLevel: png.BestSpeed}}
+	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}}
 	if err := os.RemoveAll(f.partial()); err != nil { // of one that was killed
 		return nil, err
 	}

@@ -44,9 +44,17 @@ func write(path string, tensors []Tensor, metadata map[string]string) error {
 	return disk.SyncFolder(filepath.Dir(path))
 }
 
+// entryRoom is about what a tensor takes in the header beside its name.
+const entryRoom = 96
+
 // Encode returns the bytes that Write stores.
 func Encode(tensors []Tensor, metadata map[string]string) ([]byte, error) {
+	size := 0
+	for _, t := range tensors {
+		size += int(t.width())*(len(t.Data)+len(t.Bytes)) + len(t.Name) + entryRoom
+	}
 	var b bytes.Buffer
+	b.Grow(size) // or a base's megabytes are copied at every doubling
 	if err := encode(&b, tensors, metadata); err != nil {
 		return nil, err
 	}
