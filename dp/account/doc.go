@@ -8,6 +8,6 @@
 // never below the truth. pair.go has a step's two distributions, lattice.go
 // puts their loss on a lattice, spectrum.go composes lattices and finds ε, meter.go
 // chooses the lattice. RDPEpsilon, by Rényi divergences, is independent of all of
-// them and stands beside every ε as a cross-check. The proofs are in
-// docs/privacy.md, "Accounting".
+// them and stands beside every ε as a cross-check. That the pairs dominate
+// a step is proved in docs/privacy.md, "Accounting".
 package account

@@ -6,7 +6,7 @@ import (
 	"sync"
 )
 
-// The proposal of the rejection method (docs/privacy.md has the proof). The
+// The proposal of the rejection method (doc.go has the proof). The
 // half-line of |y| is cut into bodyCells cells of width 2^-bodyShift up to 4,
 // and a tail. One of 4096 equally likely slots picks a cell: cell i owns w_i of
 // them, the tail owns tailWeight. Within a cell the point is uniform; in the
