@@ -45,13 +45,13 @@ func (f *loadingFleet) Workers() []string {
 	return f.fakeFleet.Workers()
 }
 
-// lonelyOnce has no majority for the checkpoint after two charges, once.
-type lonelyOnce struct {
+// noMajorityOnce has no majority for the checkpoint after two charges, once.
+type noMajorityOnce struct {
 	Replicas
 	once sync.Once
 }
 
-func (l *lonelyOnce) Publish(ctx context.Context, term uint64, path, label string, sections []checkpoint.Section, want func() []byte) (ref checkpoint.Ref, err error) {
+func (l *noMajorityOnce) Publish(ctx context.Context, term uint64, path, label string, sections []checkpoint.Section, want func() []byte) (ref checkpoint.Ref, err error) {
 	if strings.HasSuffix(path, "finetune/checkpoints") && label == checkpointLabel(2) {
 		l.once.Do(func() { err = ErrDeposed })
 	}
@@ -67,7 +67,7 @@ func TestALeaderKeepsTheWorkersThatStillLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, seed(6), 4, "c1")
 	r := c.replicas[0]
-	r.site.replicas = &lonelyOnce{Replicas: r.site.replicas}
+	r.site.replicas = &noMajorityOnce{Replicas: r.site.replicas}
 	crew := &loadingFleet{fakeFleet: newFleet("a", "b")}
 	x := newTrial(t, seed(6), 4, 10)
 	x.dir = r.dir

@@ -23,7 +23,7 @@ func conformanceChecks(o *options) []check {
 		within    conformance.Tolerances
 	}{{cuda.Float32, conformance.Float32}, {cuda.BFloat16, conformance.BFloat16}} {
 		for _, c := range cases {
-			checks = append(checks, check{fmt.Sprintf("%s %s", p.precision, c.Name), func(s *session) (any, string, error) {
+			checks = append(checks, check{fmt.Sprintf("%s %s", p.precision, c.Name), func(s *testbed) (any, string, error) {
 				dev, err := s.device(p.precision, conformanceLanes)
 				if err != nil {
 					return nil, "", err

@@ -65,7 +65,7 @@ func TestOnTheEmulation(t *testing.T) {
 // reported.
 func TestWrongGroupsAreTold(t *testing.T) {
 	o := &options{driver: emulation.Library(t), precision: cuda.BFloat16}
-	s, err := newSession(o)
+	s, err := newTestbed(o)
 	if err != nil {
 		t.Fatal(err)
 	}

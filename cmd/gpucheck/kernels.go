@@ -47,7 +47,7 @@ func kernelChecks(o *options) []check {
 	if o.small {
 		lanes = 2
 	}
-	checks := []check{{"peaks", func(s *session) (any, string, error) {
+	checks := []check{{"peaks", func(s *testbed) (any, string, error) {
 		p, err := s.measuredPeaks()
 		if err != nil {
 			return nil, "", err
@@ -59,7 +59,7 @@ func kernelChecks(o *options) []check {
 			if n.name == "demo" {
 				continue // its ops are mnist's
 			}
-			checks = append(checks, check{n.name + " " + work, func(s *session) (any, string, error) {
+			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) {
 				t, err := s.opTable(n, work, lanes)
 				if err != nil {
 					return nil, "", err
@@ -71,7 +71,7 @@ func kernelChecks(o *options) []check {
 	return checks
 }
 
-func (s *session) opTable(n net, work string, lanes int) (*opTable, error) {
+func (s *testbed) opTable(n net, work string, lanes int) (*opTable, error) {
 	p, err := s.measuredPeaks()
 	if err != nil {
 		return nil, err
@@ -118,7 +118,7 @@ func (s *session) opTable(n net, work string, lanes int) (*opTable, error) {
 }
 
 // row holds one op against the peaks.
-func (s *session) row(l *device.OpList, op device.Op, p *peaks, lanes int, seconds float64) opRow {
+func (s *testbed) row(l *device.OpList, op device.Op, p *peaks, lanes int, seconds float64) opRow {
 	kind := bench.Kind(op)
 	r := opRow{Op: kind.Op, Dir: kind.Dir, Shape: shapeOf(l, op), Seconds: seconds, FLOP: float64(lanes) * float64(l.OpFLOPs(op)), Bound: "products"}
 	for _, v := range traffic(op) {
@@ -140,7 +140,7 @@ func (s *session) row(l *device.OpList, op device.Op, p *peaks, lanes int, secon
 }
 
 // bytes is the size of a value: the device keeps vectors in float32.
-func (s *session) bytes(v device.Shape) int64 {
+func (s *testbed) bytes(v device.Shape) int64 {
 	if s.precision == cuda.Float32 || v.H*v.W == 1 {
 		return 4 * int64(v.Len())
 	}

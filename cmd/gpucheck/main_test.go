@@ -71,7 +71,7 @@ func TestFlags(t *testing.T) {
 // text.
 func TestNoNumbers(t *testing.T) {
 	a := agreement{Error: math.NaN()}
-	r := check{"step", func(*session) (any, string, error) {
+	r := check{"step", func(*testbed) (any, string, error) {
 		return a, a.String(), errors.New("the sum is not the processor's")
 	}}.do(nil)
 	if r.Error != "the sum is not the processor's" || r.Text != a.String() {
@@ -80,7 +80,7 @@ func TestNoNumbers(t *testing.T) {
 	if _, err := json.Marshal(r); err != nil {
 		t.Error(err)
 	}
-	if r = (check{"speed", func(*session) (any, string, error) { return a, "", nil }}).do(nil); !strings.Contains(r.Error, "NaN") {
+	if r = (check{"speed", func(*testbed) (any, string, error) { return a, "", nil }}).do(nil); !strings.Contains(r.Error, "NaN") {
 		t.Errorf("%+v passes", r)
 	}
 }

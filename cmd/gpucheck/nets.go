@@ -92,7 +92,7 @@ type trained struct {
 	time        [][]float32
 }
 
-func (s *session) trained(n net) (*trained, error) {
+func (s *testbed) trained(n net) (*trained, error) {
 	if t := s.made[n.name]; t != nil {
 		return t, nil
 	}

@@ -19,7 +19,7 @@ type peaks struct {
 }
 
 // measuredPeaks are measured once in a process.
-func (s *session) measuredPeaks() (*peaks, error) {
+func (s *testbed) measuredPeaks() (*peaks, error) {
 	if s.peaks != nil {
 		return s.peaks, nil
 	}
@@ -52,15 +52,15 @@ func (s *session) measuredPeaks() (*peaks, error) {
 
 // bare launches kernels without a device around them.
 type bare struct {
-	*session
+	*testbed
 	module driver.Module
 	stream driver.Stream
 	events [2]driver.Event
 	memory []driver.Address
 }
 
-func newBare(s *session) (b *bare, err error) {
-	b = &bare{session: s}
+func newBare(s *testbed) (b *bare, err error) {
+	b = &bare{testbed: s}
 	image, err := kernels.Image(s.gpu.Major, s.gpu.Minor)
 	if err != nil {
 		return nil, err

@@ -43,7 +43,7 @@ func serve(o *options, out io.Writer) error {
 		return fmt.Errorf("--child is not for people")
 	}
 	checks := stages[at].checks(o)
-	s, err := newSession(o)
+	s, err := newTestbed(o)
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ var errNotRun = errors.New("not run")
 
 // do runs a check. JSON has no NaN, which a GPU that computes wrongly gives: such figures
 // fail the check and are left out.
-func (c check) do(s *session) outcome {
+func (c check) do(s *testbed) outcome {
 	began := time.Now()
 	figures, text, failure := c.run(s)
 	r := outcome{Check: c.name, Seconds: time.Since(began).Seconds(), Text: text}

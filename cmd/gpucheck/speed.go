@@ -56,7 +56,7 @@ func speedChecks(o *options) []check {
 	for _, lanes := range batches {
 		for _, n := range o.nets() {
 			for _, work := range works {
-				checks = append(checks, check{fmt.Sprintf("%s %s %d", n.name, work, lanes), func(s *session) (any, string, error) {
+				checks = append(checks, check{fmt.Sprintf("%s %s %d", n.name, work, lanes), func(s *testbed) (any, string, error) {
 					v, err := s.measure(n, work, lanes)
 					if tooLarge(err) {
 						return nil, fmt.Sprintf("%s %s: micro-batches of %d do not fit the GPU's memory", n.name, work, lanes), nil
@@ -78,7 +78,7 @@ func tooLarge(err error) bool {
 	return errors.As(err, &e) && e.Code == outOfMemory
 }
 
-func (s *session) measure(n net, work string, lanes int) (*speed, error) {
+func (s *testbed) measure(n net, work string, lanes int) (*speed, error) {
 	j, err := s.job(n, work, lanes)
 	if err != nil {
 		return nil, err
@@ -111,7 +111,7 @@ func (s *session) measure(n net, work string, lanes int) (*speed, error) {
 
 // size warms up and returns how many images a measured step has: a whole step's, unless
 // that takes too long.
-func (s *session) size(j *job, lanes int) (int, error) {
+func (s *testbed) size(j *job, lanes int) (int, error) {
 	least := min(j.whole, streams*lanes)
 	if err := j.step(context.Background(), least); err != nil {
 		return 0, err
@@ -127,7 +127,7 @@ func (s *session) size(j *job, lanes int) (int, error) {
 
 // median takes steps for the time of a measurement and returns the seconds of the median
 // one.
-func (s *session) median(j *job, images int) (float64, int, error) {
+func (s *testbed) median(j *job, images int) (float64, int, error) {
 	var seconds []float64
 	for began := time.Now(); len(seconds) == 0 || time.Since(began).Seconds() < s.seconds; {
 		step := time.Now()

@@ -23,7 +23,7 @@ type stage struct {
 // A check returns its figures for the record, and a text for people that may be empty.
 type check struct {
 	name string
-	run  func(*session) (figures any, text string, err error)
+	run  func(*testbed) (figures any, text string, err error)
 }
 
 // stages are in the order of their value: the time may end before they do.
@@ -36,8 +36,8 @@ var stages = []stage{
 	{"torch", "the same work in PyTorch, where it is installed", 5 * time.Minute, 3 * time.Minute, false, torchChecks},
 }
 
-// session is what the checks of one process share.
-type session struct {
+// testbed is what the checks of one process share.
+type testbed struct {
 	*options
 	table   *driver.Table
 	gpu     driver.GPU
@@ -48,8 +48,8 @@ type session struct {
 	noTorch bool // on this machine
 }
 
-func newSession(o *options) (*session, error) {
-	s := &session{options: o, devices: map[cuda.Options]device.Device{}, made: map[string]*trained{}}
+func newTestbed(o *options) (*testbed, error) {
+	s := &testbed{options: o, devices: map[cuda.Options]device.Device{}, made: map[string]*trained{}}
 	var err error
 	if s.table, err = driver.Open(o.driver); err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func newSession(o *options) (*session, error) {
 	return s, nil
 }
 
-func (s *session) device(p cuda.Precision, lanes int) (device.Device, error) {
+func (s *testbed) device(p cuda.Precision, lanes int) (device.Device, error) {
 	o := cuda.Options{GPU: s.options.gpu, Precision: p, Lanes: lanes}
 	if d, ok := s.devices[o]; ok {
 		return d, nil
@@ -78,7 +78,7 @@ func (s *session) device(p cuda.Precision, lanes int) (device.Device, error) {
 }
 
 // do calls f on a thread on which the GPU's context is the current one.
-func (s *session) do(f func() error) error {
+func (s *testbed) do(f func() error) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	context, err := s.table.Retain(s.options.gpu)
@@ -93,7 +93,7 @@ func (s *session) do(f func() error) error {
 
 // alive tells whether the GPU still takes work: a kernel that fails spoils it for its
 // process.
-func (s *session) alive() bool {
+func (s *testbed) alive() bool {
 	return s.do(func() error {
 		stream, err := s.table.NewStream()
 		if err != nil {
@@ -122,7 +122,7 @@ type found struct {
 }
 
 func findChecks(*options) []check {
-	return []check{{"GPU", func(s *session) (any, string, error) {
+	return []check{{"GPU", func(s *testbed) (any, string, error) {
 		g := s.gpu
 		f := found{
 			Library: s.table.Path, CUDA: fmt.Sprintf("%d.%d", s.table.Version/1000, s.table.Version%1000/10),
@@ -134,7 +134,7 @@ func findChecks(*options) []check {
 			return err
 		})
 		return f, f.String(), err
-	}}, {"kernels", func(s *session) (any, string, error) { // the driver takes them
+	}}, {"kernels", func(s *testbed) (any, string, error) { // the driver takes them
 		const lanes = 8 // that all warps of a group compute
 		dev, err := s.device(s.options.precision, lanes)
 		if err != nil {

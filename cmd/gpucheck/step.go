@@ -37,7 +37,7 @@ func stepChecks(o *options) []check {
 	}
 	var checks []check
 	for _, p := range []cuda.Precision{cuda.Float32, cuda.BFloat16} {
-		checks = append(checks, check{string(p) + " against the processor", func(s *session) (any, string, error) {
+		checks = append(checks, check{string(p) + " against the processor", func(s *testbed) (any, string, error) {
 			want, err := s.sum(n, cpu.New(), 1, ids(examples))
 			if err != nil {
 				return nil, "", err
@@ -51,7 +51,7 @@ func stepChecks(o *options) []check {
 				err = fmt.Errorf("the sum is not the processor's: the relative error may be %g", mostError[p])
 			}
 			return a, fmt.Sprintf("%s: %v", p, a), err
-		}}, check{string(p) + " the same bits", func(s *session) (any, string, error) {
+		}}, check{string(p) + " the same bits", func(s *testbed) (any, string, error) {
 			all := ids(examples)
 			want, err := s.sumOnGPU(n, p, lanes, 1, all)
 			if err != nil {
@@ -86,7 +86,7 @@ func ids(n int) []uint32 {
 	return v
 }
 
-func (s *session) sumOnGPU(n net, p cuda.Precision, lanes, streams int, ids []uint32) ([]int32, error) {
+func (s *testbed) sumOnGPU(n net, p cuda.Precision, lanes, streams int, ids []uint32) ([]int32, error) {
 	dev, err := s.device(p, lanes)
 	if err != nil {
 		return nil, err
@@ -95,7 +95,7 @@ func (s *session) sumOnGPU(n net, p cuda.Precision, lanes, streams int, ids []ui
 }
 
 // sum is what a worker sends: the sum of the examples' clipped gradients, as integers.
-func (s *session) sum(n net, dev device.Device, streams int, ids []uint32) ([]int32, error) {
+func (s *testbed) sum(n net, dev device.Device, streams int, ids []uint32) ([]int32, error) {
 	t, err := s.trained(n)
 	if err != nil {
 		return nil, err

@@ -38,7 +38,7 @@ func torchChecks(o *options) []check {
 			if n.name == "demo" {
 				continue // as mnist
 			}
-			checks = append(checks, check{n.name + " " + work, func(s *session) (any, string, error) {
+			checks = append(checks, check{n.name + " " + work, func(s *testbed) (any, string, error) {
 				if s.noTorch {
 					return nil, "", errNotRun
 				}
@@ -59,7 +59,7 @@ func torchChecks(o *options) []check {
 	return checks
 }
 
-func (s *session) compare(n net, work string, lanes int) (*comparison, error) {
+func (s *testbed) compare(n net, work string, lanes int) (*comparison, error) {
 	t, err := s.trained(n)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ type torchTask struct {
 	Seconds     float64      `json:"seconds,omitempty"`
 }
 
-func (s *session) startTorch() error {
+func (s *testbed) startTorch() error {
 	folder, err := os.MkdirTemp("", "gpucheck")
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func (s *session) startTorch() error {
 }
 
 // ask ends a process that fails, so that the next check starts another.
-func (s *session) ask(task torchTask, answer any) error {
+func (s *testbed) ask(task torchTask, answer any) error {
 	err := s.torch.ask(task, answer)
 	if err != nil {
 		s.torch.end()

@@ -60,7 +60,7 @@ assert "compiled" not in done, "fine-tuning is compiled because sampling was"
 // TestWithoutTorch: what was not compared has not passed.
 func TestWithoutTorch(t *testing.T) {
 	o := &options{small: true, python: filepath.Join(t.TempDir(), "none")}
-	s := &session{options: o}
+	s := &testbed{options: o}
 	for _, c := range torchChecks(o) {
 		if r := c.do(s); !r.NotRun || r.Error != "" {
 			t.Errorf("%+v", r)
@@ -79,7 +79,7 @@ echo too little memory >&2
 		t.Fatal(err)
 	}
 	o := &options{small: true, python: python}
-	s := &session{options: o, made: map[string]*trained{}}
+	s := &testbed{options: o, made: map[string]*trained{}}
 	for _, c := range torchChecks(o)[:2] {
 		if _, _, err := c.run(s); err == nil || !strings.HasSuffix(err.Error(), "too little memory") {
 			t.Errorf("%s: %v", c.name, err)

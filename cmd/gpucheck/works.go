@@ -66,7 +66,7 @@ func (s *keptStream) Run() error {
 }
 
 // job prepares a work of a net on the GPU that is checked.
-func (s *session) job(n net, work string, lanes int) (*job, error) {
+func (s *testbed) job(n net, work string, lanes int) (*job, error) {
 	t, err := s.trained(n)
 	if err != nil {
 		return nil, err

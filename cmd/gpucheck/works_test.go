@@ -11,7 +11,7 @@ import (
 // TestOpsAreTimedOnNumbers: the stream whose ops are timed has worked, also where a step
 // needs fewer than there are.
 func TestOpsAreTimedOnNumbers(t *testing.T) {
-	s := &session{options: &options{}, made: map[string]*trained{}}
+	s := &testbed{options: &options{}, made: map[string]*trained{}}
 	n, err := s.trained(tiny())
 	if err != nil {
 		t.Fatal(err)

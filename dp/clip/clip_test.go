@@ -264,7 +264,7 @@ func TestWithinIsExact(t *testing.T) {
 	})
 }
 
-// Invariant 4 as a property of the real path: whatever the gradient, what comes
+// The sensitivity as a property of the real path: whatever the gradient, what comes
 // out has norm at most Delta.
 func TestSensitivity(t *testing.T) {
 	mechanisms := []plan.Mechanism{mechanism(t, 20, 1), withSide(t, 20, 1)}

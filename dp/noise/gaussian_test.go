@@ -105,7 +105,7 @@ func varianceFits(values []int32, sigma float64) bool {
 	return x > d.Quantile(5e-7) && x < d.Quantile(1-5e-7)
 }
 
-// Invariant 1's measure: a thousand draws tell the right σ from 2/3 and 3/2 of
+// A thousand draws tell the right σ from 2/3 and 3/2 of
 // it, at any size of σ.
 func TestVarianceRejectsTwoThirdsAndThreeHalves(t *testing.T) {
 	for _, sigma := range []int64{1, 100, 1_000_000, 200_000_000} {

@@ -90,7 +90,7 @@ func TestAddNoise(t *testing.T) {
 	}
 }
 
-// Invariants 1 and 3: a sum, a receipt and a source serve once, in whatever
+// A sum, a receipt and a source serve once, in whatever
 // combination they come again, and all copies of one are one.
 func TestEachServesOnce(t *testing.T) {
 	m := mechanism(t, 10)
@@ -199,7 +199,7 @@ func TestNewExactSumRefuses(t *testing.T) {
 	}
 }
 
-// Invariant 5: neither an exact sum nor a source can be printed, logged or
+// Neither an exact sum nor a source can be printed, logged or
 // encoded, alone or inside something else.
 func TestNothingUnnoisedIsPrintedOrEncoded(t *testing.T) {
 	m := mechanism(t, 4)
@@ -263,7 +263,7 @@ func TestNothingUnnoisedIsPrintedOrEncoded(t *testing.T) {
 	}
 }
 
-// Invariant 7's part: coordinate i's noise is a function of the key, on any
+// Coordinate i's noise is a function of the key, on any
 // number of goroutines and for any length.
 func TestFillDoesNotDependOnGoroutines(t *testing.T) {
 	const n = 5*chunk + 123

@@ -73,7 +73,7 @@ func takes(s *Sampler, id uint32) bool {
 	return s.mechanism.Everyone || s.Coin(id) < s.mechanism.QThreshold
 }
 
-// Invariant 3: the sample is a function of secret, run, phase, step, nonce and
+// The sample is a function of secret, run, phase, step, nonce and
 // id. Asking twice, in another order, or for a larger data set changes nobody's
 // coin; changing any of them gives another sample.
 func TestSampleDependsOnThePlanAlone(t *testing.T) {
@@ -207,7 +207,7 @@ func poissonSampled(sizes []float64, n, q float64) error {
 	return nil
 }
 
-// Invariant 3 and the sampling that the accountant assumes: Poisson, with
+// The sampling is what the accountant assumes: Poisson, with
 // pairwise independent coins. The test rejects a rate wrong by 1 %, and a
 // batch of fixed size.
 func TestPoissonSampling(t *testing.T) {
