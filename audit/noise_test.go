@@ -64,6 +64,7 @@ func failed(rows []Row) string {
 }
 
 func TestNoisePasses(t *testing.T) {
+	t.Parallel()
 	rows := mustJudge(t, smallNoiseTest(crewSize{workers: 1}, crewSize{workers: 2}, crewSize{workers: 3, kill: true}))
 	if f := failed(rows); f != "" {
 		t.Error(f)

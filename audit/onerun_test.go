@@ -61,6 +61,7 @@ func TestOneRunReferences(t *testing.T) {
 // Randomized response at ε keeps its coins with probability exp(ε)/(1+exp(ε)):
 // the bound exceeds ε in at most the stated share of runs, and comes near it.
 func TestOneRunBoundOfRandomizedResponse(t *testing.T) {
+	t.Parallel()
 	const n, epsilon, alarm = 1000, 1.0, 0.01
 	right := 1 / (1 + math.Exp(-epsilon))
 	over, mean := 0.0, 0.0

@@ -22,6 +22,7 @@ func fullBatch() worldsTest {
 }
 
 func TestWorldsPass(t *testing.T) {
+	t.Parallel()
 	rows, err := fullBatch().run(t.Context())
 	if err != nil || len(rows) != 1 {
 		t.Fatal(rows, err)
@@ -201,6 +202,7 @@ func failure(w worldsTest, claim, hit, miss float64) float64 {
 // number of trials is what this asks for: with half of them the whole tests are
 // found wanting.
 func TestPower(t *testing.T) {
+	t.Parallel()
 	tests := map[string]worldsTest{"small": fullBatch(), "small, subsampled": subsampled()}
 	for _, quick := range []bool{false, true} {
 		for _, w := range worldsTests(quick) {

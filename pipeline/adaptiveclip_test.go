@@ -71,6 +71,7 @@ func TestAdaptiveClipFindsTheQuantile(t *testing.T) {
 // within 0.15, some five times what noise and the drawing of the examples move it by as
 // above.
 func TestAdaptiveClipIgnoresAbsentUnits(t *testing.T) {
+	t.Parallel()
 	const quantile, want = 0.2, -0.8416
 	if got := adapt(t, newAdaptiveClip(adaptiveConfig(quantile, 0.2), nil), 3000, 700, 400); math.Abs(got-want) > 0.15 {
 		t.Errorf("log C comes to %v, want %v", got, want)
@@ -180,6 +181,7 @@ func TestAdaptiveClipCorrectsForItsNoise(t *testing.T) {
 
 // A dp-adam whose norm never moves takes the steps of one whose norm is fixed.
 func TestAdaptiveNormThatStaysChangesNoStep(t *testing.T) {
+	t.Parallel()
 	weights := func(adaptive string) []float32 {
 		l := newLearner(t, "batch: 16", everyone, "clip: 0.1,", "clip: 0.1, optimizer: dp-adam, "+adaptive)
 		if l.adaptive != nil {

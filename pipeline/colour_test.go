@@ -15,6 +15,7 @@ import (
 // TestPrototypesOfColourImages: a base of RGB images takes prototypes of three
 // channels, and a run's shared files hold them and draw its own images.
 func TestPrototypesOfColourImages(t *testing.T) {
+	t.Parallel()
 	base := untrained(t, fmt.Sprintf(tinyPretrainConfig, true), channeledImages(t, 3, 30, 1))
 	if base.Config.InChannels != 6 || base.Config.OutChannels != 3 {
 		t.Fatalf("the network has %d channels in and %d out", base.Config.InChannels, base.Config.OutChannels)

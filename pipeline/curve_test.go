@@ -27,8 +27,9 @@ func sideMechanism(t *testing.T) plan.Mechanism {
 // norms of the gradient, noise included; absent is absentShare.
 func releasedSum(r *rand.Rand, m plan.Mechanism, losses, norms []float64, absent float64) []int32 {
 	sum := make([]int32, m.Dim)
+	rate := m.SampleRate()
 	for i, loss := range losses {
-		if r.Float64() < m.SampleRate() {
+		if r.Float64() < rate {
 			v, _ := clip.Contribution([]float32{float32(norms[i])}, 1, loss, m)
 			v[m.ClipCoordinate()] += clip.Indicator(false, absent, m)
 			for j, x := range v {

@@ -59,6 +59,7 @@ func pictureFolder(t *testing.T, dir string, h, w, each int, classes ...string) 
 // file as the coordinator does, transform included. What it says of a file that
 // broke meanwhile names no file: its words go into a log and over the network.
 func TestWorkersReadFolders(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t, "kind: idx", "kind: folder, transform: {resize: [6, 8], pad: [8, 8]}, units: people.csv", "nominal_size: 60", "nominal_size: 12", "batch: 16", "batch: 12")
 	r.opts.Data = t.TempDir()
 	paths := pictureFolder(t, r.opts.Data, 12, 16, 8, "a", "b", "c")
@@ -126,6 +127,7 @@ func jobOnFolder(t *testing.T, r *run) []byte {
 // by its number: an image with two numbers could be in two workers' shares of one step, and
 // add twice what the noise is made for.
 func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t, "kind: idx", "kind: folder", "nominal_size: 60", "nominal_size: 24", "batch: 16", "batch: 24")
 	r.opts.Data = t.TempDir()
 	paths := pictureFolder(t, r.opts.Data, 8, 8, 8, "a", "b", "c")
@@ -169,7 +171,7 @@ func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
 // TestWorkersUseTheCoordinatorsSchedule: the weights of a base are not all that a gradient
 // depends on. A worker whose folder has another noise schedule beside them is refused.
 func TestWorkersUseTheCoordinatorsSchedule(t *testing.T) {
-	r := tinyRun(t, "name: tiny", "name: schedule", "batch: 16", everyone)
+	r := tinyRun(t, "batch: 16", everyone)
 	r.opts.Data, r.units = t.TempDir(), dataset.EachImage(r.train.Len())
 	job, err := r.job()
 	if err != nil {
@@ -198,6 +200,7 @@ func TestWorkersUseTheCoordinatorsSchedule(t *testing.T) {
 // TestWorkersReadTheFolderOfTheRunsDomain: one that has the images of several data domains
 // takes those of the run's, wherever the job says that they are.
 func TestWorkersReadTheFolderOfTheRunsDomain(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t, "kind: idx", "kind: folder", "nominal_size: 60", "nominal_size: 24", "batch: 16", "batch: 7") // known to no other test, whose base is gone
 	here, other := t.TempDir(), t.TempDir()
 	r.opts.Data = here
@@ -261,6 +264,7 @@ func TestWorkersOutliveTheirLeader(t *testing.T) {
 // private images. A run that declares its own public would train on those, and tell of them,
 // as if anybody might know them.
 func TestPublicRunsDoNotReadPrivateFolders(t *testing.T) {
+	t.Parallel()
 	for _, public := range []bool{true, false} {
 		r := tinyRun(t, "kind: idx", "kind: folder", "nominal_size: 60", "nominal_size: 24", "batch: 16", "batch: 8") // known to no other test, whose base is gone
 		if r.spec.Data.Public = public; public {
@@ -341,6 +345,7 @@ func TestFingerprintsHaveAKey(t *testing.T) {
 
 // TestWorkersReadArchives: an archive stands in the place of its folder on every machine.
 func TestWorkersReadArchives(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t, "kind: idx", "kind: folder, transform: {resize: [8, 8]}", "nominal_size: 60", "nominal_size: 12", "batch: 16", "batch: 12")
 	folder := t.TempDir()
 	pictureFolder(t, folder, 12, 16, 8, "a", "b", "c")

@@ -212,6 +212,7 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 // Images of 16 bits, or transparent ones, get a window and a background that tell nothing of
 // them, and can be opened with these. One such image among others does not decide.
 func TestDraftOfDeepAndTransparentImages(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	write := func(name string, m image.Image) {
 		t.Helper()
@@ -373,6 +374,7 @@ func TestALargeAdapterGetsALargerBatch(t *testing.T) {
 }
 
 func TestDraftRefuses(t *testing.T) {
+	t.Parallel()
 	many := filepath.Join(t.TempDir(), "many")
 	for i := range 40 {
 		writePNG(t, filepath.Join(many, fmt.Sprintf("%d%s", i, strings.Repeat("x", 200)), "1.png"), 4, 4, false, 0)

@@ -16,6 +16,7 @@ import (
 // run on an unconditional base: it gets a class embedding of the run's own, and
 // the report says that there are no public classes.
 func TestARunOnABaseMadeElsewhere(t *testing.T) {
+	t.Parallel()
 	data := t.TempDir()
 	for i, split := range []dataset.Split{dataset.Train, dataset.Test} {
 		s := draws.New(draws.SeedKey(uint64(i), "elsewhere")).Stream(0, 0, draws.Noise)

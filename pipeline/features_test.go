@@ -30,6 +30,7 @@ func tinyFeatures(t testing.TB, dir string) (path string) {
 // TestFeaturesOfARun: a run's distance is that of its synthetic images; training
 // images in their place are exactly as far as the report says of real ones.
 func TestFeaturesOfARun(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t, "batch: 16", everyone)
 	var err error
 	r.features, err = loadFeatures(tinyFeatures(t, t.TempDir()), r.base)
@@ -88,6 +89,7 @@ func TestFeaturesThatDoNotFitAreRefused(t *testing.T) {
 
 // Features that cannot work end a run before its ledger knows it.
 func TestFeaturesAreTriedBeforeTheFirstCharge(t *testing.T) {
+	t.Parallel()
 	good := tinyFeatures(t, t.TempDir())
 	content, err := os.ReadFile(good)
 	must(t, err)

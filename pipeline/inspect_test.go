@@ -20,6 +20,7 @@ import (
 )
 
 func TestInspect(t *testing.T) {
+	t.Parallel()
 	for name, write := range writers {
 		t.Run(name, func(t *testing.T) {
 			want := write(t, t.TempDir())
@@ -63,6 +64,7 @@ func forms(secret []byte) []string {
 // Every file that is cut in the middle, where the format can tell, is refused
 // in one sentence with its path.
 func TestInspectFindsTruncation(t *testing.T) {
+	t.Parallel()
 	cannotTell := map[string]bool{ // text that may end anywhere, and what is not read
 		"run config": true, "pre-training config": true, "metrics": true, "events": true, "log": true, "statement text": true,
 		"run secret": true, "site key": true, "image tags": true, "kept images": true, "run lock": true, "stage mark": true, "state's log": true,

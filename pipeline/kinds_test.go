@@ -162,6 +162,7 @@ func TestARunGoesOnOnAnotherKind(t *testing.T) {
 // TestARunGoesOnWithOtherContributions than it was begun with, and says so once. No worker adds its
 // own to those of another version.
 func TestARunGoesOnWithOtherContributions(t *testing.T) {
+	t.Parallel()
 	opts := RunOptions{Out: filepath.Join(t.TempDir(), "run"), Data: t.TempDir(), State: t.TempDir()}
 	must(t, dataset.WriteIdx(opts.Data, dataset.Train, tinyImages(t, 60, 2)))
 	_, err := statedir.RegisterDomain(opts.State, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})

@@ -13,6 +13,7 @@ import (
 // TestPlainRunOnABaseWithAPrototypeChannel: plain DP-LoDA leaves the channel
 // empty; the section prototypes is a choice, not a need.
 func TestPlainRunOnABaseWithAPrototypeChannel(t *testing.T) {
+	t.Parallel()
 	spec, err := DemoSpec()
 	if err != nil {
 		t.Fatal(err)

@@ -23,6 +23,7 @@ import (
 // Everything that may be charged, reserves included, costs at most the budget
 // and nearly all of it.
 func TestResolveSpendsTheBudgetAndNoMore(t *testing.T) {
+	t.Parallel()
 	for name, changes := range map[string][]string{
 		"with prototypes":    nil,
 		"without prototypes": {"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", ""},
@@ -60,6 +61,7 @@ func TestResolveSpendsTheBudgetAndNoMore(t *testing.T) {
 }
 
 func TestResolveRefuses(t *testing.T) {
+	t.Parallel()
 	plain := tinyBase(t, false)
 	for name, tc := range map[string]struct {
 		change func(*config.RunSpec)
@@ -107,6 +109,7 @@ func TestSpentIsWhatWasCharged(t *testing.T) {
 
 // How the work is done changes neither the noise nor its price.
 func TestWorkersChangeNoMechanism(t *testing.T) {
+	t.Parallel()
 	var want []plan.Mechanism
 	for _, w := range []config.Workers{
 		{Count: 1, Min: 1, MicroBatch: 16}, {Count: 8, Min: 2, MicroBatch: 16, Processes: true}, {Count: 3, Min: 1, Threads: 4, MicroBatch: 1},
@@ -129,6 +132,7 @@ func TestWorkersChangeNoMechanism(t *testing.T) {
 // A budget for data sets of which one unit is exchanged needs more
 // noise, up to twice, and dry runs say for which it is.
 func TestReplaceOneNeedsMoreNoise(t *testing.T) {
+	t.Parallel()
 	noise := map[string]float64{}
 	for _, adjacency := range []string{config.AddRemove, config.ReplaceOne} {
 		spec := tinySpec(t, "prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", "")
@@ -170,6 +174,7 @@ func TestClassifiersThatCannotBeAreRefused(t *testing.T) {
 // TestTheMostImagesFitAnArchive: what a cluster's job hands over of the most images that it
 // accepts, which no PNG makes smaller, is no larger than a file may be.
 func TestTheMostImagesFitAnArchive(t *testing.T) {
+	t.Parallel()
 	const n = 200
 	r, err := resolve(tinySpec(t))
 	must(t, err)

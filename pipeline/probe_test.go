@@ -32,6 +32,7 @@ func (e *faultyExecutable) SetTrainable(flat []float32) error {
 }
 
 func TestProbe(t *testing.T) {
+	t.Parallel()
 	drift := float32(0)
 	for _, tc := range []struct {
 		name, want string
@@ -71,6 +72,7 @@ func TestProbe(t *testing.T) {
 
 // Every kind of adapter that a config may choose trains all that it names.
 func TestProbePassesEveryAdapter(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"lora, rank: 2, alpha: 1", "full", "none, targets: []", "loda, rank: 1, alpha: 1, nonlinearity: relu"} {
 		r := tinyRun(t, "loda, rank: 2, alpha: 2", kind, "batch: 16", everyone)
 		if err := r.probe(context.Background()); err != nil {

@@ -21,6 +21,7 @@ import (
 // A run that no ledger admitted leaves its folder to the config that its refusal asks
 // for; one that was admitted does not. (Each spec here has its own copy of the base.)
 func TestARefusedRunLeavesItsFolder(t *testing.T) {
+	t.Parallel()
 	state, data, out := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "run")
 	must(t, dataset.WriteIdx(data, dataset.Train, tinyImages(t, 60, 2)))
 	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: 6, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
@@ -71,6 +72,7 @@ func (o *stopped) Stage(name string) {
 
 // A run goes on where its base and its images lie elsewhere than it began, but not with others.
 func TestAMovedRunGoesOn(t *testing.T) {
+	t.Parallel()
 	state, out := t.TempDir(), filepath.Join(t.TempDir(), "run")
 	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
 	must(t, err)
@@ -127,6 +129,7 @@ func TestOverlookedScheduler(t *testing.T) {
 // The next run may begin its private steps while this one draws its images. It made this one's
 // report fail.
 func TestTheNextRunHasTheStateFolder(t *testing.T) {
+	t.Parallel()
 	state, data := t.TempDir(), t.TempDir()
 	must(t, dataset.WriteIdx(data, dataset.Train, tinyImages(t, 60, 2)))
 	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
@@ -139,6 +142,7 @@ func TestTheNextRunHasTheStateFolder(t *testing.T) {
 
 // Held-out images of another size were noticed after all training.
 func TestHeldOutImagesOfAnotherSize(t *testing.T) {
+	t.Parallel()
 	data := t.TempDir()
 	must(t, dataset.WriteIdx(data, dataset.Train, tinyImages(t, 60, 2)))
 	other, err := dataset.NewMemory(1, 8, 10, []string{"a", "b", "c"}, make([]uint8, 3*80), []uint16{0, 1, 2})
@@ -155,6 +159,7 @@ func TestHeldOutImagesOfAnotherSize(t *testing.T) {
 // before its domain's budget is reserved. Such a run ended at some step, which depended on the
 // size of the sample, after all that it had spent.
 func TestFarMoreImagesThanDeclared(t *testing.T) {
+	t.Parallel()
 	state := t.TempDir()
 	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: 100, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
 	must(t, err)

@@ -143,6 +143,7 @@ func TestTimesOfWaitingForWorkersAreNotMeasured(t *testing.T) {
 // The statement of a run on a base that private images are in, as 'dploda export --format
 // diffusers' makes it, names the runs on them: their ε is spent, too.
 func TestStatementNamesEarlierRuns(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t)
 	var err error
 	r.folder, err = rundir.New(filepath.Join(t.TempDir(), "run"))
@@ -181,6 +182,7 @@ func TestTestSeedNeedsPublicData(t *testing.T) {
 // A run in test mode has a throw-away ledger, which knows no image. It is refused all the
 // same where the site knows one of its images as private, whatever the config declares.
 func TestTestModeRefusesPrivateImages(t *testing.T) {
+	t.Parallel()
 	folder, state, seed := t.TempDir(), t.TempDir(), uint64(1)
 	images := tinyImages(t, 60, 2)
 	store, err := tags.Open(state, 0)
@@ -263,6 +265,7 @@ func TestWhatIsToBlameForNoise(t *testing.T) {
 // A run whose network predicts no numbers any more ends with a report all the same: its budget
 // is spent, and its owner is to know why.
 func TestADivergedRunHasAReport(t *testing.T) {
+	t.Parallel()
 	data, seed := t.TempDir(), uint64(1)
 	must(t, dataset.WriteIdx(data, dataset.Train, tinyImages(t, 60, 2)))
 	must(t, dataset.WriteIdx(data, dataset.Test, tinyImages(t, 9, 3)))

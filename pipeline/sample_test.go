@@ -49,6 +49,7 @@ const inAPart = 256
 // TestSampleIsTheRunsOwn: from the shared files alone come the images that the
 // run itself draws, whatever the threads, and another seed gives others.
 func TestSampleIsTheRunsOwn(t *testing.T) {
+	t.Parallel()
 	share, r, m := tinyShare(t)
 	const n = inAPart + 20 // more than a part
 	own, err := r.generator(m.adapter, m.centers).Sample(context.Background(), n)

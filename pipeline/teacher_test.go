@@ -76,6 +76,7 @@ func fileOf(t *testing.T, path ...string) []byte {
 // The rule hands out public images that are like the private ones, with their credit, and no
 // others. Either way the teacher is the same, and 'sample' gives the run's own file.
 func TestATeacherChoosesPublicImagesIfAlike(t *testing.T) {
+	t.Parallel()
 	var teachers [][]byte
 	for public, credit := range map[*dataset.Memory]*results.PublicImages{
 		barred(t, 45, 4):     {Images: 120, Unchanged: 45, Classes: []string{"a", "b", "c"}, Source: "<drawn>", Licence: "CC0"},
@@ -144,6 +145,7 @@ func (o inTheTeacher) Progress(p watch.Progress) {
 }
 
 func TestATeacherGoesOnWithOtherWorkers(t *testing.T) {
+	t.Parallel()
 	spec, opts := taught(t, barred(t, 45, 4))
 	spec.Evaluate.Classifiers = nil
 	_, err := Run(t.Context(), spec, opts, nil)
@@ -165,6 +167,7 @@ func TestATeacherGoesOnWithOtherWorkers(t *testing.T) {
 }
 
 func TestATeacherIsChargedLikeAnyPhase(t *testing.T) {
+	t.Parallel()
 	spec, opts := taught(t, barred(t, 45, 4))
 	opts.TestSeed, spec.Evaluate.Baselines = nil, false
 	report, err := Run(t.Context(), spec, opts, nil)
@@ -183,6 +186,7 @@ func TestATeacherIsChargedLikeAnyPhase(t *testing.T) {
 }
 
 func TestTeachersAreRefusedBeforeAnyCharge(t *testing.T) {
+	t.Parallel()
 	public := barred(t, 45, 4)
 	for want, spoil := range map[string]func(*config.RunSpec, RunOptions){
 		"the teacher alone costs 9": func(s *config.RunSpec, _ RunOptions) { s.Teacher.Epsilon = 9 },

@@ -118,29 +118,10 @@ func tinySpec(t testing.TB, changes ...string) *config.RunSpec {
 // everyone makes each step take all examples, which is calibrated in no time.
 const everyone = "batch: 60"
 
-var tinyResolved struct {
-	sync.Mutex
-	known map[string]*resolved
-}
-
-// tinyRun is a run as far as its stages need no folder. Its base is shared.
+// tinyRun is a run as far as its stages need no folder.
 func tinyRun(t testing.TB, changes ...string) *run {
 	t.Helper()
-	tinyResolved.Lock()
-	defer tinyResolved.Unlock()
-	key := strings.Join(changes, "\n")
-	known := tinyResolved.known[key]
-	if known == nil {
-		var err error
-		if known, err = resolve(tinySpec(t, changes...)); err != nil {
-			t.Fatal(err)
-		}
-		if tinyResolved.known == nil {
-			tinyResolved.known = map[string]*resolved{}
-		}
-		tinyResolved.known[key] = known
-	}
-	own, spec := *known, *known.spec
-	own.spec = &spec
-	return &run{resolved: &own, dev: choice.Current(), train: tinyImages(t, 60, 2), obs: watch.Quiet{}}
+	r, err := resolve(tinySpec(t, changes...))
+	must(t, err)
+	return &run{resolved: r, dev: choice.Current(), train: tinyImages(t, 60, 2), obs: watch.Quiet{}}
 }

@@ -19,6 +19,7 @@ import (
 // same images otherwise: else a person could take part in two workers' shares as two
 // units.
 func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
+	t.Parallel()
 	r := tinyRun(t, "batch: 16", "batch: 12", "nominal_size: 60", "nominal_size: 12, units: people.csv")
 	if r.unit() != unitGroup || tinyRun(t).unit() != unitImage {
 		t.Errorf("a run with a unit file protects the unit %s, one without %s", r.unit(), tinyRun(t).unit())

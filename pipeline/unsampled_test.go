@@ -13,6 +13,7 @@ import (
 // sums of its steps. A count, a mean or a setting that is taken from all of them makes another
 // run. With this seed no step of two images samples the last one, and each of everybody does.
 func TestAnImageThatNoStepSamplesLeavesNoTrace(t *testing.T) {
+	t.Parallel()
 	seed := uint64(1)
 	for batch, leavesNone := range map[string]bool{"batch: 2": true, everyone: false} {
 		spec := tinySpec(t, "kind: idx", "kind: idx, public: true", "domain: tiny, ", "", "prototypes:", "#",

@@ -225,7 +225,7 @@ func TestSumsInt32(t *testing.T)   { testSums[int32](t) }
 func TestSumsInt64(t *testing.T)   { testSums[int64](t) }
 func TestSumsFloat32(t *testing.T) { testSums[float32](t) }
 
-// TestSumsWrap holds invariant 4: integer sums wrap at every hop and never
+// TestSumsWrap: integer sums wrap at every hop and never
 // saturate.
 func TestSumsWrap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {

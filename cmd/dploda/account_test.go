@@ -10,6 +10,7 @@ import (
 // Whoever takes the noise multiplier that 'dploda account' prints stays within the ε that it
 // was asked for.
 func TestThePrintedNoiseIsEnough(t *testing.T) {
+	t.Parallel()
 	const q, steps, delta = 0.02, 500, 1e-6
 	for _, target := range []float64{4, 5, 6} { // to the nearest, all three are too small
 		sigma, err := account.Calibrate(target, delta, q, steps, nil, account.AddRemove)

@@ -37,6 +37,7 @@ func TestAudit(t *testing.T) {
 }
 
 func TestAuditRefusesParts(t *testing.T) {
+	t.Parallel()
 	for _, part := range []string{"", "D", "AX"} {
 		if code, _, stderr := run(t, "audit", "--part", part); code != exitUsage || !strings.Contains(stderr, "--part is") {
 			t.Errorf("--part %q: exit code %d, %s", part, code, stderr)

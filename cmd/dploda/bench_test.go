@@ -25,6 +25,7 @@ func measured(t *testing.T, document any, args ...string) {
 }
 
 func TestBenchKernels(t *testing.T) {
+	t.Parallel()
 	var d bench.KernelDocument
 	measured(t, &d, "kernels", "--json", "--seconds", "0.01", "--filter", "^(conv1x1/forward/64@14x14|scale/forward/32@28x28)$")
 	if d.Command != "kernels" || d.Level != kernel.Level() || len(d.Rows) != 2 {
@@ -40,6 +41,7 @@ func TestBenchKernels(t *testing.T) {
 }
 
 func TestBenchStep(t *testing.T) {
+	t.Parallel()
 	if kernel.Level() == "portable" {
 		t.Skip("a step takes minutes on portable kernels")
 	}
@@ -79,6 +81,7 @@ func TestOnlyStrictBenchmarksFailForADoubt(t *testing.T) {
 }
 
 func TestBenchRefusesBadFlags(t *testing.T) {
+	t.Parallel()
 	for _, command := range []string{"kernels", "step"} {
 		refused(t, exitUsage, "--threads is 0; this machine can run 1 to "+strconv.Itoa(runtime.NumCPU())+" at once", "bench", command, "--threads", "0")
 		refused(t, exitUsage, "--seconds is 0; it must be above 0", "bench", command, "--seconds", "0")

@@ -242,6 +242,7 @@ func (f *fakeCluster) only() jobs.Job {
 // TestSubmitAndWait: a job is waited for while the leader dies, and what may be
 // shared of it is fetched.
 func TestSubmitAndWait(t *testing.T) {
+	t.Parallel()
 	f := newFakeCluster(t)
 	out := filepath.Join(t.TempDir(), "out")
 	p := start(t, append([]string{"submit", "testdata/tiny.yaml", "--wait", "--out", out}, f.flags("op")...)...)
@@ -347,6 +348,7 @@ func TestPublicRunsLeaveThePrivateFolderAlone(t *testing.T) {
 }
 
 func TestClusterCommands(t *testing.T) {
+	t.Parallel()
 	f := newFakeCluster(t)
 	code, stdout, stderr := f.run("submit", "testdata/tiny.yaml", "--name", "mine", "--json")
 	var j api.Job
@@ -425,6 +427,7 @@ func TestClusterCommands(t *testing.T) {
 }
 
 func TestClusterCommandsRefuse(t *testing.T) {
+	t.Parallel()
 	f := newFakeCluster(t)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -110,6 +110,7 @@ func modelOf(t *testing.T, out string) model {
 // TestSameBits: whatever disturbs a run, and however it is divided, what it
 // releases are the same bytes; another seed gives others.
 func TestSameBits(t *testing.T) {
+	t.Parallel()
 	golden := t.TempDir()
 	code, stdout, stderr := run(t, tiny(golden, 1)...)
 	if code != 0 || !strings.Contains(stdout, "nothing here is private") {

@@ -14,6 +14,7 @@ import (
 // TestVerifyHoldsTheAdapter: a statement that is right by its ledger says nothing of an
 // adapter that another run made.
 func TestVerifyHoldsTheAdapter(t *testing.T) {
+	t.Parallel()
 	m := domaintest.Ledger(t, ledger.Budget{EpsilonMicro: 2_500_000, DeltaNumerator: 1, DeltaExponent: 5})
 	s, err := privacy.NewStatement(m.View(), domaintest.Run)
 	if err != nil {

@@ -322,12 +322,14 @@ func traces(images dataset.Dataset, i int) [][]byte {
 		if i%width > width-traceLength {
 			continue // in a picture of many images no other row follows
 		}
-		kinds := map[uint8]bool{}
-		for _, p := range pixels[i : i+traceLength] {
-			kinds[p] = true
+		part, kinds := pixels[i:i+traceLength], 0
+		for j, p := range part {
+			if !slices.Contains(part[:j], p) {
+				kinds++
+			}
 		}
-		if len(kinds) > most {
-			best, most = pixels[i:i+traceLength], len(kinds)
+		if kinds > most {
+			best, most = part, kinds
 		}
 	}
 	forms := [][]byte{best}

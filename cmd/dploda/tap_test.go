@@ -5,9 +5,11 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
@@ -170,6 +172,9 @@ func TestTheBusSeesNothingPrivate(t *testing.T) {
 	}
 	if len(heard.released["finetune"]) < 40 || samples < 100 || heard.count < 500 {
 		t.Fatalf("the tap heard %d messages, of %d releases; %d pieces of samples", heard.count, len(heard.released["finetune"]), samples)
+	}
+	if !newSearch(slices.Collect(maps.Values(secrets))).in(heard.messages) { // one pass for all
+		return
 	}
 	for what, secret := range secrets {
 		if bytes.Contains(heard.messages, secret) {

@@ -356,6 +356,7 @@ func TestTerms(t *testing.T) {
 
 // TestOneStoppedReplicaDelaysNobody: one of three hangs for ever.
 func TestOneStoppedReplicaDelaysNobody(t *testing.T) {
+	t.Parallel()
 	g := newGroup(t, 3)
 	lead, slow := g.members[0], g.members[2]
 	stop := make(chan struct{})

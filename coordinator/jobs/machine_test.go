@@ -88,6 +88,7 @@ func draw(t *rapid.T) Entry {
 // of a phase are named), a token's key never changes, and replays and snapshots
 // lead to the same state.
 func TestRandomProposals(t *testing.T) {
+	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
 		m, other := &Machine{}, &Machine{}
 		var all [][]byte
@@ -160,6 +161,7 @@ func TestRemovedReplicasAreBounded(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	m := &Machine{}
 	apply := func(e Entry) error {
 		t.Helper()

@@ -132,6 +132,7 @@ func TestOldJobsAreForgotten(t *testing.T) {
 // A full list forgets its oldest token that was used or has expired, and none that may still be
 // used.
 func TestTokensThatEndedMakeRoom(t *testing.T) {
+	t.Parallel()
 	l := &life{t: t}
 	add := func(name string, now, expires int64) AddToken {
 		return AddToken{Token: named32(name), By: "op", Time: now, Expires: expires}

@@ -154,6 +154,7 @@ func TestHTTPKnowsItsPeers(t *testing.T) {
 // TestAnswers: a coordinator whose process is stopped takes connections, by its kernel, and would
 // go on where it was.
 func TestAnswers(t *testing.T) {
+	t.Parallel()
 	a := newCluster(t)
 	id := a.issue(t, "c1", certs.Coordinator)
 	p := open(t, id, io.Discard)
@@ -222,6 +223,7 @@ func TestRaftIsForCoordinators(t *testing.T) {
 // TestGarbageCostsNothing: strangers that say nothing or nonsense, more than
 // fit, do not keep others out and fill no log.
 func TestGarbageCostsNothing(t *testing.T) {
+	t.Parallel()
 	a := newCluster(t)
 	log := &logBuffer{}
 	p := open(t, a.issue(t, "c1", certs.Coordinator), log)

@@ -64,6 +64,7 @@ func options(dir string, run byte, every int, phases ...plan.Mechanism) coordina
 // more charges after a checkpoint than that one says, also in its next phase, where none of that
 // is whole. Else a ledger restored from it counts too few.
 func TestTheNewestCheckpointBoundsWhatFollowed(t *testing.T) {
+	t.Parallel()
 	m := plan.Mechanism{Phase: "b", QThreshold: 1 << 56, Dim: 3, Delta: 1000, SigmaInt: 1100, ClipNorm: 0.5, Steps: 40, Reserve: 5, Divisor: 4}
 	first := m
 	first.Phase, first.Steps = "a", 6
@@ -140,6 +141,7 @@ func TestTheNewestCheckpointBoundsWhatFollowed(t *testing.T) {
 // TestASiteIsRestoredWithTheRunsWhoseFilesAreGone: what is left when runs are over is enough to
 // restore the ledger from, with all that they spent.
 func TestASiteIsRestoredWithTheRunsWhoseFilesAreGone(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	a := plan.Mechanism{Phase: "a", QThreshold: 1 << 56, Dim: 3, Delta: 1000, SigmaInt: 1100, ClipNorm: 0.5, Steps: 3, Reserve: 5, Divisor: 4}
 	b := a

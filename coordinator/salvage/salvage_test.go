@@ -132,6 +132,7 @@ func (c *cluster) files(phase string) []string {
 }
 
 func TestABundleIsWhole(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.step("b", 0)
 	c.step("b", 1)
@@ -186,6 +187,7 @@ func TestDamagedCheckpointsOfAPretraining(t *testing.T) {
 // A damaged newest checkpoint is passed over, and its name is remembered: more
 // charges may have followed the one before it.
 func TestDamagedOnesArePassedOver(t *testing.T) {
+	t.Parallel()
 	damages := map[string]func(path string) error{
 		"empty":     func(path string) error { return os.WriteFile(path, nil, 0o600) },
 		"cut":       func(path string) error { return os.Truncate(path, 100) },
@@ -346,6 +348,7 @@ func TestALaterPhaseMayHaveBegun(t *testing.T) {
 // Restored: the ledger counts what may be lost, of other runs everything, the
 // checkpoint knows of it, and the secret is new.
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.step("b", 0)
 	c.save("b", 1)

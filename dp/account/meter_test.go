@@ -52,6 +52,7 @@ func TestEpsilonIsOrdered(t *testing.T) {
 // A meter that follows a training gives at every step what Epsilon gives for the
 // events alone, and what was asked before changes nothing.
 func TestMeterIsEpsilon(t *testing.T) {
+	t.Parallel()
 	for _, adjacency := range []Adjacency{AddRemove, ReplaceOne} {
 		m, err := NewMeter(1e-5, adjacency)
 		if err != nil {
@@ -104,6 +105,7 @@ func TestBothDirections(t *testing.T) {
 // Replacing one example at q = 1 is a Gaussian mechanism of twice the
 // sensitivity, and it never costs less than removing one.
 func TestReplaceOne(t *testing.T) {
+	t.Parallel()
 	twice, err := Epsilon([]Event{{1, 2, 3}}, 1e-6, ReplaceOne)
 	if err != nil {
 		t.Fatal(err)

@@ -43,6 +43,7 @@ func TestIntegralEqualsClosedForm(t *testing.T) {
 // log A_α is convex in α and zero at α = 1, and the divergence never decreases
 // in α or q, nor increases in σ: a wrong order would stick out.
 func TestDivergenceIsOrdered(t *testing.T) {
+	t.Parallel()
 	const slack = 1 + 3*inflation
 	rapid.Check(t, func(rt *rapid.T) {
 		q := rapid.Float64Range(1e-6, 1).Draw(rt, "q")
@@ -102,6 +103,7 @@ func looseDivergence(q, sigma, order float64) float64 {
 // With the exact divergence and our orders ε is never higher than that, and never
 // below the truth.
 func TestRDPEpsilonOfReferenceTable(t *testing.T) {
+	t.Parallel()
 	for _, row := range rows(t, "epsilon.csv") {
 		if row["kind"] == "replace_one" {
 			continue
@@ -152,6 +154,7 @@ func replacingTwin(q, sigma, order float64) float64 {
 // The divergence of replacing equals a plain sum, and replacing costs more than
 // removing.
 func TestDivergenceOfReplacing(t *testing.T) {
+	t.Parallel()
 	for _, q := range []float64{0.001, 0.02, 0.5} {
 		for _, sigma := range []float64{0.5, 1, 4} {
 			for _, order := range []float64{1.1, 2, 3.5, 12, 40} {

@@ -25,6 +25,7 @@ import (
 // base, which is not overwritten. Of what is in the folder it removes a checkpoint that a
 // killed process had begun, and nothing of others. Nobody else may train there meanwhile.
 func TestPretrainWritesABase(t *testing.T) {
+	t.Parallel()
 	spec, err := config.ParsePretrain("tiny.yaml", []byte(`
 name: tiny
 data: {kind: drawn-public, public: true, train_images: 40, classes: 4}
@@ -104,6 +105,7 @@ func TestLeftOutImagesAreNamed(t *testing.T) {
 // TestPretrainRefusesPrivateImages: whatever the config declares, images that the site knows
 // as private are trained on with noise or not at all.
 func TestPretrainRefusesPrivateImages(t *testing.T) {
+	t.Parallel()
 	folder, state, images := t.TempDir(), t.TempDir(), tinyImages(t, 30, 1)
 	store, err := tags.Open(state, 0)
 	if err != nil {
@@ -131,6 +133,7 @@ func TestPretrainRefusesPrivateImages(t *testing.T) {
 // TestOtherImagesWhereATrainingGoesOn: no base comes from some images in its first half and
 // from others in its second.
 func TestOtherImagesWhereATrainingGoesOn(t *testing.T) {
+	t.Parallel()
 	spec, err := config.ParsePretrain("tiny.yaml", fmt.Appendf(nil, tinyPretrainConfig, false), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -35,6 +35,7 @@ func knowing(t *testing.T, knowledge string) (spec *config.PretrainSpec, folder 
 // TestABaseGetsItsKnowledge: a pre-training writes the same files that are added to a base
 // later, and the network is that without them.
 func TestABaseGetsItsKnowledge(t *testing.T) {
+	t.Parallel()
 	spec, data := knowing(t, "encoder: "+resnet+", side: 16, images: 7, source: drawn, licence: CC0")
 	whole, bare, copied := filepath.Join(t.TempDir(), "whole"), filepath.Join(t.TempDir(), "bare"), filepath.Join(t.TempDir(), "copied")
 	without := *spec

@@ -39,6 +39,7 @@ func (s stopAfter) Progress(p watch.Progress) {
 // A pre-training that was stopped and goes on, with another number of threads,
 // gives the bits of one that ran through.
 func TestPretrainingResumesBitForBit(t *testing.T) {
+	t.Parallel()
 	for _, prototypes := range []bool{false, true} {
 		whole := tinyPretrainer(t, prototypes, 1)
 		start := slices.Clone(whole.weights)
@@ -117,6 +118,7 @@ func TestSlowStepsAreSaved(t *testing.T) {
 // TestNoPictureIsLeftOut: a training that is stopped after a step and before its picture
 // draws it when it goes on, the last one too.
 func TestNoPictureIsLeftOut(t *testing.T) {
+	t.Parallel()
 	for _, steps := range []int{3, 6} {
 		folder := t.TempDir()
 		ctx, cancel := context.WithCancel(t.Context())

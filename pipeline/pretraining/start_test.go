@@ -114,6 +114,7 @@ func mean(values []float32) (m float64) {
 
 // Both predictions train: the loss on the same examples falls by a tenth.
 func TestBothPredictionsTrain(t *testing.T) {
+	t.Parallel()
 	for _, prediction := range []string{"v", "epsilon"} {
 		p := mustPretrainer(t, "train: {images: 48", "prediction: "+prediction+"\ntrain: {images: 480")
 		before := mean(losses(t, p, 48))
@@ -146,6 +147,7 @@ func (p *pretrainer) savedBase(t testing.TB) string {
 // A training that starts from an unconditional base begins as that base: fresh
 // class rows and a new prototype channel change nothing yet.
 func TestAStartIsWhereTheTrainingBegins(t *testing.T) {
+	t.Parallel()
 	first := mustPretrainer(t, "unet:", "classes: none\nunet:")
 	folder := first.savedBase(t)
 	first.weights = slices.Clone(first.average.Average())
@@ -168,6 +170,7 @@ func TestAStartIsWhereTheTrainingBegins(t *testing.T) {
 // Where the classes are as many, their embedding is taken over; where they are
 // not, every row is the start's row for no label.
 func TestClassRowsOfAStart(t *testing.T) {
+	t.Parallel()
 	first := mustPretrainer(t)
 	folder, table := first.savedBase(t), unet.ClassEmbedding+".weight"
 	start, err := pretrained.Load(folder)
@@ -206,6 +209,7 @@ func TestClassRowsOfAStart(t *testing.T) {
 // A base made elsewhere has no row for "no label". Its classes are kept all the same where they
 // are as many, and "no label" begins as their mean.
 func TestClassRowsOfAStartMadeElsewhere(t *testing.T) {
+	t.Parallel()
 	folder, table := mustPretrainer(t).savedBase(t), unet.ClassEmbedding+".weight"
 	err := errors.Join(os.Remove(filepath.Join(folder, "dploda.json")),
 		os.WriteFile(filepath.Join(folder, "scheduler_config.json"), []byte(`{"prediction_type": "v_prediction", "beta_schedule": "squaredcos_cap_v2"}`), 0o600))
@@ -240,6 +244,7 @@ func TestClassRowsOfAStartMadeElsewhere(t *testing.T) {
 }
 
 func TestStartsThatDoNotFit(t *testing.T) {
+	t.Parallel()
 	folder := mustPretrainer(t).savedBase(t)
 	for _, c := range []struct{ old, new, want string }{
 		{"norm_num_groups: 4", "norm_num_groups: 8", "its unet.norm_num_groups is 4 and the config's 8; they must be the same"},
@@ -357,6 +362,7 @@ func TestGridAt(t *testing.T) {
 
 // Pictures change no weight, and are the same after a stop as without one.
 func TestGridsOnTheWay(t *testing.T) {
+	t.Parallel()
 	for _, prototypes := range []bool{false, true} {
 		with, without := tinyPretrainer(t, prototypes, 2), tinyPretrainer(t, prototypes, 2)
 		with.grids, without.grids = 2, 0

@@ -47,6 +47,7 @@ func statedLedger(t *testing.T) (statement string, m *ledger.Machine, s *Stateme
 }
 
 func TestVerifyStatement(t *testing.T) {
+	t.Parallel()
 	path, m, s := statedLedger(t)
 	v, err := Verify(path, "")
 	if err != nil {
@@ -62,6 +63,7 @@ func TestVerifyStatement(t *testing.T) {
 
 // A field that somebody can change without a word from Verify is named as unchecked.
 func TestVerifyNamesWhatItCannotCheck(t *testing.T) {
+	t.Parallel()
 	path, _, s := statedLedger(t)
 	s.Base.PublicData, s.EarlierAdapters, s.OtherUses, s.ThreatModel, s.Version = "x", []string{"x"}, []string{"x"}, []string{"x"}, "x"
 	content, err := s.JSON()
@@ -231,6 +233,7 @@ func TestVerifyRefusesTestMode(t *testing.T) {
 
 // A ledger may grow after a statement, by anything but charges of its run.
 func TestVerifyWithALaterLedger(t *testing.T) {
+	t.Parallel()
 	path, m, s := statedLedger(t)
 	open, _ := m.Run(domaintest.Run)
 	entry := func(e ledger.Entry) {
@@ -264,6 +267,7 @@ func TestVerifyWithALaterLedger(t *testing.T) {
 // The statement says how much all runs on the images may spend together. Who holds it
 // against a newer ledger is told that the budget was raised.
 func TestVerifyTellsOfABudgetRaisedSince(t *testing.T) {
+	t.Parallel()
 	_, m, _ := statedLedger(t)
 	then, now := m.View(), m.View()
 	now.Domains = slices.Clone(now.Domains)
@@ -282,6 +286,7 @@ func TestVerifyTellsOfABudgetRaisedSince(t *testing.T) {
 }
 
 func TestVerifyNeedsALedger(t *testing.T) {
+	t.Parallel()
 	path, m, _ := statedLedger(t)
 	alone := t.TempDir()
 	content, err := os.ReadFile(path)
@@ -304,6 +309,7 @@ func TestVerifyNeedsALedger(t *testing.T) {
 // A statement must name all kinds of device that the ledger's Plans do. It may name others, on
 // which a step was taken up again, and the verification says that no ledger tells of these.
 func TestVerifyHoldsTheKindsOfDevice(t *testing.T) {
+	t.Parallel()
 	path, m, _ := statedLedger(t)
 	run, _ := m.Run(domaintest.Run)
 	for _, e := range []ledger.Entry{

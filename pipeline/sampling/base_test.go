@@ -10,6 +10,7 @@ import (
 
 // TestTheBaseIsFoundByItsHash: one of another hash is never taken, wherever it lies.
 func TestTheBaseIsFoundByItsHash(t *testing.T) {
+	t.Parallel()
 	r := tinyShare(t, asLoDA, false)
 	root := t.TempDir()
 	share := filepath.Join(root, "site", "run", "it", "share")

@@ -49,6 +49,7 @@ func readJSON(t *testing.T, path string, into any) {
 
 // TestCards: a model's page quotes its run's privacy statement and no other one's.
 func TestCards(t *testing.T) {
+	t.Parallel()
 	const statement = `{"format": 2, "epsilon_granted": 7.99991, "delta": 1e-5, "unit": "image", "run_id": "%s"}`
 	r := tinyShare(t, asLoRA, true)
 	recipe, err := results.ParseRecipe(r.adapter.Sampling)

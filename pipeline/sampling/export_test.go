@@ -59,6 +59,7 @@ func closeTo(t *testing.T, what string, got, want []float32) {
 // what examples/python/load_adapter.py predicted with it in torch on the shipped
 // base, and can be sampled from.
 func TestGoldenAdapter(t *testing.T) {
+	t.Parallel()
 	golden := filepath.Join("..", "..", "examples", "python", "golden")
 	m, err := openShared(SharedFiles{Run: golden})
 	if err != nil {
@@ -81,6 +82,7 @@ func TestGoldenAdapter(t *testing.T) {
 // TestExportMerges: the exported network without adapters predicts what base and
 // adapter do, and the folder says that it is not public.
 func TestExportMerges(t *testing.T) {
+	t.Parallel()
 	for name, spec := range map[string]adapter.Spec{"lora": asLoRA, "full": asFull, "none": asNone, "identity": asPlain} {
 		r := tinyShare(t, spec, true)
 		folder, report := export(t, ExportDiffusers, r.files)
@@ -132,6 +134,7 @@ func TestExportMergesPublicRuns(t *testing.T) {
 
 // TestExportOfTheRunsImages gives the bytes of share/samples.npz.
 func TestExportOfTheRunsImages(t *testing.T) {
+	t.Parallel()
 	r := tinyShare(t, asLoDA, true)
 	files := r.files
 	folder, _ := export(t, ExportNPZ, files)

@@ -25,6 +25,7 @@ import (
 // and one of another sampling, the same options give the bytes of an undisturbed
 // call.
 func TestSampleGoesOn(t *testing.T) {
+	t.Parallel()
 	r := tinyShare(t, asLoDA, true)
 	const n = 3*partImages + 7
 	opts := r.options(t, n)
@@ -85,6 +86,7 @@ func TestSampleGoesOn(t *testing.T) {
 
 // TestSampleOnAFullDisk: the sentence of the store, and the parts before remain.
 func TestSampleOnAFullDisk(t *testing.T) {
+	t.Parallel()
 	r := tinyShare(t, asLoDA, true)
 	opts := r.options(t, 2*partImages)
 	m, err := openShared(opts.Files)
@@ -132,6 +134,7 @@ func TestSampleOnAFullDisk(t *testing.T) {
 
 // TestSampleOfSomeClasses draws them in turn, under the labels of the run.
 func TestSampleOfSomeClasses(t *testing.T) {
+	t.Parallel()
 	r := tinyShare(t, asLoDA, true)
 	opts := r.options(t, 5)
 	opts.Classes = []string{"c", "a"}
@@ -186,6 +189,7 @@ func TestSampleOfAFetchedJob(t *testing.T) {
 
 // TestSharedFilesThatDoNotBelong are refused in one sentence.
 func TestSharedFilesThatDoNotBelong(t *testing.T) {
+	t.Parallel()
 	r := tinyShare(t, asLoDA, true)
 	opts := r.options(t, 3)
 	other := tinyShare(t, asLoRA, true).share

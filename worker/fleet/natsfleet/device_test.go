@@ -13,6 +13,7 @@ import (
 // one that does not the worker leaves, the others can have its share at once, and its
 // process can end.
 func TestALostDeviceEndsTheWorker(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a")
 	var lost error

@@ -125,6 +125,7 @@ func TestTheSumOverDirectLinks(t *testing.T) {
 // connections break before the coordinator knows; it is given the time to notice,
 // and a death counts as one.
 func TestADeathIsNoFailedAttempt(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, overDirect)
 	s.join("a", "b")
 	o := s.options(worker.InProcess(s.server.Server, s.credentials("c")))
@@ -154,6 +155,7 @@ func TestADeathIsNoFailedAttempt(t *testing.T) {
 
 // TestAKilledWorkerOverDirectLinks is TestAKilledWorker.
 func TestAKilledWorkerOverDirectLinks(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, overDirect)
 	s.join("a", "b")
 	victim := s.process("c")
@@ -201,6 +203,7 @@ func TestANeighbourThatCannotBeReached(t *testing.T) {
 
 // TestAWorkerThatNoNeighbourReachesIsRefused where rings are direct.
 func TestAWorkerThatNoNeighbourReachesIsRefused(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, overDirect)
 	o := s.options(worker.InProcess(s.server.Server, s.credentials("a")))
 	o.RingListen = ""

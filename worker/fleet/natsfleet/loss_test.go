@@ -17,8 +17,9 @@ import (
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
-// TestAKilledWorker: invariant 6. The survivors give the same sum.
+// TestAKilledWorker: the survivors give the same sum.
 func TestAKilledWorker(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a", "b")
 	victim := s.process("c")
@@ -69,6 +70,7 @@ func TestAStoppedWorker(t *testing.T) {
 }
 
 func TestALateJoinerTakesPart(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.release("first", 76, 1, 10) // with nobody there
 	s.release("first", 77, 4, 300_000)
@@ -96,6 +98,7 @@ func (g gate) Write(b []byte) (int, error) {
 // TestAWorkerThatLeaves says so, and a coordinator that was busy meanwhile believes it: the
 // server's news that the worker's connection closed comes another way, and is there, too.
 func TestAWorkerThatLeaves(t *testing.T) {
+	t.Parallel()
 	log := gate{make(chan struct{}), make(chan struct{})}
 	s := newSite(t, func(o *natsfleet.Options) {
 		o.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
@@ -136,6 +139,7 @@ func TestAWorkerThatLeaves(t *testing.T) {
 }
 
 func TestTheServerDies(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	r := s.run(s.options(worker.Dial(s.credentials("a"))))
 	next[fleet.Joined](s)
@@ -235,6 +239,7 @@ func TestALameReceiverHoldsNobodyUp(t *testing.T) {
 // TestAWorkerIsReadyBetweenSteps: people are not told to start workers whenever those that
 // there are take new parameters.
 func TestAWorkerIsReadyBetweenSteps(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	o := s.options(worker.InProcess(s.server.Server, s.credentials("a")))
 	let := make(chan struct{})

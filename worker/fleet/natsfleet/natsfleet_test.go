@@ -39,6 +39,7 @@ func TestTheSumIsTheSameForAnyNumberOfWorkers(t *testing.T) {
 }
 
 func TestReleasesCarryPhasesAndStates(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a", "b")
 	a := assignment
@@ -70,6 +71,7 @@ func TestReleasesCarryPhasesAndStates(t *testing.T) {
 // TestAbortIsPushed: a computation ends because it is told to, and what is
 // under way in the ring is dropped.
 func TestAbortIsPushed(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a", "b", "c")
 	s.release("first", 77, 4, 10)
@@ -112,6 +114,7 @@ func TestNoCoordinator(t *testing.T) {
 }
 
 func TestTheEndOfTheRun(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	r := s.run(s.options(worker.InProcess(s.server.Server, s.credentials("a"))))
 	next[fleet.Joined](s)

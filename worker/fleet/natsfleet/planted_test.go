@@ -150,6 +150,7 @@ func keyNeedles(what string, key []byte) []needle {
 // files of the state folder, the logs of all sides, the ledger, the bus's
 // subjects and in every byte that the broker carries.
 func TestPlantedBytes(t *testing.T) {
+	t.Parallel()
 	for place, what := range plantedRun(t) {
 		t.Errorf("%s holds %s", place, slices.Sorted(maps.Keys(what)))
 	}

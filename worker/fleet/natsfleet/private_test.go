@@ -16,6 +16,7 @@ import (
 )
 
 func TestFailuresPrintNoValues(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a", "b")
 	s.release("first", 77, 4, 10)
@@ -62,7 +63,7 @@ func (w *witness) Accumulate(ctx context.Context, step uint64, key [32]byte, ids
 	return w.toy.Accumulate(ctx, step, key, ids, sum)
 }
 
-// TestNothingUnNoisedRests: invariant 5. After a step that succeeded, failed,
+// TestNothingUnNoisedRests: after a step that succeeded, failed,
 // panicked or was aborted, the worker's sum and ids are zero.
 func TestNothingUnNoisedRests(t *testing.T) {
 	s := newSite(t, nil)
@@ -96,6 +97,7 @@ func TestNothingUnNoisedRests(t *testing.T) {
 // TestNothingPrivateIsLogged runs a step with failures and searches the logs of
 // all sides for an id, the draw key and a value.
 func TestNothingPrivateIsLogged(t *testing.T) {
+	t.Parallel()
 	var log lockedBuffer
 	logger := slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	s := newSite(t, func(o *natsfleet.Options) { o.Logger = logger })

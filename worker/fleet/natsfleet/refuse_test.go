@@ -72,6 +72,7 @@ func TestAWorkerTakesItsOwnPlace(t *testing.T) {
 }
 
 func TestStrangersAreRefusedInOneSentence(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	o := s.options(worker.Dial(s.credentials("a")))
 	o.Kind = "cuda-90"
@@ -92,6 +93,7 @@ func TestStrangersAreRefusedInOneSentence(t *testing.T) {
 // TestGarbageIsHarmless sends garbage, and well-formed messages of sessions and
 // generations that do not exist, on every subject a worker may use.
 func TestGarbageIsHarmless(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a", "b")
 	s.release("first", 77, 4, 10)
@@ -134,6 +136,7 @@ func TestGarbageIsHarmless(t *testing.T) {
 }
 
 func TestImpossibleStartsAreRefused(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a")
 	s.release("first", 77, 4, 10)

@@ -69,6 +69,7 @@ func pieces(n int) (bodies []string) {
 }
 
 func TestWorkIsDoneByWhoeverIsThere(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a")
 	s.release("first", 77, 4, 10)
@@ -100,6 +101,7 @@ func TestWorkIsDoneByWhoeverIsThere(t *testing.T) {
 
 // TestWorkOfAKilledWorker: what it had is done by another one, which has its own.
 func TestWorkOfAKilledWorker(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	victim := s.process("a")
 	next[fleet.Joined](s)
@@ -164,6 +166,7 @@ func TestWorkOfAHangingWorker(t *testing.T) {
 }
 
 func TestWorkIsWithdrawn(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	s.join("a")
 	s.release("first", 77, 4, 10)
@@ -210,6 +213,7 @@ func (f *fast) Speed() float64 {
 // TestSpeedsAreAnnounced: at the start, and with a release where they have
 // changed by more than a fifth, in two digits.
 func TestSpeedsAreAnnounced(t *testing.T) {
+	t.Parallel()
 	s := newSite(t, nil)
 	o := s.options(worker.InProcess(s.server.Server, s.credentials("a")))
 	o.NewTasks = func([]byte) (map[string]worker.Task, error) {
