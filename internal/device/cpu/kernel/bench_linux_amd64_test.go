@@ -210,7 +210,7 @@ func BenchmarkFlat(b *testing.B) {
 				for _, level := range Levels() {
 					use(b, level)
 					b.Run(level, func(b *testing.B) {
-						v, _ := flatVectors(n, normal)
+						v, _ := fencedCopies(flatVectors(n, normal))
 						b.ReportMetric(1e9*timed(b, func() { c.run(&v) })/float64(n), "ns/element")
 					})
 				}

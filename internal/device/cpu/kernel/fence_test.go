@@ -27,9 +27,11 @@ func fenced(n int) ([]float32, func(*testing.T)) {
 	}
 	check := func(t *testing.T) {
 		t.Helper()
-		for i, v := range all {
-			if (i < fenceLen || i >= fenceLen+n) && math.Float32bits(v) != math.Float32bits(fence) {
-				t.Fatalf("wrote %v at %d of a buffer of %d", v, i-fenceLen, n)
+		for _, from := range []int{0, fenceLen + n} {
+			for i, v := range all[from : from+fenceLen] {
+				if math.Float32bits(v) != math.Float32bits(fence) {
+					t.Fatalf("wrote %v at %d of a buffer of %d", v, from+i-fenceLen, n)
+				}
 			}
 		}
 	}
@@ -72,14 +74,25 @@ func (b buffer) at(c, y, x, lane int) *float32 {
 	return &b.data[b.base()+c*b.chanStride()+y*b.rowStride()+x*Lanes+lane]
 }
 
+// row is one row of the interior.
+func (b buffer) row(c, y int) []float32 {
+	return b.data[b.base()+c*b.chanStride()+y*b.rowStride():][:b.e.W*Lanes]
+}
+
+// clone is a copy inside fences of its own.
+func (b buffer) clone() buffer {
+	c := newBuffer(b.e, b.halo)
+	copy(c.data, b.data)
+	return c
+}
+
 // each visits the interior.
 func (b buffer) each(f func(c, y, x, lane int, v *float32)) {
 	for c := range b.e.C {
 		for y := range b.e.H {
-			for x := range b.e.W {
-				for l := range Lanes {
-					f(c, y, x, l, b.at(c, y, x, l))
-				}
+			row := b.row(c, y)
+			for i := range row {
+				f(c, y, i/Lanes, i%Lanes, &row[i])
 			}
 		}
 	}
@@ -94,11 +107,11 @@ func (b buffer) random(seed uint64, value func(*rand.Rand) float32) buffer {
 
 // zeroHalo sets the halo to zero and keeps the interior.
 func (b buffer) zeroHalo() buffer {
-	inside := make(map[*float32]bool)
-	b.each(func(_, _, _, _ int, v *float32) { inside[v] = true })
-	for i := range b.data {
-		if !inside[&b.data[i]] {
-			b.data[i] = 0
+	before := b.clone()
+	clear(b.data)
+	for c := range b.e.C {
+		for y := range b.e.H {
+			copy(b.row(c, y), before.row(c, y))
 		}
 	}
 	return b
@@ -121,15 +134,16 @@ func (b buffer) haloIntact(t *testing.T) {
 
 func normal(r *rand.Rand) float32 { return float32(r.NormFloat64()) }
 
+var awkward = [...]float32{
+	0, float32(math.Copysign(0, -1)), float32(math.NaN()), float32(math.Inf(1)), float32(math.Inf(-1)),
+	math.SmallestNonzeroFloat32, -5 * math.SmallestNonzeroFloat32, 0x1p-126, -0x1.fffffcp-127,
+	math.MaxFloat32, -math.MaxFloat32, 1, -1, 88.5, -88.5, 100, -100, 0x1p64,
+}
+
 // special mixes ordinary values with the awkward ones.
 func special(r *rand.Rand) float32 {
-	values := [...]float32{
-		0, float32(math.Copysign(0, -1)), float32(math.NaN()), float32(math.Inf(1)), float32(math.Inf(-1)),
-		math.SmallestNonzeroFloat32, -5 * math.SmallestNonzeroFloat32, 0x1p-126, -0x1.fffffcp-127,
-		math.MaxFloat32, -math.MaxFloat32, 1, -1, 88.5, -88.5, 100, -100, 0x1p64,
-	}
-	if i := r.IntN(2 * len(values)); i < len(values) {
-		return values[i]
+	if i := r.IntN(2 * len(awkward)); i < len(awkward) {
+		return awkward[i]
 	}
 	return normal(r)
 }

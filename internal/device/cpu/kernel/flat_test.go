@@ -26,19 +26,28 @@ func adamStep(noise float32) AdamStep {
 		NoiseVariance: noise, NoiseFloor: 0.01}
 }
 
-// flatVectors returns four vectors between fences. The third is positive as a
-// second moment is, unless value gives special numbers.
-func flatVectors(n int, value func(*rand.Rand) float32) (v [4][]float32, check func(*testing.T)) {
+// flatVectors returns four vectors. The third is positive as a second moment is,
+// unless value gives special numbers.
+func flatVectors(n int, value func(*rand.Rand) float32) (v [4][]float32) {
 	r := rand.New(rand.NewPCG(uint64(n), 7))
-	var checks [4]func(*testing.T)
 	for k := range v {
-		v[k], checks[k] = fenced(n)
+		v[k] = make([]float32, n)
 		for i := range v[k] {
 			v[k][i] = value(r)
 			if k == 2 {
 				v[k][i] *= v[k][i]
 			}
 		}
+	}
+	return v
+}
+
+// fencedCopies returns copies of vectors between fences.
+func fencedCopies(of [4][]float32) (v [4][]float32, check func(*testing.T)) {
+	var checks [4]func(*testing.T)
+	for k := range v {
+		v[k], checks[k] = fenced(len(of[k]))
+		copy(v[k], of[k])
 	}
 	return v, func(t *testing.T) {
 		t.Helper()
@@ -54,15 +63,16 @@ func TestFlatLevelsAgree(t *testing.T) {
 	for n := range 68 {
 		sizes = append(sizes, n)
 	}
-	for _, c := range flatCases {
-		for _, n := range sizes {
-			for kind, value := range map[string]func(*rand.Rand) float32{"normal": normal, "special": special} {
+	for _, n := range sizes {
+		for kind, value := range map[string]func(*rand.Rand) float32{"normal": normal, "special": special} {
+			drawn := flatVectors(n, value)
+			for _, c := range flatCases {
 				use(t, "portable")
-				want, _ := flatVectors(n, value)
+				want, _ := fencedCopies(drawn)
 				numbers := c.run(&want)
 				for _, level := range levels {
 					use(t, level)
-					got, check := flatVectors(n, value)
+					got, check := fencedCopies(drawn)
 					what := fmt.Sprintf("%s of %d %s values on %s", c.name, n, kind, level)
 					if found := c.run(&got); found != numbers {
 						t.Fatalf("%s reports %v, want %v", what, found, numbers)
@@ -113,8 +123,8 @@ func TestFlatFormulas(t *testing.T) {
 		adam(0), adam(0.2),
 	}
 	for c, formula := range formulas {
-		before, _ := flatVectors(41, normal)
-		got, _ := flatVectors(41, normal)
+		before, _ := fencedCopies(flatVectors(41, normal))
+		got, _ := fencedCopies(flatVectors(41, normal))
 		flatCases[c].run(&got)
 		for i := range got[0] {
 			var v [4]float64

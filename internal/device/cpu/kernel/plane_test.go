@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -112,6 +113,10 @@ func (c planeCase) operands(e Extent, seed uint64, value func(*rand.Rand) float3
 	return o
 }
 
+func (o operands) clone() operands {
+	return operands{dst: o.dst.clone(), x: o.x.clone(), y: o.y.clone(), v: slices.Clone(o.v), w: slices.Clone(o.w)}
+}
+
 func seed2(seed uint64) int { return int(seed / 3 % 3) }
 
 // eachExtent visits small odd sizes, and one of more pixels than half registers
@@ -136,11 +141,12 @@ func TestPlaneLevelsAgree(t *testing.T) {
 			for kind, value := range map[string]func(*rand.Rand) float32{"normal": normal, "special": special} {
 				eachExtent(func(e Extent, seed uint64) {
 					use(t, "portable")
-					want := c.operands(e, seed, value)
+					drawn := c.operands(e, seed, value)
+					want := drawn.clone()
 					c.run(e, want)
 					for _, level := range levels {
 						use(t, level)
-						got := c.operands(e, seed, value)
+						got := drawn.clone()
 						c.run(e, got)
 						what := fmt.Sprintf("%s, %s values, extent %v", level, kind, e)
 						sameBits(t, what+", dst", want.dst.data, got.dst.data)
