@@ -64,7 +64,8 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 	testtier.Need(t, "waits out real time-outs")
 	t.Parallel()
 	s, nodes := threeCoordinators(t)
-	leader := s.status().Leader
+	first := s.status()
+	leader := first.Leader
 	var followers []string
 	for _, c := range []string{"c1", "c2", "c3"} {
 		if c != leader {
@@ -80,7 +81,7 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 	}
 	cutOff, well := replace(nodes[followers[0]], leader), replace(nodes[followers[1]], followers[0])
 	s.eventually("workers are sent away", func() bool { return cutOff.away.Load() > 1 })
-	if n := well.away.Load(); n > 0 && s.status().Leader == leader {
+	if n := well.away.Load(); n > 0 && s.status().Term == first.Term { // an election may have left them without one
 		t.Errorf("workers that reach the leader were sent away %d times", n)
 	}
 	s.eventually("workers are sent away whose messages were lost", func() bool {

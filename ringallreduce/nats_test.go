@@ -98,7 +98,6 @@ func ones(ranks, n int) [][]int32 {
 }
 
 func TestRingOverNATS(t *testing.T) {
-	t.Parallel()
 	for _, tcp := range []bool{false, true} {
 		ms := members(t, 3, tcp)
 		for generation := range uint64(3) { // mailboxes serve many generations

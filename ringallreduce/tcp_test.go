@@ -89,7 +89,6 @@ func patience(t testing.TB) context.Context {
 // TestRingOverTCP: workers serve generation after generation, also when the
 // ring's order and size change between them.
 func TestRingOverTCP(t *testing.T) {
-	t.Parallel()
 	ds := directs(t, 4)
 	ctx := patience(t)
 	for generation, order := range [][]int{{0, 1, 2}, {0, 1, 2}, {2, 0, 3, 1}, {1, 3}, {3, 1}, {0}, {0, 1, 2, 3}} {

@@ -112,7 +112,6 @@ func TestOnlyDueFramesAreDelivered(t *testing.T) {
 // TestRingsOverDisorderlyFrames: frames that come twice, late or with garbage
 // between leave the sum right, and lost ones leave the ring waiting.
 func TestRingsOverDisorderlyFrames(t *testing.T) {
-	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		const n = 1000
 		c := Config{Operation: AllReduce, Ranks: 2, Generation: 5, ChunkSize: 256}

@@ -48,14 +48,14 @@ func TestAKilledWorker(t *testing.T) {
 // harms nothing when it is revived: it joins again.
 func TestAStoppedWorker(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, func(o *natsfleet.Options) { o.BeatLimit = time.Second })
+	s := newSite(t, nil)
 	s.join("a", "b")
 	zombie := s.process("c")
 	next[fleet.Joined](s)
 	s.release("first", 77, 4, 100)
 	pause(t, zombie)
 	s.start(1, assignment, deal(ids, "a", "b", "c"))
-	if e := next[fleet.Lost](s); e.Worker != "c" || e.Cause != "no heartbeat for 1s" {
+	if e := next[fleet.Lost](s); e.Worker != "c" || e.Cause != "no heartbeat for 2s" {
 		t.Errorf("got %+v", e)
 	}
 	s.start(2, assignment, deal(ids, "a", "b"))

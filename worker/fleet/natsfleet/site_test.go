@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childFlag) != "" {
 		os.Exit(child())
 	}
-	_ = flag.Set("test.parallel", "8") // they wait more than they compute
+	_ = flag.Set("test.parallel", "4") // they wait more than they compute
 	goleak.VerifyTestMain(m)
 }
 
