@@ -188,7 +188,8 @@ func (s *testSite) workerWith(name, data string, change func(*WorkerOptions)) *p
 // eventually fails the test if what never holds.
 func (s *testSite) eventually(what string, holds func() bool) {
 	s.t.Helper()
-	for end := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
+	const hang = 5 * time.Minute // hundreds of steps under the race detector take minutes
+	for end := time.Now().Add(hang); !holds(); time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
 			s.t.Fatal("it never came to this: ", what)
 		}
