@@ -72,6 +72,8 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 			followers = append(followers, c)
 		}
 	}
+	// A majority may be the two followers, while a route to the leader is still being dialled.
+	s.eventually("both reach the leader", func() bool { return nodes[followers[0]].leaderRouted() && nodes[followers[1]].leaderRouted() })
 	replace := func(n *node, to string) *deaf {
 		n.mu.Lock()
 		defer n.mu.Unlock()
