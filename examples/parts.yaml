@@ -18,17 +18,21 @@ prototypes:
   noise_multiplier: 3
   size: 16
 finetune:
-  batch: 384
-  steps: 100
+  batch: 512
+  steps: 160
   learning_rate: 0.015
   final_learning_rate: 0.002
-  ema: 0.92
+  ema: 0.93
+  time_range: [0.4, 1]
 sample:
-  images: 1200
+  images: 600
+  sampler: ddpm
+  steps: 20
+  guidance: 2
 evaluate:
   hold_out: 0
   choose: last
-  epochs: 8
+  epochs: 16
   batch: 32
   augment: false
   baselines: false

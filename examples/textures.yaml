@@ -13,22 +13,26 @@ privacy:
   epsilon: 10
   delta: 1e-5
 prototypes:
-  clusters: 4
+  clusters: 2
   rounds: 4
-  noise_multiplier: 3
+  noise_multiplier: 6
   size: 16
 finetune:
-  batch: 384
+  batch: 512
   steps: 100
   learning_rate: 0.015
   final_learning_rate: 0.002
-  ema: 0.92
+  ema: 0.93
+  time_range: [0.15, 1]
 sample:
-  images: 600
+  images: 300
+  sampler: ddpm
+  steps: 20
+  guidance: 1
 evaluate:
   hold_out: 0
   choose: last
-  epochs: 8
+  epochs: 24
   batch: 32
   augment: false
   baselines: false

@@ -96,9 +96,9 @@ func choosePrototypes(base *pretrained.Base, nominal, classes int, epsilon, delt
 			return nil, fmt.Errorf("the noise of the prototypes: %w", err)
 		}
 		z = twoDigitsUp(z)
-		p := prototype.Spec{Classes: classes, Clusters: 1, Channels: base.PrototypeChannels(), Side: base.Config.SampleHeight, Rounds: rounds}
+		p := prototype.Spec{Classes: classes, Clusters: 1, Channels: base.PrototypeChannels(), Side: base.Config.SampleHeight, Rounds: rounds, Centred: base.Autoencoder != nil}
 		noise := z * p.Norm()
-		clusters := min(mostClusters, int(perClass/max(2*p.LeastCount(noise), noise/mostPixelNoise)))
+		clusters := min(mostClusters, int(perClass/max(2*p.LeastCount(noise), p.PixelNoise(noise, 1)/mostPixelNoise)))
 		if rounds == 1 {
 			clusters = min(clusters, 1)
 		}

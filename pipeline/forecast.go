@@ -310,6 +310,6 @@ func (r *resolved) forecastPrototypes() (*ForecastPrototypes, error) {
 	p := &ForecastPrototypes{
 		Epsilon: g.Epsilon, ClusterImages: float64(r.spec.Data.NominalSize) / float64(s.Classes*s.Clusters), LeastImages: s.LeastCount(noise),
 	}
-	p.PixelNoise = noise / max(p.ClusterImages, 1)
+	p.PixelNoise = s.PixelNoise(noise, max(p.ClusterImages, 1))
 	return p, nil
 }

@@ -48,7 +48,7 @@ func (r *resolved) fitPrototypes() error {
 	case p.Size != side:
 		return fmt.Errorf("prototypes.size is %d, but base %s takes prototypes of %dx%d", p.Size, r.base.Source, side, side)
 	}
-	s := prototype.Spec{Classes: r.classes, Clusters: p.Clusters, Channels: r.base.PrototypeChannels(), Side: side, Rounds: p.Rounds}
+	s := prototype.Spec{Classes: r.classes, Clusters: p.Clusters, Channels: r.base.PrototypeChannels(), Side: side, Rounds: p.Rounds, Centred: r.base.Autoencoder != nil}
 	if err := s.Validate(); err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (r *run) loadPrototypes(m *model) error {
 		return fmt.Errorf("%s %w", path, err)
 	}
 	want := *r.prototypes
-	want.Rounds = m.centers.Spec.Rounds // no part of the file
+	want.Rounds, want.Centred = m.centers.Spec.Rounds, m.centers.Spec.Centred // no part of the file
 	if m.centers.Spec != want {
 		return fmt.Errorf("%s has prototypes of another shape than this run's", path)
 	}

@@ -67,7 +67,7 @@ func (c *Centers) Contribute(dst, pooled []float32, class int) (from, to int) {
 	n := c.Spec.Pixels() + 1
 	from = (class*c.Spec.Clusters + c.Nearest(pooled, class)) * n
 	for i, p := range pooled {
-		dst[from+i] += p
+		dst[from+i] += c.Spec.summand(p)
 	}
 	dst[from+n-1] += float32(c.Spec.CountWeight())
 	return from, from + n
@@ -148,7 +148,8 @@ func (c *Centers) weigh(class int, counts []float64, large []int) {
 	for _, k := range large {
 		square := float64(c.Spec.CountWeight() * c.Spec.CountWeight())
 		for _, p := range c.Center(class, k) {
-			square += float64(float64(p) * float64(p))
+			v := float64(c.Spec.summand(p))
+			square += float64(v * v)
 		}
 		counts[k] = float64(counts[k] * max(1, math.Sqrt(square)/c.Spec.Norm()))
 		total += counts[k]
@@ -169,7 +170,7 @@ func (c *Centers) mean(sums []float64, class, k int) {
 	at := (class*c.Spec.Clusters + k) * n
 	count := max(1, c.count(sums, class, k))
 	for i := range c.Center(class, k) {
-		c.Center(class, k)[i] = float32(sums[at+i] / count)
+		c.Center(class, k)[i] = c.Spec.pixel(sums[at+i] / count)
 	}
 	within(c.Center(class, k))
 }
@@ -222,7 +223,7 @@ func (c *Centers) UnmarshalBinary(data []byte) error {
 		return fmt.Errorf("prototypes of %d bytes, want %d", len(data), want)
 	}
 	word := func(i int) int { return int(binary.LittleEndian.Uint32(data[4*i:])) }
-	if got := (Spec{word(0), word(1), word(2), word(3), word(4)}); got != c.Spec {
+	if got := (Spec{word(0), word(1), word(2), word(3), word(4), c.Spec.Centred}); got != c.Spec {
 		return fmt.Errorf("prototypes of shape %+v, want %+v", got, c.Spec)
 	}
 	c.Round = word(5)

@@ -21,6 +21,31 @@ type Spec struct {
 	Channels int `json:"channels"` // of the images: 1 for grey, 3 for RGB; or of their latents
 	Side     int `json:"side"`     // pooled images are Side x Side
 	Rounds   int `json:"rounds"`   // releases: one of class means, then Rounds-1 of cluster means
+	// Centred sums take 2p - 1 for a pixel p. It is for latents, which lie around the middle of the
+	// range: that middle would take up most of a contribution's norm. Centres are pixels either way.
+	Centred bool `json:"centred,omitempty"`
+}
+
+// summand is what a pixel adds to a sum.
+func (s Spec) summand(pixel float32) float32 {
+	if s.Centred {
+		return float32(2*pixel) - 1
+	}
+	return pixel
+}
+
+// pixel is the inverse of summand.
+func (s Spec) pixel(mean float64) float32 {
+	if s.Centred {
+		return float32(mean+1) / 2
+	}
+	return float32(mean)
+}
+
+// PixelNoise is the noise in a pixel of the mean of so many images, if their sums have that
+// standard deviation.
+func (s Spec) PixelNoise(noise, images float64) float64 {
+	return noise / images / float64(s.summand(1)-s.summand(0))
 }
 
 // Validate reports the first impossible value.
