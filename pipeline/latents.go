@@ -65,6 +65,12 @@ func (r *run) encodeImages(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A run that the ledger refuses is to hear that now, not after hours.
+	c, err := r.openCoordinator(ctx, nil)
+	if err != nil {
+		return err
+	}
+	c.Close()
 	r.obs.Stage("compute the images' latents")
 	latents, err := encoding{r.resolved, r.dev, runtime.NumCPU(), kept, folder, r.opts.Read}.latents(ctx, r.train)
 	if !r.spec.Workers.Processes {

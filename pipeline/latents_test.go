@@ -242,3 +242,12 @@ func TestAWorkerEncodesOnlyWhileThatIsOfUse(t *testing.T) {
 		t.Errorf("after the private steps: %v, %v", tasks, err)
 	}
 }
+
+func TestARefusedRunComputesNoLatents(t *testing.T) {
+	spec, opts, _ := latentRun(t)
+	spec.Privacy.Domain = "unknown"
+	opts.Read = func(int, int) { t.Error("latents were computed") }
+	if _, err := Run(t.Context(), spec, opts, nil); err == nil || !strings.Contains(err.Error(), "register") {
+		t.Error(err)
+	}
+}
