@@ -232,7 +232,7 @@ func (p *pretrainer) showReconstructions(ctx context.Context, folder string, obs
 	obs.Note(fmt.Sprintf("the autoencoder of %d parameters gives %d of the images back with a PSNR of %.1f dB: see %s", a.Parameters(), n, psnr, reconstructionsFile))
 	const columns = 4
 	return images.Grid{
-		Title: a.TrainedOn() + ": the autoencoder", RowLabels: make([]string, (n+columns-1)/columns), Scale: 2,
+		Title: p.base.Traits.PublicData + ": the autoencoder", RowLabels: make([]string, (n+columns-1)/columns), Scale: 2,
 		Panels: []images.Panel{
 			{Title: "public images", Rows: slices.Collect(slices.Chunk(originals, columns))},
 			{Title: "decoded from their latents", Rows: slices.Collect(slices.Chunk(decoded, columns))},
