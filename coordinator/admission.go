@@ -195,7 +195,7 @@ func (c *Coordinator) place(ctx context.Context, a ledger.Admit) (*placement, er
 	p, view := &placement{admit: a}, trial.View()
 	d, known := view.Domain(a.Domain)
 	if known {
-		if err := domain.Suits(d, c.opt.Run.Adjacency, a.Phases); err != nil {
+		if err := domain.SuitsUnits(d, c.opt.Run.Adjacency, max(c.opt.Run.Declared, a.Phases[0].Nominal())); err != nil {
 			return nil, err
 		}
 	}

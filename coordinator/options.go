@@ -33,6 +33,8 @@ type RunIdentity struct {
 	Spec      ledger.Hash
 	Budget    ledger.Budget // Unlimited in test mode
 	Phases    []plan.Mechanism
+	// Declared is the nominal number of all units, where the phases take a share of them.
+	Declared int64
 	// Tags returns the tags of the run's images under a key, in ascending order.
 	// Public images are only asked for theirs where private ones are known. The
 	// error, for which nothing is admitted, names no image.

@@ -226,7 +226,7 @@ func newFinetuneStep(n benchNet, dev device.Device, threads, images, copies int)
 
 // finetuneStep is a worker's part of a step on the first images of data.
 func (r *resolved) finetuneStep(data dataset.Dataset, dev device.Device, threads, images int) (*bench.Step, error) {
-	a, err := r.startAdapter()
+	m, err := (&run{resolved: r}).startModel()
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +234,7 @@ func (r *resolved) finetuneStep(data dataset.Dataset, dev device.Device, threads
 	if err != nil {
 		return nil, err
 	}
-	state, sum, ids := encodeParameters(r.finetune().ClipNorm, r.emptyCenters(), a.Flat()), make([]int32, r.finetune().Dim+1), make([]uint32, images)
+	state, sum, ids := encodeParameters(r.finetune().ClipNorm, r.emptyCenters(), r.weightsOf(m).Flat()), make([]int32, r.finetune().Dim+1), make([]uint32, images)
 	for i := range ids {
 		ids[i] = uint32(i)
 	}

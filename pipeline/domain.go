@@ -74,7 +74,7 @@ func (r *resolved) previewDomain(state string) (*DomainPreview, error) {
 	if p.Facts, err = privacy.DescribeDomain(m.View(), d); err != nil {
 		return nil, err
 	}
-	if err := domain.Suits(d, r.ledgerAdjacency(), r.mechanisms); err != nil {
+	if err := domain.SuitsUnits(d, r.ledgerAdjacency(), int64(r.spec.Data.NominalSize)); err != nil {
 		p.Verdict = "this run would be refused: " + err.Error()
 		return p, nil
 	}

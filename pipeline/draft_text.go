@@ -161,5 +161,8 @@ func (d *Draft) Next(path string) string {
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)
 	fmt.Fprintf(&b, "  dploda run %s\n", quoted)
+	if len(d.Spec.Data.ClassNames) > 1 {
+		fmt.Fprintf(&b, "\n%s\n", considerDirect)
+	}
 	return b.String()
 }

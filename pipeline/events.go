@@ -31,7 +31,7 @@ func (m numbered) event() tfevents.Event {
 		}
 	}
 	add("privacy/epsilon_spent", m.Epsilon)
-	if m.Phase == phaseFinetune {
+	if descends(m.Phase) {
 		add("finetune/loss", m.Loss)
 		add("finetune/loss_smoothed", m.LossSmoothed)
 		add("finetune/clipped", m.Clipped)

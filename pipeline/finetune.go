@@ -13,7 +13,6 @@ import (
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/tfevents"
 	"github.com/dploda/dploda/pipeline/privacy"
@@ -32,8 +31,8 @@ func (r *run) finetuneStage(ctx context.Context) error {
 	if err := r.keepVersion(); err != nil {
 		return err
 	}
-	if r.units.Len() > r.finetune().MostExamples() {
-		return fmt.Errorf("there are more than %d times as many %ss as data.nominal_size declares, and the run might stop at any step: declare about how many there are", plan.SlackNominal, r.ledgerUnit())
+	if err := r.checkUnits(); err != nil {
+		return err
 	}
 	r.obs.Stage("probe: two noiseless steps on public random images")
 	if err := r.probe(ctx); err != nil {
@@ -42,25 +41,52 @@ func (r *run) finetuneStage(ctx context.Context) error {
 	if err := r.encodeImages(ctx); err != nil {
 		return err
 	}
-	start, err := r.startAdapter()
+	m, err := r.startModel()
 	if err != nil {
 		return err
 	}
-	start.TestMode = r.opts.TestSeed != nil
-	m := &model{adapter: start, centers: r.emptyCenters()}
 	phases, learner, err := r.phases(m)
 	if err != nil {
 		return err
 	}
+	c, err := r.coordinate(ctx)
+	if err != nil {
+		return err
+	}
+	if err := r.takePhases(ctx, c, phases, learner); err != nil {
+		return err
+	}
+	if err := r.saveTrained(m, learner.average.Average()); err != nil {
+		return err
+	}
+	return r.endPhases(c, rundir.StageFinetune)
+}
+
+// coordinate starts the workers and opens the ledger, unless that is done. One coordinator takes
+// all private phases of a process: workers ignore a second one's generations as old ones.
+func (r *run) coordinate(ctx context.Context) (*coordinator.Coordinator, error) {
+	if r.leading != nil {
+		return r.leading, nil
+	}
 	workers, err := r.startWorkers(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	c, err := r.openCoordinator(ctx, workers.Provide)
-	if err != nil {
-		return err
+	r.leading = c
+	return c, err
+}
+
+// closeCoordinator closes what coordinate has opened, if anything.
+func (r *run) closeCoordinator() {
+	if r.leading != nil {
+		r.leading.Close()
+		r.leading = nil
 	}
-	defer c.Close()
+}
+
+// takePhases takes private phases to their end; learner is that of DP-SGD, if it is among them.
+func (r *run) takePhases(ctx context.Context, c *coordinator.Coordinator, phases []coordinator.Phase, learner *adapterLearner) error {
 	metrics, err := r.folder.Metrics()
 	if err != nil {
 		return err
@@ -73,40 +99,41 @@ func (r *run) finetuneStage(ctx context.Context) error {
 	err = c.Run(ctx, phases, watch.observe)
 	watch.end()
 	if err == nil {
-		watch.record(phaseFinetune, r.finetune().Steps)
+		last := phases[len(phases)-1].Mechanism
+		watch.record(last.Phase, last.Steps)
 	}
-	if err = cmp.Or(err, watch.err, metrics.Close(), events.Close()); err != nil {
-		return err
-	}
-	if err := m.adapter.SetFlat(learner.average.Average()); err != nil {
-		return err
-	}
-	if err := r.saveModel(m); err != nil {
-		return err
-	}
+	return cmp.Or(err, watch.err, metrics.Close(), events.Close())
+}
+
+// endPhases marks a stage of private phases as done, whose results are in the run folder.
+func (r *run) endPhases(c *coordinator.Coordinator, stage string) error {
 	if r.opts.Replica == nil {
 		if err := r.folder.WriteFile(filepath.Join("private", privacy.LedgerFile), c.Export()); err != nil {
 			return err
 		}
 	}
-	if err := r.folder.MarkDone(rundir.StageFinetune); err != nil {
+	if err := r.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	c.ResultsKept()
+	if stage == stageScore || r.spec.Score == nil { // the last one
+		c.ResultsKept()
+		r.closeCoordinator()
+	}
 	return nil
 }
 
 // phases couples the mechanisms with the learners of their sums, which fill m.
 func (r *run) phases(m *model) ([]coordinator.Phase, *adapterLearner, error) {
 	var phases []coordinator.Phase
+	units, _ := r.divide(r.train, r.units)
 	for _, p := range r.early() {
-		phases = append(phases, coordinator.Phase{Mechanism: r.mechanism(p.name), Examples: r.units.Len(), Learner: p.learner(r.resolved, m)})
+		phases = append(phases, coordinator.Phase{Mechanism: r.mechanism(p.name), Examples: units.Len(), Learner: p.learner(r.resolved, m)})
 	}
-	learner, err := r.newAdapterLearner(m.adapter, m.centers)
+	learner, err := r.newAdapterLearner(r.weightsOf(m), m.centers)
 	if err != nil {
 		return nil, nil, err
 	}
-	return append(phases, coordinator.Phase{Mechanism: r.finetune(), Examples: r.units.Len(), Learner: learner}), learner, nil
+	return append(phases, coordinator.Phase{Mechanism: r.finetune(), Examples: units.Len(), Learner: learner}), learner, nil
 }
 
 // openCoordinator opens the site's ledger for this run; a nil fleet serves to
@@ -134,7 +161,7 @@ func (r *run) openCoordinator(ctx context.Context, f func(term uint64) (fleet.Fl
 		StateDir: state, Site: site, Resume: r.folder.Done(rundir.MarkAdmitted), Keep: r.keepIdentity, Fleet: f, Arithmetic: r.arithmetic(), Kinds: r.kindSpeeds(), Retake: r.retake, TestSeed: r.opts.TestSeed,
 		Run: coordinator.RunIdentity{
 			ID: ledger.RunID(r.identity.RunID), Domain: r.spec.Privacy.Domain, Public: r.spec.Data.Public, Unit: r.ledgerUnit(), Adjacency: r.ledgerAdjacency(),
-			Spec: ledger.Hash(hash), Budget: b, Phases: r.mechanisms,
+			Spec: ledger.Hash(hash), Budget: b, Phases: r.mechanisms, Declared: int64(r.spec.Data.NominalSize),
 			Tags: r.tags, Likenesses: r.likenesses,
 		},
 		Logger: r.log, MinWorkers: r.spec.Workers.Min, CheckpointEvery: r.spec.CheckpointEvery,
@@ -243,7 +270,7 @@ func (w *watcher) observe(p coordinator.Progress) {
 		progress.Epsilon, progress.Budget = *epsilon, w.spec.Privacy.Epsilon
 	}
 	line := metric{Phase: p.Phase, PhaseStep: p.Step, Charges: p.Charges, Epsilon: epsilon, Workers: p.Workers}
-	if p.Phase == phaseFinetune {
+	if descends(p.Phase) {
 		line.told = w.learner.tell()
 		progress.Loss = line.LossSmoothed
 		w.meter.Advance(&progress, w.spec.Finetune.Batch)

@@ -27,6 +27,7 @@ type ForecastOptions struct {
 type Forecast struct {
 	Name      string  `json:"name"`
 	Base      string  `json:"base"`
+	Direct    bool    `json:"direct,omitempty"` // a classifier is trained, and no image made
 	Trained   int     `json:"trained_parameters"`
 	Delta     float64 `json:"delta"`
 	Adjacency string  `json:"adjacency"`
@@ -49,6 +50,7 @@ type Forecast struct {
 	// null: not measured.
 	Alone          *Hours `json:"hours_alone"`
 	hours, cluster *Hours
+	classes        int
 }
 
 // ForecastPrototypes is what the stage prototypes costs and gives; it does not
@@ -125,9 +127,9 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 		return nil, err
 	}
 	f := &Forecast{
-		Name: spec.Name, Base: spec.Base, Trained: r.dim, Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.unit(),
-		Nominal: spec.Data.NominalSize, Batch: spec.Finetune.Batch, Copies: spec.Finetune.Copies,
-		PrototypeChannel: r.base.PrototypeChannel(), Teacher: r.forecastTeacher(), Work: r.workload(), Notes: []string{},
+		Name: spec.Name, Base: r.base.Source, Direct: r.direct != nil, Trained: r.dim, Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.unit(),
+		Nominal: spec.Nominal(), Batch: spec.Finetune.Batch, Copies: spec.Finetune.Copies,
+		PrototypeChannel: r.base.PrototypeChannel(), Teacher: r.forecastTeacher(), Work: r.workload(), Notes: []string{}, classes: r.classes,
 	}
 	if f.Prototypes, err = r.forecastPrototypes(); err != nil {
 		return nil, err
@@ -210,7 +212,7 @@ func (f *Forecast) row(r *resolved, o ForecastOptions) (ForecastRow, error) {
 	if err != nil {
 		return row, err
 	}
-	row.Noise.Least = once * math.Sqrt(float64(r.dim)) / float64(r.spec.Data.NominalSize)
+	row.Noise.Least = once * math.Sqrt(float64(r.dim)) / float64(r.spec.Nominal())
 	if f.HeldSigma > 0 {
 		if row.StepsAtHeld, err = r.stepsAt(f.HeldSigma); err != nil {
 			return row, err
@@ -308,7 +310,7 @@ func (r *resolved) forecastPrototypes() (*ForecastPrototypes, error) {
 	}
 	noise := float64(m.SigmaInt) * m.GridUnit()
 	p := &ForecastPrototypes{
-		Epsilon: g.Epsilon, ClusterImages: float64(r.spec.Data.NominalSize) / float64(s.Classes*s.Clusters), LeastImages: s.LeastCount(noise),
+		Epsilon: g.Epsilon, ClusterImages: float64(r.spec.Nominal()) / float64(s.Classes*s.Clusters), LeastImages: s.LeastCount(noise),
 	}
 	p.PixelNoise = s.PixelNoise(noise, max(p.ClusterImages, 1))
 	return p, nil

@@ -49,6 +49,8 @@ func (f *Forecast) judge(row ForecastRow) (verdict, string) {
 		return verdictNoisy, fmt.Sprintf("the noise of a step exceeds the largest signal that a batch of %d can have; %s", f.Batch, surer)
 	case n.Run > mostRun:
 		return verdictNoisy, "the noise over the run exceeds what the images can teach; " + nearer
+	case n.Least > goodRun && f.Direct:
+		return verdictWeak, fmt.Sprintf("the noise will cost accuracy: for it to be small ε %g takes about %s, whatever batch and steps are", row.Epsilon, f.units(f.needed(n)))
 	case n.Least > goodRun:
 		return verdictWeak, fmt.Sprintf("expect coarse images: for good ones ε %g takes about %s, whatever batch and steps are", row.Epsilon, f.units(f.needed(n)))
 	case n.Step > goodStep:
@@ -93,7 +95,8 @@ func (f *Forecast) note(r *resolved, o ForecastOptions) {
 		say("%s", n)
 	}
 	f.Notes = append(f.Notes, r.teacherNotes()...)
-	if perClass := f.Nominal / r.classes; perClass < fewPerClass {
+	f.Notes = append(f.Notes, r.scoreNotes()...)
+	if perClass := f.Nominal / r.classes; perClass < fewPerClass && !f.Direct {
 		say("%d classes of about %d %s each: few for images of each class to look right; join classes if you can", r.classes, perClass, f.counted())
 	}
 	if f.Rates != nil && f.Rates.Busy < 0.85 {
@@ -158,8 +161,12 @@ func hoursText(hours float64) string {
 // Text is the forecast for people.
 func (f *Forecast) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s: base %s, %s trained parameters; nominal %s, batch %d of %s; δ %g, %s\n",
-		f.Name, f.Base, grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
+	what := "base " + f.Base
+	if f.Direct {
+		what = "a direct classifier"
+	}
+	fmt.Fprintf(&b, "%s: %s, %s trained parameters; nominal %s, batch %d of %s; δ %g, %s\n",
+		f.Name, what, grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
 	if f.Latents != nil {
 		b.WriteString(f.Latents.text(f.Unit) + "\n")
 	}
@@ -188,8 +195,14 @@ func (f *Forecast) Text() string {
 	for _, n := range f.Notes {
 		fmt.Fprintf(&b, "note: %s\n", n)
 	}
+	if !f.Direct && f.classes > 1 {
+		fmt.Fprintf(&b, "\n%s\n", considerDirect)
+	}
 	return b.String()
 }
+
+// considerDirect is for whoever is about to make images.
+const considerDirect = "If a classifier is all you need, train it directly (the section direct, docs/compare.md): that takes a fraction of the time and is usually more accurate. 'dploda compare' measures both on your images."
 
 // label marks what a reader must not miss.
 func label(r ForecastRow) string {
@@ -289,6 +302,11 @@ func (f *Forecast) timing(b *strings.Builder) {
 	r := f.Rates
 	if r == nil {
 		b.WriteString("\nnot measured: no hours\n")
+		return
+	}
+	if f.Direct { // its time is in the table
+		fmt.Fprintf(b, "\nmeasured in %.0f s on random images (%s): training %s %s a second on %s\n",
+			r.Seconds, r.Device, terminal.Rate(r.Finetune), f.counted(), terminal.Count(r.FinetuneThreads, "thread"))
 		return
 	}
 	fmt.Fprintf(b, "\nmeasured in %.0f s on random images (%s): fine-tuning %s %s a second on %s, sampling %s on %d",

@@ -164,6 +164,8 @@ type evaluation struct {
 	take      []func(*trainedResult)
 }
 
+func newEvaluation() *evaluation { return &evaluation{sets: map[string]dataset.Dataset{}} }
+
 // add plans a training; take is given its result. images may be nil for a set
 // that is there already or that each worker reads itself.
 func (e *evaluation) add(t training, images dataset.Dataset, take func(*trainedResult)) {

@@ -18,6 +18,7 @@ type judge struct {
 	dev    device.Device
 	config classifier.Config // its network judges the rows beside ours
 	test   dataset.Dataset   // real held-out images; nil for private data
+	keep   *[]byte           // where classify leaves the classifier's file; nil: nowhere
 }
 
 // newJudge is the classifier's protocol as the config has it.
@@ -44,6 +45,11 @@ func (j *judge) classify(ctx context.Context, network classifier.Network, images
 	trained, err := j.train(ctx, images, c)
 	if err != nil {
 		return nil, err
+	}
+	if j.keep != nil {
+		if *j.keep, err = trained.Encode(); err != nil {
+			return nil, err
+		}
 	}
 	names := images.Classes()
 	r := &results.Classifier{

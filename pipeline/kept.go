@@ -22,10 +22,10 @@ func (r *run) reader() inputs.Reader {
 	return inputs.Reader{Kept: kept, Read: r.opts.Read}
 }
 
-// keepsIn is the state folder, in which decoded images are kept; "": nowhere. A run in test mode
-// has a throw-away one.
+// keepsIn is the state folder, in which decoded images are kept; "": nowhere. A throw-away one
+// would keep them for nobody.
 func (r *run) keepsIn() string {
-	if r.opts.TestSeed != nil || r.spec.Data.Drawn() {
+	if r.throwAway() || r.spec.Data.Drawn() {
 		return ""
 	}
 	state, err := r.stateDir()

@@ -9,7 +9,6 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/floatbits"
 	"github.com/dploda/dploda/internal/optim"
-	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -27,13 +26,19 @@ type adapterLearner struct {
 	centers   *prototype.Centers // nil without prototypes; they go out with the weights
 	gradient  []float32          // scratch
 	curve     curve
-	course    course           // of the steps so far
-	adaptive  *adaptiveClip    // nil: the clipping norm stays
-	adapter   *adapter.Adapter // names and shapes of the weights
+	course    course        // of the steps so far
+	adaptive  *adaptiveClip // nil: the clipping norm stays
+	adapter   trainable     // names and shapes of the weights
+}
+
+// trainable is what DP-SGD moves: an adapter, or a direct classifier.
+type trainable interface {
+	Flat() []float32
+	EncodeWith(flat []float32) ([]byte, error)
 }
 
 // newAdapterLearner is the consumer of the fine-tuning's released sums.
-func (r *resolved) newAdapterLearner(a *adapter.Adapter, centers *prototype.Centers) (*adapterLearner, error) {
+func (r *resolved) newAdapterLearner(a trainable, centers *prototype.Centers) (*adapterLearner, error) {
 	f, m := r.spec.Finetune, r.finetune()
 	l := &adapterLearner{mechanism: m, adapter: a, weights: a.Flat(), gradient: make([]float32, m.GradientDim()), centers: centers}
 	l.curve.absent = absentShare(f)

@@ -25,6 +25,38 @@ func (r *resolved) startAdapter() (*adapter.Adapter, error) {
 	return adapter.Start(r.base.Base, r.adapter, draws.New(draws.SeedKey(r.spec.Seed, "adapter")))
 }
 
+// startModel is the model before any private step; that of a direct classifier has nothing.
+func (r *run) startModel() (*model, error) {
+	if r.direct != nil {
+		return new(model), nil
+	}
+	start, err := r.startAdapter()
+	if err != nil {
+		return nil, err
+	}
+	start.TestMode = r.opts.TestSeed != nil
+	return &model{adapter: start, centers: r.emptyCenters()}, nil
+}
+
+// weightsOf are those that DP-SGD begins with.
+func (r *resolved) weightsOf(m *model) trainable {
+	if r.direct != nil {
+		return directWeights{r.direct, r.spec.Seed}
+	}
+	return m.adapter
+}
+
+// saveTrained writes the model with the weights that DP-SGD ended with.
+func (r *run) saveTrained(m *model, weights []float32) error {
+	if r.direct != nil {
+		return r.saveDirect(weights)
+	}
+	if err := m.adapter.SetFlat(weights); err != nil {
+		return err
+	}
+	return r.saveModel(m)
+}
+
 // saveModel writes what fine-tuning released into share/, and how to sample
 // from it.
 func (r *run) saveModel(m *model) error {

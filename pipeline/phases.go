@@ -28,14 +28,14 @@ func earlyPhases() []earlyPhase {
 	return []earlyPhase{prototypesPhase, teacherPhase}
 }
 
-// fitEarly adds the mechanisms of the early phases that the config has.
+// fitEarly adds the mechanisms of the early phases that the config has, and of its score.
 func (r *resolved) fitEarly() error {
 	for _, p := range earlyPhases() {
 		if err := p.fit(r); err != nil {
 			return err
 		}
 	}
-	return nil
+	return r.fitScore()
 }
 
 // early are the phases that this run has before fine-tuning.
@@ -55,8 +55,30 @@ func (r *resolved) mechanism(phase string) plan.Mechanism {
 	return plan.Mechanism{}
 }
 
-// finetune is the last phase's mechanism, which every run has.
-func (r *resolved) finetune() plan.Mechanism { return r.mechanisms[len(r.mechanisms)-1] }
+// trainingPhases is the number of mechanisms before that of a score, which is the last.
+func (r *resolved) trainingPhases() int {
+	if r.has(phaseScore) {
+		return len(r.mechanisms) - 1
+	}
+	return len(r.mechanisms)
+}
+
+// finetune is the mechanism of DP-SGD, which every run has.
+func (r *resolved) finetune() plan.Mechanism { return r.mechanisms[r.trainingPhases()-1] }
+
+// descentPhase is the name of its phase.
+func (r *resolved) descentPhase() string {
+	if r.direct != nil {
+		return phaseDirect
+	}
+	return phaseFinetune
+}
+
+// descends reports that a phase is that of DP-SGD.
+func descends(phase string) bool { return phase == phaseFinetune || phase == phaseDirect }
 
 // beside are the other phases' mechanisms.
-func (r *resolved) beside() []plan.Mechanism { return r.mechanisms[:len(r.mechanisms)-1] }
+func (r *resolved) beside() []plan.Mechanism {
+	n := r.trainingPhases()
+	return slices.Concat(r.mechanisms[:n-1], r.mechanisms[n:])
+}

@@ -125,7 +125,7 @@ func (r *run) drawCurve(report *results.Report) error {
 	}
 	report.Loss = results.LossChart(charts.Curve{X: steps, Y: losses}, charts.Curve{X: steps, Y: smoothed})
 	return images.Chart{
-		Title: r.spec.Name + ": fine-tuning", X: "step", Y: "loss, as released",
+		Title: r.spec.Name + ": " + report.Training(), X: "step", Y: "loss, as released",
 		Curves: []images.Curve{{Name: "each step", X: steps, Y: losses}, {Name: "smoothed", X: steps, Y: smoothed}},
 	}.Write(r.folder.Share(results.CurveFile))
 }
@@ -146,7 +146,7 @@ func readCurve(path string) (steps, losses, smoothed []float64, err error) {
 		if err := json.Unmarshal(lines.Bytes(), &m); err != nil {
 			return nil, nil, nil, fmt.Errorf("%s is damaged: a line is no JSON object", path)
 		}
-		if m.Phase == phaseFinetune && m.Loss != nil && m.LossSmoothed != nil {
+		if descends(m.Phase) && m.Loss != nil && m.LossSmoothed != nil {
 			steps, losses, smoothed = append(steps, float64(m.PhaseStep)), append(losses, *m.Loss), append(smoothed, *m.LossSmoothed)
 		}
 	}

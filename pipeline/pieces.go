@@ -274,6 +274,7 @@ type training struct {
 	Network string `json:"network,omitempty"`
 	Score   string `json:"score"`
 	Hard    bool   `json:"hard,omitempty"` // without the set's soft labels
+	Keep    bool   `json:"keep,omitempty"` // the result has the classifier's file
 }
 
 // trainedResult is what comes of a training.
@@ -281,6 +282,7 @@ type trainedResult struct {
 	Report   *results.Classifier `json:"report,omitempty"`
 	Accuracy float64             `json:"accuracy"`
 	Steps    int                 `json:"steps"` // of the training
+	File     []byte              `json:"file,omitempty"`
 }
 
 // Do implements worker.Doer.
@@ -303,6 +305,9 @@ func (t *evaluateTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	j := t.factory.newJudge(t.factory.dev, t.test, max(t.factory.threads, runtime.NumCPU()))
 	var result trainedResult
 	j.config.Observe = func(int, int) { result.Steps++ }
+	if what.Keep {
+		j.keep = &result.File
+	}
 	switch {
 	case what.Score == scoreReport:
 		result.Report, err = j.classify(ctx, classifier.Network(what.Network), images)

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -32,6 +33,8 @@ const (
 	phasePrototypes = "prototypes"
 	phaseTeacher    = "teacher"
 	phaseFinetune   = "finetune"
+	phaseDirect     = privacy.PhaseDirect // in the place of phaseFinetune
+	phaseScore      = domain.PhaseScore
 )
 
 // resolved is everything that follows from a config and its base, before any
@@ -45,8 +48,9 @@ type resolved struct {
 	dim     int // trained parameters
 	// prototypes is nil if the run has no such stage.
 	prototypes *prototype.Spec
-	encoder    *encoder.Encoder // the teacher's; nil without one
-	mechanisms []plan.Mechanism // by phases, in their order
+	encoder    *encoder.Encoder   // the teacher's; nil without one
+	direct     *classifier.Direct // nil where the run makes images
+	mechanisms []plan.Mechanism   // by phases, in their order
 }
 
 // The units that a run's promise can protect.
@@ -78,6 +82,9 @@ func resolveAt(spec *config.RunSpec, base string) (*resolved, error) {
 // fit is resolveAt without the mechanism of fine-tuning, whose noise depends on ε:
 // calibrate adds it.
 func fit(spec *config.RunSpec, source string) (*resolved, error) {
+	if spec.Direct != nil {
+		return fitDirect(spec)
+	}
 	base, err := pretrained.Load(source)
 	if err != nil {
 		return nil, err
@@ -85,7 +92,7 @@ func fit(spec *config.RunSpec, source string) (*resolved, error) {
 	base.Source = spec.Base
 	r := &resolved{spec: spec, base: base, classes: len(inputs.ClassNames(spec.Data))}
 	if r.classes == 0 {
-		return nil, fmt.Errorf("data.class_names must list the classes of the images")
+		return nil, errNoClasses
 	}
 	if err := r.checkClassifiers(); err != nil {
 		return nil, err
@@ -108,6 +115,8 @@ func fit(spec *config.RunSpec, source string) (*resolved, error) {
 	r.dim, err = r.adapter.Dim(base.Config)
 	return r, err
 }
+
+var errNoClasses = errors.New("data.class_names must list the classes of the images")
 
 // checkClassifiers refuses before the first step what would fail after the last.
 func (r *resolved) checkClassifiers() error {
@@ -139,6 +148,7 @@ func (r *resolved) cautions() (list []string) {
 		list = append(list, n)
 	}
 	list = append(list, r.teacherNotes()...)
+	list = append(list, r.scoreNotes()...)
 	odd := func(name string) bool { return strings.Trim(name, "“”„‘’,;") != name }
 	if i := slices.IndexFunc(r.spec.Data.ClassNames, odd); i >= 0 {
 		list = append(list, fmt.Sprintf(oddName, r.spec.Data.ClassNames[i]))
@@ -157,7 +167,7 @@ func (r *resolved) forgoes() string {
 		return ""
 	}
 	s := r.spec
-	if p, err := choosePrototypes(r.base, s.Data.NominalSize, r.classes, s.Privacy.Epsilon, s.Privacy.Delta); p == nil && err == nil {
+	if p, err := choosePrototypes(r.base, s.Nominal(), r.classes, s.Privacy.Epsilon, s.Privacy.Delta); p == nil && err == nil {
 		return ""
 	}
 	return noPrototypes
@@ -168,7 +178,7 @@ const noPrototypes = "the base has a prototype channel, but the config no sectio
 // calibrate finds the fine-tuning's noise: the least that keeps everything
 // planned, reserves included, within the budget.
 func (r *resolved) calibrate() error {
-	f, size := r.spec.Finetune, r.spec.Data.NominalSize
+	f, size := r.spec.Finetune, r.spec.Nominal()
 	if t, all := r.spec.Teacher, r.spec.Privacy.Epsilon; t != nil && t.Epsilon >= all {
 		return &noRoomError{fmt.Sprintf("privacy.epsilon is %g, but the teacher alone costs %g", all, t.Epsilon), lowerTeacher}
 	}
@@ -183,7 +193,7 @@ func (r *resolved) calibrate() error {
 		return cmp.Or(r.checkRoom(b), fmt.Errorf("calibrate the noise to privacy.epsilon %g: %w", r.spec.Privacy.Epsilon, err))
 	}
 	phase := plan.Spec{
-		Phase: phaseFinetune, SampleRate: rate, Nominal: size, NoiseMultiplier: sigma,
+		Phase: r.descentPhase(), SampleRate: rate, Nominal: size, NoiseMultiplier: sigma,
 		ClipNorm: f.Clip, Dim: r.dim, Steps: f.Steps, Reserve: reserve,
 		ClipShare: f.TrainingCurve || f.AdaptiveClip.Quantile > 0,
 	}
@@ -194,7 +204,7 @@ func (r *resolved) calibrate() error {
 	if err != nil {
 		return fmt.Errorf("finetune: %w", err)
 	}
-	r.mechanisms = append(r.mechanisms, m)
+	r.mechanisms = slices.Insert(r.mechanisms, r.trainingPhases(), m)
 	g, err := account.Epsilon(domain.Granted(r.mechanisms), b.Delta(), r.adjacency())
 	if err == nil && g.Epsilon > b.Epsilon() {
 		err = fmt.Errorf("the realised mechanisms cost ε %.6f of %g", g.Epsilon, r.spec.Privacy.Epsilon)
@@ -217,6 +227,12 @@ func (r *resolved) checkRoom(b ledger.Budget) error {
 	g, err := account.Epsilon(domain.Granted(r.mechanisms), b.Delta(), r.adjacency())
 	if err != nil || g.Epsilon <= b.Epsilon() {
 		return err
+	}
+	if r.spec.Score != nil {
+		return &noRoomError{
+			fmt.Sprintf("privacy.epsilon is %g, but the phases beside training cost %.3g", b.Epsilon(), g.Epsilon),
+			"lower score.epsilon, or raise privacy.epsilon",
+		}
 	}
 	if r.spec.Teacher != nil {
 		return &noRoomError{
@@ -291,9 +307,9 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 	}
 	perWorker := streams(spec.Workers)
 	p := &ResolvedPlan{
-		Name: spec.Name, Base: spec.Base, BaseHash: r.base.Hash, Trained: r.finetune().GradientDim(),
+		Name: spec.Name, Base: r.base.Source, BaseHash: r.base.Hash, Trained: r.finetune().GradientDim(),
 		EpsilonBudget: spec.Privacy.Epsilon, EpsilonFinal: g.Epsilon, Adjacency: r.spec.Privacy.Adjacency, Delta: spec.Privacy.Delta,
-		Unit: r.unit(), Nominal: spec.Data.NominalSize, Workers: spec.Workers.Count, Threads: perWorker,
+		Unit: r.unit(), Nominal: spec.Nominal(), Workers: spec.Workers.Count, Threads: perWorker,
 		MemoryBytes: r.allMemory(memory(perWorker), latents), Latents: latents,
 		Config: string(spec.Resolved()),
 	}
@@ -308,7 +324,7 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 // workerMemory compiles the fine-tuning and returns what a worker of so many
 // threads takes, in bytes.
 func (r *resolved) workerMemory() (func(threads int) int64, error) {
-	list, err := task.TrainList(r.base.Config, r.adapter, device.PerExample)
+	list, err := r.trainList()
 	if err != nil {
 		return nil, err
 	}
@@ -320,6 +336,14 @@ func (r *resolved) workerMemory() (func(threads int) int64, error) {
 	return func(threads int) int64 {
 		return m.Weights + int64(threads)*(m.ArenaPerStream+m.GradientPerStream) + r.hostBytes(threads)
 	}, nil
+}
+
+// trainList is what a step of DP-SGD computes.
+func (r *resolved) trainList() (*device.OpList, error) {
+	if r.direct != nil {
+		return r.direct.List, nil
+	}
+	return task.TrainList(r.base.Config, r.adapter, device.PerExample)
 }
 
 // hostBytes is what a fine-tuning worker holds besides its device's memory: the

@@ -30,7 +30,7 @@ func (r *run) probe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a, err := r.startAdapter()
+	m, err := r.startModel()
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (r *run) probe(ctx context.Context) error {
 		err := gradient.Accumulate(ctx, n, draws.SeedKey(n, "probe"), ids, sum)
 		return sum[:len(weights)], err
 	}
-	start := a.Flat()
+	start := r.weightsOf(m).Flat()
 	first, err := step(0, start)
 	if err != nil {
 		return err
@@ -74,7 +74,10 @@ func (r *run) probe(ctx context.Context) error {
 	if !slices.Equal(again, first) {
 		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not reproducible; nothing private was touched", r.dev.Kind())
 	}
-	return checkProbe(a, first, second, r.dev)
+	if r.direct != nil {
+		return checkDirectProbe(r.direct.List, first, r.dev)
+	}
+	return checkProbe(m.adapter, first, second, r.dev)
 }
 
 // probeStep is how far the probe moves each weight, whatever optimizer and

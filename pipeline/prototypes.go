@@ -53,7 +53,7 @@ func (r *resolved) fitPrototypes() error {
 		return err
 	}
 	m, err := plan.New(plan.Spec{
-		Phase: phasePrototypes, SampleRate: 1, Nominal: r.spec.Data.NominalSize, NoiseMultiplier: p.NoiseMultiplier,
+		Phase: phasePrototypes, SampleRate: 1, Nominal: r.spec.Nominal(), NoiseMultiplier: p.NoiseMultiplier,
 		ClipNorm: s.Norm(), Dim: s.Dim(), Steps: s.Rounds, Reserve: prototypesReserve,
 	})
 	if err != nil {

@@ -60,7 +60,12 @@ const (
 // processors that it got.
 type rate struct{ perSecond, busy float64 }
 
-func (r rate) alone() float64 { return r.perSecond / min(1, r.busy) }
+func (r rate) alone() float64 {
+	if r.perSecond == 0 { // of work that the run does not have
+		return 0
+	}
+	return r.perSecond / min(1, r.busy)
+}
 
 // measure times what the run would do for about so long, through the code that does
 // it.
@@ -81,8 +86,10 @@ func (r *resolved) measure(ctx context.Context, about time.Duration) (*Rates, er
 			return nil, err
 		}
 	}
-	if sample, err = probe.sampleRate(ctx, part(shareSample)); err != nil {
-		return nil, err
+	if r.direct == nil {
+		if sample, err = probe.sampleRate(ctx, part(shareSample)); err != nil {
+			return nil, err
+		}
 	}
 	networks, aloneNetworks := map[string]float64{}, map[string]float64{}
 	for name := range r.workload().Classifiers {
@@ -219,8 +226,12 @@ func (r *resolved) workload() workload {
 		Finetune: r.spec.Finetune.Batch * r.spec.Finetune.Steps, Sample: s + rows, // before fine-tuning
 		Classifiers: map[string]int{},
 	}
+	if r.direct != nil {
+		w.Sample = 0
+		return w
+	}
 	if r.prototypes != nil {
-		w.Prototypes = r.spec.Data.NominalSize * r.prototypes.Rounds
+		w.Prototypes = r.spec.Nominal() * r.prototypes.Rounds
 	}
 	e := r.spec.Evaluate
 	train := func(network string, images int) {
@@ -291,10 +302,14 @@ func (r *resolved) hours(rates *Rates, on machines) *Hours {
 		n := float64(on.count)
 		h.Finetune += float64(f.Steps) * 4 * float64(r.dim) * ((n-1)/n + 1 + n) / on.link / 3600
 	}
+	if r.direct != nil {
+		h.Total = h.Finetune
+		return h
+	}
 	if r.prototypes != nil {
 		h.Prototypes = float64(w.Prototypes) / float64(on.count) / perHour(rates.Prototypes)
 	}
-	if t, n := r.spec.Teacher, r.spec.Data.NominalSize; t != nil {
+	if t, n := r.spec.Teacher, r.spec.Nominal(); t != nil {
 		h.Teacher = (float64(n+r.spec.Sample.Images)/perHour(rates.Encoder) + float64(n*t.Steps)/perHour(rates.Teacher)) / float64(workers)
 	}
 	perCore := func(perSecond float64, cores int) float64 {

@@ -59,8 +59,10 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	if err := r.writePage(report, statement); err != nil {
 		return nil, err
 	}
-	if err := r.showSamples(); err != nil {
-		return nil, err
+	if r.direct == nil {
+		if err := r.showSamples(); err != nil {
+			return nil, err
+		}
 	}
 	if err := r.folder.Undate(); err != nil {
 		return nil, err
@@ -105,7 +107,7 @@ func countRestored(rep *results.Report, view ledger.View, id ledger.RunID) {
 			continue
 		}
 		delete(rep.Seconds, p.Mechanism.Phase)
-		if p.Mechanism.Phase == phaseFinetune && p.Commits < p.Mechanism.Steps {
+		if descends(p.Mechanism.Phase) && p.Commits < p.Mechanism.Steps {
 			rep.Steps, rep.StepsPlanned = p.Commits, p.Mechanism.Steps
 		}
 	}
@@ -113,7 +115,7 @@ func countRestored(rep *results.Report, view ledger.View, id ledger.RunID) {
 
 // finishRates turns the timings into rates: nominal images over wall time.
 func (r *run) finishRates(rep *results.Report) {
-	if s := rep.Seconds[phaseFinetune]; s > 0 {
+	if s := rep.Seconds[r.descentPhase()]; s > 0 {
 		rep.ImagesPerSecond = float64(r.spec.Finetune.Batch*r.spec.Finetune.Steps) / s
 	}
 	if s := rep.Seconds[rundir.StageSample]; s > 0 {
@@ -123,6 +125,12 @@ func (r *run) finishRates(rep *results.Report) {
 
 // judge fills in the accuracies and draws the pictures.
 func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *results.Report) error {
+	if err := r.reportScore(report); err != nil {
+		return err
+	}
+	if r.direct != nil {
+		return r.judgeDirect(ctx, report)
+	}
 	if err := r.resample(ctx, m); err != nil {
 		return err
 	}
@@ -144,9 +152,10 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	if err := r.reportPrototypes(view, report); err != nil {
 		return err
 	}
-	e := &evaluation{sets: map[string]dataset.Dataset{}}
-	for _, name := range r.spec.Evaluate.Classifiers {
-		e.add(training{Set: syntheticImages, First: r.synthetic.Len(), Network: name, Score: scoreReport}, r.synthetic, func(t *trainedResult) {
+	e := newEvaluation()
+	e.sets[syntheticImages] = r.synthetic
+	for _, name := range r.spec.Evaluate.Classifiers[len(report.Classifiers):] { // but the one that was scored
+		e.add(training{Set: syntheticImages, First: r.synthetic.Len(), Network: name, Score: scoreReport}, nil, func(t *trainedResult) {
 			report.Classifiers = append(report.Classifiers, t.Report)
 		})
 	}
@@ -321,6 +330,9 @@ func (r *run) writeStatement(view ledger.View) (*privacy.Statement, error) {
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
 	s.EarlierAdapters = r.base.Traits.PrivateRuns()
+	if r.spec.Partial() {
+		s.OfShare(r.spec.DataShare)
+	}
 	s.Version = buildinfo.Version
 	content, err := s.JSON()
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"log/slog"
 	"os"
 
+	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/buildinfo"
@@ -48,7 +49,9 @@ type RunOptions struct {
 	Base       string  // where the base lies that the config names; "" where it says
 	TestSeed   *uint64 // reproducible, public data only, not private
 	Demo       bool
-	LogJSON    bool // run.log holds JSON, an object a line
+	// OwnLedger gives a run on images declared public a throw-away ledger, as test mode does.
+	OwnLedger bool
+	LogJSON   bool // run.log holds JSON, an object a line
 	// Replica is set where this process is one coordinator of several.
 	Replica crew.Replica
 	// Owner is told what only the owner of private images may read: it goes to
@@ -86,8 +89,9 @@ type run struct {
 	test     dataset.Dataset      // nil unless the data are declared public
 	features *features            // nil without evaluate.features
 	timings  *rundir.Timings
-	workers  *crew.Crew // nil until a stage needs them; they serve all stages
-	replaced bool       // others took over pieces of a stage's work
+	workers  *crew.Crew               // nil until a stage needs them; they serve all stages
+	leading  *coordinator.Coordinator // nil unless private phases are under way, or still to come
+	replaced bool                     // others took over pieces of a stage's work
 	broken   context.CancelCauseFunc
 	// synthetic is nil until this process has drawn them.
 	synthetic dataset.Dataset
@@ -165,6 +169,7 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
+	defer r.closeCoordinator()
 	if !r.folder.Done(rundir.StageFinetune) {
 		if err := r.finetuneStage(ctx); err != nil {
 			return nil, err
@@ -177,11 +182,16 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 		}
 		r.opts.Spent(view)
 	}
-	model, err := r.loadModel()
-	if err != nil {
-		return nil, err
+	var model *model // nil: a direct classifier's run, which draws nothing
+	if r.direct == nil {
+		if model, err = r.loadModel(); err != nil {
+			return nil, err
+		}
+		if err := r.once(ctx, rundir.StageSample, func(ctx context.Context) error { return r.sampleStage(ctx, model) }); err != nil {
+			return nil, err
+		}
 	}
-	if err := r.once(ctx, rundir.StageSample, func(ctx context.Context) error { return r.sampleStage(ctx, model) }); err != nil {
+	if err := r.scoreStages(ctx, model); err != nil {
 		return nil, err
 	}
 	var report *results.Report
@@ -277,6 +287,9 @@ func (r *run) prepare(ctx context.Context) error {
 func (r *run) checkShape(name string, d dataset.Dataset) error {
 	c, h, w := d.Shape()
 	if i := r.base.Traits.Image; i != [3]int{c, h, w} {
+		if r.direct != nil {
+			return fmt.Errorf("the %s are %s of %dx%d (height x width), but direct.image is [%d, %d, %d]: say their shape there, or bring them to it with data.transform", name, terminal.Count(c, "channel"), h, w, i[0], i[1], i[2])
+		}
 		return fmt.Errorf("the %s are %s of %dx%d (height x width), but base %s was made for %d of %dx%d: bring them there with data.transform, or take another base", name, terminal.Count(c, "channel"), h, w, r.base.Source, i[0], i[1], i[2])
 	}
 	return nil
@@ -288,7 +301,7 @@ func (r *run) stateDir() (string, error) {
 	switch {
 	case r.opts.Replica != nil:
 		return r.opts.State, nil
-	case r.opts.TestSeed != nil:
+	case r.throwAway():
 		return r.folder.Private("state"), nil
 	case r.opts.State != "":
 		return r.opts.State, nil
@@ -298,10 +311,15 @@ func (r *run) stateDir() (string, error) {
 	return statedir.Dir("")
 }
 
-// refusePrivate holds the images of a run in test mode against those that the site knows as
+// throwAway reports that the run has a ledger of its own, whatever site there is.
+func (r *run) throwAway() bool {
+	return r.opts.TestSeed != nil || r.opts.OwnLedger && r.spec.Data.Public
+}
+
+// refusePrivate holds the images of such a run against those that the site knows as
 // private: the run's own ledger, a throw-away one, knows none.
 func (r *run) refusePrivate() error {
-	if r.opts.TestSeed == nil || r.opts.Replica != nil || r.spec.Data.Drawn() {
+	if !r.throwAway() || r.opts.Replica != nil || r.spec.Data.Drawn() {
 		return nil
 	}
 	site, err := statedir.Dir(r.opts.State)

@@ -75,6 +75,9 @@ func (r *resolved) withPublicClasses(g *sampling.Generator) *sampling.Generator 
 // checkImages refuses before the first step more images than a run can hand over after the
 // last: to the workers that train classifiers on them, and in a cluster to the other coordinators.
 func (r *resolved) checkImages(cluster bool) error {
+	if r.direct != nil {
+		return nil // it draws none
+	}
 	i := r.base.Traits.Image
 	pixels := i[0] * i[1] * i[2]
 	const others = 4000                                             // at most, of the report's other rows

@@ -31,6 +31,7 @@ type taskFactory struct {
 	data    dataset.Dataset
 	latents *autoencoder.Latents // of data; nil where the network sees pixels, or has been trained
 	units   *dataset.Units
+	heldOut *dataset.Units // nil until tasks has divided the units, and without a score
 	dev     device.Device
 	threads int
 	// openTest opens the held-out images of data declared public.
@@ -40,6 +41,9 @@ type taskFactory struct {
 // tasks are a worker's, by phase.
 func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: &evaluateTask{factory: f}}
+	if f.units, f.heldOut = f.divide(f.data, f.units); f.heldOut != nil {
+		tasks[phaseScore] = f.scoreTask()
+	}
 	if f.base.Autoencoder != nil && f.latents == nil {
 		return tasks, nil
 	}
@@ -50,12 +54,15 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 	if err != nil {
 		return nil, err
 	}
-	tasks[phaseFinetune] = &gradientTask{f, gradient}
+	tasks[f.descentPhase()] = &gradientTask{f, gradient}
 	return tasks, gradient.Measure()
 }
 
 // gradient compiles the fine-tuning's task.
 func (f *taskFactory) gradient() (*task.Gradient, error) {
+	if f.direct != nil {
+		return f.directGradient()
+	}
 	a, err := f.startAdapter()
 	if err != nil {
 		return nil, err

@@ -59,7 +59,7 @@ func (r *resolved) fitTeacher() (err error) {
 		return fmt.Errorf("calibrate the noise to teacher.epsilon %g: %w", t.Epsilon, err)
 	}
 	m, err := plan.New(plan.Spec{
-		Phase: phaseTeacher, SampleRate: 1, Nominal: r.spec.Data.NominalSize, NoiseMultiplier: z,
+		Phase: phaseTeacher, SampleRate: 1, Nominal: r.spec.Nominal(), NoiseMultiplier: z,
 		ClipNorm: teacher.Norm, Dim: r.teacherSpec().Dim(), Steps: t.Steps, Reserve: plan.DefaultReserve(t.Steps),
 	})
 	if err != nil {
@@ -82,7 +82,7 @@ func (r *resolved) mayChoose() bool {
 func (r *resolved) teacherSpec() teacher.Spec {
 	return teacher.Spec{
 		Encoder: r.encoder.Hash, Classes: r.classes, Dimensions: r.encoder.Dimensions(),
-		Steps: r.spec.Teacher.Steps, Nominal: r.spec.Data.NominalSize,
+		Steps: r.spec.Teacher.Steps, Nominal: r.spec.Nominal(),
 	}
 }
 

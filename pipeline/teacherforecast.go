@@ -29,14 +29,14 @@ func (r *resolved) forecastTeacher() *ForecastTeacher {
 	sigma := r.mechanism(phaseTeacher).NoiseMultiplier()
 	return &ForecastTeacher{
 		Epsilon: r.spec.Teacher.Epsilon, Sigma: sigma, Encoder: r.encoder.Name, LeastImages: teacher.LeastCount(sigma * teacher.Norm),
-		MemoryBytes: 4 * int64(r.encoder.Dimensions()) * int64(r.spec.Data.NominalSize),
+		MemoryBytes: 4 * int64(r.encoder.Dimensions()) * int64(r.spec.Nominal()),
 	}
 }
 
 // teacherNotes are what to know of the teacher before the budget is spent.
 func (r *resolved) teacherNotes() (notes []string) {
 	t := r.forecastTeacher()
-	if perClass := r.spec.Data.NominalSize / r.classes; t != nil && float64(perClass) < 2*t.LeastImages {
+	if perClass := r.spec.Nominal() / r.classes; t != nil && float64(perClass) < 2*t.LeastImages {
 		notes = append(notes, fmt.Sprintf("WARNING: a class of %d hardly stands clear of the teacher's noise (%.0f): raise teacher.epsilon, take fewer teacher.steps, or leave the section out", perClass, t.LeastImages))
 	}
 	if r.mayChoose() {

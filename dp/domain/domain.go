@@ -130,10 +130,15 @@ func grantedIn(view ledger.View, domain string) (events []account.Event) {
 // promise together would be nothing. Once the domain was charged its images can go to no other
 // one, and its word stands as it is.
 func Suits(d ledger.DomainView, a ledger.Adjacency, phases []plan.Mechanism) error {
+	return SuitsUnits(d, a, phases[0].Nominal())
+}
+
+// SuitsUnits is Suits for n declared units, of which a run's phases may take a share.
+func SuitsUnits(d ledger.DomainView, a ledger.Adjacency, n int64) error {
 	if d.Register.Adjacency != a {
 		return fmt.Errorf("the run's noise is for the adjacency %s, data domain %q was registered for %s; set privacy.adjacency: %[3]s", a, d.Register.Domain, d.Register.Adjacency)
 	}
-	if n := phases[0].Nominal(); !d.Charged && !d.Register.Public && d.Budget.Delta() >= 1/float64(n) {
+	if !d.Charged && !d.Register.Public && d.Budget.Delta() >= 1/float64(n) {
 		return fmt.Errorf("the delta of data domain %q, %g, allows one of the %d declared %ss to be published: register another domain with a delta well below 1/%[3]d, and name it in privacy.domain",
 			d.Register.Domain, d.Budget.Delta(), n, d.Register.Unit)
 	}

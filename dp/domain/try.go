@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/dploda/dploda/dp/account"
@@ -41,10 +42,20 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 	return a, err
 }
 
+// PhaseScore is the phase in which a run counts what its classifier gets right. It comes after
+// the one whose noise follows from the run's ε.
+const PhaseScore = "score"
+
 // fitting is the largest privacy.epsilon, in hundredths, with which the domain has room for a
-// run that it has refused; 0 if there is none. A smaller ε is more noise in the last phase.
+// run that it has refused; 0 if there is none. A smaller ε is more noise in the last phase
+// but a score.
 func fitting(view ledger.View, d ledger.DomainView, a ledger.Admit) float64 {
 	last := len(a.Phases) - 1
+	if last > 0 && a.Phases[last].Phase == PhaseScore { // the order of phases changes no ε
+		a.Phases, a.Costs = slices.Clone(a.Phases), slices.Clone(a.Costs)
+		slices.Reverse(a.Phases[last-1:])
+		slices.Reverse(a.Costs[last-1:])
+	}
 	before, m, adjacency := Granted(a.Phases[:last]), a.Phases[last], AccountantsAdjacency(d.Register.Adjacency)
 	event, others := account.Event{SampleRate: m.SampleRate(), Steps: m.Charges()}, grantedIn(view, a.Domain)
 	if d.Charged {

@@ -104,6 +104,12 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	if r, ok := any(s).(*RunSpec); ok && doc.has("teacher") {
 		r.Teacher = DefaultTeacher()
 	}
+	if r, ok := any(s).(*RunSpec); ok && doc.has("direct") {
+		r.Direct = DefaultDirect()
+	}
+	if r, ok := any(s).(*RunSpec); ok && doc.has("score") {
+		r.Score = DefaultScore()
+	}
 	if p, ok := any(s).(*PretrainSpec); ok && doc.has("autoencoder") {
 		p.Autoencoder = DefaultAutoencoder()
 	}
@@ -212,6 +218,10 @@ func find(v reflect.Value, key string) reflect.Value {
 					*p = *DefaultAutoencoder()
 				case *Teacher:
 					*p = *DefaultTeacher()
+				case *Direct:
+					*p = *DefaultDirect()
+				case *Score:
+					*p = *DefaultScore()
 				}
 			}
 			field = field.Elem()

@@ -18,7 +18,10 @@ func (r *RunSpec) Resolved() []byte { return marshal(r.text(sameRun)) }
 func (r *RunSpec) Shareable() []byte {
 	part := *r
 	part.Privacy.Domain, part.Evaluate.Features = "", ""
-	public := []string{"seed", "privacy", "prototypes", "teacher", "adapter", "finetune", "sample", "evaluate"}
+	public := []string{"seed", "privacy", "prototypes", "teacher", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
+	if r.Direct != nil {
+		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
+	}
 	return marshal(slices.DeleteFunc(part.text(sameRun), func(key yaml.MapItem) bool {
 		return !slices.Contains(public, key.Key.(string))
 	}))
@@ -59,6 +62,7 @@ func samePretrain(p PretrainSpec) PretrainSpec { return p }
 func (r *RunSpec) text(part func(RunSpec) RunSpec) yaml.MapSlice {
 	defaults := defaultRun()
 	defaults.Prototypes, defaults.Teacher = DefaultPrototypes(), DefaultTeacher()
+	defaults.Direct, defaults.Score = DefaultDirect(), DefaultScore()
 	return textOf(part(*r), part(defaults), FirstRunKeys)
 }
 

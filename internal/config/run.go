@@ -8,10 +8,13 @@ type RunSpec struct {
 	Name            string      `yaml:"name"`
 	Seed            uint64      `yaml:"seed"` // of sampling and of the classifier; never of noise or samples
 	Data            Data        `yaml:"data"`
-	Base            string      `yaml:"base"` // "builtin:NAME" or a UNet2DModel folder
+	DataShare       float64     `yaml:"data_share"` // each unit's chance to be trained on, by a coin of Seed and its images
+	Base            string      `yaml:"base"`       // "builtin:NAME" or a UNet2DModel folder
 	Privacy         Privacy     `yaml:"privacy"`
 	Prototypes      *Prototypes `yaml:"prototypes,omitempty"` // nil: no such stage
 	Teacher         *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
+	Direct          *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
+	Score           *Score      `yaml:"score,omitempty"`      // nil: no such stage
 	Adapter         Adapter     `yaml:"adapter"`
 	Finetune        Finetune    `yaml:"finetune"`
 	Sample          Sample      `yaml:"sample"`
@@ -147,11 +150,12 @@ const (
 // defaultRun is a run before its file is read.
 func defaultRun() RunSpec {
 	return RunSpec{
-		Name:    "run",
-		Seed:    1,
-		Base:    "builtin:demo",
-		Privacy: Privacy{Epsilon: 10, Delta: 1e-5, Adjacency: AddRemove},
-		Adapter: Adapter{Kind: "loda", Rank: 4, Alpha: 4, Nonlinearity: "silu", Targets: []string{"conv"}},
+		Name:      "run",
+		Seed:      1,
+		DataShare: 1,
+		Base:      "builtin:demo",
+		Privacy:   Privacy{Epsilon: 10, Delta: 1e-5, Adjacency: AddRemove},
+		Adapter:   Adapter{Kind: "loda", Rank: 4, Alpha: 4, Nonlinearity: "silu", Targets: []string{"conv"}},
 		Finetune: Finetune{
 			Batch: 512, Steps: 200, Copies: 1, Clip: 1e-3, Optimizer: "adam",
 			LearningRate: 0.03, FinalLearningRate: 0.003, Beta1: 0.9, Beta2: 0.99, EMA: 0.98,
@@ -205,6 +209,10 @@ func (r *RunSpec) Validate() error {
 	}
 	r.Adapter.check(&c)
 	r.Finetune.check(&c, r.Data.NominalSize)
+	r.checkParts(&c)
+	if r.Direct != nil {
+		r.checkDirect(&c)
+	}
 	r.Sample.check(&c)
 	r.Evaluate.check(&c)
 	c.require("evaluate.features", r.Evaluate.Features == "" || r.Data.Public,
@@ -264,14 +272,16 @@ func (f Finetune) check(c *checker, size int) {
 	c.decay("finetune.beta1", f.Beta1)
 	c.decay("finetune.beta2", f.Beta2)
 	c.decay("finetune.ema", f.EMA)
-	r := f.TimeRange
-	c.require("finetune.time_range", len(r) == 2 && r[0] >= 0 && r[0] < r[1] && r[1] <= 1,
-		"must be two numbers from 0 to 1 in ascending order, not %v", r)
+	checkTimeRange(c, "finetune.time_range", f.TimeRange)
 	c.decay("finetune.label_drop", f.LabelDrop)
 	c.require("finetune.loss_bound", f.LossBound >= 1e-6 && f.LossBound <= 1e6, "must lie from 1e-6 to 1e6, not %v", f.LossBound)
 	c.decay("finetune.adaptive_clip.quantile", f.AdaptiveClip.Quantile)
 	c.require("finetune.adaptive_clip.learning_rate", f.AdaptiveClip.LearningRate > 0 && f.AdaptiveClip.LearningRate <= 1,
 		"must be more than 0 and at most 1, not %v", f.AdaptiveClip.LearningRate)
+}
+
+func checkTimeRange(c *checker, key string, r []float64) {
+	c.require(key, len(r) == 2 && r[0] >= 0 && r[0] < r[1] && r[1] <= 1, "must be two numbers from 0 to 1 in ascending order, not %v", r)
 }
 
 // Validate reports the first impossible value, as a *ValueError.

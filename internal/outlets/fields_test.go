@@ -204,6 +204,7 @@ var fields = map[string]map[string]string{
 		"Network string": setting,
 		"Score string":   setting,
 		"Hard bool":      setting,
+		"Keep bool":      setting,
 	},
 	// The header of numbers on their way round the ring; the numbers follow it.
 	"internal/wire.Chunk": {
@@ -455,6 +456,8 @@ var fields = map[string]map[string]string{
 		"NearestCentroidAccuracy *float64": declared,
 		"Prototypes *Prototypes":           "a results.Prototypes",
 		"Teacher *Teacher":                 "a results.Teacher",
+		"Direct bool":                      setting,
+		"Score *Score":                     "a results.Score",
 		"PublicImages *PublicImages":       "of the released teacher and the base",
 		"Frechet *Frechet":                 declared,
 		"Failure *Failure":                 "of synthetic images and settings",
@@ -492,6 +495,13 @@ var fields = map[string]map[string]string{
 		"BothAccuracy *float64":    declared,
 		"Clusters int":             setting,
 		"Rounds int":               setting,
+	},
+	"pipeline/results.Score": {
+		"Right float64":     released,
+		"Wrong float64":     released,
+		"Noise float64":     setting,
+		"Accuracy *float64": released,
+		"Error float64":     released,
 	},
 	"pipeline/results.Teacher": {
 		"EpsilonAlone *float64": "a function of the ledger's charges",

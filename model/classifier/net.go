@@ -26,13 +26,16 @@ const (
 	WRN Network = "wrn-16-4"
 )
 
-// Networks are those that there are.
+// Networks are those that Train trains.
 var Networks = []Network{CNN, WRN}
 
 // Describe is the network in words.
 func (n Network) Describe() string {
-	if n == WRN {
+	switch n {
+	case WRN:
 		return "WRN-16-4 with group normalisation"
+	case Tanh:
+		return "tanh CNN with group normalisation"
 	}
 	return "CNN (32-64-128)"
 }
@@ -69,7 +72,7 @@ type net struct {
 // apart, if it cannot.
 func Check(network Network, shape device.Shape, classes int) error {
 	switch {
-	case network != CNN && network != WRN:
+	case network != CNN && network != WRN && network != Tanh:
 		return fmt.Errorf("there is no classifier %q; known are %s", network, list(Networks))
 	case shape.H < minSide || shape.W < minSide || shape.H > maxSide || shape.W > maxSide || shape.C < 1:
 		return fmt.Errorf("the classifier takes images with sides of %d to %d pixels, not %dx%d of %d channels", minSide, maxSide, shape.H, shape.W, shape.C)
@@ -99,18 +102,25 @@ func newNet(network Network, shape device.Shape, classes int) (*net, error) {
 		return nil, err
 	}
 	b = device.NewBuilder()
-	y := n.layers(b)
-	loss := b.CrossEntropy(y, b.Input(targetInput, b.Shape(y)), b.Input(weightInput, device.Shape{C: 1, H: 1, W: 1}))
-	n.gradient, err = b.Gradient(loss, device.Summed)
+	n.gradient, err = b.Gradient(n.loss(b), device.Summed)
 	return n, err
+}
+
+func (n *net) loss(b *device.Builder) device.Value {
+	y := n.layers(b)
+	return b.CrossEntropy(y, b.Input(targetInput, b.Shape(y)), b.Input(weightInput, device.Shape{C: 1, H: 1, W: 1}))
 }
 
 func (n *net) layers(b *device.Builder) device.Value {
 	x := stem(b, b.Input(imageInput, n.shape))
-	if n.network == WRN {
+	switch n.network {
+	case WRN:
 		return wideResidual(b, x, n.classes)
+	case Tanh:
+		x = tanhLayers(b, x)
+	default:
+		x = convolutions(b, x)
 	}
-	x = convolutions(b, x)
 	s := b.Shape(x)
 	w, bias := b.Param("linear.weight", true, n.classes, s.C, s.H, s.W), b.Param("linear.bias", true, n.classes)
 	return b.Conv2D(x, w, bias, device.Conv{Stride: 1})
@@ -152,7 +162,7 @@ func (n *net) initial(d *draws.Draws) []float32 {
 			fanIn = p.Len() / p.Dims[0]
 		}
 		s := d.Stream(uint64(i), 0, draws.Init)
-		if n.network == WRN {
+		if n.network == WRN || strings.HasPrefix(p.Name, "norm") {
 			startResidual(values, p, fanIn, s)
 			continue
 		}

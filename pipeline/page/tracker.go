@@ -19,6 +19,7 @@ import (
 // the run's Observer. Its methods may be called from any goroutine.
 type Tracker struct {
 	folder string
+	direct bool // the run trains a classifier, and draws nothing
 
 	mu       sync.Mutex
 	run      Run // what is not in the folder
@@ -40,7 +41,7 @@ const (
 // TrackRun follows the run of this config in a folder, which need not be there yet.
 func TrackRun(spec *config.RunSpec, folder string, testMode bool) *Tracker {
 	return &Tracker{
-		folder: folder, metrics: metrics{path: filepath.Join(folder, rundir.MetricsFile)},
+		folder: folder, direct: spec.Direct != nil, metrics: metrics{path: filepath.Join(folder, rundir.MetricsFile)},
 		run: Run{Name: spec.Name, State: Running, TestMode: testMode, Budget: spec.Privacy.Epsilon, Delta: spec.Privacy.Delta},
 	}
 }
@@ -119,7 +120,12 @@ func (t *Tracker) Look() (*Run, error) {
 // stages says where the run is, by the marks of its folder.
 func (t *Tracker) stages() (list []Stage) {
 	place := "now"
-	for _, s := range []struct{ mark, name string }{{rundir.StageFinetune, "fine-tune"}, {rundir.StageSample, "sample"}, {rundir.StageReport, "evaluate and report"}} {
+	stages := []struct{ mark, name string }{{rundir.StageFinetune, "fine-tune"}, {rundir.StageSample, "sample"}, {rundir.StageReport, "evaluate and report"}}
+	if t.direct {
+		stages[0].name = "train"
+		stages = slices.Delete(stages, 1, 2)
+	}
+	for _, s := range stages {
 		if disk.Exists(t.folder, "stages", s.mark) {
 			list = append(list, Stage{s.name, "done"})
 			continue

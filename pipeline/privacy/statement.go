@@ -140,6 +140,10 @@ var (
 		"keyed hashes of the images (HMAC-SHA256), kept by the site to recognise them in later runs, not in this folder",
 		"no accuracy, picture or count of the private images was computed for this folder",
 	}
+	otherUsesScored = []string{
+		otherUses[0],
+		"a coin for each unit, from its own images alone, held it out of training or not; the accuracy on those held out is made of the noisy count of the phase " + domain.PhaseScore,
+	}
 	otherUsesPublic = []string{
 		"keyed hashes of the images (HMAC-SHA256), kept in the run's private folder",
 		"exact accuracies in report.json, on the images declared public: not covered by this statement",
@@ -191,6 +195,9 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 	if s.DataPublic {
 		s.OtherUses = otherUsesPublic
 	}
+	if !s.DataPublic && slices.ContainsFunc(run.Admit.Phases, func(m plan.Mechanism) bool { return m.Phase == domain.PhaseScore }) {
+		s.OtherUses = otherUsesScored
+	}
 	var err error
 	if s.Domain, err = DescribeDomain(view, d); err != nil {
 		return nil, err
@@ -205,6 +212,20 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 		s.Mechanisms = append(s.Mechanisms, describeSpending(p))
 	}
 	return s, nil
+}
+
+// OfShare says that the run trained on a share of the units.
+func (s *Statement) OfShare(share float64) {
+	s.OtherUses = append(slices.Clone(s.OtherUses), fmt.Sprintf("a coin for each unit, from its own images alone, chose it for training with probability %g: "+
+		"the nominal number is that share's, and ε holds for a unit that is known to be chosen", share))
+}
+
+// PhaseDirect is the phase that trains a classifier on the images themselves.
+const PhaseDirect = "direct"
+
+// Direct reports that the run has that phase, and so made no images.
+func (s *Statement) Direct() bool {
+	return slices.ContainsFunc(s.Mechanisms, func(p StatementPhase) bool { return p.Phase == PhaseDirect })
 }
 
 // ComputedOn says workers with which kinds of device could take part in the run.

@@ -80,7 +80,7 @@ Besides:
 {{end}}
 ## What the statement covers
 
-It covers everything in this folder: the adapter, the synthetic images, the
+It covers everything in this folder: {{if .Direct}}the classifier{{else}}the adapter, the synthetic images{{end}}, the
 pictures and the figures are computed from the released sums and from public
 data{{if .EarlierAdapters}}, and from the earlier private adapters: **what those runs spent adds to this
 run's ε**, for the images that they were trained on. Their own statements say how much.{{else}} alone.{{end}}
@@ -97,7 +97,7 @@ same data domain: together they stay within its ε = {{printf "%g" .Domain.Limit
 name. That is the promise to whoever sees the outputs of all of them. If the budget was
 raised since, a newer export of the ledger says so.
 {{end}}{{if .DataPublic}}
-The accuracies in report.json were measured exactly, on real images and with classifiers trained on real images:
+The accuracies in report.json were measured exactly, on real images{{if not .Direct}} and with classifiers trained on real images{{end}}:
 those figures are not covered.
 {{end}}
 ## Check it

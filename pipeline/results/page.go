@@ -150,8 +150,11 @@ func (r *Report) rows() (rows []pageRow) {
 		if c.Test == nil {
 			continue
 		}
-		row(&c.Test.Right, fmt.Sprintf("%d %s images (%s)", r.SyntheticImages, r.PublicImages.Kind(), c.Network),
-			"What whoever has this folder alone can reach.")
+		what := fmt.Sprintf("%d %s images (%s)", r.SyntheticImages, r.PublicImages.Kind(), c.Network)
+		if r.Direct {
+			what = fmt.Sprintf("the images themselves, by DP-SGD (%s)", c.Network)
+		}
+		row(&c.Test.Right, what, "What whoever has this folder alone can reach.")
 		rows[len(rows)-1].Ours = true
 	}
 	if t := r.Teacher; t != nil {

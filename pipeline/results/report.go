@@ -27,6 +27,11 @@ type Report struct {
 	EpsilonBudget float64  `json:"epsilon_budget"`
 	Delta         float64  `json:"delta"`
 
+	// Direct says that the run trained a classifier on the images themselves, and made none.
+	Direct bool `json:"direct,omitempty"`
+	// Score is there where some units were held out for a noisy count.
+	Score *Score `json:"score,omitempty"`
+
 	// Failure is there where the synthetic images show nothing.
 	Failure *Failure `json:"failure,omitempty"`
 
@@ -155,6 +160,9 @@ func oneLine(indented []byte) []byte {
 // Sentence is what came out, in one line.
 func (r *Report) Sentence() string {
 	text := fmt.Sprintf("%d %s images", r.SyntheticImages, r.PublicImages.Kind())
+	if r.Direct {
+		text = "a classifier"
+	}
 	if r.EpsilonSpent != nil {
 		text += fmt.Sprintf(", ε %s of %g spent", privacy.UpTo(2, *r.EpsilonSpent), r.EpsilonBudget)
 	}
@@ -162,6 +170,14 @@ func (r *Report) Sentence() string {
 		text = r.Failure.Headline() + ": " + text
 	}
 	return text
+}
+
+// Training is the run's DP-SGD in a word.
+func (r *Report) Training() string {
+	if r.Direct {
+		return "training"
+	}
+	return "fine-tuning"
 }
 
 // Summary is the report for a terminal.
@@ -184,6 +200,9 @@ func (r *Report) Summary(runDir string) string {
 		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(3, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)
 	} else {
 		line("privacy spent", "test mode: nothing here is private (ε = ∞)")
+	}
+	if r.Score != nil {
+		line("on held-out units", "%s", r.Score.Sentence())
 	}
 	accuracy("classifier accuracy", r.ClassifierAccuracy)
 	for _, c := range r.Classifiers[min(1, len(r.Classifiers)):] {
@@ -214,7 +233,7 @@ func (r *Report) Summary(runDir string) string {
 	}
 	speed := ""
 	if r.ImagesPerSecond > 0 { // of private steps no rate is told
-		speed = terminal.Rate(r.ImagesPerSecond) + " images/s fine-tuning, "
+		speed = terminal.Rate(r.ImagesPerSecond) + " images/s " + r.Training() + ", "
 	}
 	if r.SamplesPerSec > 0 {
 		speed += terminal.Rate(r.SamplesPerSec) + " images/s sampling, "

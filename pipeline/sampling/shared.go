@@ -148,6 +148,8 @@ func (f *SharedFiles) fromRun() (base string, err error) {
 	}
 	share := f.Run
 	switch {
+	case disk.Exists(f.Run, "share", results.ClassifierFile) && !disk.Exists(f.Run, "share", AdapterFile):
+		return "", fmt.Errorf("the run in %s trained a classifier and no generator: its result is share/%s", f.Run, results.ClassifierFile)
 	case disk.Exists(f.Run, "run.json"):
 		mark := filepath.Join(f.Run, "run.json")
 		content, err := disk.ReadAtMost(mark, config.MaxFile)

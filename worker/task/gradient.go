@@ -45,6 +45,9 @@ type Gradient struct {
 	Threads     int                  // that have a stream each
 	Loaders     int                  // goroutines that fill the lanes of one stream; 0 means 1
 	MicroBatch  int                  // examples computed together, at most Lanes; 0: as many; changes no bit
+	// Feed, unless it is nil, fills a lane in the place of Preparation, Time and Centers: for a
+	// list of another loss than the denoiser's.
+	Feed func(s device.Stream, lane int, d *draws.Draws, id uint32, k int, image []uint8, label int) error
 
 	weights []float32
 	threads []*gradientThread
@@ -88,15 +91,9 @@ func (g *Gradient) Prepare() error {
 			stream: stream, norms: make([]float64, g.Lanes), scale: make([]float64, g.Lanes),
 			sides: make([]side, g.Lanes), kept: make([]bool, g.Lanes), sum: make([]int32, g.Mechanism.Dim),
 		}
-		for range g.Lanes {
-			t.examples = append(t.examples, g.Preparation.NewExample())
-		}
 		t.channels = make([][]float32, max(1, g.Loaders))
-		if grid := g.Preparation.Codec.Grid(); g.Preparation.PrototypeChannels > 0 {
-			for i := range t.channels {
-				// Without prototypes the channels stay zero, as in sampling.
-				t.channels[i] = make([]float32, g.Preparation.PrototypeChannels*grid.H*grid.W)
-			}
+		if g.Feed == nil {
+			g.prepareExamples(t)
 		}
 		for lane := range g.Lanes {
 			if err := stream.SetInput(WeightInput, lane, []float32{1}); err != nil {
@@ -106,6 +103,19 @@ func (g *Gradient) Prepare() error {
 		g.threads = append(g.threads, t)
 	}
 	return nil
+}
+
+// prepareExamples allocates what the denoiser's inputs are made in.
+func (g *Gradient) prepareExamples(t *gradientThread) {
+	for range g.Lanes {
+		t.examples = append(t.examples, g.Preparation.NewExample())
+	}
+	if grid := g.Preparation.Codec.Grid(); g.Preparation.PrototypeChannels > 0 {
+		for i := range t.channels {
+			// Without prototypes the channels stay zero, as in sampling.
+			t.channels[i] = make([]float32, g.Preparation.PrototypeChannels*grid.H*grid.W)
+		}
+	}
 }
 
 // SetParameters implements worker.Task.
@@ -254,6 +264,9 @@ func (g *Gradient) load(t *gradientThread, d *draws.Draws, channel []float32, la
 	}
 	i := int(images[turn(d, id, k, len(images))])
 	source, label := Source{g.Data, g.Latents}, g.Data.Label(i)
+	if g.Feed != nil {
+		return g.Feed(t.stream, lane, d, id, k, g.Data.Image(i), label)
+	}
 	if g.Centers != nil {
 		pooled := source.Pooled(i, g.Centers.Spec.Side)
 		prototype.Channel(channel, g.Centers.Center(label, g.Centers.Nearest(pooled, label)))

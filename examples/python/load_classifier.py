@@ -1,0 +1,51 @@
+"""Classify images with a run's share/classifier.safetensors, in PyTorch.
+
+    python examples/python/load_classifier.py RUN/share/classifier.safetensors IMAGES.npz
+
+IMAGES.npz is laid out as samples.npz: arr_0 holds bytes as N x height x width x channels, and
+arr_1 their classes.
+The names of the classes are JSON in the file's metadata, under dploda.classes.
+"""
+
+import sys
+
+import numpy as np
+import torch
+from safetensors.torch import load_file
+from torch.nn import functional as F
+
+
+def logits(weights, images):
+    """The classes' scores of images, which are bytes as N x channels x height x width."""
+
+    def convolve(name, x, **geometry):
+        return F.conv2d(x, weights[f"{name}.weight"], weights[f"{name}.bias"], **geometry)
+
+    def activate(name, x):
+        return torch.tanh(F.group_norm(x, 4, weights[f"{name}.weight"], weights[f"{name}.bias"]))
+
+    x = images.float() / 127.5 - 1
+    if "dense.weight" in weights:  # the direct classifier
+        x = convolve("conv2", activate("norm1", F.max_pool2d(convolve("conv1", x, stride=2, padding=3), 2)))
+        while min(x.shape[2:]) > 5:
+            x = F.max_pool2d(x, 2)
+        x = activate("norm3", convolve("dense", activate("norm2", x)))
+    else:  # the cnn of synthetic images
+        for name in ("conv1", "conv2", "conv3"):
+            x = F.max_pool2d(F.relu(convolve(name, x, padding=1)), 2)
+    return convolve("linear", x).flatten(1)
+
+
+def main():
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    weights, data = load_file(sys.argv[1]), np.load(sys.argv[2])
+    if "patches.weight" in weights:
+        sys.exit("this classifier takes images of more than 64 pixels a side, through a stem that this example lacks")
+    images = torch.from_numpy(data["arr_0"]).permute(0, 3, 1, 2)
+    predicted = torch.cat([logits(weights, some).argmax(1) for some in images.split(1000)])
+    print(f"accuracy {(predicted.numpy() == data['arr_1']).mean():.4f}")
+
+
+if __name__ == "__main__":
+    main()

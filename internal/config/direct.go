@@ -1,0 +1,47 @@
+package config
+
+import "reflect"
+
+// Direct makes a run train a classifier on the private images in place of a generator. The
+// section finetune says how; there is no base, and no image is drawn.
+type Direct struct {
+	Image []int `yaml:"image"` // [channels, height, width]; public, as a base's shape is
+	// Each of finetune.copies is turned within ±Degrees, magnified within 1±Scale, moved within
+	// ±Shift of its side and, with Mirror, mirrored every other time.
+	Degrees float64 `yaml:"degrees"`
+	Scale   float64 `yaml:"scale"`
+	Shift   float64 `yaml:"shift"`
+	Mirror  bool    `yaml:"mirror"`
+}
+
+// DefaultDirect is the section before its keys are read, if there is one.
+func DefaultDirect() *Direct { return &Direct{Image: []int{1, 28, 28}} }
+
+func (d Direct) check(c *checker) {
+	c.require("direct.image", len(d.Image) == 3 && (d.Image[0] == 1 || d.Image[0] == 3),
+		"must be [CHANNELS, HEIGHT, WIDTH] with 1 or 3 channels, not %v", d.Image)
+	c.require("direct.degrees", d.Degrees >= 0 && d.Degrees <= 180, "must lie from 0 to 180, not %v", d.Degrees)
+	c.decay("direct.scale", d.Scale)
+	c.decay("direct.shift", d.Shift)
+}
+
+// checkDirect refuses what a run without a generator would pass over in silence.
+func (r *RunSpec) checkDirect(c *checker) {
+	r.Direct.check(c)
+	usual := defaultRun()
+	for _, k := range []struct {
+		key         string
+		said, usual any
+	}{
+		{"base", r.Base, usual.Base},
+		{"prototypes", r.Prototypes, usual.Prototypes},
+		{"teacher", r.Teacher, usual.Teacher},
+		{"adapter", r.Adapter, usual.Adapter},
+		{"finetune.time_range", r.Finetune.TimeRange, usual.Finetune.TimeRange},
+		{"finetune.label_drop", r.Finetune.LabelDrop, usual.Finetune.LabelDrop},
+		{"sample", r.Sample, usual.Sample},
+		{"evaluate", r.Evaluate, usual.Evaluate},
+	} {
+		c.require(k.key, reflect.DeepEqual(k.said, k.usual), "is for runs that make images, and the section direct asks for a classifier alone: leave one of them out")
+	}
+}

@@ -1,0 +1,52 @@
+package config
+
+import "math"
+
+// Score keeps some of the units out of training, and releases a noisy count of those that the
+// run's classifier gets right.
+type Score struct {
+	HeldOut float64 `yaml:"held_out"` // each unit's chance to be one of them
+	Epsilon float64 `yaml:"epsilon"`  // what the count would cost by itself; training gets what that leaves
+}
+
+// DefaultScore is the section before its keys are read, if there is one.
+func DefaultScore() *Score { return &Score{HeldOut: 0.1, Epsilon: 0.3} }
+
+func (s Score) check(c *checker) {
+	c.require("score.held_out", s.HeldOut > 0 && s.HeldOut <= 0.5, "must be more than 0 and at most 0.5, not %v", s.HeldOut)
+	c.require("score.epsilon", s.Epsilon > 0 && s.Epsilon <= 1000, "must be more than 0 and at most 1000, not %v", s.Epsilon)
+}
+
+// Nominal is the declared number of the units that the run trains on: data_share of those that
+// are not held out. Like data.nominal_size it is no count.
+func (r *RunSpec) Nominal() int {
+	n := float64(r.Data.NominalSize - r.NominalHeldOut())
+	if r.Partial() {
+		n *= r.DataShare
+	}
+	return int(math.Round(n))
+}
+
+// NominalHeldOut is the declared number of the units that are held out.
+func (r *RunSpec) NominalHeldOut() int {
+	if r.Score == nil {
+		return 0
+	}
+	return int(math.Round(float64(r.Data.NominalSize) * r.Score.HeldOut))
+}
+
+// Partial says that the run trains on a share of the units.
+func (r *RunSpec) Partial() bool { return r.DataShare > 0 && r.DataShare < 1 }
+
+// checkParts checks how the units are divided.
+func (r *RunSpec) checkParts(c *checker) {
+	c.require("data_share", r.DataShare > 0 && r.DataShare <= 1, "must be more than 0 and at most 1, not %v", r.DataShare)
+	if r.Score != nil {
+		r.Score.check(c)
+		c.require("score.held_out", r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
+		c.require("score", len(r.Evaluate.Classifiers) > 0, "counts what the first of evaluate.classifiers gets right, and there is none")
+	}
+	c.require("data_share", r.Nominal() > 0, "leaves none of the %d declared %s to train on", r.Data.NominalSize, r.Data.counted())
+	c.require("finetune.batch", r.Nominal() == r.Data.NominalSize || r.Finetune.Batch <= r.Nominal(),
+		"must be at most the %d %s that data_share and score leave of data.nominal_size, not %d", r.Nominal(), r.Data.counted(), r.Finetune.Batch)
+}

@@ -1,0 +1,94 @@
+package task
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/clip"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/model/classifier"
+)
+
+// The coordinates of a score's sum, and the longest that a unit's vector can be.
+const (
+	ScoreRight = iota
+	ScoreWrong
+	ScoreDim
+
+	ScoreNorm = 1
+)
+
+// Score adds up how a classifier does on examples (units of protection with all their images).
+// Each contributes the shares of its images that are classified rightly and wrongly, which add
+// up to 1.
+type Score struct {
+	Mechanism plan.Mechanism
+	Data      dataset.Dataset
+	Units     *dataset.Units // of Data; ids count them
+	Spec      classifier.Spec
+	Device    device.Device
+	Threads   int // at least 1
+
+	classifier *classifier.Classifier
+}
+
+// SetParameters implements worker.Task: they are the classifier's file.
+func (s *Score) SetParameters(file []byte) (err error) {
+	if s.classifier, err = s.Spec.Open(file, s.Device, s.Threads); err != nil {
+		return fmt.Errorf("the classifier to be scored: %w", err)
+	}
+	return nil
+}
+
+// Drop implements worker.Dropper.
+func (s *Score) Drop() { s.classifier = nil }
+
+// Accumulate implements worker.Task.
+func (s *Score) Accumulate(ctx context.Context, _ uint64, _ [32]byte, ids []uint32, sum []int32) error {
+	if len(sum) != ScoreDim+1 {
+		return fmt.Errorf("a sum of %d coordinates for a score of %d", len(sum), ScoreDim)
+	}
+	asked := someImages{Dataset: s.Data}
+	for _, id := range ids {
+		images, err := imagesOf(s.Units, id)
+		if err != nil {
+			return err
+		}
+		asked.indices = append(asked.indices, images...)
+	}
+	predicted, err := s.classifier.Predict(ctx, asked)
+	defer clear(predicted) // nothing un-noised rests
+	if err != nil {
+		return err
+	}
+	next := 0
+	for _, id := range ids {
+		images := s.Units.Images(int(id))
+		var counts [ScoreDim]float32
+		for range images {
+			if predicted[next] == asked.Label(next) {
+				counts[ScoreRight]++
+			} else {
+				counts[ScoreWrong]++
+			}
+			next++
+		}
+		v, _ := clip.Contribution(counts[:], len(images), 0, s.Mechanism)
+		addTo(sum, v)
+		clear(v)
+	}
+	sum[ScoreDim] += int32(len(ids))
+	return nil
+}
+
+// someImages are those of a data set with the given indices.
+type someImages struct {
+	dataset.Dataset
+	indices []uint32
+}
+
+func (s someImages) Len() int            { return len(s.indices) }
+func (s someImages) Image(i int) []uint8 { return s.Dataset.Image(int(s.indices[i])) }
+func (s someImages) Label(i int) int     { return s.Dataset.Label(int(s.indices[i])) }
