@@ -25,6 +25,8 @@ type Options struct {
 	Training func(images, steps int) (Training, error)
 	// Teacher is a second training for it, in whose steps everyone takes part; nil: none.
 	Teacher func(images, steps int) (Training, error)
+	// Direct is a third, of a classifier, and Score the count of what one gets right; nil: none.
+	Direct, Score func(images, steps int) (Training, error)
 	// Process is a command that runs ServeWorker, with stay if it gets --stay.
 	Process func(ctx context.Context, args ...string) *exec.Cmd
 	Observe func(part string) // may be nil
@@ -140,7 +142,7 @@ func worldsTests(quick bool) []worldsTest {
 }
 
 // oneRuns are part C's tests.
-func (o Options) oneRuns() []oneRun {
+func (o Options) oneRuns() []test {
 	t := oneRun{
 		name: "training", training: o.Training, images: 1000, guesses: 600, sampleRate: 0.75, multiplier: 3, steps: 8,
 		delta: 1e-6, alarm: oneRunAlarm,
@@ -148,12 +150,22 @@ func (o Options) oneRuns() []oneRun {
 	if o.Quick {
 		t.images, t.guesses, t.multiplier = 300, 200, 4
 	}
-	if o.Teacher == nil {
-		return []oneRun{t}
+	tests := []test{t}
+	if o.Teacher != nil {
+		teacher := t // the sums of the classes, and a step of descent
+		teacher.name, teacher.training, teacher.sampleRate, teacher.steps = "teacher", o.Teacher, 1, 2
+		tests = append(tests, teacher)
 	}
-	teacher := t // the sums of the classes, and a step of descent
-	teacher.name, teacher.training, teacher.sampleRate, teacher.steps = "teacher", o.Teacher, 1, 2
-	return []oneRun{t, teacher}
+	if o.Direct != nil {
+		direct := t
+		direct.name, direct.training, direct.sampleRate, direct.steps = "direct classifier", o.Direct, 1, 2
+		direct.images, direct.guesses = t.images/2, t.guesses/2
+		tests = append(tests, direct)
+	}
+	if o.Score != nil {
+		tests = append(tests, count{oneRun{name: "score", training: o.Score, images: 160, guesses: 80, multiplier: 4, delta: t.delta, alarm: t.alarm}})
+	}
+	return tests
 }
 
 // Text is the report for people.
