@@ -78,7 +78,7 @@ Start with:  dploda demo`,
 		return terminal.Usage(fmt.Errorf("%s (see '%s --help')", problem, cmd.CommandPath()))
 	})
 	for _, cmd := range []*cobra.Command{
-		newDemo(), newPlan(), newRun(), newPretrain(), newFeatures(), newSample(), newExport(), newAudit(), newCoordinator(), newWorker(), newVersion(),
+		newDemo(), newPlan(), newRun(), newCompare(), newPretrain(), newFeatures(), newSample(), newExport(), newAudit(), newCoordinator(), newWorker(), newVersion(),
 	} {
 		root.AddCommand(computing(cmd))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // resultFlags are those of commands that bring a job's results.
@@ -70,6 +71,25 @@ does. Ending it stops nothing.`,
 // where that was asked for.
 func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Client, j api.Job) error {
 	observer, end := newObserver(f.json)
+	j, err := follow(ctx, c, j, observer)
+	end()
+	if err != nil {
+		return err
+	}
+	if !j.State.Ended() {
+		return fmt.Errorf("%s goes on; 'dploda wait %s' waits for it again, and 'dploda stop' stops it", jobName(j), j.Job.Short())
+	}
+	if err := outcome(j); err != nil {
+		return err
+	}
+	if f.out != "" {
+		return f.fetch(cmd, c, j)
+	}
+	return f.show(cmd, j, fmt.Sprintf("%s is complete; 'dploda fetch %s' fetches what it has left\n", jobName(j), j.Job.Short()))
+}
+
+// follow shows the job's progress until it or ctx ends, and returns the job as it is then.
+func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observer) (api.Job, error) {
 	stage, lost := "", false
 	for !j.State.Ended() {
 		if !pauseFor(ctx, watchEvery) {
@@ -78,8 +98,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 		now, err := c.Job(ctx, j.Job.String())
 		switch {
 		case errors.As(err, new(api.Refused)):
-			end()
-			return err
+			return j, err
 		case err != nil && ctx.Err() == nil:
 			if !lost { // once, however long it takes: the job does not need this command
 				observer.Note(err.Error() + "; looking again")
@@ -100,17 +119,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 			}
 		}
 	}
-	end()
-	if !j.State.Ended() {
-		return fmt.Errorf("%s goes on; 'dploda wait %s' waits for it again, and 'dploda stop' stops it", jobName(j), j.Job.Short())
-	}
-	if err := outcome(j); err != nil {
-		return err
-	}
-	if f.out != "" {
-		return f.fetch(cmd, c, j)
-	}
-	return f.show(cmd, j, fmt.Sprintf("%s is complete; 'dploda fetch %s' fetches what it has left\n", jobName(j), j.Job.Short()))
+	return j, nil
 }
 
 // outcome is nil for a job that is complete, and says of another one that ended what became of it.

@@ -156,6 +156,9 @@ func TestResolvedGivesTheSameRun(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		if strings.HasPrefix(filepath.Base(path), "compare-") {
+			continue // TestComparisonsOfTheExamples
+		}
 		if strings.HasPrefix(filepath.Base(path), "pretrain-") {
 			spec, err := ParsePretrain(path, content, nil)
 			if err != nil {

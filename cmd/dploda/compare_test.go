@@ -1,0 +1,129 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/pipeline/compare"
+	"github.com/dploda/dploda/pipeline/statedir"
+)
+
+// privateComparison is a file of two cells that run, and one that cannot.
+func privateComparison(t *testing.T) string {
+	base, err := filepath.Abs("testdata/base")
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "grid.yaml")
+	text := fmt.Sprintf(`
+data: {kind: idx, class_names: [%s], nominal_size: 300}
+base: %q
+privacy: {domain: patients}
+methods: [direct, lora, lora+prototypes]
+epsilons: [4]
+shares: [0.5]
+seeds: 1
+training: {steps: 4, direct_steps: 30, rank: 1}
+score: {held_out: 0.4, epsilon: 2}
+sample: {images: 20, steps: 2}
+evaluate: {epochs: 1}
+workers: {threads: 1}
+`, strings.Join(drawn.ShapeNames(), ", "), base)
+	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// compared runs the command to its end, and holds its results against the ledger: each cell is one
+// complete run, whose count was charged.
+func compared(t *testing.T, command []string, entries func() ([][]byte, error)) {
+	t.Helper()
+	code, stdout, stderr := run(t, append(command, "--json")...)
+	var r compare.Results
+	if err := json.Unmarshal([]byte(stdout), &r); code != 0 || err != nil {
+		t.Fatalf("exit code %d, %v\n%s", code, err, stderr)
+	}
+	if r.Rows[0].Mean == nil || r.Rows[1].Mean == nil || r.Rows[1].Seeds[0].Noise == 0 || !strings.Contains(r.Rows[2].Problem, "too few images") || r.DomainEpsilon != 10 {
+		t.Error(stdout)
+	}
+	events, err := entries()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := ledger.Replay(events)
+	if err != nil || len(m.View().Runs) != 2 {
+		t.Fatalf("%d runs for two cells, %v", len(m.View().Runs), err)
+	}
+	for _, run := range m.View().Runs {
+		if last := run.Phases[len(run.Phases)-1]; !run.Complete() || last.Mechanism.Phase != "score" || last.Charges == 0 {
+			t.Errorf("%+v", run)
+		}
+	}
+}
+
+func anyFile(parts ...string) func() bool {
+	return func() bool {
+		found, _ := filepath.Glob(filepath.Join(parts...))
+		return len(found) > 0
+	}
+}
+
+// TestCompareGoesOnAfterKills, on private images, of which nothing stays in its folder.
+func TestCompareGoesOnAfterKills(t *testing.T) {
+	testtier.Need(t, "takes ten seconds")
+	t.Parallel()
+	state, out := t.TempDir(), t.TempDir()
+	command := []string{"compare", privateComparison(t), "--data", privateImages(t, 11), "--state", state, "--out", out, "--measure=false"}
+	if code, stdout, _ := run(t, append(command, "--dry-run")...); code != 0 || !strings.Contains(stdout, "their ε add up to 8") || !strings.Contains(stdout, "cannot run") || anyFile(out, "*")() {
+		t.Errorf("a dry run: exit code %d\n%s", code, stdout)
+	}
+	register(t, state, "patients")
+	for _, moment := range []func() bool{anyFile(out, "cells", "direct-*", "metrics.jsonl"), anyFile(out, "cells", "lora-*", "stages", "classifier")} {
+		p := start(t, command...)
+		if !p.until(moment) {
+			t.Fatal(p.stderr.String())
+		}
+		p.strike(syscall.SIGKILL)
+	}
+	for range 2 {
+		compared(t, command, func() ([][]byte, error) { return statedir.ReadLedger(state) })
+	}
+	findImages(t, out, drawn.Shapes(11, privateCount))
+}
+
+// TestCompareOnACluster: the command is killed once it has made a job, and the leader when the
+// classifier is to be counted.
+func TestCompareOnACluster(t *testing.T) {
+	testtier.Need(t, "starts a cluster")
+	t.Parallel()
+	s, out := newSite(t, 3, 2, false), t.TempDir()
+	s.ready(3, 2)
+	there := []string{"--cluster", s.address, "--identity", filepath.Join(s.folder, "op")}
+	if code, _, stderr := run(t, append([]string{"domain", "register", "patients", "--epsilon", "10", "--delta", "1e-5"}, there...)...); code != 0 {
+		t.Fatal(stderr)
+	}
+	command := append([]string{"compare", privateComparison(t), "--data", privateImages(t, 11), "--out", out, "--measure=false"}, there...)
+	p := start(t, command...)
+	if !p.until(anyFile(out, "cells", "lora-*", jobFile)) {
+		t.Fatal(p.stderr.String())
+	}
+	p.strike(syscall.SIGKILL)
+	leads, _ := s.leader()
+	if p = start(t, command...); !p.until(anyFile(s.folder, "state-*", "jobs", "*", "run", "stages", "classifier")) {
+		t.Fatal(p.stderr.String())
+	}
+	s.kill(leads)
+	if code := p.wait(); code != 0 {
+		t.Fatal(p.stderr.String())
+	}
+	compared(t, command, func() ([][]byte, error) { return (&clusterSite{client: s.patient}).Ledger(t.Context()) })
+}

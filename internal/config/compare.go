@@ -1,0 +1,182 @@
+package config
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// CompareSpec is a grid of runs on the same images: methods by ε by shares by seeds. What it does
+// not say of a run follows by one rule for all methods (pipeline/compare).
+type CompareSpec struct {
+	Name     string         `yaml:"name"`
+	Data     Data           `yaml:"data"`
+	Base     string         `yaml:"base"`
+	Privacy  ComparePrivacy `yaml:"privacy"`
+	Methods  []string       `yaml:"methods"` // see ParseMethod
+	Epsilons []float64      `yaml:"epsilons"`
+	Shares   []float64      `yaml:"shares"` // each a run's data_share
+	Seeds    int            `yaml:"seeds"`  // 1 to this
+	// Tune are factors of the rule's learning rate. Each method tries each at each ε and share, and
+	// goes on with the one that does best on held-out units. None: the rule's rate is taken.
+	Tune     []float64 `yaml:"tune"`
+	Training Training  `yaml:"training"`
+	Direct   Direct    `yaml:"direct"`
+	Score    Score     `yaml:"score"` // of trials, and of all runs on private images
+	Sample   Sample    `yaml:"sample"`
+	Evaluate Evaluate  `yaml:"evaluate"`
+	Workers  Workers   `yaml:"workers"`
+}
+
+// ComparePrivacy is Privacy without the ε, which is each run's own.
+type ComparePrivacy struct {
+	Domain    string  `yaml:"domain,omitempty"`
+	Delta     float64 `yaml:"delta"`
+	Adjacency string  `yaml:"adjacency"`
+}
+
+// Training is how much every run of a comparison computes.
+type Training struct {
+	Batch int `yaml:"batch"` // at most; never more than a third of a run's units
+	Steps int `yaml:"steps"`
+	// DirectSteps are those of the direct classifier, which take a fortieth of the time.
+	DirectSteps int       `yaml:"direct_steps"`
+	Copies      int       `yaml:"copies"`
+	Rank        int       `yaml:"rank"`
+	TimeRange   []float64 `yaml:"time_range"`
+}
+
+// Method is a way to a private classifier.
+type Method struct {
+	Kind       string // MethodDirect, or an adapter.kind
+	Prototypes bool
+	Teacher    bool
+	Public     bool // the teacher may hand out the base's public images
+}
+
+// MethodDirect trains a classifier on the images themselves.
+const MethodDirect = "direct"
+
+// ParseMethod reads direct; or loda, lora or full, then +prototypes, then +teacher or
+// +public-images.
+func ParseMethod(name string) (m Method, ok bool) {
+	rest, teacher := strings.CutSuffix(name, "+teacher")
+	if !teacher {
+		rest, m.Public = strings.CutSuffix(rest, "+public-images")
+	}
+	m.Teacher = teacher || m.Public
+	m.Kind, m.Prototypes = strings.CutSuffix(rest, "+prototypes")
+	return m, name == MethodDirect || slices.Contains([]string{"loda", "lora", "full"}, m.Kind)
+}
+
+// mostCells bounds a comparison: each of its settings takes a second to calibrate.
+const mostCells = 5000
+
+// LoadCompare reads a comparison's file, with the process's environment.
+func LoadCompare(path string) (*CompareSpec, error) {
+	content, err := read(path)
+	if err != nil {
+		return nil, err
+	}
+	c, err := ParseCompare(path, content, os.LookupEnv)
+	if err != nil {
+		return nil, err
+	}
+	c.Data.Beside = filepath.Dir(path)
+	return c, nil
+}
+
+// ParseCompare is to LoadCompare what ParseRun is to LoadRun.
+func ParseCompare(name string, content []byte, env Lookup) (*CompareSpec, error) {
+	r := defaultRun()
+	r.Evaluate.Baselines = false
+	return parse(name, content, env, &CompareSpec{
+		Name: "comparison", Base: r.Base, Privacy: ComparePrivacy{Delta: r.Privacy.Delta, Adjacency: r.Privacy.Adjacency},
+		Methods: []string{MethodDirect, "loda", "lora", "full"}, Epsilons: []float64{1, 10}, Shares: []float64{1}, Seeds: 3,
+		Training: Training{Batch: 512, Steps: 200, DirectSteps: 1000, Copies: 1, Rank: r.Adapter.Rank, TimeRange: r.Finetune.TimeRange},
+		Direct:   *DefaultDirect(), Score: *DefaultScore(), Sample: r.Sample, Evaluate: r.Evaluate, Workers: r.Workers,
+	})
+}
+
+func (s *CompareSpec) fill() {
+	s.Data.fill()
+	words(&s.Privacy.Adjacency, &s.Sample.Sampler, &s.Evaluate.Choose)
+	for i := range s.Methods {
+		words(&s.Methods[i])
+	}
+}
+
+// Run is what the comparison's file says of every run of a method, and defaults for the rest.
+func (s *CompareSpec) Run(m Method) *RunSpec {
+	r, t := defaultRun(), s.Training
+	r.Data, r.Workers = s.Data, s.Workers
+	r.Privacy.Domain, r.Privacy.Delta, r.Privacy.Adjacency = s.Privacy.Domain, s.Privacy.Delta, s.Privacy.Adjacency
+	r.Finetune.Copies = t.Copies
+	if m.Kind == MethodDirect {
+		direct := s.Direct
+		r.Direct, r.Finetune.Steps = &direct, t.DirectSteps
+		return &r
+	}
+	r.Base, r.Sample, r.Evaluate = s.Base, s.Sample, s.Evaluate
+	r.Adapter.Kind, r.Adapter.Rank, r.Adapter.Alpha = m.Kind, t.Rank, float64(t.Rank)
+	r.Finetune.Steps, r.Finetune.TimeRange = t.Steps, t.TimeRange
+	r.fill()
+	return &r
+}
+
+// Validate reports the first impossible value. That one method cannot work at one setting is
+// none: its row says so.
+func (s *CompareSpec) Validate() error {
+	var c checker
+	c.name("name", s.Name)
+	for _, name := range s.Methods {
+		_, ok := ParseMethod(name)
+		c.require("methods", ok, "holds %q; a method is direct, or loda, lora or full, followed if you like by +prototypes and then by +teacher or +public-images", name)
+	}
+	checkAxis(&c, "methods", s.Methods)
+	checkNumbers(&c, "epsilons", s.Epsilons, 1000)
+	checkNumbers(&c, "shares", s.Shares, 1)
+	if len(s.Tune) > 0 {
+		checkNumbers(&c, "tune", s.Tune, 1000)
+	}
+	c.within("seeds", s.Seeds, 1, 100)
+	cells := float64(len(s.Methods)) * float64(len(s.Epsilons)) * float64(len(s.Shares)) * float64(s.Seeds+len(s.Tune))
+	c.require("seeds", cells <= mostCells, "with methods, epsilons, shares and tune makes %.0f runs; a comparison has %d at most", cells, mostCells)
+	s.Training.check(&c)
+	s.Direct.check(&c)
+	s.Score.check(&c)
+	c.require("score", !s.Data.Public || len(s.Tune) > 0 || s.Score == *DefaultScore(), "is for private images and for tune: images declared public are tested exactly")
+	c.require("evaluate.classifiers", len(s.Evaluate.Classifiers) > 0, "must name a classifier: methods are compared by its accuracy")
+	if err := c.err(); err != nil {
+		return err
+	}
+	some := s.Run(Method{Kind: "loda"}) // the other sections have a run's keys
+	some.Finetune.Batch = 1
+	return some.Validate()
+}
+
+func (t Training) check(c *checker) {
+	c.positive("training.batch", t.Batch, maxImages)
+	c.positive("training.steps", t.Steps, maxSteps)
+	c.positive("training.direct_steps", t.DirectSteps, maxSteps)
+	c.within("training.copies", t.Copies, 1, 256)
+	c.within("training.rank", t.Rank, 1, 4096)
+	checkTimeRange(c, "training.time_range", t.TimeRange)
+}
+
+func checkAxis[T comparable](c *checker, key string, values []T) {
+	c.require(key, len(values) > 0, "must hold at least one value")
+	seen := map[T]bool{}
+	for _, v := range values {
+		c.require(key, !seen[v], "holds %v twice", v)
+		seen[v] = true
+	}
+}
+
+func checkNumbers(c *checker, key string, values []float64, most float64) {
+	checkAxis(c, key, values)
+	for _, v := range values {
+		c.require(key, v > 0 && v <= most, "must each be more than 0 and at most %v, not %v", most, v)
+	}
+}

@@ -1,0 +1,108 @@
+package compare
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// Run carries out the cells that are not done, trials first and then seed by seed, and writes
+// share/. It spends nothing unless the data domain has room for all of them; told gets the plan
+// before that. Where ctx ends, the results so far come with its error.
+func (g *Grid) Run(ctx context.Context, site Site, obs watch.Observer, told func(*Plan)) (*Results, error) {
+	lock, err := g.open()
+	if err != nil {
+		return nil, err
+	}
+	defer lock.Close()
+	plan, err := g.Plan(ctx, site)
+	if err != nil {
+		return nil, err
+	}
+	told(plan)
+	if b := plan.Budget; b != nil && b.Refusal != "" {
+		return nil, fmt.Errorf("nothing was run: %s", b.Refusal)
+	}
+	if err := g.sameImages(site); err != nil {
+		return nil, err
+	}
+	stopped := g.carryOut(ctx, site, obs, plan.Left)
+	results, err := g.results(plan.Budget)
+	if err != nil {
+		return nil, err
+	}
+	files, err := results.files()
+	if err == nil {
+		err = g.writeShare(files)
+	}
+	return results, cmp.Or(err, stopped)
+}
+
+// carryOut takes the cells that can be told now, and then those that their trials have decided.
+func (g *Grid) carryOut(ctx context.Context, site Site, obs watch.Observer, left int) error {
+	for begun := 0; ; {
+		cells, _, err := g.pending()
+		cells = slices.DeleteFunc(cells, func(c *Cell) bool { return g.failed[c.Folder] })
+		if err != nil || len(cells) == 0 {
+			return err
+		}
+		for i, c := range cells {
+			if err := cmp.Or(ctx.Err(), site.Queue(ctx, cells[i:])); err != nil {
+				return err
+			}
+			begun++
+			obs.Note(fmt.Sprintf("cell %d of %d: %s", begun, left, c.Spec.Name))
+			if err := g.finish(ctx, site, obs, c); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// finish leaves a cell done or failed, unless it returns an error.
+func (g *Grid) finish(ctx context.Context, site Site, obs watch.Observer, c *Cell) error {
+	err := site.Finish(ctx, c, obs)
+	if err == nil {
+		report, err := c.report()
+		if report != nil || err != nil {
+			return err
+		}
+		return fmt.Errorf("%s has no share/report.json, though its run is complete: bring it back, or remove the folder to run the cell anew", c.Folder)
+	}
+	if !errors.As(err, new(Failed)) {
+		return err
+	}
+	g.failed[c.Folder] = true
+	obs.Note(fmt.Sprintf("%s failed: %v", c.Spec.Name, err))
+	return nil
+}
+
+// pending are the cells that are not done, by their seeds, and the runs that wait for trials.
+func (g *Grid) pending() (cells []*Cell, undecided []*quoted, err error) {
+	for _, p := range g.points {
+		trials, _ := g.trials(p)
+		finals, err := g.finals(p)
+		if err != nil {
+			return nil, nil, err
+		}
+		if finals == nil && p.problem == "" {
+			undecided = append(undecided, slices.Repeat([]*quoted{&p.final}, g.spec.Seeds)...)
+		}
+		for _, c := range slices.Concat(trials, finals) {
+			report, err := c.report()
+			if err != nil {
+				return nil, nil, err
+			}
+			// Two factors may round to one rate.
+			if report == nil && !slices.ContainsFunc(cells, func(o *Cell) bool { return o.Folder == c.Folder }) {
+				cells = append(cells, c)
+			}
+		}
+	}
+	slices.SortStableFunc(cells, func(a, b *Cell) int { return cmp.Compare(a.Spec.Seed, b.Spec.Seed) })
+	return cells, undecided, nil
+}

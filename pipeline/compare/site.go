@@ -1,0 +1,90 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// Site is where cells are carried out: this machine, or a cluster.
+type Site interface {
+	// Ledger returns its entries; none where there is no ledger yet.
+	Ledger(context.Context) ([][]byte, error)
+	// Fingerprint tells the site's images from others, under a key.
+	Fingerprint(key []byte) ([]byte, error)
+	// Queue says which cells are to come, in their order. A site may begin with them.
+	Queue(context.Context, []*Cell) error
+	// Finish leaves a cell's share/ in its folder. It goes on with what was begun there, and never
+	// begins a second run. An error that is no Failed ends the comparison.
+	Finish(context.Context, *Cell, watch.Observer) error
+}
+
+// Failed says that a cell's run has failed. The others go on.
+type Failed struct{ error }
+
+// Fail makes an error that of a cell alone.
+func Fail(err error) error { return Failed{err} }
+
+// Machine is this machine as a Site.
+type Machine struct {
+	Data config.Data
+	// Options are each run's, but for its folder and its base.
+	Options pipeline.RunOptions
+}
+
+// Ledger implements Site.
+func (m Machine) Ledger(context.Context) ([][]byte, error) {
+	events, err := statedir.ReadLedger(m.Options.State)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return events, err
+}
+
+// Fingerprint implements Site.
+func (m Machine) Fingerprint(key []byte) ([]byte, error) {
+	train, err := inputs.Train(m.Data, m.Options.Data)
+	if err != nil {
+		return nil, err
+	}
+	units, err := inputs.Units(m.Data, m.Options.Data, train)
+	if err != nil {
+		return nil, err
+	}
+	trained := dataset.Fingerprint(key, train, units)
+	if !m.Data.Public {
+		return trained[:], nil
+	}
+	test, err := inputs.Test(m.Data, m.Options.Data)
+	if err != nil {
+		return nil, err
+	}
+	tested := dataset.Fingerprint(key, test, dataset.EachImage(test.Len()))
+	return append(trained[:], tested[:]...), nil
+}
+
+// Queue implements Site: a machine takes one cell at a time.
+func (Machine) Queue(context.Context, []*Cell) error { return nil }
+
+// Finish implements Site.
+func (m Machine) Finish(ctx context.Context, c *Cell, obs watch.Observer) error {
+	o := m.Options
+	// In the site's ledger, public cells would only make each later run slower to verify.
+	o.Out, o.Base, o.OwnLedger = c.Folder, disk.Find(c.Spec.Base, m.Data.Beside), true
+	_, err := pipeline.Run(ctx, c.Spec, o, obs)
+	switch {
+	case err == nil, errors.Is(err, pipeline.ErrComplete):
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	}
+	return Fail(err)
+}
