@@ -112,6 +112,10 @@ func TestAScoreIsChargedAndNothingElseIsCounted(t *testing.T) {
 	if second, _ := json.Marshal([]any{again.Score, again.EpsilonSpent}); string(first) != string(second) {
 		t.Errorf("the count is released twice: %s and %s", first, second)
 	}
+	_, err = Run(t.Context(), directSpec(t), RunOptions{Out: t.TempDir(), State: o.State, Data: o.Data, OwnLedger: true}, nil)
+	if err == nil || !strings.Contains(err.Error(), "private") {
+		t.Errorf("the same images declared public, with a ledger of their own: %v", err)
+	}
 }
 
 // TestAShareDoesNotExcuseADomainsDelta: 1e-2 is below one over the share's 30, and not over the 300.
@@ -227,5 +231,10 @@ func TestPlanOfADirectClassifier(t *testing.T) {
 	}
 	if _, err := json.Marshal(f); err != nil {
 		t.Error(err)
+	}
+	f.Direct = false
+	draft := &Draft{Spec: directSpec(t), Forecast: f}
+	if !strings.Contains(f.Text(), considerDirect) || !strings.Contains(draft.Next("run.yaml"), considerDirect) {
+		t.Error("who plans images is not told of the direct classifier")
 	}
 }
