@@ -93,13 +93,15 @@ func (f *figure) draw() (png, svg []byte, err error) {
 			return nil, nil, err
 		}
 	}
-	return files[0].Bytes(), files[1].Bytes(), nil
+	// The SVG file names its font and does not hold it; Arial's letters are as wide.
+	return files[0].Bytes(), bytes.ReplaceAll(files[1].Bytes(), []byte("Liberation Sans;"), []byte("Liberation Sans,Arial,sans-serif;")), nil
 }
 
 // plot has a line through each method's means, with bars from its worst seed to its best.
 func (f *figure) plot() (p *plot.Plot, legend plot.Legend, lines int, err error) {
 	p, legend = plot.New(), plot.NewLegend()
 	p.Title.Text, p.X.Label.Text, p.Y.Label.Text, legend.Left = f.Title, f.Axis, "accuracy, %", true
+	legend.Padding = 2
 	for _, style := range []*text.Style{&p.Title.TextStyle, &p.X.Label.TextStyle, &p.Y.Label.TextStyle, &p.X.Tick.Label, &p.Y.Tick.Label, &legend.TextStyle} {
 		style.Font = font.Font{Typeface: "Liberation", Variant: "Sans", Size: 11}
 	}

@@ -80,8 +80,8 @@ func (t *table) entry(r *Results, row *Row) entry {
 	return e
 }
 
-// cells is a line in a format, which says how the best entry and a note's number look.
-func (l line) cells(text func(string) string, best, note string) []string {
+// cells is a line in a format, which says how the best entry looks.
+func (l line) cells(text func(string) string, best string) []string {
 	cells := []string{l.Epsilon, text(l.Method)}
 	for _, e := range l.Entries {
 		cell := text(e.Text)
@@ -89,7 +89,7 @@ func (l line) cells(text func(string) string, best, note string) []string {
 			cell = fmt.Sprintf(best, cell)
 		}
 		if e.Note > 0 {
-			cell += fmt.Sprintf(note, e.Note)
+			cell += fmt.Sprintf(" (%d)", e.Note)
 		}
 		cells = append(cells, cell)
 	}
@@ -104,7 +104,7 @@ func (r *Results) Text() string {
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "ε\tmethod\t%s\n", strings.Join(t.Head, "\t"))
 	for _, l := range t.Lines {
-		fmt.Fprintln(w, strings.Join(l.cells(terminal.Harmless, "%s", " (%d)"), "\t"))
+		fmt.Fprintln(w, strings.Join(l.cells(terminal.Harmless, "%s"), "\t"))
 	}
 	w.Flush()
 	for i, note := range t.Notes {
@@ -121,7 +121,7 @@ func (r *Results) markdown(t table) []byte {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n| ε | method | %s |\n|---|---|%s\n", markdownText(t.Caption), strings.Join(t.Head, " | "), strings.Repeat("--:|", len(t.Head)))
 	for _, l := range t.Lines {
-		fmt.Fprintf(&b, "| %s |\n", strings.Join(l.cells(markdownText, "**%s**", " (%d)"), " | "))
+		fmt.Fprintf(&b, "| %s |\n", strings.Join(l.cells(markdownText, "**%s**"), " | "))
 	}
 	for i, note := range t.Notes {
 		fmt.Fprintf(&b, "\n(%d) %s\n", i+1, markdownText(note))
@@ -147,11 +147,11 @@ func (r *Results) latex(t table) []byte {
 		if i == 0 || l.Epsilon != t.Lines[i-1].Epsilon {
 			b.WriteString("\\midrule\n")
 		}
-		fmt.Fprintf(&b, "%s \\\\\n", strings.Join(l.cells(latexText, `\textbf{%s}`, `\textsuperscript{%d}`), " & "))
+		fmt.Fprintf(&b, "%s \\\\\n", strings.Join(l.cells(latexText, `\textbf{%s}`), " & "))
 	}
 	b.WriteString("\\bottomrule\n\\end{tabular}\n")
 	for i, note := range t.Notes {
-		fmt.Fprintf(&b, "\\par{\\footnotesize\\textsuperscript{%d}%s}\n", i+1, latexText(note))
+		fmt.Fprintf(&b, "\\par{\\footnotesize (%d) %s}\n", i+1, latexText(note))
 	}
 	b.WriteString("\\end{table}\n")
 	return []byte(b.String())
