@@ -13,8 +13,8 @@ direct:
   image: [1, 28, 28]
 finetune:
   batch: 1024
-  steps: 700
+  steps: 1400
   learning_rate: 0.015
   final_learning_rate: 0.0015
-  ema: 0.98
+  ema: 0.99
   loss_bound: 3
