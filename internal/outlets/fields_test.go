@@ -66,6 +66,7 @@ var fields = map[string]map[string]string{
 	},
 	// What a worker is told of the run, in Job.
 	"pipeline/crew.Job": {
+		"Trained bool":                "a stage of the run",
 		"Config string":               setting,
 		"Data string":                 "the path of a folder",
 		"Kept string":                 "the path of a folder",
@@ -521,6 +522,7 @@ var fields = map[string]map[string]string{
 		"Knowledge string":    "of the base; it is there if the rule, of released sums, says so",
 	},
 	"pipeline/results.Recipe": {
+		"Autoencoder string":   "the hash of a public network",
 		"Teacher *Teaching":    "a results.Teaching",
 		"Format int":           "a number of the program's version",
 		"Name string":          setting,
