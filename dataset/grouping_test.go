@@ -64,11 +64,11 @@ func TestForesee(t *testing.T) {
 		t.Errorf("%v, %v", u, err)
 	}
 	// Arrays are of any size until data.transform scales them.
-	large := tree(t, map[string][]byte{"x.npz": npzOf(t, map[string][]byte{"images": npyBytes(2, 1, 300, 300), "labels": int64s(1, 0)}), "people.csv": []byte("image,patient\n0,x\n1,x\n")})
+	large := tree(t, map[string][]byte{"x.npz": npzOf(t, map[string][]byte{"images": npyBytes(2, 1, 600, 600), "labels": int64s(1, 0)}), "people.csv": []byte("image,patient\n0,x\n1,x\n")})
 	if u, err = (Grouping{File: large + "/people.csv"}).Foresee(Source{Kind: KindNPZ, Folder: large}); err != nil || u.Len() != 1 {
 		t.Errorf("%v, %v", u, err)
 	}
-	if _, err := (Source{Kind: KindNPZ, Folder: large, Classes: ab}).Open(Train); err == nil || !strings.HasPrefix(err.Error(), large+": image 0 has 300 x 300 pixels, and at most") {
+	if _, err := (Source{Kind: KindNPZ, Folder: large, Classes: ab}).Open(Train); err == nil || !strings.HasPrefix(err.Error(), large+": image 0 has 600 x 600 pixels, and at most") {
 		t.Error(err)
 	}
 }
