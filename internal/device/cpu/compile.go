@@ -22,6 +22,7 @@ func (l steps) run(s *stream) {
 
 // compiler turns an op list into steps.
 type compiler struct {
+	arithmetic
 	list    *device.OpList
 	layouts []*layout // by value
 	spans   []device.Span
@@ -37,8 +38,8 @@ type compiler struct {
 	winogradFLOPs map[int]int64
 }
 
-func newCompiler(l *device.OpList) (*compiler, error) {
-	c := &compiler{list: l, spans: l.Spans(), winogradFLOPs: map[int]int64{}}
+func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
+	c := &compiler{arithmetic: a, list: l, spans: l.Spans(), winogradFLOPs: map[int]int64{}}
 	c.store.params = l.Params()
 	halos := halos(l)
 	for v, s := range l.Shapes {

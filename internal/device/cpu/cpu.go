@@ -9,14 +9,13 @@ package cpu
 
 import "github.com/dploda/dploda/internal/device"
 
-// New returns the processor as a device.
-func New() device.Device { return processor{} }
+// New returns the processor as a device of the newest kind that every machine has: float32,
+// fused multiply-adds in the order of package kernel.
+func New() device.Device { return processor{float32Kinds[0]} }
 
-type processor struct{}
+type processor struct{ arithmetic }
 
-// Kind names the arithmetic: float32, fused multiply-adds in the order of
-// package kernel. The number grows whenever the bits of an op change.
-func (processor) Kind() string { return "cpu-f32-2" }
+func (p processor) Kind() string { return p.kind }
 
 func (processor) Lanes() int { return lanes }
 
@@ -24,8 +23,8 @@ func (processor) Lanes() int { return lanes }
 func (processor) Streams(threads int) int { return threads }
 
 // Compile plans the arena and precomputes the offsets of every op.
-func (processor) Compile(l *device.OpList) (device.Executable, error) {
-	c, err := newCompiler(l)
+func (p processor) Compile(l *device.OpList) (device.Executable, error) {
+	c, err := newCompiler(l, p.arithmetic)
 	if err != nil {
 		return nil, err
 	}
