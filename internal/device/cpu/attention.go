@@ -56,7 +56,7 @@ func (l *layout) head(s *stream, head, d int) []float32 { return l.interior(s)[h
 // probabilities computes P = softmax(qᵀk/√d) of one head.
 type probabilities struct {
 	q, k, p *layout
-	spec    *kernel.ProductSpec
+	scores  multiply
 	d, t    int
 	keep    bool
 	scale   float32
@@ -66,7 +66,7 @@ func (c *compiler) probabilities(q, k, p device.Value, heads int, keep bool) *pr
 	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep}
 	r.d, r.t = r.q.C/heads, r.q.H*r.q.W
 	r.scale = float32(1 / math.Sqrt(float64(r.d)))
-	r.spec = scores(r.p, r.q, r.k, r.d)
+	r.scores = c.product(scores(r.p, r.q, r.k, r.d), heads)
 	return r
 }
 
@@ -80,7 +80,7 @@ func (r *probabilities) of(s *stream, head int) []float32 {
 
 func (r *probabilities) compute(s *stream, head int) []float32 {
 	p := r.of(s, head)
-	kernel.LaneProduct(p, r.q.head(s, head, r.d), r.k.head(s, head, r.d), r.spec, false)
+	r.scores(s, p, r.q.head(s, head, r.d), r.k.head(s, head, r.d), false)
 	kernel.Softmax(p, r.t, r.t, r.p.row, r.scale)
 	return p
 }
@@ -88,10 +88,10 @@ func (r *probabilities) compute(s *stream, head int) []float32 {
 func (c *compiler) attention(o *device.Attention) step {
 	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep)
 	y, v := c.layout(o.Y), c.layout(o.V)
-	mix := rowsTimes(p.p, v, y, p.d)
+	mix := c.product(rowsTimes(p.p, v, y, p.d), o.Heads)
 	return func(s *stream) {
 		for h := range o.Heads {
-			kernel.LaneProduct(y.head(s, h, p.d), p.compute(s, h), v.head(s, h, p.d), mix, false)
+			mix(s, y.head(s, h, p.d), p.compute(s, h), v.head(s, h, p.d), false)
 		}
 	}
 }
@@ -99,16 +99,16 @@ func (c *compiler) attention(o *device.Attention) step {
 func (c *compiler) attentionBackward(o *device.AttentionBackward) step {
 	p := c.probabilities(o.Q, o.K, o.P, o.Heads, o.Keep)
 	dy, v, dp := c.layout(o.DY), c.layout(o.V), c.layout(o.DP)
-	toScores := scores(dp, dy, v, p.d)
+	toScores := c.product(scores(dp, dy, v, p.d), o.Heads)
 	var dq, dk, dv *gradientProduct
 	if o.DQ != device.NoValue {
-		dq = &gradientProduct{rowsTimes(dp, p.k, c.layout(o.DQ), p.d), p.k, c.layout(o.DQ), o.AddQ}
+		dq = &gradientProduct{c.product(rowsTimes(dp, p.k, c.layout(o.DQ), p.d), o.Heads), p.k, c.layout(o.DQ), o.AddQ}
 	}
 	if o.DK != device.NoValue {
-		dk = &gradientProduct{columnsTimes(dp, p.q, c.layout(o.DK), p.d), p.q, c.layout(o.DK), o.AddK}
+		dk = &gradientProduct{c.product(columnsTimes(dp, p.q, c.layout(o.DK), p.d), o.Heads), p.q, c.layout(o.DK), o.AddK}
 	}
 	if o.DV != device.NoValue {
-		dv = &gradientProduct{columnsTimes(p.p, dy, c.layout(o.DV), p.d), dy, c.layout(o.DV), o.AddV}
+		dv = &gradientProduct{c.product(columnsTimes(p.p, dy, c.layout(o.DV), p.d), o.Heads), dy, c.layout(o.DV), o.AddV}
 	}
 	return func(s *stream) {
 		for h := range o.Heads {
@@ -117,7 +117,7 @@ func (c *compiler) attentionBackward(o *device.AttentionBackward) step {
 				p.compute(s, h)
 			}
 			ds := dp.buffer(s)
-			kernel.LaneProduct(ds, dy.head(s, h, p.d), v.head(s, h, p.d), toScores, false)
+			toScores(s, ds, dy.head(s, h, p.d), v.head(s, h, p.d), false)
 			kernel.SoftmaxBackward(ds, probs, p.t, p.t, p.p.row, p.scale)
 			// in this order: a shared gradient is first written, then added to
 			dq.run(s, ds, h, p.d)
@@ -129,7 +129,7 @@ func (c *compiler) attentionBackward(o *device.AttentionBackward) step {
 
 // gradientProduct is a product of scores with from, written or added to dst.
 type gradientProduct struct {
-	spec      *kernel.ProductSpec
+	product   multiply
 	from, dst *layout
 	add       bool
 }
@@ -137,6 +137,6 @@ type gradientProduct struct {
 // run computes one head; a nil product is not wanted.
 func (g *gradientProduct) run(s *stream, scores []float32, head, d int) {
 	if g != nil {
-		kernel.LaneProduct(g.dst.head(s, head, d), scores, g.from.head(s, head, d), g.spec, g.add)
+		g.product(s, g.dst.head(s, head, d), scores, g.from.head(s, head, d), g.add)
 	}
 }

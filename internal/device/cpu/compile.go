@@ -36,6 +36,7 @@ type compiler struct {
 	// winogradFLOPs has the operations of the products of each op that is
 	// computed by Winograd's algorithm, for one example.
 	winogradFLOPs map[int]int64
+	pairs         pairUse
 }
 
 func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {

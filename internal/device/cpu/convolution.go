@@ -97,20 +97,19 @@ func inputTaps(x *layout, k [2]int, c device.Conv) (taps []int32, base int) {
 
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
-	if winogradPays(x.C, y.C, y.Shape, o.Kernel, o.Conv) {
+	if winogradPays(x.C, y.C, y.Shape, o.Kernel, o.Conv) && !c.tilesPay(x, y) {
 		base := x.pixel(-o.Conv.Top, -o.Conv.Left)
 		return c.transformed(y, x, base, packing{param: o.W, cout: y.C, cin: x.C, winograd: true}, c.raw(o.Bias), o.Accumulate)
 	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
-	spec := kernel.NewConvSpec(kernel.ConvGeometry{
+	conv := c.direct(kernel.ConvGeometry{
 		Cin: x.C, Cout: y.C, Taps: taps, Rows: y.H, Cols: y.W,
 		XBase: base, XChan: x.plane, XRow: o.Conv.Stride * x.row, XPix: o.Conv.Stride * lanes,
 		DstBase: y.base, DstChan: y.plane, DstRow: y.row, DstPix: lanes,
-	})
-	w := c.pack(packing{param: o.W, cout: y.C, cin: x.C, taps: positions(len(taps)), kernel: len(taps)})
+	}, packing{param: o.W, cout: y.C, cin: x.C, taps: positions(len(taps)), kernel: len(taps)})
 	bias, add := c.raw(o.Bias), o.Accumulate
 	return func(s *stream) {
-		kernel.Conv(y.buffer(s), x.buffer(s), w.of(s), bias.of(s), spec, add)
+		conv(s, y.buffer(s), x.buffer(s), bias.of(s), add)
 	}
 }
 
@@ -129,16 +128,12 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	dx, dy := c.layout(o.DX), c.layout(o.DY)
 	rows, cols := axes(dx.Shape, dy.Shape, o.Kernel, o.Conv)
 	// A single row or column of results has a better direct way, see backwardStride.
-	if min(dy.H, dy.W) > 1 && winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) {
+	if min(dy.H, dy.W) > 1 && winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) && !c.tilesPay(dy, dx) {
 		base := dy.pixel(o.Conv.Top-2, o.Conv.Left-2)
 		w := packing{param: o.W, cout: dx.C, cin: dy.C, winograd: true, transposed: true, flipped: true}
 		return c.transformed(dx, dy, base, w, weights{}, o.Accumulate)
 	}
-	type part struct {
-		spec *kernel.ConvSpec
-		w    weights
-	}
-	var parts []part
+	var parts []convolve
 	complete := true // every pixel of dx gets a contribution
 	for _, r := range rows.parities() {
 		for _, q := range cols.parities() {
@@ -154,13 +149,12 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 				}
 			}
 			sr, sc := rows.backwardStride(), cols.backwardStride()
-			spec := kernel.NewConvSpec(kernel.ConvGeometry{
+			part := c.direct(kernel.ConvGeometry{
 				Cin: dy.C, Cout: dx.C, Taps: taps, Rows: r.count, Cols: q.count,
 				XBase: dy.pixel(r.start, q.start), XChan: dy.plane, XRow: dy.row, XPix: lanes,
 				DstBase: dx.pixel(r.first, q.first), DstChan: dx.plane, DstRow: sr * dx.row, DstPix: sc * lanes,
-			})
-			w := c.pack(packing{param: o.W, cout: dx.C, cin: dy.C, taps: order, kernel: o.Kernel[0] * o.Kernel[1], transposed: true})
-			parts = append(parts, part{spec, w})
+			}, packing{param: o.W, cout: dx.C, cin: dy.C, taps: order, kernel: o.Kernel[0] * o.Kernel[1], transposed: true})
+			parts = append(parts, part)
 		}
 	}
 	add := o.Accumulate
@@ -168,8 +162,8 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 		if !complete && !add {
 			kernel.Fill(dx.extent(), dx.view(s), 0)
 		}
-		for _, p := range parts {
-			kernel.Conv(dx.buffer(s), dy.buffer(s), p.w.of(s), nil, p.spec, add)
+		for _, part := range parts {
+			part(s, dx.buffer(s), dy.buffer(s), nil, add)
 		}
 	}
 }
@@ -242,8 +236,9 @@ func (c *compiler) weightGradients(o *device.ConvolutionWeights) (out steps) {
 				spec.DstT = append(spec.DstT, int32((i*len(taps)+t)*lanes))
 			}
 		}
+		product := c.product(spec, 1)
 		out = append(out, c.parameterGradient(o.W, first*each, n*each, func(s *stream, dst []float32, fresh bool) {
-			kernel.LaneProduct(dst, dy.buffer(s), x.buffer(s), spec, !fresh)
+			product(s, dst, dy.buffer(s), x.buffer(s), !fresh)
 		}))
 	}
 	return out

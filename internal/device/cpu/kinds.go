@@ -2,10 +2,12 @@ package cpu
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
 // arithmetic is what decides the bits of a kind of device.
@@ -15,6 +17,8 @@ type arithmetic struct {
 	kind string
 	// winogradGradients: summed lists take the gradients of 3x3 weights by transforms.
 	winogradGradients bool
+	// bf16 takes the products that it makes faster; nil if all are in float32.
+	bf16 *kernel.Multiplier
 }
 
 // float32Kinds are those of every machine, the newest first.
@@ -23,8 +27,39 @@ var float32Kinds = []arithmetic{
 	{kind: "cpu-f32-2"},
 }
 
-// offered lists the arithmetics of this machine.
-func offered() []arithmetic { return float32Kinds }
+// bfloat16Kind is the arithmetic of a multiplier. Processors that round in a way of their
+// own have a kind of their own.
+func bfloat16Kind(m kernel.Multiplier) arithmetic {
+	name := "cpu-bf16-"
+	if m.Tiles {
+		name += "amx-"
+	}
+	if m.Fingerprint != "" {
+		name += m.Fingerprint + "-"
+	}
+	return arithmetic{kind: name + "1", winogradGradients: true, bf16: &m}
+}
+
+// emulationVariable asks for cpu-bf16-1 without the processor's instructions.
+const emulationVariable = "DPLODA_CPU_BF16"
+
+// As for DPLODA_CPU: no program computes on what was not asked for.
+func init() {
+	if v := os.Getenv(emulationVariable); v != "" && v != "emulated" {
+		fmt.Fprintf(os.Stderr, "dploda: %s is %q: set it to emulated, or leave it out\n", emulationVariable, v)
+		os.Exit(2)
+	}
+}
+
+// offered lists the arithmetics of this machine: those of float32, then those of bfloat16,
+// the fastest first.
+func offered() []arithmetic {
+	kinds := slices.Clone(float32Kinds)
+	if os.Getenv(emulationVariable) != "" {
+		return append(kinds, bfloat16Kind(kernel.Emulation()))
+	}
+	return kinds
+}
 
 // Kinds lists what [OfKind] takes on this machine, the kind of [New] first.
 func Kinds() (kinds []string) {

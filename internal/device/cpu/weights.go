@@ -15,11 +15,15 @@ type packing struct {
 	taps              []int32 // kernel positions; nil for the values as they are
 	transposed        bool
 	winograd, flipped bool // see [kernel.PackWinograd]
+	pairs             bool // see [kernel.PackPairs]
 }
 
 func (p *packing) len() int {
 	if p.winograd {
 		return kernel.WinogradPackedLen(p.cout, p.cin)
+	}
+	if p.pairs {
+		return kernel.PackedPairsLen(p.cout, p.cin, len(p.taps))
 	}
 	return kernel.PackedLen(p.cout, p.cin, len(p.taps))
 }
@@ -90,6 +94,8 @@ func (w *weightStore) set(p device.ParamID, values []float32) error {
 		switch {
 		case u.winograd:
 			kernel.PackWinograd(dst, values, u.cout, u.cin, u.transposed, u.flipped)
+		case u.pairs:
+			kernel.PackPairs(dst, values, u.cout, u.cin, u.taps, u.kernel, u.transposed)
 		case u.taps == nil:
 			copy(dst, values)
 		default:

@@ -52,7 +52,7 @@ func outputs() (map[string][]byte, error) {
 		}
 		files[name] = source
 	}
-	return files, nil
+	return files, bf16Outputs(files)
 }
 
 // emit writes every kernel of the target.
