@@ -58,6 +58,9 @@ func offered() []arithmetic {
 	if os.Getenv(emulationVariable) != "" {
 		return append(kinds, bfloat16Kind(kernel.Emulation()))
 	}
+	for _, m := range kernel.Multipliers() {
+		kinds = append(kinds, bfloat16Kind(m))
+	}
 	return kinds
 }
 

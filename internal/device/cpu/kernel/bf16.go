@@ -1,6 +1,9 @@
 package kernel
 
-import "math"
+import (
+	"math"
+	"sync"
+)
 
 // A Multiplier computes products of bfloat16 with sums in float32.
 //
@@ -24,6 +27,25 @@ const (
 	byAVX2
 	byProcessor
 )
+
+// Multipliers lists those of the processor that compute rightly, the fastest first. They
+// belong to the level avx512. The first call there probes them.
+func Multipliers() []Multiplier {
+	if Level() != "avx512" {
+		return nil
+	}
+	return probed()
+}
+
+var probed = sync.OnceValue(func() (right []Multiplier) {
+	for _, m := range instructions() {
+		p := newProbe()
+		if m, ok := p.admit(m, p.run(m)); ok {
+			right = append(right, m)
+		}
+	}
+	return right
+})
 
 // Emulation returns a multiplier with the bits of VDPBF16PS that every machine can run:
 // with AVX2 nearly as fast as float32, otherwise as slowly as all portable Go.

@@ -1,5 +1,19 @@
 package kernel
 
+import "golang.org/x/sys/cpu"
+
+// instructions lists what the processor says it has. Tiles get their pairs from AVX512_BF16.
+func instructions() []Multiplier {
+	dots := Multiplier{by: byProcessor}
+	switch {
+	case !cpu.X86.HasAVX512BF16:
+		return nil
+	case cpu.X86.HasAMXTile && cpu.X86.HasAMXBF16 && permitTiles():
+		return []Multiplier{{Tiles: true, by: byProcessor}, dots}
+	}
+	return []Multiplier{dots}
+}
+
 func emulation() implementation {
 	if active == portable {
 		return byTwin
@@ -30,6 +44,8 @@ func (m Multiplier) sum(s *pairSums, x pairOperands) {
 	switch {
 	case m.by == byTwin:
 		s.portable(m.Tiles, x)
+	case m.Tiles:
+		s.tiles(x)
 	default:
 		s.dots(m.by, x)
 	}

@@ -2,6 +2,8 @@
 
 package kernel
 
+func instructions() []Multiplier { return nil }
+
 func emulation() implementation { return byTwin }
 
 func (Multiplier) pair(dst, first, second []float32) { pairPortable(dst, first, second) }

@@ -41,6 +41,12 @@ func weightDots4x6BF16(a *dotArgs)
 //go:noescape
 func laneDots4x6BF16(a *dotArgs)
 
+//go:noescape
+func tiles2x2BF16(a *tileArgs)
+
+//go:noescape
+func tiles1x4BF16(a *tileArgs)
+
 func weightDotsBF16(rows, cols int, a *dotArgs) {
 	switch [2]int{rows, cols} {
 	case [2]int{4, 1}:

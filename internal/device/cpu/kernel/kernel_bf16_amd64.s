@@ -3,22 +3,22 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-DATA interleaving<>+0(SB)/4, $0x00100000
-DATA interleaving<>+4(SB)/4, $0x00110001
-DATA interleaving<>+8(SB)/4, $0x00120002
-DATA interleaving<>+12(SB)/4, $0x00130003
-DATA interleaving<>+16(SB)/4, $0x00140004
-DATA interleaving<>+20(SB)/4, $0x00150005
-DATA interleaving<>+24(SB)/4, $0x00160006
-DATA interleaving<>+28(SB)/4, $0x00170007
-DATA interleaving<>+32(SB)/4, $0x00180008
-DATA interleaving<>+36(SB)/4, $0x00190009
-DATA interleaving<>+40(SB)/4, $0x001a000a
-DATA interleaving<>+44(SB)/4, $0x001b000b
-DATA interleaving<>+48(SB)/4, $0x001c000c
-DATA interleaving<>+52(SB)/4, $0x001d000d
-DATA interleaving<>+56(SB)/4, $0x001e000e
-DATA interleaving<>+60(SB)/4, $0x001f000f
+DATA interleaving<>+0(SB)/4, $0x00000020
+DATA interleaving<>+4(SB)/4, $0x00010021
+DATA interleaving<>+8(SB)/4, $0x00020022
+DATA interleaving<>+12(SB)/4, $0x00030023
+DATA interleaving<>+16(SB)/4, $0x00040024
+DATA interleaving<>+20(SB)/4, $0x00050025
+DATA interleaving<>+24(SB)/4, $0x00060026
+DATA interleaving<>+28(SB)/4, $0x00070027
+DATA interleaving<>+32(SB)/4, $0x00080028
+DATA interleaving<>+36(SB)/4, $0x00090029
+DATA interleaving<>+40(SB)/4, $0x000a002a
+DATA interleaving<>+44(SB)/4, $0x000b002b
+DATA interleaving<>+48(SB)/4, $0x000c002c
+DATA interleaving<>+52(SB)/4, $0x000d002d
+DATA interleaving<>+56(SB)/4, $0x000e002e
+DATA interleaving<>+60(SB)/4, $0x000f002f
 GLOBL interleaving<>(SB), RODATA|NOPTR, $64
 
 // func pairBF16(a *pairArgs)
@@ -34,8 +34,9 @@ TEXT ·pairBF16(SB), NOSPLIT, $0-8
 loop:
 	VMOVUPS (R9)(AX*1), Z0
 	VMOVUPS (R10)(AX*1), Z1
-	BYTE $0x62; BYTE $0xf2; BYTE $0x7f; BYTE $0x48; BYTE $0x72; BYTE $0xc1 // vcvtne2ps2bf16 zmm0,zmm0,zmm1
-	VPERMW Z0, Z2, Z0
+	BYTE $0x62; BYTE $0xf2; BYTE $0x7e; BYTE $0x48; BYTE $0x72; BYTE $0xc0 // vcvtneps2bf16 ymm0,zmm0
+	BYTE $0x62; BYTE $0xf2; BYTE $0x7e; BYTE $0x48; BYTE $0x72; BYTE $0xc9 // vcvtneps2bf16 ymm1,zmm1
+	VPERMT2W Z1, Z2, Z0
 	VMOVUPS Z0, (R8)(AX*1)
 	ADDQ $64, AX
 	CMPQ AX, CX
@@ -1876,5 +1877,195 @@ term:
 	MOVQ AX, dotArgs_done(DI)
 	CMPQ AX, dotArgs_lefts(DI)
 	JLT tile
+	VZEROUPPER
+	RET
+
+// func tiles2x2BF16(a *tileArgs)
+TEXT ·tiles2x2BF16(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	LEAQ tileArgs_config(DI), AX
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0x00 // ldtilecfg [rax]
+	MOVQ tileArgs_aRow(DI), SI
+	MOVQ tileArgs_bRow(DI), BX
+	XORQ R14, R14
+
+pixels:
+	CMPB tileArgs_accumulate(DI), $0
+	JNE load
+	MOVQ tileArgs_start(DI), R8
+	MOVQ tileArgs_start(DI), R9
+	MOVQ tileArgs_startRow(DI), R12
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x04; BYTE $0x20 // tileloadd tmm0,[r8+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x0c; BYTE $0x21 // tileloadd tmm1,[r9+r12*1]
+	ADDQ tileArgs_startTile(DI), R8
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x14; BYTE $0x20 // tileloadd tmm2,[r8+r12*1]
+	ADDQ tileArgs_startTile(DI), R9
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x1c; BYTE $0x21 // tileloadd tmm3,[r9+r12*1]
+	JMP started
+
+load:
+	MOVQ tileArgs_dst(DI), AX
+	MOVQ tileArgs_rightDst(DI), CX
+	LEAQ (CX)(R14*4), CX
+	MOVLQSX 0(CX), R8
+	LEAQ (AX)(R8*4), R8
+	MOVLQSX 4(CX), R9
+	LEAQ (AX)(R9*4), R9
+	MOVQ tileArgs_dstRow(DI), R12
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x04; BYTE $0x20 // tileloadd tmm0,[r8+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x0c; BYTE $0x21 // tileloadd tmm1,[r9+r12*1]
+	ADDQ tileArgs_dstTile(DI), R8
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x14; BYTE $0x20 // tileloadd tmm2,[r8+r12*1]
+	ADDQ tileArgs_dstTile(DI), R9
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x1c; BYTE $0x21 // tileloadd tmm3,[r9+r12*1]
+
+started:
+	MOVQ tileArgs_b(DI), AX
+	MOVQ tileArgs_right(DI), CX
+	LEAQ (CX)(R14*4), CX
+	MOVLQSX 0(CX), R8
+	LEAQ (AX)(R8*4), R8
+	MOVLQSX 4(CX), R9
+	LEAQ (AX)(R9*4), R9
+	XORQ CX, CX
+
+terms:
+	MOVQ tileArgs_terms(DI), DX
+	MOVLQSX term_left(DX)(CX*8), AX
+	MOVLQSX term_right(DX)(CX*8), DX
+	SHLQ $2, AX
+	ADDQ tileArgs_a(DI), AX
+	LEAQ (R8)(DX*4), R15
+	BYTE $0xc4; BYTE $0xc2; BYTE $0x7b; BYTE $0x4b; BYTE $0x34; BYTE $0x1f // tileloadd tmm6,[r15+rbx*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x7b; BYTE $0x4b; BYTE $0x24; BYTE $0x30 // tileloadd tmm4,[rax+rsi*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x4a; BYTE $0x5c; BYTE $0xc4 // tdpbf16ps tmm0,tmm4,tmm6
+	ADDQ tileArgs_aTile(DI), AX
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x7b; BYTE $0x4b; BYTE $0x2c; BYTE $0x30 // tileloadd tmm5,[rax+rsi*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x4a; BYTE $0x5c; BYTE $0xd5 // tdpbf16ps tmm2,tmm5,tmm6
+	LEAQ (R9)(DX*4), R15
+	BYTE $0xc4; BYTE $0xc2; BYTE $0x7b; BYTE $0x4b; BYTE $0x3c; BYTE $0x1f // tileloadd tmm7,[r15+rbx*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x42; BYTE $0x5c; BYTE $0xcc // tdpbf16ps tmm1,tmm4,tmm7
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x42; BYTE $0x5c; BYTE $0xdd // tdpbf16ps tmm3,tmm5,tmm7
+	ADDQ tileArgs_depth(DI), CX
+	CMPQ CX, tileArgs_allTerms(DI)
+	JLT terms
+	MOVQ tileArgs_dst(DI), AX
+	MOVQ tileArgs_rightDst(DI), CX
+	LEAQ (CX)(R14*4), CX
+	MOVLQSX 0(CX), R8
+	LEAQ (AX)(R8*4), R8
+	MOVLQSX 4(CX), R9
+	LEAQ (AX)(R9*4), R9
+	MOVQ tileArgs_dstRow(DI), R12
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x04; BYTE $0x20 // tilestored [r8+r12*1],tmm0
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x0c; BYTE $0x21 // tilestored [r9+r12*1],tmm1
+	ADDQ tileArgs_dstTile(DI), R8
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x14; BYTE $0x20 // tilestored [r8+r12*1],tmm2
+	ADDQ tileArgs_dstTile(DI), R9
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x1c; BYTE $0x21 // tilestored [r9+r12*1],tmm3
+	ADDQ $2, R14
+	CMPQ R14, tileArgs_rights(DI)
+	JLT pixels
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0xc0 // tilerelease
+	VZEROUPPER
+	RET
+
+// func tiles1x4BF16(a *tileArgs)
+TEXT ·tiles1x4BF16(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	LEAQ tileArgs_config(DI), AX
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0x00 // ldtilecfg [rax]
+	MOVQ tileArgs_aRow(DI), SI
+	MOVQ tileArgs_bRow(DI), BX
+	XORQ R14, R14
+
+pixels:
+	CMPB tileArgs_accumulate(DI), $0
+	JNE load
+	MOVQ tileArgs_start(DI), R8
+	MOVQ tileArgs_start(DI), R9
+	MOVQ tileArgs_start(DI), R10
+	MOVQ tileArgs_start(DI), R11
+	MOVQ tileArgs_startRow(DI), R12
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x04; BYTE $0x20 // tileloadd tmm0,[r8+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x0c; BYTE $0x21 // tileloadd tmm1,[r9+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x14; BYTE $0x22 // tileloadd tmm2,[r10+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x1c; BYTE $0x23 // tileloadd tmm3,[r11+r12*1]
+	JMP started
+
+load:
+	MOVQ tileArgs_dst(DI), AX
+	MOVQ tileArgs_rightDst(DI), CX
+	LEAQ (CX)(R14*4), CX
+	MOVLQSX 0(CX), R8
+	LEAQ (AX)(R8*4), R8
+	MOVLQSX 4(CX), R9
+	LEAQ (AX)(R9*4), R9
+	MOVLQSX 8(CX), R10
+	LEAQ (AX)(R10*4), R10
+	MOVLQSX 12(CX), R11
+	LEAQ (AX)(R11*4), R11
+	MOVQ tileArgs_dstRow(DI), R12
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x04; BYTE $0x20 // tileloadd tmm0,[r8+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x0c; BYTE $0x21 // tileloadd tmm1,[r9+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x14; BYTE $0x22 // tileloadd tmm2,[r10+r12*1]
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7b; BYTE $0x4b; BYTE $0x1c; BYTE $0x23 // tileloadd tmm3,[r11+r12*1]
+
+started:
+	MOVQ tileArgs_b(DI), AX
+	MOVQ tileArgs_right(DI), CX
+	LEAQ (CX)(R14*4), CX
+	MOVLQSX 0(CX), R8
+	LEAQ (AX)(R8*4), R8
+	MOVLQSX 4(CX), R9
+	LEAQ (AX)(R9*4), R9
+	MOVLQSX 8(CX), R10
+	LEAQ (AX)(R10*4), R10
+	MOVLQSX 12(CX), R11
+	LEAQ (AX)(R11*4), R11
+	XORQ CX, CX
+
+terms:
+	MOVQ tileArgs_terms(DI), DX
+	MOVLQSX term_left(DX)(CX*8), AX
+	MOVLQSX term_right(DX)(CX*8), DX
+	SHLQ $2, AX
+	ADDQ tileArgs_a(DI), AX
+	LEAQ (R8)(DX*4), R15
+	BYTE $0xc4; BYTE $0xc2; BYTE $0x7b; BYTE $0x4b; BYTE $0x34; BYTE $0x1f // tileloadd tmm6,[r15+rbx*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x7b; BYTE $0x4b; BYTE $0x24; BYTE $0x30 // tileloadd tmm4,[rax+rsi*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x4a; BYTE $0x5c; BYTE $0xc4 // tdpbf16ps tmm0,tmm4,tmm6
+	LEAQ (R9)(DX*4), R15
+	BYTE $0xc4; BYTE $0xc2; BYTE $0x7b; BYTE $0x4b; BYTE $0x3c; BYTE $0x1f // tileloadd tmm7,[r15+rbx*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x42; BYTE $0x5c; BYTE $0xcc // tdpbf16ps tmm1,tmm4,tmm7
+	LEAQ (R10)(DX*4), R15
+	BYTE $0xc4; BYTE $0xc2; BYTE $0x7b; BYTE $0x4b; BYTE $0x34; BYTE $0x1f // tileloadd tmm6,[r15+rbx*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x4a; BYTE $0x5c; BYTE $0xd4 // tdpbf16ps tmm2,tmm4,tmm6
+	LEAQ (R11)(DX*4), R15
+	BYTE $0xc4; BYTE $0xc2; BYTE $0x7b; BYTE $0x4b; BYTE $0x3c; BYTE $0x1f // tileloadd tmm7,[r15+rbx*1]
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x42; BYTE $0x5c; BYTE $0xdc // tdpbf16ps tmm3,tmm4,tmm7
+	ADDQ tileArgs_depth(DI), CX
+	CMPQ CX, tileArgs_allTerms(DI)
+	JLT terms
+	MOVQ tileArgs_dst(DI), AX
+	MOVQ tileArgs_rightDst(DI), CX
+	LEAQ (CX)(R14*4), CX
+	MOVLQSX 0(CX), R8
+	LEAQ (AX)(R8*4), R8
+	MOVLQSX 4(CX), R9
+	LEAQ (AX)(R9*4), R9
+	MOVLQSX 8(CX), R10
+	LEAQ (AX)(R10*4), R10
+	MOVLQSX 12(CX), R11
+	LEAQ (AX)(R11*4), R11
+	MOVQ tileArgs_dstRow(DI), R12
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x04; BYTE $0x20 // tilestored [r8+r12*1],tmm0
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x0c; BYTE $0x21 // tilestored [r9+r12*1],tmm1
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x14; BYTE $0x22 // tilestored [r10+r12*1],tmm2
+	BYTE $0xc4; BYTE $0x82; BYTE $0x7a; BYTE $0x4b; BYTE $0x1c; BYTE $0x23 // tilestored [r11+r12*1],tmm3
+	ADDQ $4, R14
+	CMPQ R14, tileArgs_rights(DI)
+	JLT pixels
+	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0xc0 // tilerelease
 	VZEROUPPER
 	RET

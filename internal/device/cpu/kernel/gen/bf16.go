@@ -6,8 +6,8 @@ import (
 	"go/format"
 )
 
-// pairTarget is a way to multiply pairs of bfloat16: by AVX512_BF16, or by AVX2 with the
-// same bits, half the lanes at a time.
+// pairTarget is a way to multiply pairs of bfloat16: by AVX512_BF16 and AMX, or by AVX2 with
+// the bits of the first, half the lanes at a time.
 type pairTarget struct {
 	target
 	emulated bool
@@ -27,6 +27,10 @@ func bf16Outputs(files map[string][]byte) error {
 		for n := 1; n <= t.right; n++ {
 			t.dots(true, n)
 			t.dots(false, n)
+		}
+		if !t.emulated {
+			t.tiles(2, 2)
+			t.tiles(1, 4)
 		}
 		files[fmt.Sprintf("kernel_%s_amd64.s", t.file)] = t.text()
 		t.declare(&decl)
@@ -79,8 +83,10 @@ func (t *pairTarget) pair() {
 			t.p("VPSRLD $16, Y1, Y1")
 			t.p("VPBLENDW $0x55, Y1, Y0, Y0")
 		} else {
-			t.vcvtne2ps2bf16(0, 0, 1)
-			t.p("VPERMW Z0, Z2, Z0")
+			// VCVTNE2PS2BF16 rounds both at once, but could not be tested: Bochs 3.0 has it wrong.
+			t.vcvtneps2bf16(0, 0)
+			t.vcvtneps2bf16(1, 1)
+			t.p("VPERMT2W Z1, Z2, Z0")
 		}
 		t.p("VMOVUPS %s, (R8)(AX*1)", t.v(0))
 		t.p("ADDQ $%d, AX", t.width)
@@ -89,11 +95,12 @@ func (t *pairTarget) pair() {
 	})
 }
 
-// interleaving writes the permutation that makes lane l of the words l and 16+l.
+// interleaving writes the permutation that makes lane l of word l of two registers, the
+// first one's above.
 func (t *pairTarget) interleaving() {
 	fmt.Fprintln(&t.body)
 	for l := range 16 {
-		fmt.Fprintf(&t.body, "DATA interleaving<>+%d(SB)/4, $0x%08x\n", 4*l, (16+l)<<16|l)
+		fmt.Fprintf(&t.body, "DATA interleaving<>+%d(SB)/4, $0x%08x\n", 4*l, l<<16|(32+l))
 	}
 	fmt.Fprintln(&t.body, "GLOBL interleaving<>(SB), RODATA|NOPTR, $64")
 }
