@@ -9,9 +9,12 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 func main() {
@@ -37,8 +40,14 @@ func test() error {
 	if err != nil {
 		return err
 	}
+	// Without XFD (see ./run) Linux does not learn that a thread has tiles, and drops them when
+	// it turns to another. So no thread of the test is interrupted by one: they inherit this.
+	runtime.LockOSThread()
+	if err := unix.SchedSetAttr(0, &unix.SchedAttr{Policy: unix.SCHED_FIFO, Priority: 1}, 0); err != nil {
+		return fmt.Errorf("scheduling: %w", err)
+	}
 	cmd := exec.Command("/test", strings.Fields(string(flags))...)
-	cmd.Env = []string{"DPLODA_CPU=avx512"}
+	cmd.Env = []string{"DPLODA_CPU=avx512", "KERNEL_BY_THE_MANUAL=1"} // no test passes for lack of instructions
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stdout
 	return cmd.Run()
 }

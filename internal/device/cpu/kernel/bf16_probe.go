@@ -19,7 +19,9 @@ const (
 
 // newProbe draws factors of many sizes, or most sums would be exact in any order.
 func newProbe() probe {
-	source := rand.NewPCG(1, 1)
+	// This seed has no sum in AMX's order that cancels to below 2⁻¹²⁵ and is still normal:
+	// Bochs 3.0 flushes those.
+	source := rand.NewPCG(2, 1)
 	draw := func(n int, exponent func(i int) uint32) []float32 {
 		v := make([]float32, n)
 		for i := range v {
