@@ -219,6 +219,9 @@ func (c *compiler) convolutionWeights(o *device.ConvolutionWeights) step {
 // weightGradients cuts the output channels into pieces whose gradients fit the
 // scratch of a summed list.
 func (c *compiler) weightGradients(o *device.ConvolutionWeights) (out steps) {
+	if s := c.summedGradient(o); s != nil {
+		return steps{s}
+	}
 	x, dy := c.layout(o.X), c.layout(o.DY)
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	each := x.C * len(taps) // coordinates of an output channel

@@ -49,3 +49,24 @@ func checkLen(name string, have, need int) {
 		panic(fmt.Sprintf("kernel: %s holds %d values, needs %d", name, have, need))
 	}
 }
+
+// eachPart cuts n into the fewest parts of at most limit, as equal as possible.
+func eachPart(n, limit int, f func(start, size int)) {
+	parts := (n + limit - 1) / limit
+	start := 0
+	for p := range parts {
+		size := (n - start + parts - p - 1) / (parts - p)
+		f(start, size)
+		start += size
+	}
+}
+
+// eachRun joins the parts of [eachPart] of one size.
+func eachRun(n, limit int, f func(start, size, parts int)) {
+	parts := (n + limit - 1) / limit
+	size, larger := n/parts, n%parts
+	if larger > 0 {
+		f(0, size+1, larger)
+	}
+	f(larger*(size+1), size, parts-larger)
+}

@@ -291,6 +291,45 @@ func winogradProduct1x1AVX512(a *winogradProductArgs)
 func winogradWeightsAVX512(a *winogradWeightArgs)
 
 //go:noescape
+func summed1x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed1x2AVX512(a *summedArgs)
+
+//go:noescape
+func summed2x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed2x2AVX512(a *summedArgs)
+
+//go:noescape
+func summed3x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed3x2AVX512(a *summedArgs)
+
+//go:noescape
+func summed4x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed4x2AVX512(a *summedArgs)
+
+//go:noescape
+func summed5x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed5x2AVX512(a *summedArgs)
+
+//go:noescape
+func summed6x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed6x2AVX512(a *summedArgs)
+
+//go:noescape
+func winogradGradientAVX512(a *winogradGradientArgs)
+
+//go:noescape
 func combineAVX512(a *flatArgs)
 
 //go:noescape
@@ -564,6 +603,37 @@ func winogradProductAVX512(rows, cols int, a *winogradProductArgs) {
 	}
 }
 
+func summedAVX512(rows, cols int, a *summedArgs) {
+	switch [2]int{rows, cols} {
+	case [2]int{1, 1}:
+		summed1x1AVX512(a)
+	case [2]int{1, 2}:
+		summed1x2AVX512(a)
+	case [2]int{2, 1}:
+		summed2x1AVX512(a)
+	case [2]int{2, 2}:
+		summed2x2AVX512(a)
+	case [2]int{3, 1}:
+		summed3x1AVX512(a)
+	case [2]int{3, 2}:
+		summed3x2AVX512(a)
+	case [2]int{4, 1}:
+		summed4x1AVX512(a)
+	case [2]int{4, 2}:
+		summed4x2AVX512(a)
+	case [2]int{5, 1}:
+		summed5x1AVX512(a)
+	case [2]int{5, 2}:
+		summed5x2AVX512(a)
+	case [2]int{6, 1}:
+		summed6x1AVX512(a)
+	case [2]int{6, 2}:
+		summed6x2AVX512(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
 func flatAVX512(op flatOp, a *flatArgs) {
 	switch op {
 	case opCombine:
@@ -815,6 +885,30 @@ func winogradProduct1x1AVX2(a *winogradProductArgs)
 func winogradWeightsAVX2(a *winogradWeightArgs)
 
 //go:noescape
+func summed1x1AVX2(a *summedArgs)
+
+//go:noescape
+func summed2x1AVX2(a *summedArgs)
+
+//go:noescape
+func summed3x1AVX2(a *summedArgs)
+
+//go:noescape
+func summed4x1AVX2(a *summedArgs)
+
+//go:noescape
+func summed5x1AVX2(a *summedArgs)
+
+//go:noescape
+func summed6x1AVX2(a *summedArgs)
+
+//go:noescape
+func winogradGradientAVX2(a *winogradGradientArgs)
+
+//go:noescape
+func transposeAVX2(a *transposeArgs)
+
+//go:noescape
 func combineAVX2(a *flatArgs)
 
 //go:noescape
@@ -1048,6 +1142,25 @@ func winogradProductAVX2(rows, cols int, a *winogradProductArgs) {
 		winogradProduct1x2AVX2(a)
 	case [2]int{1, 1}:
 		winogradProduct1x1AVX2(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func summedAVX2(rows, cols int, a *summedArgs) {
+	switch [2]int{rows, cols} {
+	case [2]int{1, 1}:
+		summed1x1AVX2(a)
+	case [2]int{2, 1}:
+		summed2x1AVX2(a)
+	case [2]int{3, 1}:
+		summed3x1AVX2(a)
+	case [2]int{4, 1}:
+		summed4x1AVX2(a)
+	case [2]int{5, 1}:
+		summed5x1AVX2(a)
+	case [2]int{6, 1}:
+		summed6x1AVX2(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}

@@ -267,6 +267,27 @@ func winogradProduct1x1NEON(a *winogradProductArgs)
 func winogradWeightsNEON(a *winogradWeightArgs)
 
 //go:noescape
+func summed1x1NEON(a *summedArgs)
+
+//go:noescape
+func summed2x1NEON(a *summedArgs)
+
+//go:noescape
+func summed3x1NEON(a *summedArgs)
+
+//go:noescape
+func summed4x1NEON(a *summedArgs)
+
+//go:noescape
+func summed5x1NEON(a *summedArgs)
+
+//go:noescape
+func transposeNEON(a *transposeArgs)
+
+//go:noescape
+func winogradGradientNEON(a *winogradGradientArgs)
+
+//go:noescape
 func combineNEON(a *flatArgs)
 
 //go:noescape
@@ -522,6 +543,23 @@ func winogradProductNEON(rows, cols int, a *winogradProductArgs) {
 		winogradProduct1x2NEON(a)
 	case [2]int{1, 1}:
 		winogradProduct1x1NEON(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func summedNEON(rows, cols int, a *summedArgs) {
+	switch [2]int{rows, cols} {
+	case [2]int{1, 1}:
+		summed1x1NEON(a)
+	case [2]int{2, 1}:
+		summed2x1NEON(a)
+	case [2]int{3, 1}:
+		summed3x1NEON(a)
+	case [2]int{4, 1}:
+		summed4x1NEON(a)
+	case [2]int{5, 1}:
+		summed5x1NEON(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}

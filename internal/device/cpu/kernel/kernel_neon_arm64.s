@@ -12050,6 +12050,2111 @@ pair:
 	BNE pair
 	RET
 
+// func summed1x1NEON(a *summedArgs)
+TEXT ·summed1x1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD summedArgs_x(R0), R1
+	MOVD summedArgs_dst(R0), R2
+	MOVD summedArgs_xRow(R0), R4
+	MOVD summedArgs_xRun(R0), R5
+	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dstRow(R0), R7
+	MOVD summedArgs_tiles(R0), R8
+	MOVBU summedArgs_accumulate(R0), R10
+
+tile:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	MOVD R1, R11
+	ADD R4, R1
+	MOVD summedArgs_dy(R0), R3
+	MOVD summedArgs_runs(R0), R9
+
+run:
+	FMOVQ 0(R11), F8
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
+	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
+	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
+	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
+	FLDPQ 64(R3), (F4, F5)
+	FLDPQ 96(R3), (F6, F7)
+	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
+	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
+	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
+	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
+	FLDPQ 128(R3), (F4, F5)
+	FLDPQ 160(R3), (F6, F7)
+	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
+	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
+	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
+	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
+	FLDPQ 192(R3), (F4, F5)
+	FLDPQ 224(R3), (F6, F7)
+	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
+	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
+	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
+	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
+	FMOVQ 16(R11), F8
+	FLDPQ 256(R3), (F4, F5)
+	FLDPQ 288(R3), (F6, F7)
+	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
+	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
+	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
+	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
+	FLDPQ 320(R3), (F4, F5)
+	FLDPQ 352(R3), (F6, F7)
+	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
+	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
+	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
+	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
+	FLDPQ 384(R3), (F4, F5)
+	FLDPQ 416(R3), (F6, F7)
+	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
+	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
+	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
+	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
+	FLDPQ 448(R3), (F4, F5)
+	FLDPQ 480(R3), (F6, F7)
+	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
+	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
+	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
+	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
+	FMOVQ 32(R11), F8
+	FLDPQ 512(R3), (F4, F5)
+	FLDPQ 544(R3), (F6, F7)
+	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
+	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
+	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
+	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
+	FLDPQ 576(R3), (F4, F5)
+	FLDPQ 608(R3), (F6, F7)
+	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
+	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
+	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
+	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
+	FLDPQ 640(R3), (F4, F5)
+	FLDPQ 672(R3), (F6, F7)
+	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
+	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
+	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
+	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
+	FLDPQ 704(R3), (F4, F5)
+	FLDPQ 736(R3), (F6, F7)
+	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
+	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
+	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
+	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
+	FMOVQ 48(R11), F8
+	FLDPQ 768(R3), (F4, F5)
+	FLDPQ 800(R3), (F6, F7)
+	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
+	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
+	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
+	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
+	FLDPQ 832(R3), (F4, F5)
+	FLDPQ 864(R3), (F6, F7)
+	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
+	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
+	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
+	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
+	FLDPQ 896(R3), (F4, F5)
+	FLDPQ 928(R3), (F6, F7)
+	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
+	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
+	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
+	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
+	FLDPQ 960(R3), (F4, F5)
+	FLDPQ 992(R3), (F6, F7)
+	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
+	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
+	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
+	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
+	ADD R5, R11
+	ADD R6, R3
+	SUBS $1, R9, R9
+	BNE run
+	CBZ R10, store0
+	FLDPQ 0(R2), (F4, F5)
+	FLDPQ 32(R2), (F6, F7)
+	WORD $0x4e24d400 // fadd v0.4s, v0.4s, v4.4s
+	WORD $0x4e25d421 // fadd v1.4s, v1.4s, v5.4s
+	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
+	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
+
+store0:
+	FSTPQ (F0, F1), 0(R2)
+	FSTPQ (F2, F3), 32(R2)
+	ADD R7, R2
+	SUBS $1, R8, R8
+	BNE tile
+	RET
+
+// func summed2x1NEON(a *summedArgs)
+TEXT ·summed2x1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD summedArgs_x(R0), R1
+	MOVD summedArgs_dst(R0), R2
+	MOVD summedArgs_xRow(R0), R4
+	MOVD summedArgs_xRun(R0), R5
+	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dstRow(R0), R7
+	MOVD summedArgs_tiles(R0), R8
+	MOVBU summedArgs_accumulate(R0), R10
+
+tile:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	MOVD R1, R11
+	ADD R4, R1
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	MOVD R1, R12
+	ADD R4, R1
+	MOVD summedArgs_dy(R0), R3
+	MOVD summedArgs_runs(R0), R9
+
+run:
+	FMOVQ 0(R11), F12
+	FMOVQ 0(R12), F13
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
+	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
+	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
+	WORD $0x4f8c1163 // fmla v3.4s, v11.4s, v12.s[0]
+	WORD $0x4f8d1104 // fmla v4.4s, v8.4s, v13.s[0]
+	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
+	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
+	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
+	FLDPQ 64(R3), (F8, F9)
+	FLDPQ 96(R3), (F10, F11)
+	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
+	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
+	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
+	WORD $0x4fac1163 // fmla v3.4s, v11.4s, v12.s[1]
+	WORD $0x4fad1104 // fmla v4.4s, v8.4s, v13.s[1]
+	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
+	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
+	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
+	FLDPQ 128(R3), (F8, F9)
+	FLDPQ 160(R3), (F10, F11)
+	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
+	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
+	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
+	WORD $0x4f8c1963 // fmla v3.4s, v11.4s, v12.s[2]
+	WORD $0x4f8d1904 // fmla v4.4s, v8.4s, v13.s[2]
+	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
+	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
+	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
+	FLDPQ 192(R3), (F8, F9)
+	FLDPQ 224(R3), (F10, F11)
+	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
+	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
+	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
+	WORD $0x4fac1963 // fmla v3.4s, v11.4s, v12.s[3]
+	WORD $0x4fad1904 // fmla v4.4s, v8.4s, v13.s[3]
+	WORD $0x4fad1925 // fmla v5.4s, v9.4s, v13.s[3]
+	WORD $0x4fad1946 // fmla v6.4s, v10.4s, v13.s[3]
+	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
+	FMOVQ 16(R11), F12
+	FMOVQ 16(R12), F13
+	FLDPQ 256(R3), (F8, F9)
+	FLDPQ 288(R3), (F10, F11)
+	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
+	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
+	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
+	WORD $0x4f8c1163 // fmla v3.4s, v11.4s, v12.s[0]
+	WORD $0x4f8d1104 // fmla v4.4s, v8.4s, v13.s[0]
+	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
+	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
+	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
+	FLDPQ 320(R3), (F8, F9)
+	FLDPQ 352(R3), (F10, F11)
+	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
+	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
+	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
+	WORD $0x4fac1163 // fmla v3.4s, v11.4s, v12.s[1]
+	WORD $0x4fad1104 // fmla v4.4s, v8.4s, v13.s[1]
+	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
+	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
+	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
+	FLDPQ 384(R3), (F8, F9)
+	FLDPQ 416(R3), (F10, F11)
+	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
+	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
+	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
+	WORD $0x4f8c1963 // fmla v3.4s, v11.4s, v12.s[2]
+	WORD $0x4f8d1904 // fmla v4.4s, v8.4s, v13.s[2]
+	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
+	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
+	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
+	FLDPQ 448(R3), (F8, F9)
+	FLDPQ 480(R3), (F10, F11)
+	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
+	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
+	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
+	WORD $0x4fac1963 // fmla v3.4s, v11.4s, v12.s[3]
+	WORD $0x4fad1904 // fmla v4.4s, v8.4s, v13.s[3]
+	WORD $0x4fad1925 // fmla v5.4s, v9.4s, v13.s[3]
+	WORD $0x4fad1946 // fmla v6.4s, v10.4s, v13.s[3]
+	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
+	FMOVQ 32(R11), F12
+	FMOVQ 32(R12), F13
+	FLDPQ 512(R3), (F8, F9)
+	FLDPQ 544(R3), (F10, F11)
+	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
+	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
+	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
+	WORD $0x4f8c1163 // fmla v3.4s, v11.4s, v12.s[0]
+	WORD $0x4f8d1104 // fmla v4.4s, v8.4s, v13.s[0]
+	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
+	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
+	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
+	FLDPQ 576(R3), (F8, F9)
+	FLDPQ 608(R3), (F10, F11)
+	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
+	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
+	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
+	WORD $0x4fac1163 // fmla v3.4s, v11.4s, v12.s[1]
+	WORD $0x4fad1104 // fmla v4.4s, v8.4s, v13.s[1]
+	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
+	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
+	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
+	FLDPQ 640(R3), (F8, F9)
+	FLDPQ 672(R3), (F10, F11)
+	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
+	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
+	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
+	WORD $0x4f8c1963 // fmla v3.4s, v11.4s, v12.s[2]
+	WORD $0x4f8d1904 // fmla v4.4s, v8.4s, v13.s[2]
+	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
+	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
+	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
+	FLDPQ 704(R3), (F8, F9)
+	FLDPQ 736(R3), (F10, F11)
+	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
+	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
+	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
+	WORD $0x4fac1963 // fmla v3.4s, v11.4s, v12.s[3]
+	WORD $0x4fad1904 // fmla v4.4s, v8.4s, v13.s[3]
+	WORD $0x4fad1925 // fmla v5.4s, v9.4s, v13.s[3]
+	WORD $0x4fad1946 // fmla v6.4s, v10.4s, v13.s[3]
+	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
+	FMOVQ 48(R11), F12
+	FMOVQ 48(R12), F13
+	FLDPQ 768(R3), (F8, F9)
+	FLDPQ 800(R3), (F10, F11)
+	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
+	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
+	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
+	WORD $0x4f8c1163 // fmla v3.4s, v11.4s, v12.s[0]
+	WORD $0x4f8d1104 // fmla v4.4s, v8.4s, v13.s[0]
+	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
+	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
+	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
+	FLDPQ 832(R3), (F8, F9)
+	FLDPQ 864(R3), (F10, F11)
+	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
+	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
+	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
+	WORD $0x4fac1163 // fmla v3.4s, v11.4s, v12.s[1]
+	WORD $0x4fad1104 // fmla v4.4s, v8.4s, v13.s[1]
+	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
+	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
+	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
+	FLDPQ 896(R3), (F8, F9)
+	FLDPQ 928(R3), (F10, F11)
+	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
+	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
+	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
+	WORD $0x4f8c1963 // fmla v3.4s, v11.4s, v12.s[2]
+	WORD $0x4f8d1904 // fmla v4.4s, v8.4s, v13.s[2]
+	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
+	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
+	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
+	FLDPQ 960(R3), (F8, F9)
+	FLDPQ 992(R3), (F10, F11)
+	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
+	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
+	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
+	WORD $0x4fac1963 // fmla v3.4s, v11.4s, v12.s[3]
+	WORD $0x4fad1904 // fmla v4.4s, v8.4s, v13.s[3]
+	WORD $0x4fad1925 // fmla v5.4s, v9.4s, v13.s[3]
+	WORD $0x4fad1946 // fmla v6.4s, v10.4s, v13.s[3]
+	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
+	ADD R5, R11
+	ADD R5, R12
+	ADD R6, R3
+	SUBS $1, R9, R9
+	BNE run
+	CBZ R10, store0
+	FLDPQ 0(R2), (F8, F9)
+	FLDPQ 32(R2), (F10, F11)
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	WORD $0x4e29d421 // fadd v1.4s, v1.4s, v9.4s
+	WORD $0x4e2ad442 // fadd v2.4s, v2.4s, v10.4s
+	WORD $0x4e2bd463 // fadd v3.4s, v3.4s, v11.4s
+
+store0:
+	FSTPQ (F0, F1), 0(R2)
+	FSTPQ (F2, F3), 32(R2)
+	ADD R7, R2
+	CBZ R10, store1
+	FLDPQ 0(R2), (F8, F9)
+	FLDPQ 32(R2), (F10, F11)
+	WORD $0x4e28d484 // fadd v4.4s, v4.4s, v8.4s
+	WORD $0x4e29d4a5 // fadd v5.4s, v5.4s, v9.4s
+	WORD $0x4e2ad4c6 // fadd v6.4s, v6.4s, v10.4s
+	WORD $0x4e2bd4e7 // fadd v7.4s, v7.4s, v11.4s
+
+store1:
+	FSTPQ (F4, F5), 0(R2)
+	FSTPQ (F6, F7), 32(R2)
+	ADD R7, R2
+	SUBS $1, R8, R8
+	BNE tile
+	RET
+
+// func summed3x1NEON(a *summedArgs)
+TEXT ·summed3x1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD summedArgs_x(R0), R1
+	MOVD summedArgs_dst(R0), R2
+	MOVD summedArgs_xRow(R0), R4
+	MOVD summedArgs_xRun(R0), R5
+	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dstRow(R0), R7
+	MOVD summedArgs_tiles(R0), R8
+	MOVBU summedArgs_accumulate(R0), R10
+
+tile:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	MOVD R1, R11
+	ADD R4, R1
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	MOVD R1, R12
+	ADD R4, R1
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	MOVD R1, R13
+	ADD R4, R1
+	MOVD summedArgs_dy(R0), R3
+	MOVD summedArgs_runs(R0), R9
+
+run:
+	FMOVQ 0(R11), F16
+	FMOVQ 0(R12), F17
+	FMOVQ 0(R13), F18
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
+	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
+	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
+	WORD $0x4f9011e3 // fmla v3.4s, v15.4s, v16.s[0]
+	WORD $0x4f911184 // fmla v4.4s, v12.4s, v17.s[0]
+	WORD $0x4f9111a5 // fmla v5.4s, v13.4s, v17.s[0]
+	WORD $0x4f9111c6 // fmla v6.4s, v14.4s, v17.s[0]
+	WORD $0x4f9111e7 // fmla v7.4s, v15.4s, v17.s[0]
+	WORD $0x4f921188 // fmla v8.4s, v12.4s, v18.s[0]
+	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
+	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
+	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
+	FLDPQ 64(R3), (F12, F13)
+	FLDPQ 96(R3), (F14, F15)
+	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
+	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
+	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
+	WORD $0x4fb011e3 // fmla v3.4s, v15.4s, v16.s[1]
+	WORD $0x4fb11184 // fmla v4.4s, v12.4s, v17.s[1]
+	WORD $0x4fb111a5 // fmla v5.4s, v13.4s, v17.s[1]
+	WORD $0x4fb111c6 // fmla v6.4s, v14.4s, v17.s[1]
+	WORD $0x4fb111e7 // fmla v7.4s, v15.4s, v17.s[1]
+	WORD $0x4fb21188 // fmla v8.4s, v12.4s, v18.s[1]
+	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
+	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
+	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
+	FLDPQ 128(R3), (F12, F13)
+	FLDPQ 160(R3), (F14, F15)
+	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
+	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
+	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
+	WORD $0x4f9019e3 // fmla v3.4s, v15.4s, v16.s[2]
+	WORD $0x4f911984 // fmla v4.4s, v12.4s, v17.s[2]
+	WORD $0x4f9119a5 // fmla v5.4s, v13.4s, v17.s[2]
+	WORD $0x4f9119c6 // fmla v6.4s, v14.4s, v17.s[2]
+	WORD $0x4f9119e7 // fmla v7.4s, v15.4s, v17.s[2]
+	WORD $0x4f921988 // fmla v8.4s, v12.4s, v18.s[2]
+	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
+	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
+	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
+	FLDPQ 192(R3), (F12, F13)
+	FLDPQ 224(R3), (F14, F15)
+	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
+	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
+	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
+	WORD $0x4fb019e3 // fmla v3.4s, v15.4s, v16.s[3]
+	WORD $0x4fb11984 // fmla v4.4s, v12.4s, v17.s[3]
+	WORD $0x4fb119a5 // fmla v5.4s, v13.4s, v17.s[3]
+	WORD $0x4fb119c6 // fmla v6.4s, v14.4s, v17.s[3]
+	WORD $0x4fb119e7 // fmla v7.4s, v15.4s, v17.s[3]
+	WORD $0x4fb21988 // fmla v8.4s, v12.4s, v18.s[3]
+	WORD $0x4fb219a9 // fmla v9.4s, v13.4s, v18.s[3]
+	WORD $0x4fb219ca // fmla v10.4s, v14.4s, v18.s[3]
+	WORD $0x4fb219eb // fmla v11.4s, v15.4s, v18.s[3]
+	FMOVQ 16(R11), F16
+	FMOVQ 16(R12), F17
+	FMOVQ 16(R13), F18
+	FLDPQ 256(R3), (F12, F13)
+	FLDPQ 288(R3), (F14, F15)
+	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
+	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
+	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
+	WORD $0x4f9011e3 // fmla v3.4s, v15.4s, v16.s[0]
+	WORD $0x4f911184 // fmla v4.4s, v12.4s, v17.s[0]
+	WORD $0x4f9111a5 // fmla v5.4s, v13.4s, v17.s[0]
+	WORD $0x4f9111c6 // fmla v6.4s, v14.4s, v17.s[0]
+	WORD $0x4f9111e7 // fmla v7.4s, v15.4s, v17.s[0]
+	WORD $0x4f921188 // fmla v8.4s, v12.4s, v18.s[0]
+	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
+	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
+	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
+	FLDPQ 320(R3), (F12, F13)
+	FLDPQ 352(R3), (F14, F15)
+	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
+	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
+	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
+	WORD $0x4fb011e3 // fmla v3.4s, v15.4s, v16.s[1]
+	WORD $0x4fb11184 // fmla v4.4s, v12.4s, v17.s[1]
+	WORD $0x4fb111a5 // fmla v5.4s, v13.4s, v17.s[1]
+	WORD $0x4fb111c6 // fmla v6.4s, v14.4s, v17.s[1]
+	WORD $0x4fb111e7 // fmla v7.4s, v15.4s, v17.s[1]
+	WORD $0x4fb21188 // fmla v8.4s, v12.4s, v18.s[1]
+	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
+	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
+	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
+	FLDPQ 384(R3), (F12, F13)
+	FLDPQ 416(R3), (F14, F15)
+	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
+	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
+	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
+	WORD $0x4f9019e3 // fmla v3.4s, v15.4s, v16.s[2]
+	WORD $0x4f911984 // fmla v4.4s, v12.4s, v17.s[2]
+	WORD $0x4f9119a5 // fmla v5.4s, v13.4s, v17.s[2]
+	WORD $0x4f9119c6 // fmla v6.4s, v14.4s, v17.s[2]
+	WORD $0x4f9119e7 // fmla v7.4s, v15.4s, v17.s[2]
+	WORD $0x4f921988 // fmla v8.4s, v12.4s, v18.s[2]
+	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
+	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
+	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
+	FLDPQ 448(R3), (F12, F13)
+	FLDPQ 480(R3), (F14, F15)
+	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
+	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
+	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
+	WORD $0x4fb019e3 // fmla v3.4s, v15.4s, v16.s[3]
+	WORD $0x4fb11984 // fmla v4.4s, v12.4s, v17.s[3]
+	WORD $0x4fb119a5 // fmla v5.4s, v13.4s, v17.s[3]
+	WORD $0x4fb119c6 // fmla v6.4s, v14.4s, v17.s[3]
+	WORD $0x4fb119e7 // fmla v7.4s, v15.4s, v17.s[3]
+	WORD $0x4fb21988 // fmla v8.4s, v12.4s, v18.s[3]
+	WORD $0x4fb219a9 // fmla v9.4s, v13.4s, v18.s[3]
+	WORD $0x4fb219ca // fmla v10.4s, v14.4s, v18.s[3]
+	WORD $0x4fb219eb // fmla v11.4s, v15.4s, v18.s[3]
+	FMOVQ 32(R11), F16
+	FMOVQ 32(R12), F17
+	FMOVQ 32(R13), F18
+	FLDPQ 512(R3), (F12, F13)
+	FLDPQ 544(R3), (F14, F15)
+	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
+	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
+	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
+	WORD $0x4f9011e3 // fmla v3.4s, v15.4s, v16.s[0]
+	WORD $0x4f911184 // fmla v4.4s, v12.4s, v17.s[0]
+	WORD $0x4f9111a5 // fmla v5.4s, v13.4s, v17.s[0]
+	WORD $0x4f9111c6 // fmla v6.4s, v14.4s, v17.s[0]
+	WORD $0x4f9111e7 // fmla v7.4s, v15.4s, v17.s[0]
+	WORD $0x4f921188 // fmla v8.4s, v12.4s, v18.s[0]
+	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
+	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
+	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
+	FLDPQ 576(R3), (F12, F13)
+	FLDPQ 608(R3), (F14, F15)
+	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
+	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
+	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
+	WORD $0x4fb011e3 // fmla v3.4s, v15.4s, v16.s[1]
+	WORD $0x4fb11184 // fmla v4.4s, v12.4s, v17.s[1]
+	WORD $0x4fb111a5 // fmla v5.4s, v13.4s, v17.s[1]
+	WORD $0x4fb111c6 // fmla v6.4s, v14.4s, v17.s[1]
+	WORD $0x4fb111e7 // fmla v7.4s, v15.4s, v17.s[1]
+	WORD $0x4fb21188 // fmla v8.4s, v12.4s, v18.s[1]
+	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
+	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
+	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
+	FLDPQ 640(R3), (F12, F13)
+	FLDPQ 672(R3), (F14, F15)
+	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
+	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
+	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
+	WORD $0x4f9019e3 // fmla v3.4s, v15.4s, v16.s[2]
+	WORD $0x4f911984 // fmla v4.4s, v12.4s, v17.s[2]
+	WORD $0x4f9119a5 // fmla v5.4s, v13.4s, v17.s[2]
+	WORD $0x4f9119c6 // fmla v6.4s, v14.4s, v17.s[2]
+	WORD $0x4f9119e7 // fmla v7.4s, v15.4s, v17.s[2]
+	WORD $0x4f921988 // fmla v8.4s, v12.4s, v18.s[2]
+	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
+	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
+	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
+	FLDPQ 704(R3), (F12, F13)
+	FLDPQ 736(R3), (F14, F15)
+	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
+	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
+	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
+	WORD $0x4fb019e3 // fmla v3.4s, v15.4s, v16.s[3]
+	WORD $0x4fb11984 // fmla v4.4s, v12.4s, v17.s[3]
+	WORD $0x4fb119a5 // fmla v5.4s, v13.4s, v17.s[3]
+	WORD $0x4fb119c6 // fmla v6.4s, v14.4s, v17.s[3]
+	WORD $0x4fb119e7 // fmla v7.4s, v15.4s, v17.s[3]
+	WORD $0x4fb21988 // fmla v8.4s, v12.4s, v18.s[3]
+	WORD $0x4fb219a9 // fmla v9.4s, v13.4s, v18.s[3]
+	WORD $0x4fb219ca // fmla v10.4s, v14.4s, v18.s[3]
+	WORD $0x4fb219eb // fmla v11.4s, v15.4s, v18.s[3]
+	FMOVQ 48(R11), F16
+	FMOVQ 48(R12), F17
+	FMOVQ 48(R13), F18
+	FLDPQ 768(R3), (F12, F13)
+	FLDPQ 800(R3), (F14, F15)
+	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
+	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
+	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
+	WORD $0x4f9011e3 // fmla v3.4s, v15.4s, v16.s[0]
+	WORD $0x4f911184 // fmla v4.4s, v12.4s, v17.s[0]
+	WORD $0x4f9111a5 // fmla v5.4s, v13.4s, v17.s[0]
+	WORD $0x4f9111c6 // fmla v6.4s, v14.4s, v17.s[0]
+	WORD $0x4f9111e7 // fmla v7.4s, v15.4s, v17.s[0]
+	WORD $0x4f921188 // fmla v8.4s, v12.4s, v18.s[0]
+	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
+	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
+	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
+	FLDPQ 832(R3), (F12, F13)
+	FLDPQ 864(R3), (F14, F15)
+	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
+	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
+	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
+	WORD $0x4fb011e3 // fmla v3.4s, v15.4s, v16.s[1]
+	WORD $0x4fb11184 // fmla v4.4s, v12.4s, v17.s[1]
+	WORD $0x4fb111a5 // fmla v5.4s, v13.4s, v17.s[1]
+	WORD $0x4fb111c6 // fmla v6.4s, v14.4s, v17.s[1]
+	WORD $0x4fb111e7 // fmla v7.4s, v15.4s, v17.s[1]
+	WORD $0x4fb21188 // fmla v8.4s, v12.4s, v18.s[1]
+	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
+	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
+	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
+	FLDPQ 896(R3), (F12, F13)
+	FLDPQ 928(R3), (F14, F15)
+	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
+	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
+	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
+	WORD $0x4f9019e3 // fmla v3.4s, v15.4s, v16.s[2]
+	WORD $0x4f911984 // fmla v4.4s, v12.4s, v17.s[2]
+	WORD $0x4f9119a5 // fmla v5.4s, v13.4s, v17.s[2]
+	WORD $0x4f9119c6 // fmla v6.4s, v14.4s, v17.s[2]
+	WORD $0x4f9119e7 // fmla v7.4s, v15.4s, v17.s[2]
+	WORD $0x4f921988 // fmla v8.4s, v12.4s, v18.s[2]
+	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
+	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
+	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
+	FLDPQ 960(R3), (F12, F13)
+	FLDPQ 992(R3), (F14, F15)
+	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
+	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
+	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
+	WORD $0x4fb019e3 // fmla v3.4s, v15.4s, v16.s[3]
+	WORD $0x4fb11984 // fmla v4.4s, v12.4s, v17.s[3]
+	WORD $0x4fb119a5 // fmla v5.4s, v13.4s, v17.s[3]
+	WORD $0x4fb119c6 // fmla v6.4s, v14.4s, v17.s[3]
+	WORD $0x4fb119e7 // fmla v7.4s, v15.4s, v17.s[3]
+	WORD $0x4fb21988 // fmla v8.4s, v12.4s, v18.s[3]
+	WORD $0x4fb219a9 // fmla v9.4s, v13.4s, v18.s[3]
+	WORD $0x4fb219ca // fmla v10.4s, v14.4s, v18.s[3]
+	WORD $0x4fb219eb // fmla v11.4s, v15.4s, v18.s[3]
+	ADD R5, R11
+	ADD R5, R12
+	ADD R5, R13
+	ADD R6, R3
+	SUBS $1, R9, R9
+	BNE run
+	CBZ R10, store0
+	FLDPQ 0(R2), (F12, F13)
+	FLDPQ 32(R2), (F14, F15)
+	WORD $0x4e2cd400 // fadd v0.4s, v0.4s, v12.4s
+	WORD $0x4e2dd421 // fadd v1.4s, v1.4s, v13.4s
+	WORD $0x4e2ed442 // fadd v2.4s, v2.4s, v14.4s
+	WORD $0x4e2fd463 // fadd v3.4s, v3.4s, v15.4s
+
+store0:
+	FSTPQ (F0, F1), 0(R2)
+	FSTPQ (F2, F3), 32(R2)
+	ADD R7, R2
+	CBZ R10, store1
+	FLDPQ 0(R2), (F12, F13)
+	FLDPQ 32(R2), (F14, F15)
+	WORD $0x4e2cd484 // fadd v4.4s, v4.4s, v12.4s
+	WORD $0x4e2dd4a5 // fadd v5.4s, v5.4s, v13.4s
+	WORD $0x4e2ed4c6 // fadd v6.4s, v6.4s, v14.4s
+	WORD $0x4e2fd4e7 // fadd v7.4s, v7.4s, v15.4s
+
+store1:
+	FSTPQ (F4, F5), 0(R2)
+	FSTPQ (F6, F7), 32(R2)
+	ADD R7, R2
+	CBZ R10, store2
+	FLDPQ 0(R2), (F12, F13)
+	FLDPQ 32(R2), (F14, F15)
+	WORD $0x4e2cd508 // fadd v8.4s, v8.4s, v12.4s
+	WORD $0x4e2dd529 // fadd v9.4s, v9.4s, v13.4s
+	WORD $0x4e2ed54a // fadd v10.4s, v10.4s, v14.4s
+	WORD $0x4e2fd56b // fadd v11.4s, v11.4s, v15.4s
+
+store2:
+	FSTPQ (F8, F9), 0(R2)
+	FSTPQ (F10, F11), 32(R2)
+	ADD R7, R2
+	SUBS $1, R8, R8
+	BNE tile
+	RET
+
+// func summed4x1NEON(a *summedArgs)
+TEXT ·summed4x1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD summedArgs_x(R0), R1
+	MOVD summedArgs_dst(R0), R2
+	MOVD summedArgs_xRow(R0), R4
+	MOVD summedArgs_xRun(R0), R5
+	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dstRow(R0), R7
+	MOVD summedArgs_tiles(R0), R8
+	MOVBU summedArgs_accumulate(R0), R10
+
+tile:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	MOVD R1, R11
+	ADD R4, R1
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	MOVD R1, R12
+	ADD R4, R1
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	MOVD R1, R13
+	ADD R4, R1
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R1, R14
+	ADD R4, R1
+	MOVD summedArgs_dy(R0), R3
+	MOVD summedArgs_runs(R0), R9
+
+run:
+	FMOVQ 0(R11), F20
+	FMOVQ 0(R12), F21
+	FMOVQ 0(R13), F22
+	FMOVQ 0(R14), F23
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
+	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
+	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
+	WORD $0x4f941263 // fmla v3.4s, v19.4s, v20.s[0]
+	WORD $0x4f951204 // fmla v4.4s, v16.4s, v21.s[0]
+	WORD $0x4f951225 // fmla v5.4s, v17.4s, v21.s[0]
+	WORD $0x4f951246 // fmla v6.4s, v18.4s, v21.s[0]
+	WORD $0x4f951267 // fmla v7.4s, v19.4s, v21.s[0]
+	WORD $0x4f961208 // fmla v8.4s, v16.4s, v22.s[0]
+	WORD $0x4f961229 // fmla v9.4s, v17.4s, v22.s[0]
+	WORD $0x4f96124a // fmla v10.4s, v18.4s, v22.s[0]
+	WORD $0x4f96126b // fmla v11.4s, v19.4s, v22.s[0]
+	WORD $0x4f97120c // fmla v12.4s, v16.4s, v23.s[0]
+	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
+	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
+	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
+	FLDPQ 64(R3), (F16, F17)
+	FLDPQ 96(R3), (F18, F19)
+	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
+	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
+	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
+	WORD $0x4fb41263 // fmla v3.4s, v19.4s, v20.s[1]
+	WORD $0x4fb51204 // fmla v4.4s, v16.4s, v21.s[1]
+	WORD $0x4fb51225 // fmla v5.4s, v17.4s, v21.s[1]
+	WORD $0x4fb51246 // fmla v6.4s, v18.4s, v21.s[1]
+	WORD $0x4fb51267 // fmla v7.4s, v19.4s, v21.s[1]
+	WORD $0x4fb61208 // fmla v8.4s, v16.4s, v22.s[1]
+	WORD $0x4fb61229 // fmla v9.4s, v17.4s, v22.s[1]
+	WORD $0x4fb6124a // fmla v10.4s, v18.4s, v22.s[1]
+	WORD $0x4fb6126b // fmla v11.4s, v19.4s, v22.s[1]
+	WORD $0x4fb7120c // fmla v12.4s, v16.4s, v23.s[1]
+	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
+	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
+	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
+	FLDPQ 128(R3), (F16, F17)
+	FLDPQ 160(R3), (F18, F19)
+	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
+	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
+	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
+	WORD $0x4f941a63 // fmla v3.4s, v19.4s, v20.s[2]
+	WORD $0x4f951a04 // fmla v4.4s, v16.4s, v21.s[2]
+	WORD $0x4f951a25 // fmla v5.4s, v17.4s, v21.s[2]
+	WORD $0x4f951a46 // fmla v6.4s, v18.4s, v21.s[2]
+	WORD $0x4f951a67 // fmla v7.4s, v19.4s, v21.s[2]
+	WORD $0x4f961a08 // fmla v8.4s, v16.4s, v22.s[2]
+	WORD $0x4f961a29 // fmla v9.4s, v17.4s, v22.s[2]
+	WORD $0x4f961a4a // fmla v10.4s, v18.4s, v22.s[2]
+	WORD $0x4f961a6b // fmla v11.4s, v19.4s, v22.s[2]
+	WORD $0x4f971a0c // fmla v12.4s, v16.4s, v23.s[2]
+	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
+	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
+	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
+	FLDPQ 192(R3), (F16, F17)
+	FLDPQ 224(R3), (F18, F19)
+	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
+	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
+	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
+	WORD $0x4fb41a63 // fmla v3.4s, v19.4s, v20.s[3]
+	WORD $0x4fb51a04 // fmla v4.4s, v16.4s, v21.s[3]
+	WORD $0x4fb51a25 // fmla v5.4s, v17.4s, v21.s[3]
+	WORD $0x4fb51a46 // fmla v6.4s, v18.4s, v21.s[3]
+	WORD $0x4fb51a67 // fmla v7.4s, v19.4s, v21.s[3]
+	WORD $0x4fb61a08 // fmla v8.4s, v16.4s, v22.s[3]
+	WORD $0x4fb61a29 // fmla v9.4s, v17.4s, v22.s[3]
+	WORD $0x4fb61a4a // fmla v10.4s, v18.4s, v22.s[3]
+	WORD $0x4fb61a6b // fmla v11.4s, v19.4s, v22.s[3]
+	WORD $0x4fb71a0c // fmla v12.4s, v16.4s, v23.s[3]
+	WORD $0x4fb71a2d // fmla v13.4s, v17.4s, v23.s[3]
+	WORD $0x4fb71a4e // fmla v14.4s, v18.4s, v23.s[3]
+	WORD $0x4fb71a6f // fmla v15.4s, v19.4s, v23.s[3]
+	FMOVQ 16(R11), F20
+	FMOVQ 16(R12), F21
+	FMOVQ 16(R13), F22
+	FMOVQ 16(R14), F23
+	FLDPQ 256(R3), (F16, F17)
+	FLDPQ 288(R3), (F18, F19)
+	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
+	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
+	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
+	WORD $0x4f941263 // fmla v3.4s, v19.4s, v20.s[0]
+	WORD $0x4f951204 // fmla v4.4s, v16.4s, v21.s[0]
+	WORD $0x4f951225 // fmla v5.4s, v17.4s, v21.s[0]
+	WORD $0x4f951246 // fmla v6.4s, v18.4s, v21.s[0]
+	WORD $0x4f951267 // fmla v7.4s, v19.4s, v21.s[0]
+	WORD $0x4f961208 // fmla v8.4s, v16.4s, v22.s[0]
+	WORD $0x4f961229 // fmla v9.4s, v17.4s, v22.s[0]
+	WORD $0x4f96124a // fmla v10.4s, v18.4s, v22.s[0]
+	WORD $0x4f96126b // fmla v11.4s, v19.4s, v22.s[0]
+	WORD $0x4f97120c // fmla v12.4s, v16.4s, v23.s[0]
+	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
+	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
+	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
+	FLDPQ 320(R3), (F16, F17)
+	FLDPQ 352(R3), (F18, F19)
+	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
+	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
+	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
+	WORD $0x4fb41263 // fmla v3.4s, v19.4s, v20.s[1]
+	WORD $0x4fb51204 // fmla v4.4s, v16.4s, v21.s[1]
+	WORD $0x4fb51225 // fmla v5.4s, v17.4s, v21.s[1]
+	WORD $0x4fb51246 // fmla v6.4s, v18.4s, v21.s[1]
+	WORD $0x4fb51267 // fmla v7.4s, v19.4s, v21.s[1]
+	WORD $0x4fb61208 // fmla v8.4s, v16.4s, v22.s[1]
+	WORD $0x4fb61229 // fmla v9.4s, v17.4s, v22.s[1]
+	WORD $0x4fb6124a // fmla v10.4s, v18.4s, v22.s[1]
+	WORD $0x4fb6126b // fmla v11.4s, v19.4s, v22.s[1]
+	WORD $0x4fb7120c // fmla v12.4s, v16.4s, v23.s[1]
+	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
+	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
+	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
+	FLDPQ 384(R3), (F16, F17)
+	FLDPQ 416(R3), (F18, F19)
+	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
+	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
+	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
+	WORD $0x4f941a63 // fmla v3.4s, v19.4s, v20.s[2]
+	WORD $0x4f951a04 // fmla v4.4s, v16.4s, v21.s[2]
+	WORD $0x4f951a25 // fmla v5.4s, v17.4s, v21.s[2]
+	WORD $0x4f951a46 // fmla v6.4s, v18.4s, v21.s[2]
+	WORD $0x4f951a67 // fmla v7.4s, v19.4s, v21.s[2]
+	WORD $0x4f961a08 // fmla v8.4s, v16.4s, v22.s[2]
+	WORD $0x4f961a29 // fmla v9.4s, v17.4s, v22.s[2]
+	WORD $0x4f961a4a // fmla v10.4s, v18.4s, v22.s[2]
+	WORD $0x4f961a6b // fmla v11.4s, v19.4s, v22.s[2]
+	WORD $0x4f971a0c // fmla v12.4s, v16.4s, v23.s[2]
+	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
+	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
+	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
+	FLDPQ 448(R3), (F16, F17)
+	FLDPQ 480(R3), (F18, F19)
+	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
+	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
+	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
+	WORD $0x4fb41a63 // fmla v3.4s, v19.4s, v20.s[3]
+	WORD $0x4fb51a04 // fmla v4.4s, v16.4s, v21.s[3]
+	WORD $0x4fb51a25 // fmla v5.4s, v17.4s, v21.s[3]
+	WORD $0x4fb51a46 // fmla v6.4s, v18.4s, v21.s[3]
+	WORD $0x4fb51a67 // fmla v7.4s, v19.4s, v21.s[3]
+	WORD $0x4fb61a08 // fmla v8.4s, v16.4s, v22.s[3]
+	WORD $0x4fb61a29 // fmla v9.4s, v17.4s, v22.s[3]
+	WORD $0x4fb61a4a // fmla v10.4s, v18.4s, v22.s[3]
+	WORD $0x4fb61a6b // fmla v11.4s, v19.4s, v22.s[3]
+	WORD $0x4fb71a0c // fmla v12.4s, v16.4s, v23.s[3]
+	WORD $0x4fb71a2d // fmla v13.4s, v17.4s, v23.s[3]
+	WORD $0x4fb71a4e // fmla v14.4s, v18.4s, v23.s[3]
+	WORD $0x4fb71a6f // fmla v15.4s, v19.4s, v23.s[3]
+	FMOVQ 32(R11), F20
+	FMOVQ 32(R12), F21
+	FMOVQ 32(R13), F22
+	FMOVQ 32(R14), F23
+	FLDPQ 512(R3), (F16, F17)
+	FLDPQ 544(R3), (F18, F19)
+	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
+	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
+	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
+	WORD $0x4f941263 // fmla v3.4s, v19.4s, v20.s[0]
+	WORD $0x4f951204 // fmla v4.4s, v16.4s, v21.s[0]
+	WORD $0x4f951225 // fmla v5.4s, v17.4s, v21.s[0]
+	WORD $0x4f951246 // fmla v6.4s, v18.4s, v21.s[0]
+	WORD $0x4f951267 // fmla v7.4s, v19.4s, v21.s[0]
+	WORD $0x4f961208 // fmla v8.4s, v16.4s, v22.s[0]
+	WORD $0x4f961229 // fmla v9.4s, v17.4s, v22.s[0]
+	WORD $0x4f96124a // fmla v10.4s, v18.4s, v22.s[0]
+	WORD $0x4f96126b // fmla v11.4s, v19.4s, v22.s[0]
+	WORD $0x4f97120c // fmla v12.4s, v16.4s, v23.s[0]
+	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
+	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
+	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
+	FLDPQ 576(R3), (F16, F17)
+	FLDPQ 608(R3), (F18, F19)
+	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
+	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
+	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
+	WORD $0x4fb41263 // fmla v3.4s, v19.4s, v20.s[1]
+	WORD $0x4fb51204 // fmla v4.4s, v16.4s, v21.s[1]
+	WORD $0x4fb51225 // fmla v5.4s, v17.4s, v21.s[1]
+	WORD $0x4fb51246 // fmla v6.4s, v18.4s, v21.s[1]
+	WORD $0x4fb51267 // fmla v7.4s, v19.4s, v21.s[1]
+	WORD $0x4fb61208 // fmla v8.4s, v16.4s, v22.s[1]
+	WORD $0x4fb61229 // fmla v9.4s, v17.4s, v22.s[1]
+	WORD $0x4fb6124a // fmla v10.4s, v18.4s, v22.s[1]
+	WORD $0x4fb6126b // fmla v11.4s, v19.4s, v22.s[1]
+	WORD $0x4fb7120c // fmla v12.4s, v16.4s, v23.s[1]
+	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
+	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
+	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
+	FLDPQ 640(R3), (F16, F17)
+	FLDPQ 672(R3), (F18, F19)
+	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
+	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
+	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
+	WORD $0x4f941a63 // fmla v3.4s, v19.4s, v20.s[2]
+	WORD $0x4f951a04 // fmla v4.4s, v16.4s, v21.s[2]
+	WORD $0x4f951a25 // fmla v5.4s, v17.4s, v21.s[2]
+	WORD $0x4f951a46 // fmla v6.4s, v18.4s, v21.s[2]
+	WORD $0x4f951a67 // fmla v7.4s, v19.4s, v21.s[2]
+	WORD $0x4f961a08 // fmla v8.4s, v16.4s, v22.s[2]
+	WORD $0x4f961a29 // fmla v9.4s, v17.4s, v22.s[2]
+	WORD $0x4f961a4a // fmla v10.4s, v18.4s, v22.s[2]
+	WORD $0x4f961a6b // fmla v11.4s, v19.4s, v22.s[2]
+	WORD $0x4f971a0c // fmla v12.4s, v16.4s, v23.s[2]
+	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
+	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
+	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
+	FLDPQ 704(R3), (F16, F17)
+	FLDPQ 736(R3), (F18, F19)
+	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
+	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
+	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
+	WORD $0x4fb41a63 // fmla v3.4s, v19.4s, v20.s[3]
+	WORD $0x4fb51a04 // fmla v4.4s, v16.4s, v21.s[3]
+	WORD $0x4fb51a25 // fmla v5.4s, v17.4s, v21.s[3]
+	WORD $0x4fb51a46 // fmla v6.4s, v18.4s, v21.s[3]
+	WORD $0x4fb51a67 // fmla v7.4s, v19.4s, v21.s[3]
+	WORD $0x4fb61a08 // fmla v8.4s, v16.4s, v22.s[3]
+	WORD $0x4fb61a29 // fmla v9.4s, v17.4s, v22.s[3]
+	WORD $0x4fb61a4a // fmla v10.4s, v18.4s, v22.s[3]
+	WORD $0x4fb61a6b // fmla v11.4s, v19.4s, v22.s[3]
+	WORD $0x4fb71a0c // fmla v12.4s, v16.4s, v23.s[3]
+	WORD $0x4fb71a2d // fmla v13.4s, v17.4s, v23.s[3]
+	WORD $0x4fb71a4e // fmla v14.4s, v18.4s, v23.s[3]
+	WORD $0x4fb71a6f // fmla v15.4s, v19.4s, v23.s[3]
+	FMOVQ 48(R11), F20
+	FMOVQ 48(R12), F21
+	FMOVQ 48(R13), F22
+	FMOVQ 48(R14), F23
+	FLDPQ 768(R3), (F16, F17)
+	FLDPQ 800(R3), (F18, F19)
+	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
+	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
+	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
+	WORD $0x4f941263 // fmla v3.4s, v19.4s, v20.s[0]
+	WORD $0x4f951204 // fmla v4.4s, v16.4s, v21.s[0]
+	WORD $0x4f951225 // fmla v5.4s, v17.4s, v21.s[0]
+	WORD $0x4f951246 // fmla v6.4s, v18.4s, v21.s[0]
+	WORD $0x4f951267 // fmla v7.4s, v19.4s, v21.s[0]
+	WORD $0x4f961208 // fmla v8.4s, v16.4s, v22.s[0]
+	WORD $0x4f961229 // fmla v9.4s, v17.4s, v22.s[0]
+	WORD $0x4f96124a // fmla v10.4s, v18.4s, v22.s[0]
+	WORD $0x4f96126b // fmla v11.4s, v19.4s, v22.s[0]
+	WORD $0x4f97120c // fmla v12.4s, v16.4s, v23.s[0]
+	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
+	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
+	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
+	FLDPQ 832(R3), (F16, F17)
+	FLDPQ 864(R3), (F18, F19)
+	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
+	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
+	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
+	WORD $0x4fb41263 // fmla v3.4s, v19.4s, v20.s[1]
+	WORD $0x4fb51204 // fmla v4.4s, v16.4s, v21.s[1]
+	WORD $0x4fb51225 // fmla v5.4s, v17.4s, v21.s[1]
+	WORD $0x4fb51246 // fmla v6.4s, v18.4s, v21.s[1]
+	WORD $0x4fb51267 // fmla v7.4s, v19.4s, v21.s[1]
+	WORD $0x4fb61208 // fmla v8.4s, v16.4s, v22.s[1]
+	WORD $0x4fb61229 // fmla v9.4s, v17.4s, v22.s[1]
+	WORD $0x4fb6124a // fmla v10.4s, v18.4s, v22.s[1]
+	WORD $0x4fb6126b // fmla v11.4s, v19.4s, v22.s[1]
+	WORD $0x4fb7120c // fmla v12.4s, v16.4s, v23.s[1]
+	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
+	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
+	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
+	FLDPQ 896(R3), (F16, F17)
+	FLDPQ 928(R3), (F18, F19)
+	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
+	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
+	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
+	WORD $0x4f941a63 // fmla v3.4s, v19.4s, v20.s[2]
+	WORD $0x4f951a04 // fmla v4.4s, v16.4s, v21.s[2]
+	WORD $0x4f951a25 // fmla v5.4s, v17.4s, v21.s[2]
+	WORD $0x4f951a46 // fmla v6.4s, v18.4s, v21.s[2]
+	WORD $0x4f951a67 // fmla v7.4s, v19.4s, v21.s[2]
+	WORD $0x4f961a08 // fmla v8.4s, v16.4s, v22.s[2]
+	WORD $0x4f961a29 // fmla v9.4s, v17.4s, v22.s[2]
+	WORD $0x4f961a4a // fmla v10.4s, v18.4s, v22.s[2]
+	WORD $0x4f961a6b // fmla v11.4s, v19.4s, v22.s[2]
+	WORD $0x4f971a0c // fmla v12.4s, v16.4s, v23.s[2]
+	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
+	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
+	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
+	FLDPQ 960(R3), (F16, F17)
+	FLDPQ 992(R3), (F18, F19)
+	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
+	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
+	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
+	WORD $0x4fb41a63 // fmla v3.4s, v19.4s, v20.s[3]
+	WORD $0x4fb51a04 // fmla v4.4s, v16.4s, v21.s[3]
+	WORD $0x4fb51a25 // fmla v5.4s, v17.4s, v21.s[3]
+	WORD $0x4fb51a46 // fmla v6.4s, v18.4s, v21.s[3]
+	WORD $0x4fb51a67 // fmla v7.4s, v19.4s, v21.s[3]
+	WORD $0x4fb61a08 // fmla v8.4s, v16.4s, v22.s[3]
+	WORD $0x4fb61a29 // fmla v9.4s, v17.4s, v22.s[3]
+	WORD $0x4fb61a4a // fmla v10.4s, v18.4s, v22.s[3]
+	WORD $0x4fb61a6b // fmla v11.4s, v19.4s, v22.s[3]
+	WORD $0x4fb71a0c // fmla v12.4s, v16.4s, v23.s[3]
+	WORD $0x4fb71a2d // fmla v13.4s, v17.4s, v23.s[3]
+	WORD $0x4fb71a4e // fmla v14.4s, v18.4s, v23.s[3]
+	WORD $0x4fb71a6f // fmla v15.4s, v19.4s, v23.s[3]
+	ADD R5, R11
+	ADD R5, R12
+	ADD R5, R13
+	ADD R5, R14
+	ADD R6, R3
+	SUBS $1, R9, R9
+	BNE run
+	CBZ R10, store0
+	FLDPQ 0(R2), (F16, F17)
+	FLDPQ 32(R2), (F18, F19)
+	WORD $0x4e30d400 // fadd v0.4s, v0.4s, v16.4s
+	WORD $0x4e31d421 // fadd v1.4s, v1.4s, v17.4s
+	WORD $0x4e32d442 // fadd v2.4s, v2.4s, v18.4s
+	WORD $0x4e33d463 // fadd v3.4s, v3.4s, v19.4s
+
+store0:
+	FSTPQ (F0, F1), 0(R2)
+	FSTPQ (F2, F3), 32(R2)
+	ADD R7, R2
+	CBZ R10, store1
+	FLDPQ 0(R2), (F16, F17)
+	FLDPQ 32(R2), (F18, F19)
+	WORD $0x4e30d484 // fadd v4.4s, v4.4s, v16.4s
+	WORD $0x4e31d4a5 // fadd v5.4s, v5.4s, v17.4s
+	WORD $0x4e32d4c6 // fadd v6.4s, v6.4s, v18.4s
+	WORD $0x4e33d4e7 // fadd v7.4s, v7.4s, v19.4s
+
+store1:
+	FSTPQ (F4, F5), 0(R2)
+	FSTPQ (F6, F7), 32(R2)
+	ADD R7, R2
+	CBZ R10, store2
+	FLDPQ 0(R2), (F16, F17)
+	FLDPQ 32(R2), (F18, F19)
+	WORD $0x4e30d508 // fadd v8.4s, v8.4s, v16.4s
+	WORD $0x4e31d529 // fadd v9.4s, v9.4s, v17.4s
+	WORD $0x4e32d54a // fadd v10.4s, v10.4s, v18.4s
+	WORD $0x4e33d56b // fadd v11.4s, v11.4s, v19.4s
+
+store2:
+	FSTPQ (F8, F9), 0(R2)
+	FSTPQ (F10, F11), 32(R2)
+	ADD R7, R2
+	CBZ R10, store3
+	FLDPQ 0(R2), (F16, F17)
+	FLDPQ 32(R2), (F18, F19)
+	WORD $0x4e30d58c // fadd v12.4s, v12.4s, v16.4s
+	WORD $0x4e31d5ad // fadd v13.4s, v13.4s, v17.4s
+	WORD $0x4e32d5ce // fadd v14.4s, v14.4s, v18.4s
+	WORD $0x4e33d5ef // fadd v15.4s, v15.4s, v19.4s
+
+store3:
+	FSTPQ (F12, F13), 0(R2)
+	FSTPQ (F14, F15), 32(R2)
+	ADD R7, R2
+	SUBS $1, R8, R8
+	BNE tile
+	RET
+
+// func summed5x1NEON(a *summedArgs)
+TEXT ·summed5x1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD summedArgs_x(R0), R1
+	MOVD summedArgs_dst(R0), R2
+	MOVD summedArgs_xRow(R0), R4
+	MOVD summedArgs_xRun(R0), R5
+	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dstRow(R0), R7
+	MOVD summedArgs_tiles(R0), R8
+	MOVBU summedArgs_accumulate(R0), R10
+
+tile:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	MOVD R1, R11
+	ADD R4, R1
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	MOVD R1, R12
+	ADD R4, R1
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	MOVD R1, R13
+	ADD R4, R1
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R1, R14
+	ADD R4, R1
+	VEOR V16.B16, V16.B16, V16.B16
+	VEOR V17.B16, V17.B16, V17.B16
+	VEOR V18.B16, V18.B16, V18.B16
+	VEOR V19.B16, V19.B16, V19.B16
+	MOVD R1, R15
+	ADD R4, R1
+	MOVD summedArgs_dy(R0), R3
+	MOVD summedArgs_runs(R0), R9
+
+run:
+	FMOVQ 0(R11), F24
+	FMOVQ 0(R12), F25
+	FMOVQ 0(R13), F26
+	FMOVQ 0(R14), F27
+	FMOVQ 0(R15), F28
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
+	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
+	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
+	WORD $0x4f9812e3 // fmla v3.4s, v23.4s, v24.s[0]
+	WORD $0x4f991284 // fmla v4.4s, v20.4s, v25.s[0]
+	WORD $0x4f9912a5 // fmla v5.4s, v21.4s, v25.s[0]
+	WORD $0x4f9912c6 // fmla v6.4s, v22.4s, v25.s[0]
+	WORD $0x4f9912e7 // fmla v7.4s, v23.4s, v25.s[0]
+	WORD $0x4f9a1288 // fmla v8.4s, v20.4s, v26.s[0]
+	WORD $0x4f9a12a9 // fmla v9.4s, v21.4s, v26.s[0]
+	WORD $0x4f9a12ca // fmla v10.4s, v22.4s, v26.s[0]
+	WORD $0x4f9a12eb // fmla v11.4s, v23.4s, v26.s[0]
+	WORD $0x4f9b128c // fmla v12.4s, v20.4s, v27.s[0]
+	WORD $0x4f9b12ad // fmla v13.4s, v21.4s, v27.s[0]
+	WORD $0x4f9b12ce // fmla v14.4s, v22.4s, v27.s[0]
+	WORD $0x4f9b12ef // fmla v15.4s, v23.4s, v27.s[0]
+	WORD $0x4f9c1290 // fmla v16.4s, v20.4s, v28.s[0]
+	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
+	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
+	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
+	FLDPQ 64(R3), (F20, F21)
+	FLDPQ 96(R3), (F22, F23)
+	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
+	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
+	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
+	WORD $0x4fb812e3 // fmla v3.4s, v23.4s, v24.s[1]
+	WORD $0x4fb91284 // fmla v4.4s, v20.4s, v25.s[1]
+	WORD $0x4fb912a5 // fmla v5.4s, v21.4s, v25.s[1]
+	WORD $0x4fb912c6 // fmla v6.4s, v22.4s, v25.s[1]
+	WORD $0x4fb912e7 // fmla v7.4s, v23.4s, v25.s[1]
+	WORD $0x4fba1288 // fmla v8.4s, v20.4s, v26.s[1]
+	WORD $0x4fba12a9 // fmla v9.4s, v21.4s, v26.s[1]
+	WORD $0x4fba12ca // fmla v10.4s, v22.4s, v26.s[1]
+	WORD $0x4fba12eb // fmla v11.4s, v23.4s, v26.s[1]
+	WORD $0x4fbb128c // fmla v12.4s, v20.4s, v27.s[1]
+	WORD $0x4fbb12ad // fmla v13.4s, v21.4s, v27.s[1]
+	WORD $0x4fbb12ce // fmla v14.4s, v22.4s, v27.s[1]
+	WORD $0x4fbb12ef // fmla v15.4s, v23.4s, v27.s[1]
+	WORD $0x4fbc1290 // fmla v16.4s, v20.4s, v28.s[1]
+	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
+	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
+	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
+	FLDPQ 128(R3), (F20, F21)
+	FLDPQ 160(R3), (F22, F23)
+	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
+	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
+	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
+	WORD $0x4f981ae3 // fmla v3.4s, v23.4s, v24.s[2]
+	WORD $0x4f991a84 // fmla v4.4s, v20.4s, v25.s[2]
+	WORD $0x4f991aa5 // fmla v5.4s, v21.4s, v25.s[2]
+	WORD $0x4f991ac6 // fmla v6.4s, v22.4s, v25.s[2]
+	WORD $0x4f991ae7 // fmla v7.4s, v23.4s, v25.s[2]
+	WORD $0x4f9a1a88 // fmla v8.4s, v20.4s, v26.s[2]
+	WORD $0x4f9a1aa9 // fmla v9.4s, v21.4s, v26.s[2]
+	WORD $0x4f9a1aca // fmla v10.4s, v22.4s, v26.s[2]
+	WORD $0x4f9a1aeb // fmla v11.4s, v23.4s, v26.s[2]
+	WORD $0x4f9b1a8c // fmla v12.4s, v20.4s, v27.s[2]
+	WORD $0x4f9b1aad // fmla v13.4s, v21.4s, v27.s[2]
+	WORD $0x4f9b1ace // fmla v14.4s, v22.4s, v27.s[2]
+	WORD $0x4f9b1aef // fmla v15.4s, v23.4s, v27.s[2]
+	WORD $0x4f9c1a90 // fmla v16.4s, v20.4s, v28.s[2]
+	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
+	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
+	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
+	FLDPQ 192(R3), (F20, F21)
+	FLDPQ 224(R3), (F22, F23)
+	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
+	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
+	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
+	WORD $0x4fb81ae3 // fmla v3.4s, v23.4s, v24.s[3]
+	WORD $0x4fb91a84 // fmla v4.4s, v20.4s, v25.s[3]
+	WORD $0x4fb91aa5 // fmla v5.4s, v21.4s, v25.s[3]
+	WORD $0x4fb91ac6 // fmla v6.4s, v22.4s, v25.s[3]
+	WORD $0x4fb91ae7 // fmla v7.4s, v23.4s, v25.s[3]
+	WORD $0x4fba1a88 // fmla v8.4s, v20.4s, v26.s[3]
+	WORD $0x4fba1aa9 // fmla v9.4s, v21.4s, v26.s[3]
+	WORD $0x4fba1aca // fmla v10.4s, v22.4s, v26.s[3]
+	WORD $0x4fba1aeb // fmla v11.4s, v23.4s, v26.s[3]
+	WORD $0x4fbb1a8c // fmla v12.4s, v20.4s, v27.s[3]
+	WORD $0x4fbb1aad // fmla v13.4s, v21.4s, v27.s[3]
+	WORD $0x4fbb1ace // fmla v14.4s, v22.4s, v27.s[3]
+	WORD $0x4fbb1aef // fmla v15.4s, v23.4s, v27.s[3]
+	WORD $0x4fbc1a90 // fmla v16.4s, v20.4s, v28.s[3]
+	WORD $0x4fbc1ab1 // fmla v17.4s, v21.4s, v28.s[3]
+	WORD $0x4fbc1ad2 // fmla v18.4s, v22.4s, v28.s[3]
+	WORD $0x4fbc1af3 // fmla v19.4s, v23.4s, v28.s[3]
+	FMOVQ 16(R11), F24
+	FMOVQ 16(R12), F25
+	FMOVQ 16(R13), F26
+	FMOVQ 16(R14), F27
+	FMOVQ 16(R15), F28
+	FLDPQ 256(R3), (F20, F21)
+	FLDPQ 288(R3), (F22, F23)
+	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
+	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
+	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
+	WORD $0x4f9812e3 // fmla v3.4s, v23.4s, v24.s[0]
+	WORD $0x4f991284 // fmla v4.4s, v20.4s, v25.s[0]
+	WORD $0x4f9912a5 // fmla v5.4s, v21.4s, v25.s[0]
+	WORD $0x4f9912c6 // fmla v6.4s, v22.4s, v25.s[0]
+	WORD $0x4f9912e7 // fmla v7.4s, v23.4s, v25.s[0]
+	WORD $0x4f9a1288 // fmla v8.4s, v20.4s, v26.s[0]
+	WORD $0x4f9a12a9 // fmla v9.4s, v21.4s, v26.s[0]
+	WORD $0x4f9a12ca // fmla v10.4s, v22.4s, v26.s[0]
+	WORD $0x4f9a12eb // fmla v11.4s, v23.4s, v26.s[0]
+	WORD $0x4f9b128c // fmla v12.4s, v20.4s, v27.s[0]
+	WORD $0x4f9b12ad // fmla v13.4s, v21.4s, v27.s[0]
+	WORD $0x4f9b12ce // fmla v14.4s, v22.4s, v27.s[0]
+	WORD $0x4f9b12ef // fmla v15.4s, v23.4s, v27.s[0]
+	WORD $0x4f9c1290 // fmla v16.4s, v20.4s, v28.s[0]
+	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
+	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
+	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
+	FLDPQ 320(R3), (F20, F21)
+	FLDPQ 352(R3), (F22, F23)
+	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
+	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
+	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
+	WORD $0x4fb812e3 // fmla v3.4s, v23.4s, v24.s[1]
+	WORD $0x4fb91284 // fmla v4.4s, v20.4s, v25.s[1]
+	WORD $0x4fb912a5 // fmla v5.4s, v21.4s, v25.s[1]
+	WORD $0x4fb912c6 // fmla v6.4s, v22.4s, v25.s[1]
+	WORD $0x4fb912e7 // fmla v7.4s, v23.4s, v25.s[1]
+	WORD $0x4fba1288 // fmla v8.4s, v20.4s, v26.s[1]
+	WORD $0x4fba12a9 // fmla v9.4s, v21.4s, v26.s[1]
+	WORD $0x4fba12ca // fmla v10.4s, v22.4s, v26.s[1]
+	WORD $0x4fba12eb // fmla v11.4s, v23.4s, v26.s[1]
+	WORD $0x4fbb128c // fmla v12.4s, v20.4s, v27.s[1]
+	WORD $0x4fbb12ad // fmla v13.4s, v21.4s, v27.s[1]
+	WORD $0x4fbb12ce // fmla v14.4s, v22.4s, v27.s[1]
+	WORD $0x4fbb12ef // fmla v15.4s, v23.4s, v27.s[1]
+	WORD $0x4fbc1290 // fmla v16.4s, v20.4s, v28.s[1]
+	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
+	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
+	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
+	FLDPQ 384(R3), (F20, F21)
+	FLDPQ 416(R3), (F22, F23)
+	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
+	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
+	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
+	WORD $0x4f981ae3 // fmla v3.4s, v23.4s, v24.s[2]
+	WORD $0x4f991a84 // fmla v4.4s, v20.4s, v25.s[2]
+	WORD $0x4f991aa5 // fmla v5.4s, v21.4s, v25.s[2]
+	WORD $0x4f991ac6 // fmla v6.4s, v22.4s, v25.s[2]
+	WORD $0x4f991ae7 // fmla v7.4s, v23.4s, v25.s[2]
+	WORD $0x4f9a1a88 // fmla v8.4s, v20.4s, v26.s[2]
+	WORD $0x4f9a1aa9 // fmla v9.4s, v21.4s, v26.s[2]
+	WORD $0x4f9a1aca // fmla v10.4s, v22.4s, v26.s[2]
+	WORD $0x4f9a1aeb // fmla v11.4s, v23.4s, v26.s[2]
+	WORD $0x4f9b1a8c // fmla v12.4s, v20.4s, v27.s[2]
+	WORD $0x4f9b1aad // fmla v13.4s, v21.4s, v27.s[2]
+	WORD $0x4f9b1ace // fmla v14.4s, v22.4s, v27.s[2]
+	WORD $0x4f9b1aef // fmla v15.4s, v23.4s, v27.s[2]
+	WORD $0x4f9c1a90 // fmla v16.4s, v20.4s, v28.s[2]
+	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
+	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
+	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
+	FLDPQ 448(R3), (F20, F21)
+	FLDPQ 480(R3), (F22, F23)
+	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
+	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
+	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
+	WORD $0x4fb81ae3 // fmla v3.4s, v23.4s, v24.s[3]
+	WORD $0x4fb91a84 // fmla v4.4s, v20.4s, v25.s[3]
+	WORD $0x4fb91aa5 // fmla v5.4s, v21.4s, v25.s[3]
+	WORD $0x4fb91ac6 // fmla v6.4s, v22.4s, v25.s[3]
+	WORD $0x4fb91ae7 // fmla v7.4s, v23.4s, v25.s[3]
+	WORD $0x4fba1a88 // fmla v8.4s, v20.4s, v26.s[3]
+	WORD $0x4fba1aa9 // fmla v9.4s, v21.4s, v26.s[3]
+	WORD $0x4fba1aca // fmla v10.4s, v22.4s, v26.s[3]
+	WORD $0x4fba1aeb // fmla v11.4s, v23.4s, v26.s[3]
+	WORD $0x4fbb1a8c // fmla v12.4s, v20.4s, v27.s[3]
+	WORD $0x4fbb1aad // fmla v13.4s, v21.4s, v27.s[3]
+	WORD $0x4fbb1ace // fmla v14.4s, v22.4s, v27.s[3]
+	WORD $0x4fbb1aef // fmla v15.4s, v23.4s, v27.s[3]
+	WORD $0x4fbc1a90 // fmla v16.4s, v20.4s, v28.s[3]
+	WORD $0x4fbc1ab1 // fmla v17.4s, v21.4s, v28.s[3]
+	WORD $0x4fbc1ad2 // fmla v18.4s, v22.4s, v28.s[3]
+	WORD $0x4fbc1af3 // fmla v19.4s, v23.4s, v28.s[3]
+	FMOVQ 32(R11), F24
+	FMOVQ 32(R12), F25
+	FMOVQ 32(R13), F26
+	FMOVQ 32(R14), F27
+	FMOVQ 32(R15), F28
+	FLDPQ 512(R3), (F20, F21)
+	FLDPQ 544(R3), (F22, F23)
+	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
+	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
+	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
+	WORD $0x4f9812e3 // fmla v3.4s, v23.4s, v24.s[0]
+	WORD $0x4f991284 // fmla v4.4s, v20.4s, v25.s[0]
+	WORD $0x4f9912a5 // fmla v5.4s, v21.4s, v25.s[0]
+	WORD $0x4f9912c6 // fmla v6.4s, v22.4s, v25.s[0]
+	WORD $0x4f9912e7 // fmla v7.4s, v23.4s, v25.s[0]
+	WORD $0x4f9a1288 // fmla v8.4s, v20.4s, v26.s[0]
+	WORD $0x4f9a12a9 // fmla v9.4s, v21.4s, v26.s[0]
+	WORD $0x4f9a12ca // fmla v10.4s, v22.4s, v26.s[0]
+	WORD $0x4f9a12eb // fmla v11.4s, v23.4s, v26.s[0]
+	WORD $0x4f9b128c // fmla v12.4s, v20.4s, v27.s[0]
+	WORD $0x4f9b12ad // fmla v13.4s, v21.4s, v27.s[0]
+	WORD $0x4f9b12ce // fmla v14.4s, v22.4s, v27.s[0]
+	WORD $0x4f9b12ef // fmla v15.4s, v23.4s, v27.s[0]
+	WORD $0x4f9c1290 // fmla v16.4s, v20.4s, v28.s[0]
+	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
+	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
+	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
+	FLDPQ 576(R3), (F20, F21)
+	FLDPQ 608(R3), (F22, F23)
+	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
+	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
+	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
+	WORD $0x4fb812e3 // fmla v3.4s, v23.4s, v24.s[1]
+	WORD $0x4fb91284 // fmla v4.4s, v20.4s, v25.s[1]
+	WORD $0x4fb912a5 // fmla v5.4s, v21.4s, v25.s[1]
+	WORD $0x4fb912c6 // fmla v6.4s, v22.4s, v25.s[1]
+	WORD $0x4fb912e7 // fmla v7.4s, v23.4s, v25.s[1]
+	WORD $0x4fba1288 // fmla v8.4s, v20.4s, v26.s[1]
+	WORD $0x4fba12a9 // fmla v9.4s, v21.4s, v26.s[1]
+	WORD $0x4fba12ca // fmla v10.4s, v22.4s, v26.s[1]
+	WORD $0x4fba12eb // fmla v11.4s, v23.4s, v26.s[1]
+	WORD $0x4fbb128c // fmla v12.4s, v20.4s, v27.s[1]
+	WORD $0x4fbb12ad // fmla v13.4s, v21.4s, v27.s[1]
+	WORD $0x4fbb12ce // fmla v14.4s, v22.4s, v27.s[1]
+	WORD $0x4fbb12ef // fmla v15.4s, v23.4s, v27.s[1]
+	WORD $0x4fbc1290 // fmla v16.4s, v20.4s, v28.s[1]
+	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
+	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
+	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
+	FLDPQ 640(R3), (F20, F21)
+	FLDPQ 672(R3), (F22, F23)
+	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
+	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
+	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
+	WORD $0x4f981ae3 // fmla v3.4s, v23.4s, v24.s[2]
+	WORD $0x4f991a84 // fmla v4.4s, v20.4s, v25.s[2]
+	WORD $0x4f991aa5 // fmla v5.4s, v21.4s, v25.s[2]
+	WORD $0x4f991ac6 // fmla v6.4s, v22.4s, v25.s[2]
+	WORD $0x4f991ae7 // fmla v7.4s, v23.4s, v25.s[2]
+	WORD $0x4f9a1a88 // fmla v8.4s, v20.4s, v26.s[2]
+	WORD $0x4f9a1aa9 // fmla v9.4s, v21.4s, v26.s[2]
+	WORD $0x4f9a1aca // fmla v10.4s, v22.4s, v26.s[2]
+	WORD $0x4f9a1aeb // fmla v11.4s, v23.4s, v26.s[2]
+	WORD $0x4f9b1a8c // fmla v12.4s, v20.4s, v27.s[2]
+	WORD $0x4f9b1aad // fmla v13.4s, v21.4s, v27.s[2]
+	WORD $0x4f9b1ace // fmla v14.4s, v22.4s, v27.s[2]
+	WORD $0x4f9b1aef // fmla v15.4s, v23.4s, v27.s[2]
+	WORD $0x4f9c1a90 // fmla v16.4s, v20.4s, v28.s[2]
+	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
+	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
+	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
+	FLDPQ 704(R3), (F20, F21)
+	FLDPQ 736(R3), (F22, F23)
+	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
+	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
+	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
+	WORD $0x4fb81ae3 // fmla v3.4s, v23.4s, v24.s[3]
+	WORD $0x4fb91a84 // fmla v4.4s, v20.4s, v25.s[3]
+	WORD $0x4fb91aa5 // fmla v5.4s, v21.4s, v25.s[3]
+	WORD $0x4fb91ac6 // fmla v6.4s, v22.4s, v25.s[3]
+	WORD $0x4fb91ae7 // fmla v7.4s, v23.4s, v25.s[3]
+	WORD $0x4fba1a88 // fmla v8.4s, v20.4s, v26.s[3]
+	WORD $0x4fba1aa9 // fmla v9.4s, v21.4s, v26.s[3]
+	WORD $0x4fba1aca // fmla v10.4s, v22.4s, v26.s[3]
+	WORD $0x4fba1aeb // fmla v11.4s, v23.4s, v26.s[3]
+	WORD $0x4fbb1a8c // fmla v12.4s, v20.4s, v27.s[3]
+	WORD $0x4fbb1aad // fmla v13.4s, v21.4s, v27.s[3]
+	WORD $0x4fbb1ace // fmla v14.4s, v22.4s, v27.s[3]
+	WORD $0x4fbb1aef // fmla v15.4s, v23.4s, v27.s[3]
+	WORD $0x4fbc1a90 // fmla v16.4s, v20.4s, v28.s[3]
+	WORD $0x4fbc1ab1 // fmla v17.4s, v21.4s, v28.s[3]
+	WORD $0x4fbc1ad2 // fmla v18.4s, v22.4s, v28.s[3]
+	WORD $0x4fbc1af3 // fmla v19.4s, v23.4s, v28.s[3]
+	FMOVQ 48(R11), F24
+	FMOVQ 48(R12), F25
+	FMOVQ 48(R13), F26
+	FMOVQ 48(R14), F27
+	FMOVQ 48(R15), F28
+	FLDPQ 768(R3), (F20, F21)
+	FLDPQ 800(R3), (F22, F23)
+	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
+	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
+	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
+	WORD $0x4f9812e3 // fmla v3.4s, v23.4s, v24.s[0]
+	WORD $0x4f991284 // fmla v4.4s, v20.4s, v25.s[0]
+	WORD $0x4f9912a5 // fmla v5.4s, v21.4s, v25.s[0]
+	WORD $0x4f9912c6 // fmla v6.4s, v22.4s, v25.s[0]
+	WORD $0x4f9912e7 // fmla v7.4s, v23.4s, v25.s[0]
+	WORD $0x4f9a1288 // fmla v8.4s, v20.4s, v26.s[0]
+	WORD $0x4f9a12a9 // fmla v9.4s, v21.4s, v26.s[0]
+	WORD $0x4f9a12ca // fmla v10.4s, v22.4s, v26.s[0]
+	WORD $0x4f9a12eb // fmla v11.4s, v23.4s, v26.s[0]
+	WORD $0x4f9b128c // fmla v12.4s, v20.4s, v27.s[0]
+	WORD $0x4f9b12ad // fmla v13.4s, v21.4s, v27.s[0]
+	WORD $0x4f9b12ce // fmla v14.4s, v22.4s, v27.s[0]
+	WORD $0x4f9b12ef // fmla v15.4s, v23.4s, v27.s[0]
+	WORD $0x4f9c1290 // fmla v16.4s, v20.4s, v28.s[0]
+	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
+	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
+	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
+	FLDPQ 832(R3), (F20, F21)
+	FLDPQ 864(R3), (F22, F23)
+	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
+	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
+	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
+	WORD $0x4fb812e3 // fmla v3.4s, v23.4s, v24.s[1]
+	WORD $0x4fb91284 // fmla v4.4s, v20.4s, v25.s[1]
+	WORD $0x4fb912a5 // fmla v5.4s, v21.4s, v25.s[1]
+	WORD $0x4fb912c6 // fmla v6.4s, v22.4s, v25.s[1]
+	WORD $0x4fb912e7 // fmla v7.4s, v23.4s, v25.s[1]
+	WORD $0x4fba1288 // fmla v8.4s, v20.4s, v26.s[1]
+	WORD $0x4fba12a9 // fmla v9.4s, v21.4s, v26.s[1]
+	WORD $0x4fba12ca // fmla v10.4s, v22.4s, v26.s[1]
+	WORD $0x4fba12eb // fmla v11.4s, v23.4s, v26.s[1]
+	WORD $0x4fbb128c // fmla v12.4s, v20.4s, v27.s[1]
+	WORD $0x4fbb12ad // fmla v13.4s, v21.4s, v27.s[1]
+	WORD $0x4fbb12ce // fmla v14.4s, v22.4s, v27.s[1]
+	WORD $0x4fbb12ef // fmla v15.4s, v23.4s, v27.s[1]
+	WORD $0x4fbc1290 // fmla v16.4s, v20.4s, v28.s[1]
+	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
+	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
+	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
+	FLDPQ 896(R3), (F20, F21)
+	FLDPQ 928(R3), (F22, F23)
+	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
+	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
+	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
+	WORD $0x4f981ae3 // fmla v3.4s, v23.4s, v24.s[2]
+	WORD $0x4f991a84 // fmla v4.4s, v20.4s, v25.s[2]
+	WORD $0x4f991aa5 // fmla v5.4s, v21.4s, v25.s[2]
+	WORD $0x4f991ac6 // fmla v6.4s, v22.4s, v25.s[2]
+	WORD $0x4f991ae7 // fmla v7.4s, v23.4s, v25.s[2]
+	WORD $0x4f9a1a88 // fmla v8.4s, v20.4s, v26.s[2]
+	WORD $0x4f9a1aa9 // fmla v9.4s, v21.4s, v26.s[2]
+	WORD $0x4f9a1aca // fmla v10.4s, v22.4s, v26.s[2]
+	WORD $0x4f9a1aeb // fmla v11.4s, v23.4s, v26.s[2]
+	WORD $0x4f9b1a8c // fmla v12.4s, v20.4s, v27.s[2]
+	WORD $0x4f9b1aad // fmla v13.4s, v21.4s, v27.s[2]
+	WORD $0x4f9b1ace // fmla v14.4s, v22.4s, v27.s[2]
+	WORD $0x4f9b1aef // fmla v15.4s, v23.4s, v27.s[2]
+	WORD $0x4f9c1a90 // fmla v16.4s, v20.4s, v28.s[2]
+	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
+	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
+	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
+	FLDPQ 960(R3), (F20, F21)
+	FLDPQ 992(R3), (F22, F23)
+	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
+	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
+	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
+	WORD $0x4fb81ae3 // fmla v3.4s, v23.4s, v24.s[3]
+	WORD $0x4fb91a84 // fmla v4.4s, v20.4s, v25.s[3]
+	WORD $0x4fb91aa5 // fmla v5.4s, v21.4s, v25.s[3]
+	WORD $0x4fb91ac6 // fmla v6.4s, v22.4s, v25.s[3]
+	WORD $0x4fb91ae7 // fmla v7.4s, v23.4s, v25.s[3]
+	WORD $0x4fba1a88 // fmla v8.4s, v20.4s, v26.s[3]
+	WORD $0x4fba1aa9 // fmla v9.4s, v21.4s, v26.s[3]
+	WORD $0x4fba1aca // fmla v10.4s, v22.4s, v26.s[3]
+	WORD $0x4fba1aeb // fmla v11.4s, v23.4s, v26.s[3]
+	WORD $0x4fbb1a8c // fmla v12.4s, v20.4s, v27.s[3]
+	WORD $0x4fbb1aad // fmla v13.4s, v21.4s, v27.s[3]
+	WORD $0x4fbb1ace // fmla v14.4s, v22.4s, v27.s[3]
+	WORD $0x4fbb1aef // fmla v15.4s, v23.4s, v27.s[3]
+	WORD $0x4fbc1a90 // fmla v16.4s, v20.4s, v28.s[3]
+	WORD $0x4fbc1ab1 // fmla v17.4s, v21.4s, v28.s[3]
+	WORD $0x4fbc1ad2 // fmla v18.4s, v22.4s, v28.s[3]
+	WORD $0x4fbc1af3 // fmla v19.4s, v23.4s, v28.s[3]
+	ADD R5, R11
+	ADD R5, R12
+	ADD R5, R13
+	ADD R5, R14
+	ADD R5, R15
+	ADD R6, R3
+	SUBS $1, R9, R9
+	BNE run
+	CBZ R10, store0
+	FLDPQ 0(R2), (F20, F21)
+	FLDPQ 32(R2), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+
+store0:
+	FSTPQ (F0, F1), 0(R2)
+	FSTPQ (F2, F3), 32(R2)
+	ADD R7, R2
+	CBZ R10, store1
+	FLDPQ 0(R2), (F20, F21)
+	FLDPQ 32(R2), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+
+store1:
+	FSTPQ (F4, F5), 0(R2)
+	FSTPQ (F6, F7), 32(R2)
+	ADD R7, R2
+	CBZ R10, store2
+	FLDPQ 0(R2), (F20, F21)
+	FLDPQ 32(R2), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+
+store2:
+	FSTPQ (F8, F9), 0(R2)
+	FSTPQ (F10, F11), 32(R2)
+	ADD R7, R2
+	CBZ R10, store3
+	FLDPQ 0(R2), (F20, F21)
+	FLDPQ 32(R2), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+store3:
+	FSTPQ (F12, F13), 0(R2)
+	FSTPQ (F14, F15), 32(R2)
+	ADD R7, R2
+	CBZ R10, store4
+	FLDPQ 0(R2), (F20, F21)
+	FLDPQ 32(R2), (F22, F23)
+	WORD $0x4e34d610 // fadd v16.4s, v16.4s, v20.4s
+	WORD $0x4e35d631 // fadd v17.4s, v17.4s, v21.4s
+	WORD $0x4e36d652 // fadd v18.4s, v18.4s, v22.4s
+	WORD $0x4e37d673 // fadd v19.4s, v19.4s, v23.4s
+
+store4:
+	FSTPQ (F16, F17), 0(R2)
+	FSTPQ (F18, F19), 32(R2)
+	ADD R7, R2
+	SUBS $1, R8, R8
+	BNE tile
+	RET
+
+// func transposeNEON(a *transposeArgs)
+TEXT ·transposeNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transposeArgs_src(R0), R1
+	MOVD transposeArgs_dst(R0), R2
+	MOVD transposeArgs_srcRow(R0), R3
+	MOVD transposeArgs_dstRow(R0), R4
+	MOVD transposeArgs_srcStep(R0), R5
+	MOVD transposeArgs_dstStep(R0), R6
+	MOVD transposeArgs_n(R0), R7
+
+square:
+	MOVD R1, R8
+	FLDPQ 0(R8), (F0, F1)
+	FLDPQ 32(R8), (F2, F3)
+	ADD R3, R8
+	FLDPQ 0(R8), (F4, F5)
+	FLDPQ 32(R8), (F6, F7)
+	ADD R3, R8
+	FLDPQ 0(R8), (F8, F9)
+	FLDPQ 32(R8), (F10, F11)
+	ADD R3, R8
+	FLDPQ 0(R8), (F12, F13)
+	FLDPQ 32(R8), (F14, F15)
+	ADD R3, R8
+	MOVD R2, R9
+	VZIP1 V4.S4, V0.S4, V16.S4
+	VZIP1 V12.S4, V8.S4, V17.S4
+	VZIP2 V4.S4, V0.S4, V18.S4
+	VZIP2 V12.S4, V8.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V5.S4, V1.S4, V16.S4
+	VZIP1 V13.S4, V9.S4, V17.S4
+	VZIP2 V5.S4, V1.S4, V18.S4
+	VZIP2 V13.S4, V9.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V6.S4, V2.S4, V16.S4
+	VZIP1 V14.S4, V10.S4, V17.S4
+	VZIP2 V6.S4, V2.S4, V18.S4
+	VZIP2 V14.S4, V10.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V7.S4, V3.S4, V16.S4
+	VZIP1 V15.S4, V11.S4, V17.S4
+	VZIP2 V7.S4, V3.S4, V18.S4
+	VZIP2 V15.S4, V11.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 0(R9)
+	ADD R4, R9
+	FLDPQ 0(R8), (F0, F1)
+	FLDPQ 32(R8), (F2, F3)
+	ADD R3, R8
+	FLDPQ 0(R8), (F4, F5)
+	FLDPQ 32(R8), (F6, F7)
+	ADD R3, R8
+	FLDPQ 0(R8), (F8, F9)
+	FLDPQ 32(R8), (F10, F11)
+	ADD R3, R8
+	FLDPQ 0(R8), (F12, F13)
+	FLDPQ 32(R8), (F14, F15)
+	ADD R3, R8
+	MOVD R2, R9
+	VZIP1 V4.S4, V0.S4, V16.S4
+	VZIP1 V12.S4, V8.S4, V17.S4
+	VZIP2 V4.S4, V0.S4, V18.S4
+	VZIP2 V12.S4, V8.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V5.S4, V1.S4, V16.S4
+	VZIP1 V13.S4, V9.S4, V17.S4
+	VZIP2 V5.S4, V1.S4, V18.S4
+	VZIP2 V13.S4, V9.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V6.S4, V2.S4, V16.S4
+	VZIP1 V14.S4, V10.S4, V17.S4
+	VZIP2 V6.S4, V2.S4, V18.S4
+	VZIP2 V14.S4, V10.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V7.S4, V3.S4, V16.S4
+	VZIP1 V15.S4, V11.S4, V17.S4
+	VZIP2 V7.S4, V3.S4, V18.S4
+	VZIP2 V15.S4, V11.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 16(R9)
+	ADD R4, R9
+	FLDPQ 0(R8), (F0, F1)
+	FLDPQ 32(R8), (F2, F3)
+	ADD R3, R8
+	FLDPQ 0(R8), (F4, F5)
+	FLDPQ 32(R8), (F6, F7)
+	ADD R3, R8
+	FLDPQ 0(R8), (F8, F9)
+	FLDPQ 32(R8), (F10, F11)
+	ADD R3, R8
+	FLDPQ 0(R8), (F12, F13)
+	FLDPQ 32(R8), (F14, F15)
+	ADD R3, R8
+	MOVD R2, R9
+	VZIP1 V4.S4, V0.S4, V16.S4
+	VZIP1 V12.S4, V8.S4, V17.S4
+	VZIP2 V4.S4, V0.S4, V18.S4
+	VZIP2 V12.S4, V8.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V5.S4, V1.S4, V16.S4
+	VZIP1 V13.S4, V9.S4, V17.S4
+	VZIP2 V5.S4, V1.S4, V18.S4
+	VZIP2 V13.S4, V9.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V6.S4, V2.S4, V16.S4
+	VZIP1 V14.S4, V10.S4, V17.S4
+	VZIP2 V6.S4, V2.S4, V18.S4
+	VZIP2 V14.S4, V10.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V7.S4, V3.S4, V16.S4
+	VZIP1 V15.S4, V11.S4, V17.S4
+	VZIP2 V7.S4, V3.S4, V18.S4
+	VZIP2 V15.S4, V11.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 32(R9)
+	ADD R4, R9
+	FLDPQ 0(R8), (F0, F1)
+	FLDPQ 32(R8), (F2, F3)
+	ADD R3, R8
+	FLDPQ 0(R8), (F4, F5)
+	FLDPQ 32(R8), (F6, F7)
+	ADD R3, R8
+	FLDPQ 0(R8), (F8, F9)
+	FLDPQ 32(R8), (F10, F11)
+	ADD R3, R8
+	FLDPQ 0(R8), (F12, F13)
+	FLDPQ 32(R8), (F14, F15)
+	ADD R3, R8
+	MOVD R2, R9
+	VZIP1 V4.S4, V0.S4, V16.S4
+	VZIP1 V12.S4, V8.S4, V17.S4
+	VZIP2 V4.S4, V0.S4, V18.S4
+	VZIP2 V12.S4, V8.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V5.S4, V1.S4, V16.S4
+	VZIP1 V13.S4, V9.S4, V17.S4
+	VZIP2 V5.S4, V1.S4, V18.S4
+	VZIP2 V13.S4, V9.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V6.S4, V2.S4, V16.S4
+	VZIP1 V14.S4, V10.S4, V17.S4
+	VZIP2 V6.S4, V2.S4, V18.S4
+	VZIP2 V14.S4, V10.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V7.S4, V3.S4, V16.S4
+	VZIP1 V15.S4, V11.S4, V17.S4
+	VZIP2 V7.S4, V3.S4, V18.S4
+	VZIP2 V15.S4, V11.S4, V19.S4
+	VZIP1 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V17.D2, V16.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP1 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	VZIP2 V19.D2, V18.D2, V20.D2
+	FMOVQ F20, 48(R9)
+	ADD R4, R9
+	ADD R5, R1
+	ADD R6, R2
+	SUBS $1, R7, R7
+	BNE square
+	RET
+
+// func winogradGradientNEON(a *winogradGradientArgs)
+TEXT ·winogradGradientNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD winogradGradientArgs_src(R0), R1
+	MOVD winogradGradientArgs_dst(R0), R2
+	MOVD $0x4080000040000000, R26 // 2, 4
+	VMOV R26, V31.D[0]
+	MOVD $0x4100000040a00000, R26 // 5, 8
+	VMOV R26, V31.D[1]
+	MOVD winogradGradientArgs_position(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R25
+	MOVD $64, R3
+
+next:
+	FMOVQ 0(R1), F0
+	FMOVQ 4096(R1), F25
+	FMOVQ 8192(R1), F26
+	FMOVQ 12288(R1), F20
+	WORD $0x4e3ad408 // fadd v8.4s, v0.4s, v26.4s
+	WORD $0x4e34d738 // fadd v24.4s, v25.4s, v20.4s
+	WORD $0x4e38d504 // fadd v4.4s, v8.4s, v24.4s
+	WORD $0x4eb8d508 // fsub v8.4s, v8.4s, v24.4s
+	VMOV V0.B16, V12.B16
+	WORD $0x4fbf134c // fmla v12.4s, v26.4s, v31.s[1]
+	VMOV V25.B16, V24.B16
+	WORD $0x4fbf1298 // fmla v24.4s, v20.4s, v31.s[1]
+	VMOV V12.B16, V16.B16
+	WORD $0x4f9f130c // fmla v12.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f5310 // fmls v16.4s, v24.4s, v31.s[0]
+	FMOVQ 1024(R1), F1
+	FMOVQ 5120(R1), F25
+	FMOVQ 9216(R1), F26
+	FMOVQ 13312(R1), F21
+	WORD $0x4e3ad429 // fadd v9.4s, v1.4s, v26.4s
+	WORD $0x4e35d738 // fadd v24.4s, v25.4s, v21.4s
+	WORD $0x4e38d525 // fadd v5.4s, v9.4s, v24.4s
+	WORD $0x4eb8d529 // fsub v9.4s, v9.4s, v24.4s
+	VMOV V1.B16, V13.B16
+	WORD $0x4fbf134d // fmla v13.4s, v26.4s, v31.s[1]
+	VMOV V25.B16, V24.B16
+	WORD $0x4fbf12b8 // fmla v24.4s, v21.4s, v31.s[1]
+	VMOV V13.B16, V17.B16
+	WORD $0x4f9f130d // fmla v13.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f5311 // fmls v17.4s, v24.4s, v31.s[0]
+	FMOVQ 2048(R1), F2
+	FMOVQ 6144(R1), F25
+	FMOVQ 10240(R1), F26
+	FMOVQ 14336(R1), F22
+	WORD $0x4e3ad44a // fadd v10.4s, v2.4s, v26.4s
+	WORD $0x4e36d738 // fadd v24.4s, v25.4s, v22.4s
+	WORD $0x4e38d546 // fadd v6.4s, v10.4s, v24.4s
+	WORD $0x4eb8d54a // fsub v10.4s, v10.4s, v24.4s
+	VMOV V2.B16, V14.B16
+	WORD $0x4fbf134e // fmla v14.4s, v26.4s, v31.s[1]
+	VMOV V25.B16, V24.B16
+	WORD $0x4fbf12d8 // fmla v24.4s, v22.4s, v31.s[1]
+	VMOV V14.B16, V18.B16
+	WORD $0x4f9f130e // fmla v14.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f5312 // fmls v18.4s, v24.4s, v31.s[0]
+	FMOVQ 3072(R1), F3
+	FMOVQ 7168(R1), F25
+	FMOVQ 11264(R1), F26
+	FMOVQ 15360(R1), F23
+	WORD $0x4e3ad46b // fadd v11.4s, v3.4s, v26.4s
+	WORD $0x4e37d738 // fadd v24.4s, v25.4s, v23.4s
+	WORD $0x4e38d567 // fadd v7.4s, v11.4s, v24.4s
+	WORD $0x4eb8d56b // fsub v11.4s, v11.4s, v24.4s
+	VMOV V3.B16, V15.B16
+	WORD $0x4fbf134f // fmla v15.4s, v26.4s, v31.s[1]
+	VMOV V25.B16, V24.B16
+	WORD $0x4fbf12f8 // fmla v24.4s, v23.4s, v31.s[1]
+	VMOV V15.B16, V19.B16
+	WORD $0x4f9f130f // fmla v15.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f5313 // fmls v19.4s, v24.4s, v31.s[0]
+	MOVD R2, R8
+	WORD $0x4e22d41a // fadd v26.4s, v0.4s, v2.4s
+	WORD $0x4e23d438 // fadd v24.4s, v1.4s, v3.4s
+	WORD $0x4e38d759 // fadd v25.4s, v26.4s, v24.4s
+	WORD $0x4eb8d75a // fsub v26.4s, v26.4s, v24.4s
+	VMOV V0.B16, V27.B16
+	WORD $0x4fbf105b // fmla v27.4s, v2.4s, v31.s[1]
+	VMOV V1.B16, V24.B16
+	WORD $0x4fbf1078 // fmla v24.4s, v3.4s, v31.s[1]
+	VMOV V27.B16, V28.B16
+	WORD $0x4f9f131b // fmla v27.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f531c // fmls v28.4s, v24.4s, v31.s[0]
+	FMOVQ F0, 0(R8)
+	WORD $0x3ca96919 // str q25, [x8, x9]
+	WORD $0x3caa691a // str q26, [x8, x10]
+	WORD $0x3cab691b // str q27, [x8, x11]
+	WORD $0x3cac691c // str q28, [x8, x12]
+	WORD $0x3cad6903 // str q3, [x8, x13]
+	ADD R25, R8
+	WORD $0x4e26d49a // fadd v26.4s, v4.4s, v6.4s
+	WORD $0x4e27d4b8 // fadd v24.4s, v5.4s, v7.4s
+	WORD $0x4e38d759 // fadd v25.4s, v26.4s, v24.4s
+	WORD $0x4eb8d75a // fsub v26.4s, v26.4s, v24.4s
+	VMOV V4.B16, V27.B16
+	WORD $0x4fbf10db // fmla v27.4s, v6.4s, v31.s[1]
+	VMOV V5.B16, V24.B16
+	WORD $0x4fbf10f8 // fmla v24.4s, v7.4s, v31.s[1]
+	VMOV V27.B16, V28.B16
+	WORD $0x4f9f131b // fmla v27.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f531c // fmls v28.4s, v24.4s, v31.s[0]
+	FMOVQ F4, 0(R8)
+	WORD $0x3ca96919 // str q25, [x8, x9]
+	WORD $0x3caa691a // str q26, [x8, x10]
+	WORD $0x3cab691b // str q27, [x8, x11]
+	WORD $0x3cac691c // str q28, [x8, x12]
+	WORD $0x3cad6907 // str q7, [x8, x13]
+	ADD R25, R8
+	WORD $0x4e2ad51a // fadd v26.4s, v8.4s, v10.4s
+	WORD $0x4e2bd538 // fadd v24.4s, v9.4s, v11.4s
+	WORD $0x4e38d759 // fadd v25.4s, v26.4s, v24.4s
+	WORD $0x4eb8d75a // fsub v26.4s, v26.4s, v24.4s
+	VMOV V8.B16, V27.B16
+	WORD $0x4fbf115b // fmla v27.4s, v10.4s, v31.s[1]
+	VMOV V9.B16, V24.B16
+	WORD $0x4fbf1178 // fmla v24.4s, v11.4s, v31.s[1]
+	VMOV V27.B16, V28.B16
+	WORD $0x4f9f131b // fmla v27.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f531c // fmls v28.4s, v24.4s, v31.s[0]
+	FMOVQ F8, 0(R8)
+	WORD $0x3ca96919 // str q25, [x8, x9]
+	WORD $0x3caa691a // str q26, [x8, x10]
+	WORD $0x3cab691b // str q27, [x8, x11]
+	WORD $0x3cac691c // str q28, [x8, x12]
+	WORD $0x3cad690b // str q11, [x8, x13]
+	ADD R25, R8
+	WORD $0x4e2ed59a // fadd v26.4s, v12.4s, v14.4s
+	WORD $0x4e2fd5b8 // fadd v24.4s, v13.4s, v15.4s
+	WORD $0x4e38d759 // fadd v25.4s, v26.4s, v24.4s
+	WORD $0x4eb8d75a // fsub v26.4s, v26.4s, v24.4s
+	VMOV V12.B16, V27.B16
+	WORD $0x4fbf11db // fmla v27.4s, v14.4s, v31.s[1]
+	VMOV V13.B16, V24.B16
+	WORD $0x4fbf11f8 // fmla v24.4s, v15.4s, v31.s[1]
+	VMOV V27.B16, V28.B16
+	WORD $0x4f9f131b // fmla v27.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f531c // fmls v28.4s, v24.4s, v31.s[0]
+	FMOVQ F12, 0(R8)
+	WORD $0x3ca96919 // str q25, [x8, x9]
+	WORD $0x3caa691a // str q26, [x8, x10]
+	WORD $0x3cab691b // str q27, [x8, x11]
+	WORD $0x3cac691c // str q28, [x8, x12]
+	WORD $0x3cad690f // str q15, [x8, x13]
+	ADD R25, R8
+	WORD $0x4e32d61a // fadd v26.4s, v16.4s, v18.4s
+	WORD $0x4e33d638 // fadd v24.4s, v17.4s, v19.4s
+	WORD $0x4e38d759 // fadd v25.4s, v26.4s, v24.4s
+	WORD $0x4eb8d75a // fsub v26.4s, v26.4s, v24.4s
+	VMOV V16.B16, V27.B16
+	WORD $0x4fbf125b // fmla v27.4s, v18.4s, v31.s[1]
+	VMOV V17.B16, V24.B16
+	WORD $0x4fbf1278 // fmla v24.4s, v19.4s, v31.s[1]
+	VMOV V27.B16, V28.B16
+	WORD $0x4f9f131b // fmla v27.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f531c // fmls v28.4s, v24.4s, v31.s[0]
+	FMOVQ F16, 0(R8)
+	WORD $0x3ca96919 // str q25, [x8, x9]
+	WORD $0x3caa691a // str q26, [x8, x10]
+	WORD $0x3cab691b // str q27, [x8, x11]
+	WORD $0x3cac691c // str q28, [x8, x12]
+	WORD $0x3cad6913 // str q19, [x8, x13]
+	ADD R25, R8
+	WORD $0x4e36d69a // fadd v26.4s, v20.4s, v22.4s
+	WORD $0x4e37d6b8 // fadd v24.4s, v21.4s, v23.4s
+	WORD $0x4e38d759 // fadd v25.4s, v26.4s, v24.4s
+	WORD $0x4eb8d75a // fsub v26.4s, v26.4s, v24.4s
+	VMOV V20.B16, V27.B16
+	WORD $0x4fbf12db // fmla v27.4s, v22.4s, v31.s[1]
+	VMOV V21.B16, V24.B16
+	WORD $0x4fbf12f8 // fmla v24.4s, v23.4s, v31.s[1]
+	VMOV V27.B16, V28.B16
+	WORD $0x4f9f131b // fmla v27.4s, v24.4s, v31.s[0]
+	WORD $0x4f9f531c // fmls v28.4s, v24.4s, v31.s[0]
+	FMOVQ F20, 0(R8)
+	WORD $0x3ca96919 // str q25, [x8, x9]
+	WORD $0x3caa691a // str q26, [x8, x10]
+	WORD $0x3cab691b // str q27, [x8, x11]
+	WORD $0x3cac691c // str q28, [x8, x12]
+	WORD $0x3cad6917 // str q23, [x8, x13]
+	ADD R25, R8
+	ADD $16, R1
+	ADD $16, R2
+	SUBS $1, R3, R3
+	BNE next
+	RET
+
 // func combineNEON(a *flatArgs)
 TEXT ·combineNEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0

@@ -166,16 +166,6 @@ func (a *productArgs) at(s *ProductSpec, o, t int) {
 	a.aOffset, a.bOffset, a.dstO, a.dstT = &s.A[o], &s.B[t], &s.DstO[o], &s.DstT[t]
 }
 
-// eachRun joins the parts of [eachPart] of one size.
-func eachRun(n, limit int, f func(start, size, parts int)) {
-	parts := (n + limit - 1) / limit
-	size, larger := n/parts, n%parts
-	if larger > 0 {
-		f(0, size+1, larger)
-	}
-	f(larger*(size+1), size, parts-larger)
-}
-
 func runPlane(op planeOp, a *planeArgs) {
 	switch active {
 	case avx512:

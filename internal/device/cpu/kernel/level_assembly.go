@@ -71,17 +71,6 @@ func (p *ProductSpec) overlapping() bool {
 	return false
 }
 
-// eachPart cuts n into the fewest parts of at most limit, as equal as possible.
-func eachPart(n, limit int, f func(start, size int)) {
-	parts := (n + limit - 1) / limit
-	start := 0
-	for p := range parts {
-		size := (n - start + parts - p - 1) / (parts - p)
-		f(start, size)
-		start += size
-	}
-}
-
 // gradientArgs are the arguments of the kernels on n coordinates of per-example
 // gradients g.
 type gradientArgs struct {

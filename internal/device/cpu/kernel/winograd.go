@@ -45,21 +45,26 @@ type WinogradSpec struct {
 // and how many of its rows and columns lie in the output.
 type tile struct{ x, dst, rows, cols int }
 
+// winogradTiles covers an output of rows and cols.
+func winogradTiles(rows, cols, xBase, xRow, dstBase, dstRow int) (tiles []tile) {
+	for r := 0; r < rows; r += winogradOut {
+		for c := 0; c < cols; c += winogradOut {
+			tiles = append(tiles, tile{
+				x: xBase + r*xRow + c*Lanes, dst: dstBase + r*dstRow + c*Lanes,
+				rows: min(winogradOut, rows-r), cols: min(winogradOut, cols-c),
+			})
+		}
+	}
+	return tiles
+}
+
 // NewWinogradSpec precomputes the offsets of a convolution and the buffer sizes
 // it needs. It panics on offsets before the start of a buffer.
 func NewWinogradSpec(g WinogradGeometry) *WinogradSpec {
 	if g.XBase < 0 || g.DstBase < 0 || min(g.XChan, g.XRow, g.DstChan, g.DstRow) < 0 {
 		panic(fmt.Sprintf("kernel: convolution reads or writes before its buffer: %+v", g))
 	}
-	s := &WinogradSpec{WinogradGeometry: g}
-	for r := 0; r < g.Rows; r += winogradOut {
-		for c := 0; c < g.Cols; c += winogradOut {
-			s.tiles = append(s.tiles, tile{
-				x: g.XBase + r*g.XRow + c*Lanes, dst: g.DstBase + r*g.DstRow + c*Lanes,
-				rows: min(winogradOut, g.Rows-r), cols: min(winogradOut, g.Cols-c),
-			})
-		}
-	}
+	s := &WinogradSpec{WinogradGeometry: g, tiles: winogradTiles(g.Rows, g.Cols, g.XBase, g.XRow, g.DstBase, g.DstRow)}
 	s.xLen = g.XBase + (g.Cin-1)*g.XChan + (g.Rows+1)*g.XRow + (g.Cols+2)*Lanes
 	s.dstLen = g.DstBase + (g.Cout-1)*g.DstChan + (g.Rows-1)*g.DstRow + g.Cols*Lanes
 	return s
@@ -118,7 +123,8 @@ func Winograd(dst, x, w, bias, scratch []float32, s *WinogradSpec, accumulate bo
 	for first := 0; first < len(s.tiles); first += winogradBlock {
 		tiles := s.tiles[first:min(first+winogradBlock, len(s.tiles))]
 		for i, t := range tiles {
-			s.input(in[i*Lanes:], x, t)
+			a := winogradInArgs{dst: &in[i*Lanes], dstStep: 4 * winogradBlock * Lanes, position: 4 * s.inStep(), n: s.Cin}
+			a.transform(x, t, s.XChan, s.XRow)
 		}
 		s.products(out, in, w, len(tiles))
 		for i, t := range tiles {
@@ -185,17 +191,16 @@ type winogradInArgs struct {
 // winogradZeros stands for the rows of a tile below the input.
 var winogradZeros [winogradIn * Lanes]float32
 
-// input transforms one tile of all channels.
-func (s *WinogradSpec) input(dst, x []float32, t tile) {
-	a := winogradInArgs{dst: &dst[0], dstStep: 4 * winogradBlock * Lanes, position: 4 * s.inStep(), n: s.Cin}
+// transform takes one tile of x, whose channels and rows are so many floats apart.
+func (a *winogradInArgs) transform(x []float32, t tile, xChan, xRow int) {
 	for i := range a.row {
 		if i < t.rows+2 {
-			a.row[i], a.rowStep[i] = &x[t.x+i*s.XRow], 4*s.XChan
+			a.row[i], a.rowStep[i] = &x[t.x+i*xRow], 4*xChan
 		} else {
 			a.row[i] = &winogradZeros[0]
 		}
 	}
-	runWinogradInput(t.cols+2, &a)
+	runWinogradInput(t.cols+2, a)
 }
 
 // winogradOutArgs are the arguments of an output transform: one tile in n

@@ -26,6 +26,7 @@ func (t *arm64) emit() {
 	}
 	t.planes()
 	t.winograd()
+	t.summed()
 	t.flats()
 	t.gradients()
 	t.peaks()

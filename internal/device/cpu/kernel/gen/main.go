@@ -69,6 +69,7 @@ func (t *target) emit() {
 	}
 	t.planes()
 	t.winograd()
+	t.summed()
 	t.flats()
 	if t == avx512 {
 		t.gradients()

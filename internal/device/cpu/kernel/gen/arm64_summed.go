@@ -1,0 +1,149 @@
+package main
+
+import "fmt"
+
+// summed writes the kernels of kernel.SummedGradient.
+func (t *arm64) summed() {
+	for rows := 1; rows <= 5; rows++ {
+		t.summedProduct(rows)
+	}
+	t.transpose()
+	t.winogradGradient()
+}
+
+// summedProduct writes tiles of rows by one group of 16 output channels. A register holds
+// four lanes of a row's inputs, each of which multiplies the four registers of a gradient.
+func (t *arm64) summedProduct(rows int) {
+	const x, dst, dy, xRow, xRun, dyRun, dstRow, tiles, runs, accumulate = "R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9", "R10"
+	args := func(field, register string) { t.field("summedArgs", field, register) }
+	t.begin("summed", fmt.Sprintf("summed%dx1", rows), fmt.Sprintf("[2]int{%d, 1}", rows), "summedArgs")
+	g := &group{arm64: t, size: 4}
+	var sums []vec
+	for range rows {
+		sums = append(sums, g.wide())
+	}
+	gradient, inputs, pointers := g.wide(), g.take(rows), registers(11, rows)
+	for _, f := range [][2]string{{"x", x}, {"dst", dst}, {"xRow", xRow}, {"xRun", xRun}, {"dyRun", dyRun}, {"dstRow", dstRow}, {"tiles", tiles}} {
+		args(f[0], f[1])
+	}
+	t.p("MOVBU summedArgs_accumulate(R0), %s", accumulate)
+
+	t.label("tile")
+	for i, r := range pointers {
+		g.clear(sums[i])
+		t.p("MOVD %s, %s", x, r)
+		t.p("ADD %s, %s", xRow, x)
+	}
+	args("dy", dy)
+	args("runs", runs)
+	t.label("run")
+	for lane := range 16 {
+		if lane%4 == 0 {
+			for i, r := range pointers {
+				t.load(r, 4*lane, inputs+i)
+			}
+		}
+		g.get(dy, 64*lane, gradient)
+		for i := range rows {
+			for q := range 4 {
+				t.fmlaElement(sums[i].first+q, gradient.first+q, inputs+i, lane%4)
+			}
+		}
+	}
+	for _, r := range pointers {
+		t.p("ADD %s, %s", xRun, r)
+	}
+	t.p("ADD %s, %s", dyRun, dy)
+	t.next(runs, "run")
+	for i, sum := range sums {
+		t.p("CBZ %s, store%d", accumulate, i)
+		g.get(dst, 0, gradient)
+		g.do("fadd", sum, sum, gradient)
+		t.label(fmt.Sprintf("store%d", i))
+		g.put(sum, dst, 0)
+		t.p("ADD %s, %s", dstRow, dst)
+	}
+	t.next(tiles, "tile")
+	t.end()
+}
+
+// transpose takes 4 rows at a time, in blocks of 4 columns.
+func (t *arm64) transpose() {
+	const src, dst, srcRow, dstRow, srcStep, dstStep, n, from, to = "R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9"
+	t.begin("", "transpose", "", "transposeArgs")
+	for _, f := range [][2]string{{"src", src}, {"dst", dst}, {"srcRow", srcRow}, {"dstRow", dstRow}, {"srcStep", srcStep}, {"dstStep", dstStep}, {"n", n}} {
+		t.field("transposeArgs", f[0], f[1])
+	}
+	g := &group{arm64: t, size: 4}
+	rows := []vec{g.wide(), g.wide(), g.wide(), g.wide()}
+	pairs, column := g.take(4), g.take(1)
+	t.label("square")
+	t.p("MOVD %s, %s", src, from)
+	for quarter := range 4 {
+		for _, row := range rows {
+			g.get(from, 0, row)
+			t.p("ADD %s, %s", srcRow, from)
+		}
+		t.p("MOVD %s, %s", dst, to)
+		for q := range 4 {
+			for i := range 4 {
+				t.p("VZIP%d V%d.S4, V%d.S4, V%d.S4", 1+i/2, rows[2*(i%2)+1].first+q, rows[2*(i%2)].first+q, pairs+i)
+			}
+			for j := range 4 {
+				t.p("VZIP%d V%d.D2, V%d.D2, V%d.D2", 1+j%2, pairs+j/2*2+1, pairs+j/2*2, column)
+				t.store(column, to, 16*quarter)
+				t.p("ADD %s, %s", dstRow, to)
+			}
+		}
+	}
+	t.p("ADD %s, %s", srcStep, src)
+	t.p("ADD %s, %s", dstStep, dst)
+	t.next(n, "square")
+	t.end()
+}
+
+// winogradGradient writes A y Aᵀ, a register of the square at a time. Register 4r+c holds
+// column c of row r of A y.
+func (t *arm64) winogradGradient() {
+	const src, dst, n, row = "R1", "R2", "R3", 8
+	const odd, free = 24, 25
+	t.begin("", "winogradGradient", "", "winogradGradientArgs")
+	t.field("winogradGradientArgs", "src", src)
+	t.field("winogradGradientArgs", "dst", dst)
+	t.winogradSetup("winogradGradientArgs")
+	t.p("MOVD $64, %s", n)
+	// inner sets the four inner values of A y; the outer ones are y[0] and y[3].
+	inner := func(y, to [4]int) {
+		t.op("fadd", to[1], y[0], y[2])
+		t.op("fadd", odd, y[1], y[3])
+		t.op("fadd", to[0], to[1], odd)
+		t.op("fsub", to[1], to[1], odd)
+		t.op("mov", to[2], y[0])
+		t.fmlaElement(to[2], y[2], factors, four)
+		t.op("mov", odd, y[1])
+		t.fmlaElement(odd, y[3], factors, four)
+		t.op("mov", to[3], to[2])
+		t.fmlaElement(to[2], odd, factors, two)
+		t.fmlsElement(to[3], odd, factors, two)
+	}
+	t.label("next")
+	for c := range 4 {
+		y := [4]int{c, free, free + 1, 20 + c}
+		for r, v := range y {
+			t.load(src, 1024*(4*r+c), v)
+		}
+		inner(y, [4]int{4 + c, 8 + c, 12 + c, 16 + c})
+	}
+	t.p("MOVD %s, R%d", dst, row)
+	for r := range 6 {
+		inner([4]int{4 * r, 4*r + 1, 4*r + 2, 4*r + 3}, [4]int{free, free + 1, free + 2, free + 3})
+		for j, v := range []int{4 * r, free, free + 1, free + 2, free + 3, 4*r + 3} {
+			t.storePosition(v, row, j)
+		}
+		t.p("ADD R25, R%d", row)
+	}
+	t.p("ADD $16, %s", src)
+	t.p("ADD $16, %s", dst)
+	t.next(n, "next")
+	t.end()
+}

@@ -1,0 +1,197 @@
+package main
+
+import "fmt"
+
+// summed writes the kernels of kernel.SummedGradient.
+func (t *target) summed() {
+	for rows := 1; rows <= 6; rows++ {
+		for groups := 1; groups <= t.width/32; groups++ {
+			t.summedProduct(rows, groups)
+		}
+	}
+	t.winogradGradient()
+	if t == avx2 {
+		t.transpose()
+	}
+}
+
+// summedProduct writes tiles of rows by groups of 16 output channels. Each lane of a run
+// loads two registers of the gradient, or one, and multiplies them by an input of each row.
+// R8 addresses a tile's inputs and R9 its results, AX and DX a run's inputs and gradients.
+func (t *target) summedProduct(rows, groups int) {
+	t.begin("summed", fmt.Sprintf("summed%dx%d", rows, groups), fmt.Sprintf("[2]int{%d, %d}", rows, groups), "summedArgs")
+	n := groups * 64 / t.width // registers of a row
+	acc := func(i, j int) string { return t.v(i*n + j) }
+	gradient := func(j int) string { return t.v(rows*n + j) }
+	// part is where register j lies beside the first, if groups are a register's bytes apart.
+	part := func(j, off int, base, step string) string {
+		if t.width < 64 || j == 0 {
+			return fmt.Sprintf("%d(%s)", off+j*t.width, base)
+		}
+		return fmt.Sprintf("%d(%s)(%s*1)", off, base, step)
+	}
+	for _, f := range []struct{ field, register string }{
+		{"x", "R8"}, {"dst", "R9"}, {"xRow", "BX"}, {"dyGroup", "R10"}, {"dstGroup", "R11"}, {"tiles", "R12"},
+	} {
+		t.p("MOVQ summedArgs_%s(DI), %s", f.field, f.register)
+	}
+	t.winogradSteps()
+
+	t.label("tile")
+	for i := range rows * n {
+		t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(i))
+	}
+	t.p("MOVQ R8, AX")
+	t.p("IMUL3Q $%d, BX, R15", rows)
+	t.p("ADDQ R15, R8")
+	t.p("MOVQ R8, R15")
+	t.p("MOVQ summedArgs_dy(DI), DX")
+	t.p("MOVQ summedArgs_runs(DI), CX")
+	t.label("run")
+	for lane := range 16 {
+		for j := range n {
+			t.p("VMOVUPS %s, %s", part(j, 64*lane, "DX", "R10"), gradient(j))
+		}
+		if lane%2 == 0 && lane/2 < rows { // the next tile's inputs
+			t.p("PREFETCHT0 %s", place("R15", lane/2))
+		}
+		for i := range rows {
+			x := gradient(n + i%2)
+			t.p("VBROADCASTSS %d%s, %s", 4*lane, place("AX", i), x)
+			for j := range n {
+				t.p("VFMADD231PS %s, %s, %s", gradient(j), x, acc(i, j))
+			}
+		}
+	}
+	t.p("ADDQ summedArgs_xRun(DI), AX")
+	t.p("ADDQ summedArgs_xRun(DI), R15")
+	t.p("ADDQ summedArgs_dyRun(DI), DX")
+	t.p("DECQ CX")
+	t.p("JNZ run")
+
+	t.p("CMPB summedArgs_accumulate(DI), $0")
+	t.p("JEQ store")
+	t.p("MOVQ R9, AX")
+	for i := range rows {
+		for j := range n {
+			t.p("VADDPS %s, %[2]s, %[2]s", part(j, 0, "AX", "R11"), acc(i, j))
+		}
+		t.p("ADDQ summedArgs_dstRow(DI), AX")
+	}
+	t.label("store")
+	for i := range rows {
+		for j := range n {
+			t.p("VMOVUPS %s, %s", acc(i, j), part(j, 0, "R9", "R11"))
+		}
+		t.p("ADDQ summedArgs_dstRow(DI), R9")
+	}
+	t.p("DECQ R12")
+	t.p("JNZ tile")
+	t.end()
+}
+
+// transpose takes 8 rows by 4 columns at a time: a register holds those of row i beside
+// those of row i+4, and each half is transposed. R8 to R11 address the rows 0, 4, 8 and 12 of
+// src, R12 and R13 one and three rows of dst.
+func (t *target) transpose() {
+	t.begin("", "transpose", "", "transposeArgs")
+	for _, f := range []struct{ field, register string }{{"src", "R8"}, {"srcRow", "BX"}, {"dst", "DX"}, {"dstRow", "R12"}, {"n", "CX"}} {
+		t.p("MOVQ transposeArgs_%s(DI), %s", f.field, f.register)
+	}
+	t.p("LEAQ (BX)(BX*2), SI")
+	t.p("LEAQ (R12)(R12*2), R13")
+	t.label("square")
+	for i := 8; i < 11; i++ {
+		t.p("LEAQ (R%d)(BX*4), R%d", i, i+1)
+	}
+	t.p("MOVQ DX, AX")
+	for column := range 4 {
+		for half := range 2 {
+			for i := range 4 {
+				t.p("VMOVUPS %d%s, X%d", 16*column, place(fmt.Sprintf("R%d", 8+2*half), i), i)
+				t.p("VINSERTF128 $1, %d%s, Y%[3]d, Y%[3]d", 16*column, place(fmt.Sprintf("R%d", 9+2*half), i), i)
+			}
+			t.p("VUNPCKLPS Y1, Y0, Y4")
+			t.p("VUNPCKHPS Y1, Y0, Y5")
+			t.p("VUNPCKLPS Y3, Y2, Y6")
+			t.p("VUNPCKHPS Y3, Y2, Y7")
+			for j, row := range []string{"", "(R12*1)", "(R12*2)", "(R13*1)"} {
+				t.p("VSHUFPS $%#x, Y%d, Y%d, Y%d", []int{0x44, 0xee}[j%2], 6+j/2, 4+j/2, j)
+				t.p("VMOVUPS Y%d, %d(AX)%s", j, 32*half, row)
+			}
+		}
+		t.p("LEAQ (AX)(R12*4), AX")
+	}
+	t.p("ADDQ transposeArgs_srcStep(DI), R8")
+	t.p("ADDQ transposeArgs_dstStep(DI), DX")
+	t.p("DECQ CX")
+	t.p("JNZ square")
+	t.end()
+}
+
+// winogradGradient writes A y Aᵀ, a register of the square at a time: the rows of A y by ones
+// and pairs that share their work, and from each the row of positions that R15 addresses.
+func (t *target) winogradGradient() {
+	t.begin("", "winogradGradient", "", "winogradGradientArgs")
+	t.p("MOVQ winogradGradientArgs_src(DI), DX")
+	t.p("MOVQ winogradGradientArgs_dst(DI), AX")
+	t.p("MOVQ winogradGradientArgs_position(DI), BX")
+	t.winogradSteps()
+	t.p("MOVQ $%d, CX", 1024/t.width)
+	two, four := t.factorRegister("two", 14), t.factorRegister("four", 15)
+	y := func(r, c int) string { return fmt.Sprintf("%d(DX)", 1024*(4*r+c)) }
+	even, odd, other := t.v(8), t.v(9), t.v(10)
+	// near and far set two neighbours of A y from its four values.
+	near := func(y func(int) string, first, second string) {
+		t.p("VMOVUPS %s, %s", y(0), even)
+		t.p("VADDPS %s, %[2]s, %[2]s", y(2), even)
+		t.p("VMOVUPS %s, %s", y(1), odd)
+		t.p("VADDPS %s, %[2]s, %[2]s", y(3), odd)
+		t.p("VADDPS %s, %s, %s", odd, even, first)
+		t.p("VSUBPS %s, %s, %s", odd, even, second)
+	}
+	far := func(y func(int) string, first, second string) {
+		t.p("VMOVUPS %s, %s", y(0), first)
+		t.p("VFMADD231PS %s, %s, %s", y(2), four, first)
+		t.p("VMOVUPS %s, %s", y(1), odd)
+		t.p("VFMADD231PS %s, %s, %s", y(3), four, odd)
+		t.p("VMOVAPS %s, %s", first, second)
+		t.p("VFMADD231PS %s, %s, %s", odd, two, first)
+		t.p("VFNMADD231PS %s, %s, %s", odd, two, second)
+	}
+	pairs := []func(func(int) string, string, string){near, far}
+	store := func(first int) {
+		row := func(c int) string { return t.v(first + c) }
+		t.p("VMOVUPS %s, %s", row(0), place("R15", 0))
+		for i, pair := range pairs {
+			pair(row, other, t.v(11))
+			t.p("VMOVUPS %s, %s", other, place("R15", 1+2*i))
+			t.p("VMOVUPS %s, %s", t.v(11), place("R15", 2+2*i))
+		}
+		t.p("VMOVUPS %s, %s", row(3), place("R15", 5))
+		t.p("LEAQ (R15)(SI*2), R15")
+	}
+	outer := func(r int) {
+		for c := range 4 {
+			t.p("VMOVUPS %s, %s", y(r, c), t.v(c))
+		}
+		store(0)
+	}
+
+	t.label("next")
+	t.p("MOVQ AX, R15")
+	outer(0)
+	for _, pair := range pairs {
+		for c := range 4 {
+			pair(func(r int) string { return y(r, c) }, t.v(c), t.v(4+c))
+		}
+		store(0)
+		store(4)
+	}
+	outer(3)
+	t.p("ADDQ $%d, AX", t.width)
+	t.p("ADDQ $%d, DX", t.width)
+	t.p("DECQ CX")
+	t.p("JNZ next")
+	t.end()
+}

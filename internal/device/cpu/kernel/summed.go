@@ -1,0 +1,170 @@
+package kernel
+
+import "fmt"
+
+// The gradient of a convolution's weights, summed over the examples, is a product of
+// matrices whose inner index runs over pixels and lanes alike. The gradient of the result is
+// transposed for it, so that a register holds 16 output channels of one example, which the
+// inputs multiply one by one: sums take a sixteenth of the room of [LaneProduct]'s, and need
+// no [SumLanes].
+
+// SummedGeometry lists what [NewSummedSpec] needs, in the terms of [ConvGeometry]: DY is the
+// gradient of its Dst. Cout must be at least 16.
+type SummedGeometry struct {
+	Cin, Cout             int
+	Taps                  []int32
+	Rows, Cols            int
+	XBase, XChan          int
+	XRow, XPix            int
+	DYBase, DYChan, DYRow int
+	// Winograd asks for transforms. The taps must be those of 3x3 pixels at stride 1.
+	Winograd bool
+}
+
+// SummedSpec describes one gradient of weights. It is made once by [NewSummedSpec] and then
+// read-only.
+type SummedSpec struct {
+	SummedGeometry
+	groups      int // of 16 output channels; the last one overlaps the one before
+	xLen, dyLen int // floats that x and dy must hold
+	winograd    *summedWinograd
+}
+
+// NewSummedSpec precomputes the offsets of a gradient and the buffer sizes it needs.
+func NewSummedSpec(g SummedGeometry) *SummedSpec {
+	low, high := extremes(g.Taps)
+	if g.Cout < Lanes || min(g.Cin, g.Rows, g.Cols) < 1 || min(g.XBase+low, g.XChan, g.XRow, g.XPix, g.DYBase, g.DYChan, g.DYRow) < 0 {
+		panic(fmt.Sprintf("kernel: no summed gradient of %+v", g))
+	}
+	s := &SummedSpec{SummedGeometry: g, groups: (g.Cout + Lanes - 1) / Lanes}
+	s.xLen = g.XBase + (g.Cin-1)*g.XChan + (g.Rows-1)*g.XRow + (g.Cols-1)*g.XPix + high + Lanes
+	s.dyLen = g.DYBase + (g.Cout-1)*g.DYChan + (g.Rows-1)*g.DYRow + g.Cols*Lanes
+	if g.Winograd {
+		s.winograd = newSummedWinograd(s)
+	}
+	return s
+}
+
+// square is the floats of 16 channels of a pixel.
+const square = Lanes * Lanes
+
+// summedPixels of a row are multiplied together: 16 KiB of two groups of output channels
+// stay in the first-level cache while the inputs pass.
+const summedPixels = 8
+
+// firstChannel is the first output channel of a group.
+func (s *SummedSpec) firstChannel(group int) int { return min(group*Lanes, s.Cout-Lanes) }
+
+// sumsLen is the floats of a group's sums, [input channel][tap][16], in whole squares.
+func (s *SummedSpec) sumsLen() int { return (s.Cin*len(s.Taps) + Lanes - 1) / Lanes * square }
+
+// ScratchLen is the length of the scratch of [SummedGradient].
+func (s *SummedSpec) ScratchLen() int {
+	if s.Winograd {
+		return s.winograd.scratchLen()
+	}
+	return (s.groups+1)*s.sumsLen() + s.groups*summedPixels*square
+}
+
+// Products is the number of multiply-adds of one example's products.
+func (s *SummedSpec) Products() int64 {
+	each := s.Rows * s.Cols * len(s.Taps)
+	if s.Winograd {
+		each = len(s.winograd.tiles) * winogradPositions
+	}
+	return int64(each) * int64(s.Cin) * int64(s.Cout)
+}
+
+// SummedGradient adds to dst[o][i][tap] the sum over all pixels and lanes of dy[o] times
+// x[i] at the tap. x and dy start at the beginning of their buffers, scratch is overwritten.
+// Each block of pixels, or of tiles, is one chain of fused multiply-adds from 0 in the order
+// of pixels and lanes; blocks are added in their order, and dst last.
+func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
+	checkLen("gradient of weights", len(dst), s.Cout*s.Cin*len(s.Taps))
+	checkLen("convolution input", len(x), s.xLen)
+	checkLen("gradient of a convolution", len(dy), s.dyLen)
+	checkLen("scratch", len(scratch), s.ScratchLen())
+	if s.Winograd {
+		s.winograd.gradient(dst, dy, x, scratch)
+		return
+	}
+	sums, rest := cut(scratch, s.groups*s.sumsLen())
+	rows, transposed := cut(rest, s.sumsLen())
+	for r := range s.Rows {
+		eachPart(s.Cols, summedPixels, func(c, n int) {
+			for g := range s.groups {
+				s.transpose(transposed[g*n*square:], dy, g, r*s.DYRow+c*Lanes, n)
+			}
+			for t, tap := range s.Taps {
+				summedArgs{
+					dst: &sums[t*Lanes], dstRow: 4 * len(s.Taps) * Lanes, dstGroup: 4 * s.sumsLen(), accumulate: r+c > 0,
+					x: &x[s.XBase+r*s.XRow+c*s.XPix+int(tap)], xRow: 4 * s.XChan, xRun: 4 * s.XPix,
+					dy: &transposed[0], dyRun: 4 * square, dyGroup: 4 * n * square, runs: n,
+				}.multiply(s.Cin, s.groups)
+			}
+		})
+	}
+	for g := range s.groups {
+		s.addGroup(dst, sums[g*s.sumsLen():], rows, g)
+	}
+}
+
+// cut parts a scratch after n floats.
+func cut(scratch []float32, n int) (first, rest []float32) { return scratch[:n], scratch[n:] }
+
+// transpose sets dst[pixel][lane][channel] to n adjacent pixels of a group of dy.
+func (s *SummedSpec) transpose(dst, dy []float32, group, pixel, n int) {
+	runTranspose(&transposeArgs{
+		dst: &dst[0], dstRow: 4 * Lanes, dstStep: 4 * square, n: n,
+		src: &dy[s.DYBase+s.firstChannel(group)*s.DYChan+pixel], srcRow: 4 * s.DYChan, srcStep: 4 * Lanes,
+	})
+}
+
+// addGroup adds a group's sums to its output channels of dst, by way of rows.
+func (s *SummedSpec) addGroup(dst, sums, rows []float32, group int) {
+	each, step := s.Cin*len(s.Taps), s.sumsLen()/Lanes
+	runTranspose(&transposeArgs{
+		dst: &rows[0], dstRow: 4 * step, dstStep: 4 * Lanes, n: step / Lanes,
+		src: &sums[0], srcRow: 4 * Lanes, srcStep: 4 * square,
+	})
+	first := s.firstChannel(group)
+	for o := group * Lanes; o < first+Lanes; o++ {
+		AddScaled(dst[o*each:][:each], 1, rows[(o-first)*step:][:each])
+	}
+}
+
+// transposeArgs are the arguments of the transposition of n squares of 16x16 floats. Steps
+// are in bytes.
+type transposeArgs struct {
+	dst, src         *float32
+	dstRow, srcRow   int
+	dstStep, srcStep int // between squares
+	n                int
+}
+
+// summedArgs are the arguments of
+//
+//	dst[row][group][16] (+)= Σ_run Σ_lane x[row][run][lane] · dy[group][run][lane][16].
+//
+// Steps are in bytes. The assembly computes several tiles of rows, one below another.
+type summedArgs struct {
+	dst, x, dy       *float32
+	dstRow, dstGroup int
+	xRow, xRun       int
+	dyRun, dyGroup   int
+	runs, tiles      int
+	accumulate       bool
+}
+
+// multiply keeps some groups in the first-level cache while all rows pass.
+func (a summedArgs) multiply(rows, groups int) {
+	tileRows, tileGroups := summedTile()
+	eachPart(groups, tileGroups, func(group, nGroups int) {
+		eachRun(rows, tileRows, func(row, nRows, tiles int) {
+			b := a
+			b.dst, b.tiles = offset(a.dst, (row*a.dstRow+group*a.dstGroup)/4), tiles
+			b.x, b.dy = offset(a.x, row*a.xRow/4), offset(a.dy, group*a.dyGroup/4)
+			runSummed(nRows, nGroups, &b)
+		})
+	})
+}
