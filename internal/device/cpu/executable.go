@@ -63,6 +63,7 @@ func alignedFloats(n int) []float32 {
 		return nil
 	}
 	s := make([]float32, n+lanes)
+	adviseHugePages(s)
 	skip := 0
 	for uintptr(unsafe.Pointer(&s[skip]))%64 != 0 {
 		skip++
