@@ -205,13 +205,7 @@ func runWinogradInput(cols int, a *winogradInArgs) {
 	case avx512:
 		winogradInputAVX512(winogradIn, cols, a)
 	case avx2:
-		second := *a
-		second.dst = upperHalf(a.dst)
-		for i, p := range a.row {
-			second.row[i] = upperHalf(p)
-		}
 		winogradInputAVX2(winogradIn, cols, a)
-		winogradInputAVX2(winogradIn, cols, &second)
 	default:
 		winogradInputPortable(cols, a)
 	}
@@ -226,13 +220,7 @@ func runWinogradOutput(cols int, accumulate bool, a *winogradOutArgs) {
 	case avx512:
 		winogradOutputAVX512(add, cols, a)
 	case avx2:
-		second := *a
-		second.src = upperHalf(a.src)
-		for i, p := range a.row {
-			second.row[i] = upperHalf(p)
-		}
 		winogradOutputAVX2(add, cols, a)
-		winogradOutputAVX2(add, cols, &second)
 	default:
 		winogradOutputPortable(cols, accumulate, a)
 	}

@@ -63,6 +63,48 @@ func (t *target) winogradInput(cols int) {
 	t.keep(winogradConstants)
 
 	t.label("channel")
+	t.eachHalf(append(registers(8, 6), "AX"), func(half int) {
+		for i := 3 * half; i < 3*half+3 && t == avx2; i++ {
+			t.p("MOVQ (winogradInArgs_rowStep+%d)(DI), DX", 8*i)
+			t.fetchRow(inputRow(i), cols)
+		}
+		t.inputTile(cols)
+	})
+	for i := range 6 {
+		t.p("ADDQ (winogradInArgs_rowStep+%d)(DI), %s", 8*i, inputRow(i))
+	}
+	t.p("ADDQ winogradInArgs_dstStep(DI), AX")
+	t.p("DECQ CX")
+	t.p("JNZ channel")
+	t.end()
+}
+
+// eachHalf writes a kernel's work for each register of a pixel, with pointers that address
+// that part. A line is then fetched once for both halves.
+func (t *target) eachHalf(pointers []string, work func(half int)) {
+	work(0)
+	if t.width == 64 {
+		return
+	}
+	for _, p := range pointers {
+		t.p("ADDQ $32, %s", p)
+	}
+	work(1)
+	for _, p := range pointers {
+		t.p("SUBQ $32, %s", p)
+	}
+}
+
+// fetchRow asks for the pixels of a row in a later channel; DX holds the step between channels.
+// The processor does not foresee runs that are so short and so far apart.
+func (t *target) fetchRow(row string, cols int) {
+	for j := range cols {
+		t.p("PREFETCHT0 %d(%s)(DX*2)", 64*j, row)
+	}
+}
+
+// inputTile transforms a register's part of the tile of one channel.
+func (t *target) inputTile(cols int) {
 	t.p("MOVQ AX, R15")
 	t.inputOuter(cols, 4, 2, 0)
 	t.inputPair(cols, func(u, w, free int, d func(int) string) (top, bottom, left int) {
@@ -82,13 +124,6 @@ func (t *target) winogradInput(cols int) {
 		return free, u, w
 	})
 	t.inputOuter(cols, 5, 3, 1)
-	for i := range 6 {
-		t.p("ADDQ (winogradInArgs_rowStep+%d)(DI), %s", 8*i, inputRow(i))
-	}
-	t.p("ADDQ winogradInArgs_dstStep(DI), AX")
-	t.p("DECQ CX")
-	t.p("JNZ channel")
-	t.end()
 }
 
 // inputOuter makes d_last - 5·d_middle + 4·d_first of each column, the first or
@@ -184,6 +219,18 @@ func (t *target) winogradOutput(cols int, add bool) {
 	t.keep(winogradConstants)
 
 	t.label("channel")
+	t.eachHalf(registers(8, 6), func(half int) { t.outputTile(cols, half, add) })
+	for i := range 6 {
+		t.p("ADDQ winogradOutArgs_srcStep(DI), R%d", 8+i)
+	}
+	t.p("ADDQ winogradOutArgs_biasStep(DI), R15")
+	t.p("DECQ CX")
+	t.p("JNZ channel")
+	t.end()
+}
+
+// outputTile transforms a register's part of the tile of one channel.
+func (t *target) outputTile(cols, half int, add bool) {
 	m := func(i, j int) string { return place(fmt.Sprintf("R%d", 8+i), j) }
 	even, odd := [6]int{0, 1, 2, 3, 4, 5}, [6]int{6, 7, 8, 9, 10, 11}
 	q := t.v(12)
@@ -197,8 +244,8 @@ func (t *target) winogradOutput(cols int, add bool) {
 		t.p("VADDPS %s, %[2]s, %[2]s", q, s0)
 		t.p("VFMADD231PS %s, %s, %s", t.factor("four"), q, p)
 	}
-	t.outputStore(even, 0, cols, add)
-	t.outputStore(odd, 2, cols, add)
+	t.outputStore(even, 0, cols, half, add)
+	t.outputStore(odd, 2, cols, half, add)
 	for j := range 6 {
 		s1, d := t.v(even[j]), t.v(odd[j])
 		t.p("VMOVUPS %s, %s", m(1, j), d)
@@ -210,30 +257,27 @@ func (t *target) winogradOutput(cols int, add bool) {
 		t.p("VFMADD231PS %s, %s, %s", t.factor("eight"), q, d)
 		t.p("VADDPS %s, %[2]s, %[2]s", m(5, j), d)
 	}
-	t.outputStore(even, 1, cols, add)
-	t.outputStore(odd, 3, cols, add)
-	for i := range 6 {
-		t.p("ADDQ winogradOutArgs_srcStep(DI), R%d", 8+i)
-	}
-	t.p("ADDQ winogradOutArgs_biasStep(DI), R15")
-	t.p("DECQ CX")
-	t.p("JNZ channel")
-	t.end()
+	t.outputStore(even, 1, cols, half, add)
+	t.outputStore(odd, 3, cols, half, add)
 }
 
 // outputStore multiplies a row of Aᵀm by A and finishes row k of the output.
-func (t *target) outputStore(row [6]int, k, cols int, add bool) {
+func (t *target) outputStore(row [6]int, k, cols, half int, add bool) {
 	r := func(i int) string { return t.v(row[i]) }
 	p, q, bias := t.v(12), t.v(13), t.v(14)
 	store := func(y string, j int) {
 		if add {
-			t.p("VADDPS %d(AX), %[2]s, %[2]s", 64*j, y)
+			t.p("VADDPS %d(AX), %[2]s, %[2]s", 64*j+32*half, y)
 		} else {
 			t.p("VADDPS %s, %[2]s, %[2]s", bias, y)
 		}
-		t.p("VMOVUPS %s, %d(AX)", y, 64*j)
+		t.p("VMOVUPS %s, %d(AX)", y, 64*j+32*half)
 	}
 	t.p("MOVQ (winogradOutArgs_row+%d)(DI), AX", 8*k)
+	if t == avx2 && half == 0 {
+		t.p("MOVQ (winogradOutArgs_rowStep+%d)(DI), DX", 8*k)
+		t.fetchRow("AX", cols)
+	}
 	if !add {
 		t.p("VBROADCASTSS (R15), %s", bias)
 	}
@@ -258,8 +302,10 @@ func (t *target) outputStore(row [6]int, k, cols int, add bool) {
 		t.p("VADDPS %s, %[2]s, %[2]s", r(5), r(1))
 		store(r(1), 3)
 	}
-	t.p("ADDQ (winogradOutArgs_rowStep+%d)(DI), AX", 8*k)
-	t.p("MOVQ AX, (winogradOutArgs_row+%d)(DI)", 8*k)
+	if (half+1)*t.width == 64 {
+		t.p("ADDQ (winogradOutArgs_rowStep+%d)(DI), AX", 8*k)
+		t.p("MOVQ AX, (winogradOutArgs_row+%d)(DI)", 8*k)
+	}
 }
 
 // winogradProduct writes the sums over input channels for o output channels of
