@@ -53,6 +53,8 @@ func strided(n, stride int) []int32 {
 // head returns the part of a value that belongs to one head of d channels.
 func (l *layout) head(s *stream, head, d int) []float32 { return l.interior(s)[head*d*l.plane:] }
 
+func attentionScale(d int) float32 { return float32(1 / math.Sqrt(float64(d))) }
+
 // probabilities computes P = softmax(qᵀk/√d) of one head.
 type probabilities struct {
 	q, k, p *layout
@@ -65,7 +67,7 @@ type probabilities struct {
 func (c *compiler) probabilities(q, k, p device.Value, heads int, keep bool) *probabilities {
 	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep}
 	r.d, r.t = r.q.C/heads, r.q.H*r.q.W
-	r.scale = float32(1 / math.Sqrt(float64(r.d)))
+	r.scale = attentionScale(r.d)
 	r.spec = scores(r.p, r.q, r.k, r.d)
 	return r
 }

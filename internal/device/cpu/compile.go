@@ -23,16 +23,17 @@ func (l steps) run(s *stream) {
 // compiler turns an op list into steps.
 type compiler struct {
 	arithmetic
-	list    *device.OpList
-	layouts []*layout // by value
-	spans   []device.Span
-	inputs  int // floats at the start of the arena that hold the inputs
-	arena   int // floats
-	scratch int // floats that the neediest op works in
-	store   weightStore
-	steps   steps
-	ops     []int // the op of each step
-	op      int   // that is being compiled
+	list      *device.OpList
+	layouts   []*layout // by value
+	spans     []device.Span
+	inputs    int // floats at the start of the arena that hold the inputs
+	arena     int // floats
+	scratch   int // floats that the neediest op works in
+	store     weightStore
+	byExample map[device.Value]kernel.Attention // see chooseAttentions
+	steps     steps
+	ops       []int // the op of each step
+	op        int   // that is being compiled
 	// winogradFLOPs has the operations of the products of each op that is
 	// computed by Winograd's algorithm, for one example.
 	winogradFLOPs map[int]int64
@@ -46,6 +47,7 @@ func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
 		n := newLayout(s, halos[v])
 		c.layouts = append(c.layouts, &n)
 	}
+	c.chooseAttentions()
 	if err := c.checkSizes(); err != nil {
 		return nil, err
 	}
@@ -154,8 +156,14 @@ func (c *compiler) step(op device.Op) step {
 	case *device.GroupNormBackward:
 		return c.groupNormBackward(o)
 	case *device.Attention:
+		if a, ok := c.byExample[o.P]; ok {
+			return c.exampleAttention(o, a)
+		}
 		return c.attention(o)
 	case *device.AttentionBackward:
+		if a, ok := c.byExample[o.P]; ok {
+			return c.exampleAttentionBackward(o, a)
+		}
 		return c.attentionBackward(o)
 	case *device.Embedding:
 		return c.embedding(o)

@@ -114,19 +114,19 @@ func cut(scratch []float32, n int) (first, rest []float32) { return scratch[:n],
 
 // transpose sets dst[pixel][lane][channel] to n adjacent pixels of a group of dy.
 func (s *SummedSpec) transpose(dst, dy []float32, group, pixel, n int) {
-	runTranspose(&transposeArgs{
+	transposeArgs{
 		dst: &dst[0], dstRow: 4 * Lanes, dstStep: 4 * square, n: n,
 		src: &dy[s.DYBase+s.firstChannel(group)*s.DYChan+pixel], srcRow: 4 * s.DYChan, srcStep: 4 * Lanes,
-	})
+	}.run()
 }
 
 // addGroup adds a group's sums to its output channels of dst, by way of rows.
 func (s *SummedSpec) addGroup(dst, sums, rows []float32, group int) {
 	each, step := s.Cin*len(s.Taps), s.sumsLen()/Lanes
-	runTranspose(&transposeArgs{
+	transposeArgs{
 		dst: &rows[0], dstRow: 4 * step, dstStep: 4 * Lanes, n: step / Lanes,
 		src: &sums[0], srcRow: 4 * Lanes, srcStep: 4 * square,
-	})
+	}.run()
 	first := s.firstChannel(group)
 	for o := group * Lanes; o < first+Lanes; o++ {
 		AddScaled(dst[o*each:][:each], 1, rows[(o-first)*step:][:each])
@@ -140,6 +140,13 @@ type transposeArgs struct {
 	dstRow, srcRow   int
 	dstStep, srcStep int // between squares
 	n                int
+}
+
+func (a transposeArgs) run() { runTranspose(&a) }
+
+// reversed undoes a.
+func (a transposeArgs) reversed() transposeArgs {
+	return transposeArgs{dst: a.src, src: a.dst, dstRow: a.srcRow, srcRow: a.dstRow, dstStep: a.srcStep, srcStep: a.dstStep, n: a.n}
 }
 
 // summedArgs are the arguments of

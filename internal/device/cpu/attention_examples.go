@@ -1,0 +1,85 @@
+package cpu
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
+
+// chooseAttentions notes, by their probabilities, the ops that [kernel.Attention] computes, and
+// lays their scores out for it. It keeps probabilities in an order of its own, so an op and the
+// backward one that reads them go together.
+func (c *compiler) chooseAttentions() {
+	c.byExample = map[device.Value]kernel.Attention{}
+	choose := func(p device.Value, heads int, values ...device.Value) bool {
+		q := c.layout(values[0])
+		if !kernel.AttentionPays(q.H*q.W, q.C/heads) ||
+			slices.ContainsFunc(values, func(v device.Value) bool { return v != device.NoValue && c.layout(v).halo != halo{} }) {
+			return false
+		}
+		c.byExample[p] = kernel.Attention{Pixels: q.H * q.W, Channels: q.C / heads, Scale: attentionScale(q.C / heads)}
+		return true
+	}
+	kept := map[device.Value]int{} // floats of a head
+	for _, op := range c.list.Ops {
+		switch o := op.(type) {
+		case *device.Attention:
+			choose(o.P, o.Heads, o.Q, o.K, o.V, o.Y)
+		case *device.AttentionBackward:
+			_, forward := c.byExample[o.P]
+			if o.Keep && !forward || o.AddQ || o.AddK || o.AddV || !choose(o.P, o.Heads, o.Q, o.K, o.V, o.DY, o.DQ, o.DK, o.DV) {
+				delete(c.byExample, o.P)
+				continue
+			}
+			*c.layout(o.DP) = layout{}
+			if o.Keep {
+				kept[o.P] = c.byExample[o.P].ProbabilitiesLen()
+			}
+		}
+	}
+	for p := range c.byExample {
+		*c.layout(p) = layout{plane: kept[p], size: c.layout(p).C * kept[p]}
+	}
+}
+
+// headView is a head's channels of a value, without data if that is absent.
+func (c *compiler) headView(v device.Value, a kernel.Attention) func(s *stream, head int) kernel.View {
+	if v == device.NoValue {
+		return func(*stream, int) kernel.View { return kernel.View{} }
+	}
+	l := c.layout(v)
+	return func(s *stream, head int) kernel.View { return l.slice(s, head*a.Channels) }
+}
+
+// keptView is a head's probabilities, nil unless they are kept.
+func (c *compiler) keptView(p device.Value) func(s *stream, head int) []float32 {
+	l := c.layout(p)
+	return func(s *stream, head int) []float32 {
+		if l.size == 0 {
+			return nil
+		}
+		return l.buffer(s)[head*l.plane:][:l.plane]
+	}
+}
+
+func (c *compiler) exampleAttention(o *device.Attention, a kernel.Attention) step {
+	y, q, k, v, kept := c.headView(o.Y, a), c.headView(o.Q, a), c.headView(o.K, a), c.headView(o.V, a), c.keptView(o.P)
+	c.scratch = max(c.scratch, a.ScratchLen(false))
+	return func(s *stream) {
+		for h := range o.Heads {
+			a.Forward(y(s, h), q(s, h), k(s, h), v(s, h), kept(s, h), s.scratch)
+		}
+	}
+}
+
+func (c *compiler) exampleAttentionBackward(o *device.AttentionBackward, a kernel.Attention) step {
+	dq, dk, dv, dy := c.headView(o.DQ, a), c.headView(o.DK, a), c.headView(o.DV, a), c.headView(o.DY, a)
+	q, k, v, kept := c.headView(o.Q, a), c.headView(o.K, a), c.headView(o.V, a), c.keptView(o.P)
+	c.scratch = max(c.scratch, a.ScratchLen(true))
+	return func(s *stream) {
+		for h := range o.Heads {
+			a.Backward(dq(s, h), dk(s, h), dv(s, h), dy(s, h), q(s, h), k(s, h), v(s, h), kept(s, h), s.scratch)
+		}
+	}
+}
