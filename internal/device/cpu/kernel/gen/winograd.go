@@ -63,13 +63,7 @@ func (t *target) winogradInput(cols int) {
 	t.keep(winogradConstants)
 
 	t.label("channel")
-	t.eachHalf(append(registers(8, 6), "AX"), func(half int) {
-		for i := 3 * half; i < 3*half+3 && t == avx2; i++ {
-			t.p("MOVQ (winogradInArgs_rowStep+%d)(DI), DX", 8*i)
-			t.fetchRow(inputRow(i), cols)
-		}
-		t.inputTile(cols)
-	})
+	t.eachHalf(append(registers(8, 6), "AX"), func(half int) { t.inputTile(cols, half) })
 	for i := range 6 {
 		t.p("ADDQ (winogradInArgs_rowStep+%d)(DI), %s", 8*i, inputRow(i))
 	}
@@ -99,14 +93,21 @@ func (t *target) eachHalf(pointers []string, work func(half int)) {
 // The processor does not foresee runs that are so short and so far apart.
 func (t *target) fetchRow(row string, cols int) {
 	for j := range cols {
-		t.p("PREFETCHT0 %d(%s)(DX*2)", 64*j, row)
+		t.p("PREFETCHT1 %d(%s)(DX*4)", 64*j, row)
 	}
 }
 
 // inputTile transforms a register's part of the tile of one channel.
-func (t *target) inputTile(cols int) {
+func (t *target) inputTile(cols, half int) {
+	fetch := func(i int) { // a row at a time, or the processor would drop requests
+		if t == avx2 {
+			t.p("MOVQ (winogradInArgs_rowStep+%d)(DI), DX", 8*(3*half+i))
+			t.fetchRow(inputRow(3*half+i), cols)
+		}
+	}
 	t.p("MOVQ AX, R15")
 	t.inputOuter(cols, 4, 2, 0)
+	fetch(0)
 	t.inputPair(cols, func(u, w, free int, d func(int) string) (top, bottom, left int) {
 		four := t.factorRegister("four", 12)
 		t.p("VFNMADD231PS %s, %s, %s", d(2), four, t.v(u))
@@ -115,6 +116,7 @@ func (t *target) inputTile(cols int) {
 		t.p("VSUBPS %s, %s, %[1]s", t.v(w), t.v(u))
 		return free, w, u
 	})
+	fetch(1)
 	t.inputPair(cols, func(u, w, free int, d func(int) string) (top, bottom, left int) {
 		t.p("VSUBPS %s, %[2]s, %[2]s", d(2), t.v(u))
 		t.p("VSUBPS %s, %[2]s, %[2]s", d(1), t.v(w))
@@ -123,6 +125,7 @@ func (t *target) inputTile(cols int) {
 		t.p("VFNMADD231PS %s, %s, %s", t.factor("two"), t.v(w), t.v(u))
 		return free, u, w
 	})
+	fetch(2)
 	t.inputOuter(cols, 5, 3, 1)
 }
 
