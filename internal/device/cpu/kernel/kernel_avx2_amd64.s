@@ -212,6 +212,21 @@ started:
 	LEAQ (AX)(R10*4), R10
 	ADDQ $12, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	PREFETCHT1 768(R10)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -302,26 +317,34 @@ store:
 	ADDQ $12, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y1, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y2, (R10)
+	PREFETCHT1 768(R10)
 	ADDQ CX, R10
 	VMOVUPS Y3, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y4, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y5, (R10)
+	PREFETCHT1 768(R10)
 	ADDQ CX, R10
 	VMOVUPS Y6, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y7, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y8, (R10)
+	PREFETCHT1 768(R10)
 	ADDQ CX, R10
 	VMOVUPS Y9, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y10, (R9)
 	VMOVUPS Y11, (R10)
+	PREFETCHT1 768(R10)
 	DECQ convArgs_left(DI)
 	JNZ block
 	MOVQ convArgs_wGroup(DI), AX
@@ -330,6 +353,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -405,6 +430,20 @@ started:
 	LEAQ (AX)(R9*4), R9
 	ADDQ $8, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -478,18 +517,22 @@ store:
 	ADDQ $8, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y1, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y2, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y3, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y4, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y5, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y6, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y7, (R9)
 	DECQ convArgs_left(DI)
 	JNZ block
@@ -499,6 +542,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -555,6 +600,20 @@ started:
 	LEAQ (AX)(R8*4), R8
 	ADDQ $4, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -611,12 +670,16 @@ store:
 	ADDQ $4, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y1, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y2, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y3, (R8)
+	PREFETCHT1 768(R8)
 	DECQ convArgs_left(DI)
 	JNZ block
 	MOVQ convArgs_wGroup(DI), AX
@@ -625,6 +688,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -706,6 +771,21 @@ started:
 	LEAQ (AX)(R11*4), R11
 	ADDQ $16, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	PREFETCHT1 768(R10)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -783,16 +863,20 @@ store:
 	ADDQ $16, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y1, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y2, (R10)
+	PREFETCHT1 768(R10)
 	ADDQ CX, R10
 	VMOVUPS Y3, (R11)
 	ADDQ CX, R11
 	VMOVUPS Y4, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y5, (R9)
 	VMOVUPS Y6, (R10)
+	PREFETCHT1 768(R10)
 	VMOVUPS Y7, (R11)
 	DECQ convArgs_left(DI)
 	JNZ block
@@ -802,6 +886,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -861,6 +947,20 @@ started:
 	LEAQ (AX)(R9*4), R9
 	ADDQ $8, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -916,10 +1016,12 @@ store:
 	ADDQ $8, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y1, (R9)
 	ADDQ CX, R9
 	VMOVUPS Y2, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y3, (R9)
 	DECQ convArgs_left(DI)
 	JNZ block
@@ -929,6 +1031,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -977,6 +1081,20 @@ started:
 	LEAQ (AX)(R8*4), R8
 	ADDQ $4, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -1021,8 +1139,10 @@ store:
 	ADDQ $4, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	ADDQ CX, R8
 	VMOVUPS Y1, (R8)
+	PREFETCHT1 768(R8)
 	DECQ convArgs_left(DI)
 	JNZ block
 	MOVQ convArgs_wGroup(DI), AX
@@ -1031,6 +1151,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -1124,6 +1246,23 @@ started:
 	LEAQ (AX)(R15*4), R15
 	ADDQ $32, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	PREFETCHT1 768(R10)(AX*4)
+	PREFETCHT1 768(R12)(AX*4)
+	PREFETCHT1 768(R14)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -1194,12 +1333,16 @@ store:
 	ADDQ $32, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y1, (R9)
 	VMOVUPS Y2, (R10)
+	PREFETCHT1 768(R10)
 	VMOVUPS Y3, (R11)
 	VMOVUPS Y4, (R12)
+	PREFETCHT1 768(R12)
 	VMOVUPS Y5, (R13)
 	VMOVUPS Y6, (R14)
+	PREFETCHT1 768(R14)
 	VMOVUPS Y7, (R15)
 	DECQ convArgs_left(DI)
 	JNZ block
@@ -1209,6 +1352,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -1274,6 +1419,21 @@ started:
 	LEAQ (AX)(R11*4), R11
 	ADDQ $16, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	PREFETCHT1 768(R10)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -1324,8 +1484,10 @@ store:
 	ADDQ $16, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y1, (R9)
 	VMOVUPS Y2, (R10)
+	PREFETCHT1 768(R10)
 	VMOVUPS Y3, (R11)
 	DECQ convArgs_left(DI)
 	JNZ block
@@ -1335,6 +1497,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -1386,6 +1550,20 @@ started:
 	LEAQ (AX)(R9*4), R9
 	ADDQ $8, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -1426,6 +1604,7 @@ store:
 	ADDQ $8, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	VMOVUPS Y1, (R9)
 	DECQ convArgs_left(DI)
 	JNZ block
@@ -1435,6 +1614,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER
@@ -1479,6 +1660,20 @@ started:
 	LEAQ (AX)(R8*4), R8
 	ADDQ $4, BX
 	MOVQ BX, convArgs_xNext(DI)
+	MOVQ convArgs_fetchLen(DI), CX
+	TESTQ CX, CX
+	JZ fetched
+	MOVQ convArgs_k(DI), DX
+	MOVQ convArgs_fetch(DI), BX
+
+fetch:
+	MOVLQSX (DX)(BX*4), AX
+	PREFETCHT1 768(R8)(AX*4)
+	INCQ BX
+	DECQ CX
+	JNZ fetch
+
+fetched:
 	MOVQ convArgs_k(DI), BX
 	MOVQ convArgs_kLen(DI), CX
 	MOVQ convArgs_w(DI), DX
@@ -1514,6 +1709,7 @@ store:
 	ADDQ $4, BX
 	MOVQ BX, convArgs_dstNext(DI)
 	VMOVUPS Y0, (R8)
+	PREFETCHT1 768(R8)
 	DECQ convArgs_left(DI)
 	JNZ block
 	MOVQ convArgs_wGroup(DI), AX
@@ -1522,6 +1718,8 @@ store:
 	ADDQ AX, convArgs_dst(DI)
 	MOVQ convArgs_biasGroup(DI), AX
 	ADDQ AX, convArgs_bias(DI)
+	MOVQ convArgs_fetchLen(DI), AX
+	ADDQ AX, convArgs_fetch(DI)
 	DECQ convArgs_groups(DI)
 	JNZ group
 	VZEROUPPER

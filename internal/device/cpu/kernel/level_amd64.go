@@ -45,6 +45,7 @@ type convArgs struct {
 	dstChan, wStep              int    // bytes
 	dstGroup, wGroup, biasGroup int    // bytes
 	start                       int    // of the sums: 0 zero, 1 bias, 2 dst
+	fetch, fetchLen             int    // a group's share of k, whose inputs AVX2 fetches ahead
 	xNext, dstNext              *int32 //lint:ignore U1000 the assembly's own
 	left                        int    //lint:ignore U1000 the assembly's own
 }
@@ -91,6 +92,8 @@ func (t *convTile) assembly(size, tiles, part, o int) {
 			dstChan: 4 * t.dstChan, wStep: 4 * size,
 			dstGroup: 4 * size * t.dstChan, wGroup: 4 * size * t.kAll,
 		}
+		a.fetchLen = len(t.k) / (tiles * size / part)
+		a.fetch = o / part * tiles * a.fetchLen
 		if t.bias != nil {
 			a.bias, a.biasGroup, a.start = &t.bias[o], 4*size, 1
 		}

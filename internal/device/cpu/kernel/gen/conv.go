@@ -30,6 +30,9 @@ func (t *target) conv(o, n int) {
 	t.addresses("AX", "BX", place)
 	t.p("ADDQ $%d, BX", 4*n)
 	t.p("MOVQ BX, convArgs_xNext(DI)")
+	if t == avx2 {
+		t.fetchInputs(place)
+	}
 	t.p("MOVQ convArgs_k(DI), BX")
 	t.p("MOVQ convArgs_kLen(DI), CX")
 	t.p("MOVQ convArgs_w(DI), DX")
@@ -48,8 +51,6 @@ func (t *target) conv(o, n int) {
 		}
 		if t.regs == 32 {
 			// Those of the next block come from afar, each channel's from another page.
-			// On AVX2 the fetches double the speed of 4 output channels, but take up to a
-			// tenth from many, which are computed by the same kernel there.
 			for _, r := range place {
 				t.p("PREFETCHT0 %d(%s)(AX*4)", t.width*n, r)
 			}
@@ -82,6 +83,9 @@ func (t *target) conv(o, n int) {
 	for i := range o {
 		for p, r := range place {
 			t.p("VMOVUPS %s, (%s)", acc(i, p), r)
+			if t == avx2 && p%2 == 0 {
+				t.p("PREFETCHT1 %d(%s)", convAhead, r)
+			}
 			if i < o-1 {
 				t.p("ADDQ CX, %s", r)
 			}
@@ -94,9 +98,35 @@ func (t *target) conv(o, n int) {
 		t.p("MOVQ convArgs_%sGroup(DI), AX", f)
 		t.p("ADDQ AX, convArgs_%s(DI)", f)
 	}
+	if t == avx2 {
+		t.p("MOVQ convArgs_fetchLen(DI), AX")
+		t.p("ADDQ AX, convArgs_fetch(DI)")
+	}
 	t.p("DECQ convArgs_groups(DI)")
 	t.p("JNZ group")
 	t.end()
+}
+
+// convAhead is how far ahead of its places a convolution asks for lines, in bytes.
+const convAhead = 12 * 64
+
+// fetchInputs asks for a group's share of the inputs of later places. They come from afar, each
+// channel's from another page, and asking for all in every group would take a tenth of its time.
+func (t *target) fetchInputs(place []string) {
+	t.p("MOVQ convArgs_fetchLen(DI), CX")
+	t.p("TESTQ CX, CX")
+	t.p("JZ fetched")
+	t.p("MOVQ convArgs_k(DI), DX")
+	t.p("MOVQ convArgs_fetch(DI), BX")
+	t.label("fetch")
+	t.p("MOVLQSX (DX)(BX*4), AX")
+	for p := 0; p < len(place); p += 2 {
+		t.p("PREFETCHT1 %d(%s)(AX*4)", convAhead, place[p])
+	}
+	t.p("INCQ BX")
+	t.p("DECQ CX")
+	t.p("JNZ fetch")
+	t.label("fetched")
 }
 
 // startSums sets the sums to dst, to the bias or to zero.
