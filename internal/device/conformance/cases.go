@@ -121,6 +121,7 @@ func convolutions() (cases []Case) {
 	add(device.Shape{C: 20, H: 3, W: 3}, 16, 3, 3, device.Pad(0), false) // one pixel is left
 	add(device.Shape{C: 20, H: 4, W: 3}, 16, 3, 3, device.Pad(0), false)
 	add(device.Shape{C: 16, H: 5, W: 4}, 20, 3, 3, device.Conv{Stride: 1, Left: 2, Bottom: 2, Right: 1}, false)
+	add(device.Shape{C: 16, H: 9, W: 11}, 16, 3, 3, device.Conv{Stride: 1, Left: 2, Bottom: 2, Right: 1}, true)
 	// wide enough for a GPU's widest tiles and for runs of a tap's channels
 	add(device.Shape{C: 64, H: 3, W: 4}, 136, 3, 3, device.Pad(1), false)
 	add(device.Shape{C: 128, H: 2, W: 3}, 72, 3, 3, device.Pad(1), true)

@@ -143,7 +143,12 @@ func convolutionRate() float64 {
 
 func readyStream(tb testing.TB, l *device.OpList) *stream {
 	tb.Helper()
-	e, err := New().Compile(l)
+	return readyStreamOn(tb, New(), l)
+}
+
+func readyStreamOn(tb testing.TB, dev device.Device, l *device.OpList) *stream {
+	tb.Helper()
+	e, err := dev.Compile(l)
 	if err != nil {
 		tb.Fatal(err)
 	}

@@ -34,13 +34,14 @@ type compiler struct {
 	steps     steps
 	ops       []int // the op of each step
 	op        int   // that is being compiled
+	taken     int   // the last op that was compiled with the one before it
 	// winogradFLOPs has the operations of the products of each op that is
 	// computed by Winograd's algorithm, for one example.
 	winogradFLOPs map[int]int64
 }
 
 func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
-	c := &compiler{arithmetic: a, list: l, spans: l.Spans(), winogradFLOPs: map[int]int64{}}
+	c := &compiler{arithmetic: a, list: l, spans: l.Spans(), taken: -1, winogradFLOPs: map[int]int64{}}
 	c.store.params = l.Params()
 	halos := halos(l)
 	for v, s := range l.Shapes {
@@ -118,11 +119,24 @@ func (c *compiler) place() {
 
 func (c *compiler) layout(v device.Value) *layout { return c.layouts[v] }
 
-// compile appends the steps of op i. A value born here lies on memory that held
-// another, so its halo is cleared.
+// compile appends the steps of op i.
 func (c *compiler) compile(i int, op device.Op) error {
+	if i == c.taken {
+		return nil
+	}
 	c.op = i
-	for _, v := range op.Writes() {
+	c.clearHalos(i)
+	s := c.step(op)
+	if s == nil {
+		return fmt.Errorf("cpu: no kernel for the op %T", op)
+	}
+	c.add(s)
+	return nil
+}
+
+// clearHalos: a value born in op i lies on memory that held another.
+func (c *compiler) clearHalos(i int) {
+	for _, v := range c.list.Ops[i].Writes() {
 		if v == device.NoValue || c.spans[v].First != i {
 			continue
 		}
@@ -130,12 +144,6 @@ func (c *compiler) compile(i int, op device.Op) error {
 			c.add(l.clearHalo)
 		}
 	}
-	s := c.step(op)
-	if s == nil {
-		return fmt.Errorf("cpu: no kernel for the op %T", op)
-	}
-	c.add(s)
-	return nil
 }
 
 // add appends a step of the op that is being compiled.

@@ -97,9 +97,8 @@ func inputTaps(x *layout, k [2]int, c device.Conv) (taps []int32, base int) {
 
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
-	if winogradPays(x.C, y.C, y.Shape, o.Kernel, o.Conv) {
-		base := x.pixel(-o.Conv.Top, -o.Conv.Left)
-		return c.transformed(y, x, base, packing{param: o.W, cout: y.C, cin: x.C, winograd: true}, c.raw(o.Bias), o.Accumulate)
+	if c.byTransforms(o) {
+		return c.transformedConvolution(o)
 	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	spec := kernel.NewConvSpec(kernel.ConvGeometry{
@@ -132,7 +131,8 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	if min(dy.H, dy.W) > 1 && winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) {
 		base := dy.pixel(o.Conv.Top-2, o.Conv.Left-2)
 		w := packing{param: o.W, cout: dx.C, cin: dy.C, winograd: true, transposed: true, flipped: true}
-		return c.transformed(dx, dy, base, w, weights{}, o.Accumulate)
+		of := c.transformed(c.op, dx, dy, base, w, weights{}, o.Accumulate)
+		return func(s *stream) { kernel.Winograd(dy.buffer(s), s.scratch, of(s)) }
 	}
 	type part struct {
 		spec *kernel.ConvSpec
@@ -171,27 +171,6 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 		for _, p := range parts {
 			kernel.Conv(dx.buffer(s), dy.buffer(s), p.w.of(s), nil, p.spec, add)
 		}
-	}
-}
-
-// winogradPays: of the convolutions that package kernel has transforms for,
-// those that they make faster. out is the plane that is written.
-func winogradPays(cin, cout int, out device.Shape, k [2]int, c device.Conv) bool {
-	return k == [2]int{3, 3} && c.Stride == 1 && kernel.WinogradPays(cin, cout, out.H, out.W)
-}
-
-// transformed writes or adds to y the convolution of x by transforms. base is the
-// offset of the first tap of pixel (0, 0) in the buffer of x.
-func (c *compiler) transformed(y, x *layout, base int, p packing, bias weights, add bool) step {
-	spec := kernel.NewWinogradSpec(kernel.WinogradGeometry{
-		Cin: x.C, Cout: y.C, Rows: y.H, Cols: y.W, XBase: base, XChan: x.plane, XRow: x.row,
-		DstBase: y.base, DstChan: y.plane, DstRow: y.row,
-	})
-	c.scratch = max(c.scratch, spec.ScratchLen())
-	c.winogradFLOPs[c.op] = 2 * spec.Products()
-	w := c.pack(p)
-	return func(s *stream) {
-		kernel.Winograd(y.buffer(s), x.buffer(s), w.of(s), bias.of(s), s.scratch, spec, add)
 	}
 }
 

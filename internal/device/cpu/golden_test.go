@@ -13,7 +13,7 @@ import (
 // TestGoldenBits holds every implementation of the kernels, on every machine,
 // to the bits of two nets: one with per-example gradients of adapters, one with
 // the summed gradient of every weight, both with direct and with Winograd's
-// convolutions.
+// convolutions. The kinds of float32 differ in the summed gradient alone.
 func TestGoldenBits(t *testing.T) {
 	before := kernel.Level()
 	defer func() {
@@ -32,19 +32,24 @@ func TestGoldenBits(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, c := range []struct {
-			name              string
+			name, kind        string
 			list              *device.OpList
 			gradient, outputs uint64
 		}{
-			{"per-example", netList(t, device.PerExample), 0xa4ad8ffb77968978, 0xf81fc2977a9e02be},
-			{"summed", l, 0x91a28fee60bb1f2b, 0xbc881125b1fc827a},
+			{"per-example", "cpu-f32-3", netList(t, device.PerExample), 0xa4ad8ffb77968978, 0xf81fc2977a9e02be},
+			{"summed", "cpu-f32-3", l, 0x36eb93611aa4a050, 0xbc881125b1fc827a},
+			{"summed", "cpu-f32-2", l, 0x91a28fee60bb1f2b, 0xbc881125b1fc827a},
 		} {
-			s := readyStream(t, c.list) // packs the weights
+			dev, err := OfKind(c.kind)
+			if err != nil {
+				t.Fatal(err)
+			}
+			s := readyStreamOn(t, dev, c.list) // packs the weights
 			if err := s.Run(); err != nil {
 				t.Fatal(err)
 			}
 			if got := bitsHash(s.gradient); got != c.gradient {
-				t.Errorf("%s: the %s gradient has bits %#x, want %#x", level, c.name, got, c.gradient)
+				t.Errorf("%s, %s: the %s gradient has bits %#x, want %#x", level, c.kind, c.name, got, c.gradient)
 			}
 			y := make([]float32, lanes*4*14*14)
 			for lane := range lanes {

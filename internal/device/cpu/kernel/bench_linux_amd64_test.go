@@ -194,7 +194,7 @@ func BenchmarkWinograd(b *testing.B) {
 				packed, scratch := make([]float32, WinogradPackedLen(c.cout, c.cin)), aligned(s.ScratchLen())
 				PackWinograd(packed, w, c.cout, c.cin, false, false)
 				benchFLOP(b, 2*Lanes*float64(c.cout*c.cin*9*c.rows*c.cols), func() {
-					Winograd(dst.data, x.data, packed, nil, scratch, s, false)
+					Winograd(x.data, scratch, WinogradOf{dst.data, packed, nil, s, false})
 				})
 			})
 		})

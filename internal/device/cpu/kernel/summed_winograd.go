@@ -13,7 +13,7 @@ type summedWinograd struct {
 }
 
 // summedTiles are transformed and multiplied together.
-var summedTiles = 4
+const summedTiles = 4
 
 func newSummedWinograd(s *SummedSpec) *summedWinograd {
 	w := &summedWinograd{SummedSpec: s, tiles: winogradTiles(s.Rows, s.Cols, s.XBase, s.XRow, 0, s.DYRow)}

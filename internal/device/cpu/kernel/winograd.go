@@ -1,6 +1,9 @@
 package kernel
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // A 3x3 convolution of stride 1 by F(4x4, 3x3) of Winograd's minimal filtering
 // (Lavin, Gray 2015, arXiv 1509.09308, section 4.3): with d a tile of 6x6 input
@@ -83,7 +86,11 @@ func (s *WinogradSpec) ScratchLen() int {
 
 // Products is the number of multiply-adds of one example's products.
 func (s *WinogradSpec) Products() int64 {
-	return int64(len(s.tiles)) * winogradPositions * int64(s.Cin) * int64(s.Cout)
+	n := 0
+	for block := range slices.Chunk(s.tiles, winogradBlock) {
+		n += len(block) * positionsOf(block)
+	}
+	return int64(n) * int64(s.Cin) * int64(s.Cout)
 }
 
 // WinogradPays reports whether a 3x3 convolution of stride 1 is faster by
@@ -99,38 +106,70 @@ func WinogradPays(cin, cout, rows, cols int) bool {
 // WinogradPackedLen is the length of weights packed by [PackWinograd].
 func WinogradPackedLen(cout, cin int) int { return winogradPositions * PackedLen(cout, cin, 1) }
 
-// Winograd computes what [Conv] does, by transforms: x, dst, bias and
-// accumulate are as there, w comes from [PackWinograd] and scratch is
-// overwritten. Each sum over input channels is one chain of fused multiply-adds
-// from 0, the bias or dst is added last, and the transforms have the order of
-// winogradInput and winogradOutput.
-func Winograd(dst, x, w, bias, scratch []float32, s *WinogradSpec, accumulate bool) {
-	if s.Cout == 0 || len(s.tiles) == 0 {
-		return
+// WinogradOf is one result of [Winograd]. Dst, Bias and Accumulate are as for [Conv], W comes
+// from [PackWinograd].
+type WinogradOf struct {
+	Dst, W, Bias []float32
+	Spec         *WinogradSpec
+	Accumulate   bool
+}
+
+// Winograd computes what [Conv] does, by transforms, for specs that differ only in what concerns
+// their results: x is transformed once, and scratch is overwritten. Each sum over input channels
+// is one chain of fused multiply-adds from 0, the bias or Dst is added last, and the transforms
+// have the order of winogradInput and winogradOutput.
+func Winograd(x, scratch []float32, all ...WinogradOf) {
+	first := all[0].Spec
+	for _, c := range all {
+		c.check(first, len(x), len(scratch))
 	}
-	checkLen("convolution input", len(x), s.xLen)
-	checkLen("convolution output", len(dst), s.dstLen)
-	checkLen("packed weights", len(w), WinogradPackedLen(s.Cout, s.Cin))
-	checkLen("scratch", len(scratch), s.ScratchLen())
-	if bias != nil {
-		checkLen("bias", len(bias), s.Cout)
-		if accumulate {
+	in, rest := cut(scratch, winogradPositions*first.inStep())
+	for from := 0; from < len(first.tiles); from += winogradBlock {
+		to := min(from+winogradBlock, len(first.tiles))
+		for i, t := range first.tiles[from:to] {
+			a := winogradInArgs{dst: &in[i*Lanes], dstStep: 4 * winogradBlock * Lanes, position: 4 * first.inStep(), n: first.Cin}
+			a.transform(x, t, first.XChan, first.XRow)
+		}
+		for _, c := range all {
+			s := c.Spec
+			out, spare := cut(rest, winogradPositions*s.outStep())
+			s.products(out, in, c.W, s.tiles[from:to])
+			for i, t := range s.tiles[from:to] {
+				s.output(c.Dst, out[i*Lanes:], c.Bias, spare, t, c.Accumulate)
+			}
+		}
+	}
+}
+
+func (c WinogradOf) check(first *WinogradSpec, x, scratch int) {
+	s := c.Spec
+	if s.Cout < 1 || s.input() != first.input() {
+		panic(fmt.Sprintf("kernel: no convolution %+v beside %+v", s.WinogradGeometry, first.WinogradGeometry))
+	}
+	checkLen("convolution input", x, s.xLen)
+	checkLen("convolution output", len(c.Dst), s.dstLen)
+	checkLen("packed weights", len(c.W), WinogradPackedLen(s.Cout, s.Cin))
+	checkLen("scratch", scratch, s.ScratchLen())
+	if c.Bias != nil {
+		checkLen("bias", len(c.Bias), s.Cout)
+		if c.Accumulate {
 			panic("kernel: a convolution starts from its bias or from dst, not from both")
 		}
 	}
-	in, rest := scratch[:winogradPositions*s.inStep()], scratch[winogradPositions*s.inStep():]
-	out, spare := rest[:winogradPositions*s.outStep()], rest[winogradPositions*s.outStep():]
-	for first := 0; first < len(s.tiles); first += winogradBlock {
-		tiles := s.tiles[first:min(first+winogradBlock, len(s.tiles))]
-		for i, t := range tiles {
-			a := winogradInArgs{dst: &in[i*Lanes], dstStep: 4 * winogradBlock * Lanes, position: 4 * s.inStep(), n: s.Cin}
-			a.transform(x, t, s.XChan, s.XRow)
-		}
-		s.products(out, in, w, len(tiles))
-		for i, t := range tiles {
-			s.output(dst, out[i*Lanes:], bias, spare, t, accumulate)
-		}
+}
+
+// input is what decides the transforms of x.
+func (g WinogradGeometry) input() [6]int {
+	return [...]int{g.Cin, g.Rows, g.Cols, g.XBase, g.XChan, g.XRow}
+}
+
+// positionsOf is how many positions the results of a block of tiles depend on. The last row of
+// positions goes into a tile's last row of pixels alone, which the lowest tiles may lack.
+func positionsOf(block []tile) int {
+	if block[0].rows < winogradOut {
+		return winogradPositions - winogradIn
 	}
+	return winogradPositions
 }
 
 // winogradProductArgs are the arguments of the products of n tiles with the
@@ -154,8 +193,8 @@ func winogradCall() int {
 }
 
 // products sums over the input channels at every position.
-func (s *WinogradSpec) products(out, in, w []float32, tiles int) {
-	o := 0
+func (s *WinogradSpec) products(out, in, w []float32, block []tile) {
+	o, tiles, positions := 0, len(block), positionsOf(block)
 	for _, size := range [...]int{8, 4, 2, 1} { // as in eachTile
 		groups := (s.Cout - o) / size
 		if groups == 0 {
@@ -167,8 +206,8 @@ func (s *WinogradSpec) products(out, in, w []float32, tiles int) {
 			xPosition: 4 * s.inStep(), dstPosition: 4 * s.outStep(), wPosition: 4 * s.Cout * s.Cin,
 		}
 		each := max(1, winogradCall()/(s.Cin*groups*size*tiles))
-		for p := 0; p < winogradPositions; p += each {
-			a.positions = min(each, winogradPositions-p)
+		for p := 0; p < positions; p += each {
+			a.positions = min(each, positions-p)
 			a.x, a.w = &in[p*s.inStep()], &w[p*s.Cout*s.Cin+o*s.Cin]
 			a.dst = &out[p*s.outStep()+o*winogradBlock*Lanes]
 			a.run(size, tiles)

@@ -36,7 +36,7 @@ func (c convCase) winograd(t *testing.T, dst, x buffer, w, bias []float32) {
 	packed := make([]float32, WinogradPackedLen(c.cout, c.cin))
 	PackWinograd(packed, w, c.cout, c.cin, false, false)
 	scratch, check := fenced(s.ScratchLen()) // of NaN
-	Winograd(dst.data, x.data, packed, bias, scratch, s, c.accumulate)
+	Winograd(x.data, scratch, WinogradOf{dst.data, packed, bias, s, c.accumulate})
 	check(t)
 }
 
@@ -109,7 +109,7 @@ func TestWinogradPacking(t *testing.T) {
 			})
 			packed = make([]float32, WinogradPackedLen(c.cout, c.cin))
 			PackWinograd(packed, w, c.cout, c.cin, transposed, flipped)
-			Winograd(got.data, x.data, packed, nil, make([]float32, s.ScratchLen()), s, false)
+			Winograd(x.data, make([]float32, s.ScratchLen()), WinogradOf{got.data, packed, nil, s, false})
 			got.each(func(o, y, xx, l int, v *float32) {
 				near(t, fmt.Sprintf("transposed %v, flipped %v", transposed, flipped), float64(*dst.at(o, y, xx, l)), *v, 1e-4)
 			})
@@ -127,12 +127,12 @@ func TestWinogradMisusePanics(t *testing.T) {
 	s := NewWinogradSpec(g)
 	w, scratch := make([]float32, WinogradPackedLen(3, 2)), make([]float32, s.ScratchLen())
 	for name, f := range map[string]func(){
-		"short x":       func() { Winograd(dst.data, x.data[:s.xLen-1], w, bias, scratch, s, false) },
-		"short dst":     func() { Winograd(dst.data[:s.dstLen-1], x.data, w, bias, scratch, s, false) },
-		"short w":       func() { Winograd(dst.data, x.data, w[1:], bias, scratch, s, false) },
-		"short bias":    func() { Winograd(dst.data, x.data, w, bias[1:], scratch, s, false) },
-		"short scratch": func() { Winograd(dst.data, x.data, w, bias, scratch[1:], s, false) },
-		"both starts":   func() { Winograd(dst.data, x.data, w, bias, scratch, s, true) },
+		"short x":       func() { Winograd(x.data[:s.xLen-1], scratch, WinogradOf{dst.data, w, bias, s, false}) },
+		"short dst":     func() { Winograd(x.data, scratch, WinogradOf{dst.data[:s.dstLen-1], w, bias, s, false}) },
+		"short w":       func() { Winograd(x.data, scratch, WinogradOf{dst.data, w[1:], bias, s, false}) },
+		"short bias":    func() { Winograd(x.data, scratch, WinogradOf{dst.data, w, bias[1:], s, false}) },
+		"short scratch": func() { Winograd(x.data, scratch[1:], WinogradOf{dst.data, w, bias, s, false}) },
+		"both starts":   func() { Winograd(x.data, scratch, WinogradOf{dst.data, w, bias, s, true}) },
 		"before x":      func() { g := g; g.XBase = -1; NewWinogradSpec(g) },
 		"short packing": func() { PackWinograd(w[1:], make([]float32, 54), 3, 2, false, false) },
 		"few weights":   func() { PackWinograd(w, make([]float32, 53), 3, 2, false, false) },
