@@ -75,7 +75,7 @@ func TestGradientMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := readyStream(t, l)
+	s := readyStreamOn(t, processor{float32Kinds[1]}, l) // which sums every gradient lane by lane
 	if got, want := s.executable.Memory().GradientPerStream, int64(4*l.Trainable()); got != want {
 		t.Errorf("the summed gradient takes %d bytes, want %d", got, want)
 	}
