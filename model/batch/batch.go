@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
 // maxShards is the number of partial sums that a gradient is split into, and
@@ -91,9 +92,7 @@ func (r *Runner) Gradient(ctx context.Context, dst []float32, n int, load Load, 
 		return err
 	}
 	for _, p := range r.partial[:shards] {
-		for i, v := range p {
-			dst[i] += v
-		}
+		kernel.AddScaled(dst, 1, p)
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func convolutions(b *device.Builder, x device.Value) device.Value {
 	for i, out := range widths {
 		name := fmt.Sprintf("conv%d", i+1)
 		w, bias := b.Param(name+".weight", true, out, in, 3, 3), b.Param(name+".bias", true, out)
-		x = b.MaxPool2(b.ReLU(b.Conv2D(x, w, bias, device.Pad(1))))
+		x = b.ReLU(b.MaxPool2(b.Conv2D(x, w, bias, device.Pad(1)))) // the two commute, and this ReLU is a quarter
 		in = out
 	}
 	return x

@@ -5,11 +5,15 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
+// leastSummedInputs: with fewer channels, as in a first layer, transposing takes longer than
+// the products.
+const leastSummedInputs = 5
+
 // summedGradient is the step that sums the gradient of a convolution's weights over the
 // examples as it multiplies; nil where the gradient of each lane is made first.
 func (c *compiler) summedGradient(o *device.ConvolutionWeights) step {
 	x, dy := c.layout(o.X), c.layout(o.DY)
-	if !c.winogradGradients || c.list.Mode != device.Summed || dy.C < lanes {
+	if !c.winogradGradients || c.list.Mode != device.Summed || dy.C < lanes || x.C < leastSummedInputs {
 		return nil
 	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
