@@ -123,6 +123,7 @@ var layers = map[string][]string{
 	"internal/imports": {},
 	"internal/outlets": {},
 	"tools":            {},
+	"tools/samplers":   {"pipeline/inputs", "pipeline/sampling", "model/classifier", "dataset", "internal"},
 }
 
 // TestImportDirections reads every non-test Go file and checks its imports
