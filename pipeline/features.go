@@ -169,7 +169,6 @@ func (r *run) frechet(ctx context.Context) (*results.Frechet, error) {
 	if r.features == nil {
 		return nil, nil
 	}
-	r.obs.Stage("compare features")
 	training := spread(r.train, r.synthetic.Len())
 	report := &results.Frechet{
 		SyntheticImages: r.synthetic.Len(), RealImages: r.test.Len(), TrainingImages: training.Len(),

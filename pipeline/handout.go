@@ -200,12 +200,15 @@ func (r *run) evaluate(ctx context.Context, e *evaluation) error {
 	for _, images := range r.workload().Classifiers {
 		total += int(images) / r.spec.Evaluate.Batch
 	}
-	done, results := 0, make([]trainedResult, len(bodies))
+	done, left, results := 0, len(bodies), make([]trainedResult, len(bodies))
 	err = r.handOut(ctx, phaseEvaluate, parameters, bodies, func(i int, result []byte) error {
 		if err := json.Unmarshal(result, &results[i]); err != nil {
 			return fmt.Errorf("a worker's evaluation is damaged: %w", err)
 		}
 		done += results[i].Steps
+		if left--; left == 0 {
+			done = total // some may have ended early
+		}
 		r.obs.Progress(watch.Progress{Stage: "classifier", Done: done, Total: total, Unit: "steps"})
 		return nil
 	})

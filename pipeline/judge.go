@@ -97,8 +97,14 @@ func (j *judge) scoreMapped(ctx context.Context, images dataset.Dataset) (float6
 	return accuracy, nil
 }
 
+// flawless held-out images end the training of a row beside ours: its error is then under 1 %
+// with a confidence of 95 %, and more epochs would tell the same.
+const flawless = 300
+
 func (j *judge) predict(ctx context.Context, images dataset.Dataset) ([]int, error) {
-	trained, err := j.train(ctx, images, j.config)
+	c := j.config
+	c.Enough = flawless
+	trained, err := j.train(ctx, images, c)
 	if err != nil {
 		return nil, err
 	}

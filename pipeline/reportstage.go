@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/domain"
@@ -146,9 +148,6 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	if err := r.reportTeacher(m, view, report); err != nil {
 		return err
 	}
-	if err := r.drawSamples(before, report.PublicImages); err != nil {
-		return err
-	}
 	if err := r.reportPrototypes(view, report); err != nil {
 		return err
 	}
@@ -166,7 +165,11 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	} else {
 		r.obs.Note("the data are private: no exact accuracy on real images is computed")
 	}
-	if err := r.evaluate(ctx, e); err != nil {
+	// While the workers train, this process does what needs none of them.
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return r.evaluate(ctx, e) })
+	g.Go(func() error { return r.describe(ctx, before, report) })
+	if err := g.Wait(); err != nil {
 		return err
 	}
 	if r.spec.Data.Public && len(report.Classifiers) > 0 {
@@ -191,9 +194,11 @@ func (r *run) failure(before dataset.Dataset) *results.Failure {
 	return f
 }
 
-// judgePublicly compares with the real images, for data declared public, and
-// plans to score the rows beside ours, each by the first classifier.
-func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Dataset, report *results.Report, e *evaluation) error {
+// describe draws the pictures and, for data declared public, compares with the real images.
+func (r *run) describe(ctx context.Context, before dataset.Dataset, report *results.Report) error {
+	if err := r.drawSamples(before, report.PublicImages); err != nil || !r.spec.Data.Public {
+		return err
+	}
 	if err := r.drawComparison(); err != nil {
 		return err
 	}
@@ -203,6 +208,11 @@ func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Datase
 	}
 	centroid := nearestCentroid(r.train, r.test)
 	report.NearestCentroidAccuracy = &centroid
+	return nil
+}
+
+// judgePublicly plans to score the rows beside ours, each by the first classifier.
+func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Dataset, report *results.Report, e *evaluation) error {
 	if len(r.spec.Evaluate.Classifiers) == 0 || !r.spec.Evaluate.Baselines {
 		return nil
 	}

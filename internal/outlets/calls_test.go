@@ -129,7 +129,6 @@ var allowedCalls = map[string]string{
 
 	`pipeline: r.obs.Stage("compute the images' latents")`: noImages,
 	`pipeline: r.obs.Stage("score the teacher")`:           noImages,
-	`pipeline: r.obs.Stage("compare features")`:            noImages,
 	`pipeline/pretraining: obs.Progress(progress)`:         "of a pre-training, on public images",
 	`pipeline/pretraining: obs.Stage(p.stage)`:             noImages,
 	`pipeline/pretraining: g.obs.Stage(stageEncode)`:       noImages,

@@ -165,6 +165,18 @@ func TestTheLaterOfEqualEpochsIsChosen(t *testing.T) {
 	}
 }
 
+func TestEnoughFlawlessImagesEndTheTraining(t *testing.T) {
+	images := makeBars(240, 1, 8, 1)
+	for enough, early := range map[int]bool{0: false, 24: true, 25: false} {
+		c, whole := quick(1), false
+		c.HoldOut, c.Enough = 0.1, enough
+		c.Observe = func(step, steps int) { whole = step == steps }
+		if got := train(t, images, c); whole == early || early && got.Epoch >= c.Epochs {
+			t.Errorf("with %d of 24 held-out images enough: all steps taken %t, epoch %d chosen", enough, whole, got.Epoch)
+		}
+	}
+}
+
 func TestNetworkOfDPDM(t *testing.T) {
 	n, err := newNet(CNN, device.Shape{C: 1, H: 28, W: 28}, 10)
 	if err != nil {

@@ -39,7 +39,10 @@ type Config struct {
 	// equal ones.
 	HoldOut float64
 	// Last takes the last epoch all the same.
-	Last    bool
+	Last bool
+	// Enough, unless 0, ends the training once at least so many held-out images are all
+	// classified rightly.
+	Enough  int
 	Seed    uint64
 	Threads int
 	// Observe, if not nil, is told of each step done.
@@ -92,6 +95,9 @@ func Train(ctx context.Context, dev device.Device, images Images, c Config) (*Cl
 		if right >= best { // later weights were trained at a lower rate
 			chosen, best = append([]float32(nil), t.weights...), right
 			t.classifier.Epoch = epoch + 1
+		}
+		if c.Enough > 0 && right >= c.Enough && right == len(t.heldOut) {
+			break
 		}
 	}
 	for _, w := range chosen {
