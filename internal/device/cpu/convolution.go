@@ -97,9 +97,8 @@ func inputTaps(x *layout, k [2]int, c device.Conv) (taps []int32, base int) {
 
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
-	if winogradPays(x.C, y.C, y.Shape, o.Kernel, o.Conv) && !c.tilesPay(x, y) {
-		base := x.pixel(-o.Conv.Top, -o.Conv.Left)
-		return c.transformed(y, x, base, packing{param: o.W, cout: y.C, cin: x.C, winograd: true}, c.raw(o.Bias), o.Accumulate)
+	if c.byTransforms(o) {
+		return c.transformedConvolution(o)
 	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	conv := c.direct(kernel.ConvGeometry{
@@ -131,7 +130,8 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	if min(dy.H, dy.W) > 1 && winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) && !c.tilesPay(dy, dx) {
 		base := dy.pixel(o.Conv.Top-2, o.Conv.Left-2)
 		w := packing{param: o.W, cout: dx.C, cin: dy.C, winograd: true, transposed: true, flipped: true}
-		return c.transformed(dx, dy, base, w, weights{}, o.Accumulate)
+		of := c.transformed(c.op, dx, dy, base, w, weights{}, o.Accumulate)
+		return func(s *stream) { kernel.Winograd(dy.buffer(s), s.scratch, of(s)) }
 	}
 	var parts []convolve
 	complete := true // every pixel of dx gets a contribution
@@ -168,27 +168,6 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	}
 }
 
-// winogradPays: of the convolutions that package kernel has transforms for,
-// those that they make faster. out is the plane that is written.
-func winogradPays(cin, cout int, out device.Shape, k [2]int, c device.Conv) bool {
-	return k == [2]int{3, 3} && c.Stride == 1 && kernel.WinogradPays(cin, cout, out.H, out.W)
-}
-
-// transformed writes or adds to y the convolution of x by transforms. base is the
-// offset of the first tap of pixel (0, 0) in the buffer of x.
-func (c *compiler) transformed(y, x *layout, base int, p packing, bias weights, add bool) step {
-	spec := kernel.NewWinogradSpec(kernel.WinogradGeometry{
-		Cin: x.C, Cout: y.C, Rows: y.H, Cols: y.W, XBase: base, XChan: x.plane, XRow: x.row,
-		DstBase: y.base, DstChan: y.plane, DstRow: y.row,
-	})
-	c.scratch = max(c.scratch, spec.ScratchLen())
-	c.winogradFLOPs[c.op] = 2 * spec.Products()
-	w := c.pack(p)
-	return func(s *stream) {
-		kernel.Winograd(y.buffer(s), x.buffer(s), w.of(s), bias.of(s), s.scratch, spec, add)
-	}
-}
-
 // maxWeightScratch bounds the lane gradients of one product in summed lists,
 // in coordinates: 512 KiB stay in the second-level cache until they are summed.
 const maxWeightScratch = 1 << 13
@@ -213,6 +192,9 @@ func (c *compiler) convolutionWeights(o *device.ConvolutionWeights) step {
 // weightGradients cuts the output channels into pieces whose gradients fit the
 // scratch of a summed list.
 func (c *compiler) weightGradients(o *device.ConvolutionWeights) (out steps) {
+	if s := c.summedGradient(o); s != nil {
+		return steps{s}
+	}
 	x, dy := c.layout(o.X), c.layout(o.DY)
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	each := x.C * len(taps) // coordinates of an output channel

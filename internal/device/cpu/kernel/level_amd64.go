@@ -45,6 +45,7 @@ type convArgs struct {
 	dstChan, wStep              int    // bytes
 	dstGroup, wGroup, biasGroup int    // bytes
 	start                       int    // of the sums: 0 zero, 1 bias, 2 dst
+	fetch, fetchLen             int    // a group's share of k, whose inputs AVX2 fetches ahead
 	xNext, dstNext              *int32 //lint:ignore U1000 the assembly's own
 	left                        int    //lint:ignore U1000 the assembly's own
 }
@@ -91,6 +92,8 @@ func (t *convTile) assembly(size, tiles, part, o int) {
 			dstChan: 4 * t.dstChan, wStep: 4 * size,
 			dstGroup: 4 * size * t.dstChan, wGroup: 4 * size * t.kAll,
 		}
+		a.fetchLen = len(t.k) / (tiles * size / part)
+		a.fetch = o / part * tiles * a.fetchLen
 		if t.bias != nil {
 			a.bias, a.biasGroup, a.start = &t.bias[o], 4*size, 1
 		}
@@ -166,16 +169,6 @@ func (a *productArgs) at(s *ProductSpec, o, t int) {
 	a.aOffset, a.bOffset, a.dstO, a.dstT = &s.A[o], &s.B[t], &s.DstO[o], &s.DstT[t]
 }
 
-// eachRun joins the parts of [eachPart] of one size.
-func eachRun(n, limit int, f func(start, size, parts int)) {
-	parts := (n + limit - 1) / limit
-	size, larger := n/parts, n%parts
-	if larger > 0 {
-		f(0, size+1, larger)
-	}
-	f(larger*(size+1), size, parts-larger)
-}
-
 func runPlane(op planeOp, a *planeArgs) {
 	switch active {
 	case avx512:
@@ -215,13 +208,7 @@ func runWinogradInput(cols int, a *winogradInArgs) {
 	case avx512:
 		winogradInputAVX512(winogradIn, cols, a)
 	case avx2:
-		second := *a
-		second.dst = upperHalf(a.dst)
-		for i, p := range a.row {
-			second.row[i] = upperHalf(p)
-		}
 		winogradInputAVX2(winogradIn, cols, a)
-		winogradInputAVX2(winogradIn, cols, &second)
 	default:
 		winogradInputPortable(cols, a)
 	}
@@ -236,13 +223,7 @@ func runWinogradOutput(cols int, accumulate bool, a *winogradOutArgs) {
 	case avx512:
 		winogradOutputAVX512(add, cols, a)
 	case avx2:
-		second := *a
-		second.src = upperHalf(a.src)
-		for i, p := range a.row {
-			second.row[i] = upperHalf(p)
-		}
 		winogradOutputAVX2(add, cols, a)
-		winogradOutputAVX2(add, cols, &second)
 	default:
 		winogradOutputPortable(cols, accumulate, a)
 	}

@@ -1,6 +1,9 @@
 package kernel
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // A 3x3 convolution of stride 1 by F(4x4, 3x3) of Winograd's minimal filtering
 // (Lavin, Gray 2015, arXiv 1509.09308, section 4.3): with d a tile of 6x6 input
@@ -45,21 +48,26 @@ type WinogradSpec struct {
 // and how many of its rows and columns lie in the output.
 type tile struct{ x, dst, rows, cols int }
 
+// winogradTiles covers an output of rows and cols.
+func winogradTiles(rows, cols, xBase, xRow, dstBase, dstRow int) (tiles []tile) {
+	for r := 0; r < rows; r += winogradOut {
+		for c := 0; c < cols; c += winogradOut {
+			tiles = append(tiles, tile{
+				x: xBase + r*xRow + c*Lanes, dst: dstBase + r*dstRow + c*Lanes,
+				rows: min(winogradOut, rows-r), cols: min(winogradOut, cols-c),
+			})
+		}
+	}
+	return tiles
+}
+
 // NewWinogradSpec precomputes the offsets of a convolution and the buffer sizes
 // it needs. It panics on offsets before the start of a buffer.
 func NewWinogradSpec(g WinogradGeometry) *WinogradSpec {
 	if g.XBase < 0 || g.DstBase < 0 || min(g.XChan, g.XRow, g.DstChan, g.DstRow) < 0 {
 		panic(fmt.Sprintf("kernel: convolution reads or writes before its buffer: %+v", g))
 	}
-	s := &WinogradSpec{WinogradGeometry: g}
-	for r := 0; r < g.Rows; r += winogradOut {
-		for c := 0; c < g.Cols; c += winogradOut {
-			s.tiles = append(s.tiles, tile{
-				x: g.XBase + r*g.XRow + c*Lanes, dst: g.DstBase + r*g.DstRow + c*Lanes,
-				rows: min(winogradOut, g.Rows-r), cols: min(winogradOut, g.Cols-c),
-			})
-		}
-	}
+	s := &WinogradSpec{WinogradGeometry: g, tiles: winogradTiles(g.Rows, g.Cols, g.XBase, g.XRow, g.DstBase, g.DstRow)}
 	s.xLen = g.XBase + (g.Cin-1)*g.XChan + (g.Rows+1)*g.XRow + (g.Cols+2)*Lanes
 	s.dstLen = g.DstBase + (g.Cout-1)*g.DstChan + (g.Rows-1)*g.DstRow + g.Cols*Lanes
 	return s
@@ -78,7 +86,11 @@ func (s *WinogradSpec) ScratchLen() int {
 
 // Products is the number of multiply-adds of one example's products.
 func (s *WinogradSpec) Products() int64 {
-	return int64(len(s.tiles)) * winogradPositions * int64(s.Cin) * int64(s.Cout)
+	n := 0
+	for block := range slices.Chunk(s.tiles, winogradBlock) {
+		n += len(block) * positionsOf(block)
+	}
+	return int64(n) * int64(s.Cin) * int64(s.Cout)
 }
 
 // WinogradPays reports whether a 3x3 convolution of stride 1 is faster by
@@ -94,37 +106,70 @@ func WinogradPays(cin, cout, rows, cols int) bool {
 // WinogradPackedLen is the length of weights packed by [PackWinograd].
 func WinogradPackedLen(cout, cin int) int { return winogradPositions * PackedLen(cout, cin, 1) }
 
-// Winograd computes what [Conv] does, by transforms: x, dst, bias and
-// accumulate are as there, w comes from [PackWinograd] and scratch is
-// overwritten. Each sum over input channels is one chain of fused multiply-adds
-// from 0, the bias or dst is added last, and the transforms have the order of
-// winogradInput and winogradOutput.
-func Winograd(dst, x, w, bias, scratch []float32, s *WinogradSpec, accumulate bool) {
-	if s.Cout == 0 || len(s.tiles) == 0 {
-		return
+// WinogradOf is one result of [Winograd]. Dst, Bias and Accumulate are as for [Conv], W comes
+// from [PackWinograd].
+type WinogradOf struct {
+	Dst, W, Bias []float32
+	Spec         *WinogradSpec
+	Accumulate   bool
+}
+
+// Winograd computes what [Conv] does, by transforms, for specs that differ only in what concerns
+// their results: x is transformed once, and scratch is overwritten. Each sum over input channels
+// is one chain of fused multiply-adds from 0, the bias or Dst is added last, and the transforms
+// have the order of winogradInput and winogradOutput.
+func Winograd(x, scratch []float32, all ...WinogradOf) {
+	first := all[0].Spec
+	for _, c := range all {
+		c.check(first, len(x), len(scratch))
 	}
-	checkLen("convolution input", len(x), s.xLen)
-	checkLen("convolution output", len(dst), s.dstLen)
-	checkLen("packed weights", len(w), WinogradPackedLen(s.Cout, s.Cin))
-	checkLen("scratch", len(scratch), s.ScratchLen())
-	if bias != nil {
-		checkLen("bias", len(bias), s.Cout)
-		if accumulate {
+	in, rest := cut(scratch, winogradPositions*first.inStep())
+	for from := 0; from < len(first.tiles); from += winogradBlock {
+		to := min(from+winogradBlock, len(first.tiles))
+		for i, t := range first.tiles[from:to] {
+			a := winogradInArgs{dst: &in[i*Lanes], dstStep: 4 * winogradBlock * Lanes, position: 4 * first.inStep(), n: first.Cin}
+			a.transform(x, t, first.XChan, first.XRow)
+		}
+		for _, c := range all {
+			s := c.Spec
+			out, spare := cut(rest, winogradPositions*s.outStep())
+			s.products(out, in, c.W, s.tiles[from:to])
+			for i, t := range s.tiles[from:to] {
+				s.output(c.Dst, out[i*Lanes:], c.Bias, spare, t, c.Accumulate)
+			}
+		}
+	}
+}
+
+func (c WinogradOf) check(first *WinogradSpec, x, scratch int) {
+	s := c.Spec
+	if s.Cout < 1 || s.input() != first.input() {
+		panic(fmt.Sprintf("kernel: no convolution %+v beside %+v", s.WinogradGeometry, first.WinogradGeometry))
+	}
+	checkLen("convolution input", x, s.xLen)
+	checkLen("convolution output", len(c.Dst), s.dstLen)
+	checkLen("packed weights", len(c.W), WinogradPackedLen(s.Cout, s.Cin))
+	checkLen("scratch", scratch, s.ScratchLen())
+	if c.Bias != nil {
+		checkLen("bias", len(c.Bias), s.Cout)
+		if c.Accumulate {
 			panic("kernel: a convolution starts from its bias or from dst, not from both")
 		}
 	}
-	in, rest := scratch[:winogradPositions*s.inStep()], scratch[winogradPositions*s.inStep():]
-	out, spare := rest[:winogradPositions*s.outStep()], rest[winogradPositions*s.outStep():]
-	for first := 0; first < len(s.tiles); first += winogradBlock {
-		tiles := s.tiles[first:min(first+winogradBlock, len(s.tiles))]
-		for i, t := range tiles {
-			s.input(in[i*Lanes:], x, t)
-		}
-		s.products(out, in, w, len(tiles))
-		for i, t := range tiles {
-			s.output(dst, out[i*Lanes:], bias, spare, t, accumulate)
-		}
+}
+
+// input is what decides the transforms of x.
+func (g WinogradGeometry) input() [6]int {
+	return [...]int{g.Cin, g.Rows, g.Cols, g.XBase, g.XChan, g.XRow}
+}
+
+// positionsOf is how many positions the results of a block of tiles depend on. The last row of
+// positions goes into a tile's last row of pixels alone, which the lowest tiles may lack.
+func positionsOf(block []tile) int {
+	if block[0].rows < winogradOut {
+		return winogradPositions - winogradIn
 	}
+	return winogradPositions
 }
 
 // winogradProductArgs are the arguments of the products of n tiles with the
@@ -148,8 +193,8 @@ func winogradCall() int {
 }
 
 // products sums over the input channels at every position.
-func (s *WinogradSpec) products(out, in, w []float32, tiles int) {
-	o := 0
+func (s *WinogradSpec) products(out, in, w []float32, block []tile) {
+	o, tiles, positions := 0, len(block), positionsOf(block)
 	for _, size := range [...]int{8, 4, 2, 1} { // as in eachTile
 		groups := (s.Cout - o) / size
 		if groups == 0 {
@@ -161,8 +206,8 @@ func (s *WinogradSpec) products(out, in, w []float32, tiles int) {
 			xPosition: 4 * s.inStep(), dstPosition: 4 * s.outStep(), wPosition: 4 * s.Cout * s.Cin,
 		}
 		each := max(1, winogradCall()/(s.Cin*groups*size*tiles))
-		for p := 0; p < winogradPositions; p += each {
-			a.positions = min(each, winogradPositions-p)
+		for p := 0; p < positions; p += each {
+			a.positions = min(each, positions-p)
 			a.x, a.w = &in[p*s.inStep()], &w[p*s.Cout*s.Cin+o*s.Cin]
 			a.dst = &out[p*s.outStep()+o*winogradBlock*Lanes]
 			a.run(size, tiles)
@@ -185,17 +230,16 @@ type winogradInArgs struct {
 // winogradZeros stands for the rows of a tile below the input.
 var winogradZeros [winogradIn * Lanes]float32
 
-// input transforms one tile of all channels.
-func (s *WinogradSpec) input(dst, x []float32, t tile) {
-	a := winogradInArgs{dst: &dst[0], dstStep: 4 * winogradBlock * Lanes, position: 4 * s.inStep(), n: s.Cin}
+// transform takes one tile of x, whose channels and rows are so many floats apart.
+func (a *winogradInArgs) transform(x []float32, t tile, xChan, xRow int) {
 	for i := range a.row {
 		if i < t.rows+2 {
-			a.row[i], a.rowStep[i] = &x[t.x+i*s.XRow], 4*s.XChan
+			a.row[i], a.rowStep[i] = &x[t.x+i*xRow], 4*xChan
 		} else {
 			a.row[i] = &winogradZeros[0]
 		}
 	}
-	runWinogradInput(t.cols+2, &a)
+	runWinogradInput(t.cols+2, a)
 }
 
 // winogradOutArgs are the arguments of an output transform: one tile in n
