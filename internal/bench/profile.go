@@ -177,6 +177,16 @@ func (r *recorder) flops() (direct, executed float64) {
 	return direct, executed
 }
 
+// spared sums [device.Mixed] as flops does the operations.
+func (r *recorder) spared() (flops float64) {
+	for _, e := range r.executables {
+		if m, ok := e.Executable.(device.Mixed); ok {
+			flops += float64(e.runs.Load()) * float64(r.Lanes()) * float64(m.Spared())
+		}
+	}
+	return flops
+}
+
 // memory is the plan's own estimate of everything compiled, with a stream for
 // each thread.
 func (r *recorder) memory(threads int) int64 {

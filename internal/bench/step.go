@@ -88,7 +88,8 @@ type StepRow struct {
 	GFLOPPerImage float64 `json:"gflop_per_image"`
 	// EffectiveGFLOPS is that count over time, ExecutedGFLOPS what the chosen
 	// algorithms multiply and add, PeakGFLOPS the peak measured next to the row
-	// on as many threads. Share is executed over peak.
+	// on as many threads. Share is executed over peak, where an operation in bfloat16
+	// counts the less, the higher its own peak is.
 	EffectiveGFLOPS float64 `json:"effective_gflops"`
 	ExecutedGFLOPS  float64 `json:"executed_gflops"`
 	PeakGFLOPS      float64 `json:"peak_gflops"`
@@ -170,6 +171,7 @@ type stepRun struct {
 	wall, cpu        []time.Duration // of each step
 	mallocs, bytes   []uint64
 	direct, executed float64 // operations of a step
+	spared           float64 // of those executed, by bfloat16
 }
 
 // measureWork measures a work on one thread and, in turn with it, on the
@@ -227,6 +229,7 @@ func newStepRun(ctx context.Context, w Work, dev device.Device, threads int) (*s
 	r.recorder.reset()
 	err = r.step.whole(ctx)
 	r.direct, r.executed = r.recorder.flops()
+	r.spared = r.recorder.spared()
 	return r, err
 }
 
@@ -301,7 +304,7 @@ func (r *stepRun) row(w Work) StepRow {
 	if r.beside {
 		row.EffectiveGFLOPS, row.ExecutedGFLOPS = r.direct/wall/1e9, r.executed/wall/1e9
 	} else {
-		row.Share = row.ExecutedGFLOPS / row.PeakGFLOPS
+		row.Share = (r.executed - r.spared) * perThread / row.PeakGFLOPS
 	}
 	if r.attempts > 1 {
 		row.Attempts = r.attempts

@@ -158,5 +158,12 @@ type Arithmetic interface {
 	Algorithm(position int) (name string, flops int64)
 }
 
+// A Mixed is an Executable that leaves some products to multipliers faster than float32's.
+type Mixed interface {
+	// Spared returns by how much the operations of [Arithmetic], for one example, exceed
+	// those that float32 would do in the same time, with all multipliers at their peak.
+	Spared() int64
+}
+
 // Direct names the algorithm that is an op's definition.
 const Direct = "direct"

@@ -15,6 +15,9 @@ import (
 type Tolerances struct {
 	Forward  float64
 	Gradient float64 // sums of products of such values
+	// Summed is by how much more than by its order the summed gradient may differ from the
+	// sum of the examples', where the two round different factors.
+	Summed float64
 }
 
 // Float32 is for devices that compute in float32. A chain of n random terms is off by
@@ -26,6 +29,11 @@ var Float32 = Tolerances{Forward: 3e-5, Gradient: 1e-4}
 // to 2⁻⁹, weights among them, which err alike at every pixel of a sum. The bars are by
 // measurement: the worst of the suite are 0.032 forward and 0.051 in gradients.
 var BFloat16 = Tolerances{Forward: 0.05, Gradient: 0.08}
+
+// BFloat16Products is for devices that store float32 and round the factors of some
+// products to bfloat16. The bars are by measurement: the worst of the suite are 0.024
+// forward, 0.0045 in gradients and 0.0004 in their sum.
+var BFloat16Products = Tolerances{Forward: 0.04, Gradient: 0.01, Summed: 0.001}
 
 // summedTolerance is for the same numbers added in another order, which every device
 // does in float32.
@@ -420,7 +428,7 @@ func (f *fixture) summed(t T, s device.Stream) {
 	}
 	must(t, other.AddGradient(got))
 	for i, w := range want {
-		if d := math.Abs(float64(got[i]) - w); !(d <= summedTolerance*max(1, size*float64(2*f.dev.Lanes()))) {
+		if d := math.Abs(float64(got[i]) - w); !(d <= (summedTolerance+f.within.Summed)*max(1, size*float64(2*f.dev.Lanes()))) {
 			t.Fatalf("summed gradient %d: %g, the lanes give %g", i, got[i], w)
 		}
 	}

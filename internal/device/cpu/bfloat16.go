@@ -3,7 +3,9 @@ package cpu
 import "github.com/dploda/dploda/internal/device/cpu/kernel"
 
 // The functions here choose between float32 and bfloat16 for each convolution and product,
-// by its shapes alone, and return it ready to run.
+// by its shapes alone, and return it ready to run. So the bits of the bfloat16 kinds also depend
+// on which ops do not come here: those of Winograd's algorithm, of chooseAttentions and of
+// summedGradient.
 
 // convolve writes or adds a direct convolution of x to dst.
 type convolve func(s *stream, dst, x, bias []float32, add bool)
@@ -42,6 +44,7 @@ func (c *compiler) product(spec *kernel.ProductSpec, times int) multiply {
 
 // pairUse is what a list computes in bfloat16.
 type pairUse struct {
+	by      *kernel.Multiplier
 	scratch int           // floats that the neediest op keeps pairs in
 	flops   map[int]int64 // by op, for one example
 }
@@ -50,9 +53,26 @@ type pairUse struct {
 // their pairs: at the end of the scratch, for a product's results may lie at its start.
 func (c *compiler) inPairs(floats, each, pixels int) func(*stream) []float32 {
 	if c.pairs.flops == nil {
-		c.pairs.flops = map[int]int64{}
+		c.pairs.by, c.pairs.flops = c.bf16, map[int]int64{}
 	}
 	c.pairs.flops[c.op] += 2 * int64(each) * int64(pixels)
 	c.pairs.scratch = max(c.pairs.scratch, floats)
 	return func(s *stream) []float32 { return s.scratch[len(s.scratch)-floats:] }
+}
+
+// algorithm names how the ops in flops are computed.
+func (u pairUse) algorithm() string {
+	if u.by.Tiles {
+		return "direct, bfloat16 tiles"
+	}
+	return "direct, bfloat16 pairs"
+}
+
+// Spared implements [device.Mixed].
+func (e *executable) Spared() (flops int64) {
+	for op, n := range e.pairs.flops {
+		n = min(n, e.list.OpFLOPs(e.list.Ops[op])) // which leaves out the padding
+		flops += n - n/int64(e.pairs.by.Speedup())
+	}
+	return flops
 }

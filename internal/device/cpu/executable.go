@@ -13,6 +13,7 @@ type executable struct {
 	steps    []step
 	ops      []int // the op of each step
 	winograd map[int]int64
+	pairs    pairUse
 	layouts  []*layout
 	inputs   map[string]*layout
 	outputs  map[string]*layout
@@ -31,7 +32,7 @@ func (c *compiler) executable() *executable {
 		list: c.list, steps: c.steps, ops: c.ops, winograd: c.winogradFLOPs, layouts: c.layouts, store: c.store,
 		inputs: map[string]*layout{}, outputs: map[string]*layout{},
 		params: map[string]device.ParamID{}, indexes: map[string]int{},
-		arena: c.arena, persist: c.inputs, scratch: c.scratch + c.pairs.scratch,
+		arena: c.arena, persist: c.inputs, scratch: c.scratch + c.pairs.scratch, pairs: c.pairs,
 	}
 	for _, in := range c.list.Inputs {
 		e.inputs[in.Name] = c.layout(in.Value)

@@ -45,5 +45,9 @@ func (e *executable) Algorithm(position int) (string, int64) {
 	if n := e.winograd[position]; n > 0 {
 		return winogradName, n
 	}
-	return device.Direct, e.list.OpFLOPs(e.list.Ops[position])
+	name := device.Direct
+	if e.pairs.flops[position] > 0 {
+		name = e.pairs.algorithm()
+	}
+	return name, e.list.OpFLOPs(e.list.Ops[position])
 }
