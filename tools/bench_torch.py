@@ -1,11 +1,12 @@
 """Compares dploda's CPU engine with PyTorch on the CPU of this machine.
 
-    python tools/bench_torch.py [--filter REGEXP] [--out FILE]   # from the repository's root
+    python tools/bench_torch.py [--filter REGEXP] [--bfloat16] [--out FILE]   # from the repository's root
 
 needs Linux, Go, torch, diffusers and opacus. It builds dploda and runs `dploda bench
 step` and the same work in PyTorch (tools/torch_peer.py) in turn: DP fine-tuning,
 pre-training and sampling of U-Nets, on one thread and on two. First it checks
 that both sides compute as much, and picks PyTorch's fastest way of each work.
+With --bfloat16 the sides are `--device cpu-bf16` and PyTorch under autocast.
 
 A rate is of the median step of a measurement; the table and the record have the
 median and the range of a row's measurements. Ratios are taken within pairs.
@@ -52,6 +53,8 @@ def note(text):
 def dploda(program, work, net, threads, seconds):
     """The document of one measurement on one thread and on threads."""
     command = [program, "bench", "step", "--json", "--breakdown=false", f"--threads={threads}", f"--seconds={seconds}"]
+    if peer.AUTOCAST:
+        command.append("--device=cpu-bf16")
     done = subprocess.run([*command, "--strict", f"--filter=^{work}/{net}$"], capture_output=True, text=True)
     if not done.stdout:
         sys.exit(f"dploda bench step failed: {done.stderr.strip()}")
@@ -110,7 +113,7 @@ def check_gradients(config):
     for way, got in results.items():
         for name, g in want.items():
             error = ((got[name] - g).norm() / g.norm()).item()
-            if not error < 1e-3:
+            if not error < (0.25 if peer.AUTOCAST else 1e-3):
                 sys.exit(f"the gradient of {name} by {' '.join(way)} is off by {error:.2g}; the comparison would be void")
 
 
@@ -182,6 +185,7 @@ def main():
     parser.add_argument("--filter", default="", help="compare only work/network, such as finetune/unet32@28, that this matches")
     parser.add_argument("--pairs", type=int, default=3, help="measurements of each side (3)")
     parser.add_argument("--seconds", type=float, default=1, help="least time of a measurement, at least one step (1)")
+    parser.add_argument("--bfloat16", action="store_true", help="compare --device cpu-bf16 with PyTorch under autocast")
     parser.add_argument("--json", action="store_true", help="print the record instead of the table")
     parser.add_argument("--out", help="write the record to this file")
     args = parser.parse_args()
@@ -201,6 +205,7 @@ def main():
     if not peer.GradSampleModule:
         parser.error("the comparison needs diffusers and opacus")
 
+    peer.AUTOCAST = args.bfloat16
     warnings.simplefilter("ignore", UserWarning)  # vmap's and Opacus', about speed
     torch.manual_seed(1)
     with tempfile.TemporaryDirectory() as folder:
@@ -215,7 +220,7 @@ def main():
             if any(w == work for w, _ in rows):
                 ways[work], tried[work] = fastest_way(work, config, TRIAL)
         record = {
-            "command": "python tools/bench_torch.py",
+            "command": "python tools/bench_torch.py" + (" --bfloat16" if args.bfloat16 else ""),
             "pairs": args.pairs, "seconds": args.seconds, "rank": RANK, "copies": COPIES, "evaluations": EVALUATIONS,
             "machine": first["machine"], "cpu": first["cpu"], "level": first["level"], "peak_gflops": first["peak_gflops"],
             "versions": {
