@@ -7,7 +7,7 @@ data:
   class_names: [top, trouser, pullover, dress, coat, sandal, shirt, sneaker, bag, boot]
   nominal_size: 60000
 base: builtin:objects
-methods: [direct, loda+prototypes, full+prototypes]
+methods: [direct, loda, loda+prototypes, full+prototypes]
 epsilons: [1, 10]
 shares: [1, 0.1, 0.01]
 seeds: 3

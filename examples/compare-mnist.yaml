@@ -8,7 +8,7 @@ data:
   class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]
   nominal_size: 60000
 base: builtin:omniglot
-methods: [direct, loda+prototypes, full+prototypes]
+methods: [direct, loda, loda+prototypes, full+prototypes]
 epsilons: [1, 10]
 shares: [1, 0.1, 0.01]
 seeds: 3
