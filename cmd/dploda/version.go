@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -12,10 +13,14 @@ import (
 func newVersion() *cobra.Command {
 	return &cobra.Command{
 		Use:   "version",
-		Short: "Print the version and the device",
+		Short: "Print the version, the device and its kinds",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := fmt.Fprintf(cmd.OutOrStdout(), "dploda %s, %s\n", buildinfo.Version, choice.Description())
+			text := fmt.Sprintf("dploda %s, %s\n", buildinfo.Version, choice.Description())
+			if kinds := choice.Process().Kinds(); len(kinds) > 1 {
+				text += "its kinds: " + strings.Join(kinds, ", ") + "\n"
+			}
+			_, err := fmt.Fprint(cmd.OutOrStdout(), text)
 			return err
 		},
 	}

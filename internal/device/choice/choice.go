@@ -2,6 +2,7 @@
 package choice
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"strconv"
@@ -9,12 +10,11 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
 // Choice is what --device says. The zero value is "auto".
 type Choice struct {
-	name      string // "", cpu or cuda
+	name      string // "", cpu, cpu-bf16, a kind of a processor, or cuda
 	gpu       int
 	batch     int    // examples of a micro-batch
 	precision string // of products
@@ -28,23 +28,22 @@ const (
 	maxBatch = 4096
 )
 
-// Parse reads "auto", "cpu", "cuda", "cuda:1" or "cuda:1,batch=512,precision=f32".
-// The text "" is "auto". Its errors are one clause that follows the text.
+// Parse reads "auto", "cpu", "cpu-bf16", a processor's kind such as "cpu-f32-2", "cuda", "cuda:1"
+// or "cuda:1,batch=512,precision=f32". The text "" is "auto". Its errors are one clause that follows the text.
 func Parse(text string) (Choice, error) {
 	first, rest, options := strings.Cut(text, ",")
 	name, ordinal, numbered := strings.Cut(first, ":")
-	switch name {
-	case "", "auto", "cpu":
+	switch {
+	case name == "" || name == "auto" || name == "cpu" || name == bfloat16 || processorKind.MatchString(name):
 		if numbered || options || name == "" && text != "" {
 			return Choice{}, fmt.Errorf("only cuda takes a number and options, for example cuda:0,batch=256,precision=bf16")
 		}
-		if name == "cpu" {
-			return Choice{name: "cpu"}, nil
+		if name == "auto" {
+			return Choice{}, nil
 		}
-		return Choice{}, nil
-	case "cuda":
-	default:
-		return Choice{}, fmt.Errorf("choose auto, cpu, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
+		return Choice{name: name}, nil
+	case name != "cuda":
+		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, one kind of a processor such as cpu-f32-2, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
 	}
 	c := Choice{name: "cuda", batch: defaultBatch, precision: defaultPrecision}
 	if numbered {
@@ -84,11 +83,8 @@ func Parse(text string) (Choice, error) {
 
 // String is what Parse reads as the same choice.
 func (c Choice) String() string {
-	switch c.name {
-	case "":
-		return "auto"
-	case "cpu":
-		return "cpu"
+	if c.name != "cuda" {
+		return cmp.Or(c.name, "auto")
 	}
 	return fmt.Sprintf("cuda:%d,batch=%d,precision=%s", c.gpu, c.batch, c.precision)
 }
@@ -100,13 +96,15 @@ type Device struct {
 	Choice Choice
 	// Why says, after a choice of auto in a binary that could use a GPU, why it is the
 	// processor.
-	Why  string
-	name string // of the processor's kernels or the GPU
+	Why     string
+	name    string   // of the processor's kernels or the GPU
+	allowed []string // kinds of the processor that the person's choice leaves, the fastest first
 }
 
-// CPU is this machine's processor.
+// CPU is this machine's processor, in float32.
 func CPU() *Device {
-	return &Device{Device: cpu.New(), Choice: Choice{name: "cpu"}, name: kernel.Level()}
+	d, _ := Choice{name: "cpu"}.processor(cpu.Kinds()) // every machine has these
+	return d
 }
 
 // Beside reports that the device computes while the processor does something else: a
@@ -118,33 +116,14 @@ func (d *Device) String() string {
 	return fmt.Sprintf("device %s (%s), %d cores", d.Kind(), d.name, runtime.NumCPU())
 }
 
-// GPU reports whether a kind of device is a GPU's, and not a processor's.
-func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
-
-// Lanes is the micro-batch of a kind of device, which this machine need not have. Processors
-// of another version's arithmetic are taken to have this one's.
-func Lanes(kind string) (int, error) {
-	processor := cpu.New()
-	end := strings.LastIndex(kind, "-") + 1
-	n, err := strconv.Atoi(kind[end:])
-	switch {
-	case err != nil || n < 1:
-	case kind[:end] == strings.TrimRight(processor.Kind(), "0123456789"):
-		return processor.Lanes(), nil
-	case GPU(kind) && n <= maxBatch:
-		return n, nil
-	}
-	return 0, fmt.Errorf("%q is no kind of device that this version of dploda knows; it knows %s and those of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
-}
-
 // Open opens what was chosen. "auto" is the first GPU, if this binary can use one and
-// it computes rightly, and else the processor.
+// it computes rightly, and else the processor in float32.
 func (c Choice) Open() (*Device, error) { return c.open(openGPU) }
 
 // open is Open with the way to a GPU, which returns its name, too.
 func (c Choice) open(gpu func(Choice) (device.Device, string, error)) (*Device, error) {
-	if c.name == "cpu" {
-		return CPU(), nil
+	if c.name != "" && c.name != "cuda" {
+		return c.processor(cpu.Kinds())
 	}
 	chosen := c
 	if c.name == "" {
@@ -152,7 +131,7 @@ func (c Choice) open(gpu func(Choice) (device.Device, string, error)) (*Device, 
 	}
 	found, name, err := gpu(chosen)
 	if err == nil {
-		d := &Device{Device: found, Choice: chosen, name: fmt.Sprintf("GPU %d, %s", chosen.gpu, name)}
+		d := &Device{Device: found, Choice: chosen, name: fmt.Sprintf("GPU %d, %s", chosen.gpu, name), allowed: c.allowed(cpu.Kinds())}
 		if err = d.Check(); err == nil {
 			return d, nil
 		}
@@ -160,7 +139,7 @@ func (c Choice) open(gpu func(Choice) (device.Device, string, error)) (*Device, 
 	if c.name != "" {
 		return nil, err
 	}
-	d := CPU()
+	d, _ := c.processor(cpu.Kinds()) // every machine has float32
 	if canUseGPU {
 		d.Why = err.Error()
 	}

@@ -12,7 +12,7 @@ import (
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
-		"": "auto", "auto": "auto", "cpu": "cpu",
+		"": "auto", "auto": "auto", "cpu": "cpu", "cpu-bf16": "cpu-bf16", "cpu-f32-2": "cpu-f32-2", "cpu-bf16-amx-1": "cpu-bf16-amx-1",
 		"cuda":                            "cuda:0,batch=256,precision=bf16",
 		"cuda:3":                          "cuda:3,batch=256,precision=bf16",
 		"cuda,batch=512":                  "cuda:0,batch=512,precision=bf16",
@@ -29,8 +29,10 @@ func TestParse(t *testing.T) {
 		"cuda,batch":                      "!must be 1 to 4096, not \"\"",
 		"cuda,batch=1,batch=2":            "!batch is given twice",
 		"cuda,precision=fp16":             "!precision must be bf16 or f32, not \"fp16\"",
-		"gpu":                             "!choose auto, cpu, cuda",
-		"CPU":                             "!choose auto, cpu, cuda",
+		"gpu":                             "!choose auto, cpu, cpu-bf16",
+		"CPU":                             "!choose auto, cpu, cpu-bf16",
+		"cpu-f16":                         "!choose auto, cpu, cpu-bf16",
+		"cpu-bf16,batch=3":                "!only cuda takes a number and options",
 		"cpu:0":                           "!only cuda takes a number and options",
 		"auto,batch=3":                    "!only cuda takes a number and options",
 		",batch=3":                        "!only cuda takes a number and options",
@@ -55,6 +57,7 @@ func TestLanes(t *testing.T) {
 	for kind, want := range map[string]int{
 		cpu.New().Kind(): cpu.New().Lanes(), "cuda-sm90-bf16-256": 256, "cuda-sm80-f32-1": 1,
 		"cpu-f32-999": cpu.New().Lanes(), "cpu-f32-0": 0, "cpu-f32-": 0, "cpu-f64-1": 0, "cpu-1": 0, "-1": 0,
+		"cpu-bf16-1": cpu.New().Lanes(), "cpu-bf16-amx-0a1b-2": cpu.New().Lanes(), "cpu-bf16": 0, "cpu-bf16-amx": 0,
 		"cuda-90": 90, "cuda": 0, "cuda-sm90-bf16-0": 0, "": 0, "tpu-4": 0, "cuda-sm90-bf16-9999": 0,
 	} {
 		if got, err := Lanes(kind); got != want || (err != nil) != (want == 0) {

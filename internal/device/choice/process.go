@@ -18,5 +18,17 @@ func Process() *Device { return process }
 // Current is the device that this process computes on.
 func Current() device.Device { return process.Device }
 
+// For is what this process computes on where work belongs on a kind: see [Device.For].
+func For(kind string) *Device { return process.For(kind) }
+
+// Resume is For where a person may expect a GPU, and is told why it is idle.
+func Resume(kind string, obs interface{ Note(string) }) device.Device {
+	d := For(kind)
+	if process.Beside() && !d.Beside() {
+		obs.Note("this goes on on the processor, as " + kind + "; --device cuda takes it to the GPU")
+	}
+	return d.Device
+}
+
 // Description says what this process computes on.
 func Description() string { return process.String() }

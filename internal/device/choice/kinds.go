@@ -1,0 +1,94 @@
+package choice
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
+
+// A processor computes in several arithmetics, each a kind of device. A choice allows some of
+// them: new work on one machine takes the first in float32, if there is one, because that gives
+// the same bits everywhere; work that was begun, and a cluster's job, take their own.
+
+// bfloat16 chooses all of a processor's kinds that multiply in 16 bits.
+const bfloat16 = "cpu-bf16"
+
+// processorKind matches those of all machines and versions.
+var processorKind = regexp.MustCompile(`^cpu-(f32|bf16(-[0-9a-z]+)*)-[1-9][0-9]*$`)
+
+// GPU reports whether a kind of device is a GPU's, and not a processor's.
+func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
+
+// Float32 reports whether a kind is that of a processor which computes in float32 throughout.
+func Float32(kind string) bool { return strings.HasPrefix(kind, "cpu-f32-") }
+
+// BFloat16 reports whether a kind is that of a processor which multiplies in bfloat16.
+func BFloat16(kind string) bool { return strings.HasPrefix(kind, bfloat16+"-") }
+
+// Lanes is the micro-batch of a kind of device, which this machine need not have. Processors
+// of any arithmetic are taken to have this one's.
+func Lanes(kind string) (int, error) {
+	processor := cpu.New()
+	if processorKind.MatchString(kind) {
+		return processor.Lanes(), nil
+	}
+	if n, err := strconv.Atoi(kind[strings.LastIndex(kind, "-")+1:]); err == nil && GPU(kind) && n >= 1 && n <= maxBatch {
+		return n, nil
+	}
+	return 0, fmt.Errorf("%q is no kind of device that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-1, and of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
+}
+
+// allowed are those of a processor's kinds that the choice leaves, the fastest first.
+func (c Choice) allowed(offered []string) (kinds []string) {
+	for _, is := range []func(string) bool{BFloat16, Float32} {
+		for _, kind := range offered {
+			if is(kind) && (c.name == "" || c.name == kind || c.name == "cpu" && Float32(kind) || c.name == bfloat16 && BFloat16(kind)) {
+				kinds = append(kinds, kind)
+			}
+		}
+	}
+	return kinds
+}
+
+// processor opens a processor that offers these kinds.
+func (c Choice) processor(offered []string) (*Device, error) {
+	kinds := c.allowed(offered)
+	switch {
+	case kinds == nil && c.name == bfloat16:
+		return nil, errors.New("this processor has no instructions for bfloat16 (AVX512_BF16 or AMX); choose cpu, which computes in float32")
+	case kinds == nil:
+		return nil, fmt.Errorf("this processor does not compute as %s; choose one of %s", c.name, strings.Join(offered, ", "))
+	}
+	dev, err := cpu.OfKind(kinds[max(0, slices.IndexFunc(kinds, Float32))])
+	if err != nil {
+		return nil, err
+	}
+	if c.name == "" {
+		c.name = "cpu" // another process is not to look for a GPU
+	}
+	return &Device{Device: dev, Choice: c, name: kernel.Level(), allowed: kinds}, nil
+}
+
+// Kinds are those that a cluster's worker offers, the fastest first.
+func (d *Device) Kinds() []string {
+	if !slices.Contains(d.allowed, d.Kind()) {
+		return []string{d.Kind()}
+	}
+	return d.allowed
+}
+
+// For is the device for work that belongs on a kind: the processor as that kind, where it has it
+// and the choice allows it, and else d.
+func (d *Device) For(kind string) *Device {
+	if kind == d.Kind() || !slices.Contains(d.allowed, kind) {
+		return d
+	}
+	other, _ := Choice{name: kind}.processor(d.allowed) // all that are allowed are offered
+	return other
+}

@@ -1,0 +1,91 @@
+package choice
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu"
+)
+
+func parse(t *testing.T, text string) Choice {
+	t.Helper()
+	c, err := Parse(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// TestWhatAChoiceAllows of a processor with all instructions: the fastest first, and last the one
+// that coordinators of every version know.
+func TestWhatAChoiceAllows(t *testing.T) {
+	offered := []string{"cpu-f32-3", "cpu-f32-2", "cpu-bf16-amx-1", "cpu-bf16-1"}
+	for text, want := range map[string]string{
+		"auto": "cpu-bf16-amx-1 cpu-bf16-1 cpu-f32-3 cpu-f32-2", "cpu": "cpu-f32-3 cpu-f32-2", "cpu-bf16": "cpu-bf16-amx-1 cpu-bf16-1",
+		"cpu-f32-2": "cpu-f32-2", "cpu-bf16-1": "cpu-bf16-1", "cpu-f32-1": "", "cuda": "",
+	} {
+		if got := strings.Join(parse(t, text).allowed(offered), " "); got != want {
+			t.Errorf("%s: %q, want %q", text, got, want)
+		}
+	}
+}
+
+// TestAProcessorWithoutBFloat16 refuses it, and takes float32 unasked even if it has both.
+func TestAProcessorWithoutBFloat16(t *testing.T) {
+	float32s := CPU().Kinds()
+	for text, want := range map[string]string{
+		"cpu-bf16": "no instructions for bfloat16 (AVX512_BF16 or AMX); choose cpu", "cpu-bf16-1": "does not compute as cpu-bf16-1; choose one of " + float32s[0],
+	} {
+		if _, err := parse(t, text).processor(float32s); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+	d, err := Choice{}.processor(append(slices.Clone(float32s), "cpu-bf16-1"))
+	if err != nil || d.Kind() != cpu.New().Kind() || d.Kinds()[0] != "cpu-bf16-1" {
+		t.Errorf("auto is %v, %v", d, err)
+	}
+}
+
+type notes []string
+
+func (n *notes) Note(text string) { *n = append(*n, text) }
+
+// TestWorkKeepsItsKind unless the person has chosen another one, also beside a GPU.
+func TestWorkKeepsItsKind(t *testing.T) {
+	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-16"
+	newest := cpu.New().Kind()
+	gpu := func(Choice) (device.Device, string, error) { return renamed{cpu.New(), gpuKind}, "Fake 100", nil }
+	defer Use(Process())
+	for _, c := range []struct {
+		text, began, want string
+		told              bool
+	}{
+		{"cpu", old, old, false}, {"cpu", "", newest, false}, {"cpu", gpuKind, newest, false}, {"cpu", "cpu-bf16-1", newest, false},
+		{newest, old, newest, false}, {"cuda", old, gpuKind, false}, {"auto", old, old, true}, {"auto", "", gpuKind, false},
+	} {
+		d, err := parse(t, c.text).open(gpu)
+		if err != nil {
+			t.Fatal(err)
+		}
+		Use(d)
+		var said notes
+		if got := Resume(c.began, &said).Kind(); got != c.want || (len(said) > 0) != c.told {
+			t.Errorf("%s, begun on %q: %s, and says %q", c.text, c.began, got, said)
+		}
+		if again, err := parse(t, For(c.began).Choice.String()).open(gpu); err != nil || again.Kind() != c.want {
+			t.Errorf("%s, begun on %q: a worker process opens %v, %v", c.text, c.began, again, err)
+		}
+		if d.Beside() && !slices.Equal(d.Kinds(), []string{gpuKind}) {
+			t.Errorf("%s: a worker with a GPU offers %v", c.text, d.Kinds())
+		}
+	}
+}
+
+type renamed struct {
+	device.Device
+	kind string
+}
+
+func (r renamed) Kind() string { return r.kind }
