@@ -28,19 +28,48 @@ func (r *run) chooseKinds() ([]string, error) {
 	return []string{r.dev.Kind()}, nil
 }
 
+// home are the kinds that the run belongs on: those that its config names, or the one that it
+// began on; none for a run so old that nobody knows.
+func (r *run) home() []string {
+	if named := r.spec.Workers.Kinds; len(named) > 0 {
+		return slices.Sorted(slices.Values(named))
+	}
+	began := r.identity.Kinds // of several, for how fast they are only the config says, the last one is a GPU's if any is
+	return began[max(0, len(began)-1):]
+}
+
+// keepKind makes this process compute on the run's own kind, where its device can. A cluster's
+// coordinator that cannot probes and reports on what it has.
+func (r *run) keepKind() {
+	home := r.home()
+	if len(home) != 1 || choice.For(home[0]).Kind() == r.dev.Kind() {
+		return
+	}
+	r.dev = choice.Resume(home[0], r.obs)
+	r.log.Info("the run keeps its kind of device", "kind", r.dev.Kind())
+}
+
 // kinds is what the run is computed on from here on, as far as this process can tell: a
 // cluster whose workers of these kinds are gone goes on with others.
 func (r *run) kinds() []string {
-	began, named := r.identity.Kinds, r.spec.Workers.Kinds
-	switch {
-	case r.opts.Replica == nil:
-		return []string{r.dev.Kind()}
-	case len(named) > 0:
-		return slices.Sorted(slices.Values(named))
-	case len(began) > 0: // of several, for how fast they are only the config says, the last one is a GPU's if any is
-		return began[len(began)-1:]
+	if home := r.home(); r.opts.Replica != nil && len(home) > 0 {
+		return home
 	}
 	return []string{r.dev.Kind()}
+}
+
+// drawnOn is the kind that the adapter names for whoever wants the run's own images again. Only
+// a processor's bfloat16 is named: no command takes that by itself, and all kinds in float32 draw
+// the same images and write the same adapter.
+func (r *run) drawnOn() string {
+	kinds := r.kinds()
+	if r.opts.Replica != nil {
+		kinds = r.opts.Replica.Site().ComputedOn(r.identity.RunID)
+	}
+	if len(kinds) != 1 || !choice.BFloat16(kinds[0]) {
+		return ""
+	}
+	return kinds[0]
 }
 
 // checkKinds refuses kinds that no worker can have, and a new run of one machine that would
@@ -55,7 +84,7 @@ func (r *run) checkKinds() error {
 			return fmt.Errorf("workers.kinds: %w", err)
 		}
 	}
-	fits := func(kind string) bool { return kind == own || !choice.GPU(kind) && !choice.GPU(own) } // in whatever arithmetic
+	fits := func(kind string) bool { return kind == own || choice.Float32(kind) && choice.Float32(own) } // of whatever version
 	if r.opts.Replica == nil && !r.folder.Done(rundir.MarkAdmitted) && (len(named) > 1 || len(named) == 1 && !fits(named[0])) {
 		return fmt.Errorf("workers.kinds names %s, and this process computes on %s: choose another --device, or submit the run to a cluster that has such workers", strings.Join(named, " and "), own)
 	}

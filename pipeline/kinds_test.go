@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -39,19 +40,23 @@ func TestWhatARunIsComputedOn(t *testing.T) {
 		named, began []string // began: nil for a new run
 		want, wrong  string
 	}{
-		"alone":                      {want: own},
-		"alone, named":               {named: []string{own}, want: own},
-		"alone, named long ago":      {named: []string{"cpu-f32-1"}, want: own},
-		"alone, another one named":   {named: []string{gpu}, wrong: "choose another --device, or submit the run to a cluster"},
-		"alone, on from a GPU":       {began: []string{gpu}, want: own},
-		"alone, on from a named GPU": {named: []string{gpu}, began: []string{gpu}, want: own},
-		"cluster":                    {cluster: withWorkers{kind: gpu}, want: gpu},
-		"cluster, named":             {cluster: withWorkers{kind: gpu}, named: []string{other}, want: other},
-		"cluster, mixed":             {cluster: withWorkers{kind: gpu}, named: []string{gpu, own}, want: own + "+" + gpu},
-		"cluster, goes on":           {cluster: withWorkers{kind: gpu}, began: []string{other}, want: other},
-		"cluster, named anew":        {cluster: withWorkers{kind: gpu}, named: []string{gpu}, began: []string{other}, want: gpu},
-		"cluster, mixed, unnamed":    {cluster: withWorkers{kind: gpu}, began: []string{own, gpu}, want: gpu},
-		"cluster, of another world":  {cluster: withWorkers{kind: gpu}, named: []string{"tpu-9"}, wrong: `"tpu-9" is no kind of device`},
+		"alone":                       {want: own},
+		"alone, named":                {named: []string{own}, want: own},
+		"alone, named long ago":       {named: []string{"cpu-f32-1"}, want: own},
+		"alone, an earlier one named": {named: []string{"cpu-f32-2"}, want: "cpu-f32-2"},
+		"alone, bfloat16 named":       {named: []string{"cpu-bf16-1"}, wrong: "choose another --device"},
+		"alone, begun earlier":        {began: []string{"cpu-f32-2"}, want: "cpu-f32-2"},
+		"alone, on from bfloat16":     {began: []string{"cpu-bf16-1"}, want: own},
+		"alone, another one named":    {named: []string{gpu}, wrong: "choose another --device, or submit the run to a cluster"},
+		"alone, on from a GPU":        {began: []string{gpu}, want: own},
+		"alone, on from a named GPU":  {named: []string{gpu}, began: []string{gpu}, want: own},
+		"cluster":                     {cluster: withWorkers{kind: gpu}, want: gpu},
+		"cluster, named":              {cluster: withWorkers{kind: gpu}, named: []string{other}, want: other},
+		"cluster, mixed":              {cluster: withWorkers{kind: gpu}, named: []string{gpu, own}, want: own + "+" + gpu},
+		"cluster, goes on":            {cluster: withWorkers{kind: gpu}, began: []string{other}, want: other},
+		"cluster, named anew":         {cluster: withWorkers{kind: gpu}, named: []string{gpu}, began: []string{other}, want: gpu},
+		"cluster, mixed, unnamed":     {cluster: withWorkers{kind: gpu}, began: []string{own, gpu}, want: gpu},
+		"cluster, of another world":   {cluster: withWorkers{kind: gpu}, named: []string{"tpu-9"}, wrong: `"tpu-9" is no kind of device`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := tinyRun(t)
@@ -74,6 +79,8 @@ func TestWhatARunIsComputedOn(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			r.log = slog.New(slog.DiscardHandler)
+			r.keepKind()
 			err = r.checkKinds()
 			if c.wrong != "" {
 				if err == nil || !strings.Contains(err.Error(), c.wrong) {
@@ -158,6 +165,43 @@ func TestARunGoesOnOnAnotherKind(t *testing.T) {
 		}
 	}
 }
+
+// TestARunKeepsItsKind where the machine offers it, and says nothing of that.
+func TestARunKeepsItsKind(t *testing.T) {
+	const old = "cpu-f32-2"
+	opts := RunOptions{Out: filepath.Join(t.TempDir(), "run"), Data: t.TempDir(), State: t.TempDir()}
+	must(t, dataset.WriteIdx(opts.Data, dataset.Train, tinyImages(t, 60, 2)))
+	_, err := statedir.RegisterDomain(opts.State, statedir.DomainSpec{Name: "tiny", Epsilon: 9, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
+	must(t, err)
+	before := choice.Process()
+	defer choice.Use(before)
+	choice.Use(choice.For(old))
+	runUntil(t, 1, opts)
+	choice.Use(before)
+	if said := strings.Join(runUntil(t, 0, opts), "\n"); strings.Contains(said, "goes on on") {
+		t.Errorf("it says\n%s", said)
+	}
+	report, err := os.ReadFile(filepath.Join(opts.Out, "share", "report.json"))
+	if err != nil || !strings.Contains(string(report), "device "+old) {
+		t.Errorf("the report does not name %s: %v", old, err)
+	}
+}
+
+// TestTheAdapterNamesBFloat16, and no kind that would change the bytes of a run in float32.
+func TestTheAdapterNamesBFloat16(t *testing.T) {
+	r := tinyRun(t)
+	if got := r.drawnOn(); got != "" {
+		t.Errorf("in float32 it names %s", got)
+	}
+	if r.dev = (halved{r.dev}); r.drawnOn() != r.dev.Kind() {
+		t.Errorf("in bfloat16 it names %q", r.drawnOn())
+	}
+}
+
+// halved passes for a processor in bfloat16.
+type halved struct{ device.Device }
+
+func (halved) Kind() string { return "cpu-bf16-1" }
 
 // TestARunGoesOnWithOtherContributions than it was begun with, and says so once. No worker adds its
 // own to those of another version.

@@ -70,6 +70,7 @@ func (r *run) saveModel(m *model) error {
 	if m.adapter.Sampling, err = how.Encode(); err != nil {
 		return err
 	}
+	m.adapter.Device = r.drawnOn()
 	return m.adapter.Save(r.folder.Share(sampling.AdapterFile))
 }
 

@@ -76,7 +76,7 @@ func (r *run) newReport() *results.Report {
 		Name: r.spec.Name, TestMode: r.opts.TestSeed != nil,
 		EpsilonBudget: r.spec.Privacy.Epsilon, Delta: r.spec.Privacy.Delta,
 		Workers: r.spec.Workers.Count, Steps: r.finetune().Steps, Parameters: r.finetune().GradientDim(),
-		SyntheticImages: r.spec.Sample.Images, Device: choice.Description(), Version: buildinfo.Version,
+		SyntheticImages: r.spec.Sample.Images, Device: choice.For(r.dev.Kind()).String(), Version: buildinfo.Version,
 		BaselineImages: r.baselineImages(), Classifiers: []*results.Classifier{},
 		Base: r.base.Traits.PublicData, BaseHash: r.base.Hash, Settings: string(r.spec.Shareable()),
 	}

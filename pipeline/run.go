@@ -267,6 +267,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.folder.Reconfigure(placed(r.spec, r.opts).Resolved()); err != nil {
 		return err
 	}
+	r.keepKind()
 	if err := r.checkKinds(); err != nil {
 		return err
 	}

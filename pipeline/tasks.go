@@ -173,8 +173,14 @@ func NewWorkerTasks(data inputs.Folders, threads int) *WorkerTasks {
 	return &WorkerTasks{data: data, threads: threads}
 }
 
-// New makes the tasks of a job; none for the lobby.
+// New is NewOn the process's device.
 func (w *WorkerTasks) New(content []byte) (map[string]worker.Task, error) {
+	return w.NewOn(choice.Current().Kind(), content)
+}
+
+// NewOn makes the tasks of a job on one of the kinds of device that the process offers; none for
+// the lobby.
+func (w *WorkerTasks) NewOn(kind string, content []byte) (map[string]worker.Task, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(content) == 0 {
@@ -183,6 +189,9 @@ func (w *WorkerTasks) New(content []byte) (map[string]worker.Task, error) {
 	var j crew.Job
 	if err := json.Unmarshal(content, &j); err != nil {
 		return nil, fmt.Errorf("the job is damaged: %w", err)
+	}
+	if j.Kind = kind; choice.For(kind).Kind() != kind {
+		return nil, fmt.Errorf("this worker does not compute on %s", kind)
 	}
 	hash := jobHash(j)
 	if w.tasks != nil && hash == w.job {
@@ -269,7 +278,7 @@ func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, e
 		return nil, fmt.Errorf("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
 	}
 	f := &taskFactory{
-		resolved: r, data: data, units: units, dev: choice.Current(), threads: cmp.Or(j.Threads, runtime.NumCPU()),
+		resolved: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
 		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },
 	}
 	if !j.Trained {

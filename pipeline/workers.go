@@ -81,7 +81,7 @@ func (r *run) job() ([]byte, error) {
 // goroutineWorker works in this process.
 func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
 	return worker.Run(ctx, worker.Options{
-		Connection: worker.InProcess(c.Server.Server, credentials), Kind: r.dev.Kind(), Logger: r.log, Sound: choice.Process().Check,
+		Connection: worker.InProcess(c.Server.Server, credentials), Kind: r.dev.Kind(), Logger: r.log, Sound: choice.For(r.dev.Kind()).Check,
 		NewTasks: func([]byte) (map[string]worker.Task, error) { return r.tasks() },
 	})
 }

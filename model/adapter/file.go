@@ -20,6 +20,8 @@ type Header struct {
 	// Sampling says how to sample with the adapter, in the words of whoever
 	// trained it; "" if nothing does.
 	Sampling string
+	// Device is the kind of device that draws the images of the adapter's run; "" if none is named.
+	Device string
 }
 
 // formatVersion is that of the metadata and the tensors' names.
@@ -37,6 +39,7 @@ const (
 	keyBase         = "dploda.base_sha256"
 	keyTestMode     = "dploda.test_mode"
 	keySampling     = "dploda.sampling"
+	keyDevice       = "dploda.device"
 )
 
 // filePrefix stands before every name in PEFT's files.
@@ -100,6 +103,9 @@ func (h Header) metadata() (map[string]string, error) {
 	if h.Sampling != "" {
 		m[keySampling] = h.Sampling
 	}
+	if h.Device != "" {
+		m[keyDevice] = h.Device
+	}
 	return m, nil
 }
 
@@ -112,7 +118,7 @@ func parseHeader(metadata map[string]string) (h Header, err error) {
 	}
 	s := &h.Spec
 	s.Kind, s.Nonlinearity, h.BaseHash = Kind(metadata[keyKind]), metadata[keyNonlinearity], metadata[keyBase]
-	h.Sampling = metadata[keySampling]
+	h.Sampling, h.Device = metadata[keySampling], metadata[keyDevice]
 	for _, field := range []struct {
 		key  string
 		read func(string) error

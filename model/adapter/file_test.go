@@ -26,7 +26,7 @@ func TestSaveAndLoad(t *testing.T) {
 		a := start(t, base, spec, 3)
 		a.TestMode = spec.Kind == adapter.LoDA
 		if spec.Kind == adapter.None {
-			a.Sampling = `{"steps": 2}`
+			a.Sampling, a.Device = `{"steps": 2}`, "cpu-bf16-1"
 		}
 		path := filepath.Join(t.TempDir(), "adapter.safetensors")
 		if err := a.Save(path); err != nil {

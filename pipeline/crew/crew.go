@@ -30,6 +30,7 @@ type Crew struct {
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
 	logger  *slog.Logger
+	device  choice.Choice // of worker processes
 
 	mu     sync.Mutex
 	least  int                     // fewer workers than this cannot go on
@@ -64,7 +65,7 @@ type Options struct {
 // too many of them fail for good.
 func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *Crew, err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	c := &Crew{cancel: cancel, least: o.Need, alive: o.Count, broken: broken, logger: o.Log}
+	c := &Crew{cancel: cancel, least: o.Need, alive: o.Count, broken: broken, logger: o.Log, device: choice.For(o.Kind).Choice}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -114,7 +115,7 @@ func processWorker(ctx context.Context, c *Crew, credentials bus.Credentials) er
 		return err
 	}
 	for restart := 0; ; restart++ {
-		err := runProcess(ctx, program, credentials)
+		err := runProcess(ctx, program, c.device, credentials)
 		if err == nil || ctx.Err() != nil {
 			return nil
 		}
@@ -131,9 +132,9 @@ func processWorker(ctx context.Context, c *Crew, credentials bus.Credentials) er
 }
 
 // runProcess runs one worker process to its end.
-func runProcess(ctx context.Context, program string, credentials bus.Credentials) error {
+func runProcess(ctx context.Context, program string, device choice.Choice, credentials bus.Credentials) error {
 	cmd := exec.CommandContext(ctx, program, "worker")
-	cmd.Env = append(os.Environ(), choice.Variable+"="+choice.Process().Choice.String())
+	cmd.Env = append(os.Environ(), choice.Variable+"="+device.String())
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = 5 * time.Second
 	var complaint strings.Builder

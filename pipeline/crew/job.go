@@ -30,6 +30,9 @@ type Job struct {
 	Contributions int `json:"contributions,omitempty"`
 	// Trained says that a run on latents has taken its private steps: none need be computed.
 	Trained bool `json:"trained,omitempty"`
+	// Kind is that of the device to compute on. The worker fills it in, from how it was taken in:
+	// one description serves all kinds. Empty is the process's device.
+	Kind string `json:"kind,omitempty"`
 }
 
 // Replica is what a run shares with the other coordinators of a cluster. All of

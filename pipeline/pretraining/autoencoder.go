@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/images"
 	"github.com/dploda/dploda/internal/optim"
@@ -32,7 +31,7 @@ const (
 
 // provideAutoencoder returns the one that the config's section asks for, nil without one. One that is
 // trained goes into the base's folder at once, where a pre-training that was interrupted finds it.
-func provideAutoencoder(ctx context.Context, spec *config.PretrainSpec, opts Options, data dataset.Dataset, obs watch.Observer) (*autoencoder.Autoencoder, error) {
+func provideAutoencoder(ctx context.Context, spec *config.PretrainSpec, opts Options, dev device.Device, data dataset.Dataset, obs watch.Observer) (*autoencoder.Autoencoder, error) {
 	if spec.Autoencoder == nil {
 		return nil, nil
 	}
@@ -51,7 +50,7 @@ func provideAutoencoder(ctx context.Context, spec *config.PretrainSpec, opts Opt
 		}
 		return a, err
 	}
-	t, err := newAutoencoderTrainer(spec, data, opts.Threads)
+	t, err := newAutoencoderTrainer(spec, data, dev, opts.Threads)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +81,7 @@ const (
 )
 
 // newAutoencoderTrainer also refuses a config whose network would not fit the trained autoencoder.
-func newAutoencoderTrainer(spec *config.PretrainSpec, data dataset.Dataset, threads int) (*autoencoderTrainer, error) {
+func newAutoencoderTrainer(spec *config.PretrainSpec, data dataset.Dataset, dev device.Device, threads int) (*autoencoderTrainer, error) {
 	s, shape := spec.Autoencoder, shapeOf(data)
 	if s.Crop > min(shape.H, shape.W) {
 		return nil, fmt.Errorf("autoencoder.crop is %d, and the images have %dx%d pixels: take a smaller one", s.Crop, shape.H, shape.W)
@@ -115,7 +114,7 @@ func newAutoencoderTrainer(spec *config.PretrainSpec, data dataset.Dataset, thre
 	if err := t.allocate(adam, autoencoderEMA); err != nil {
 		return nil, err
 	}
-	if err := t.compileList(training.List, choice.Current(), threads); err != nil {
+	if err := t.compileList(training.List, dev, threads); err != nil {
 		return nil, err
 	}
 	return t, training.Prepare(t.executable)
@@ -157,7 +156,7 @@ func (t *autoencoderTrainer) carryOut(ctx context.Context, folder string, obs wa
 	if err != nil {
 		return nil, err
 	}
-	latents, err := encode(ctx, a, t.data, evenly(t.data, min(standardizedOn, t.data.Len())), t.threads)
+	latents, err := encode(ctx, a, t.data, evenly(t.data, min(standardizedOn, t.data.Len())), t.dev, t.threads)
 	if err != nil {
 		return nil, t.ended(ctx, err, filepath.Join(folder, pretrainState), len(t.rates))
 	}
@@ -170,8 +169,8 @@ func (t *autoencoderTrainer) carryOut(ctx context.Context, folder string, obs wa
 	return a, os.RemoveAll(filepath.Join(folder, pretrainState))
 }
 
-func encode(ctx context.Context, a *autoencoder.Autoencoder, data dataset.Dataset, ids []int, threads int) ([][]float32, error) {
-	e, err := a.Encoder(choice.Current(), threads, shapeOf(data))
+func encode(ctx context.Context, a *autoencoder.Autoencoder, data dataset.Dataset, ids []int, dev device.Device, threads int) ([][]float32, error) {
+	e, err := a.Encoder(dev, threads, shapeOf(data))
 	if err != nil {
 		return nil, err
 	}
@@ -189,7 +188,7 @@ func (g given) encodeAll(ctx context.Context, a *autoencoder.Autoencoder, data d
 		g.obs.Stage(stageEncode)
 		data = &watched{Dataset: data, obs: g.obs}
 	}
-	values, err := encode(ctx, a, data, all, max(1, g.threads))
+	values, err := encode(ctx, a, data, all, g.dev, max(1, g.threads))
 	return &autoencoder.Latents{Shape: shape, Values: values}, err
 }
 
@@ -208,7 +207,7 @@ const shownReconstructions = 16
 // near that is: no image of a run will be sharper.
 func (p *pretrainer) showReconstructions(ctx context.Context, folder string, obs watch.Observer) error {
 	a, shape := p.base.Autoencoder, shapeOf(p.data)
-	decoder, err := a.Decoder(choice.Current(), 1, shape)
+	decoder, err := a.Decoder(p.dev, 1, shape)
 	if err != nil {
 		return err
 	}

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/model/pretrained"
 )
 
 // What lies in the base's folder until the base is complete.
@@ -34,7 +35,7 @@ func (p *descent) save(path string, next int) error {
 	}
 	content, err := checkpoint.Encode(append([]checkpoint.Section{
 		{Name: "config", Data: []byte(p.hash)},
-		{Name: "device", Data: []byte(choice.Current().Kind())},
+		{Name: "device", Data: []byte(p.dev.Kind())},
 		{Name: "images", Data: p.images},
 		{Name: "step", Data: binary.LittleEndian.AppendUint64(nil, uint64(next))},
 	}, state...))
@@ -42,6 +43,19 @@ func (p *descent) save(path string, next int) error {
 		return err
 	}
 	return disk.Write(path, content)
+}
+
+// begunOn is the kind of device of the pre-training in a base's folder, or of its autoencoder's;
+// "" for a new one. What is wrong with a checkpoint is for load to say.
+func begunOn(folder string) string {
+	for _, part := range []string{"", pretrained.AutoencoderFolder} {
+		content, _ := os.ReadFile(filepath.Join(folder, part, pretrainState))
+		sections, _ := checkpoint.Decode(content)
+		if kind, err := checkpoint.Find(sections, "device"); err == nil {
+			return string(kind)
+		}
+	}
+	return ""
 }
 
 // load restores a saved state and returns the next step, 0 if there is none.

@@ -88,18 +88,18 @@ func (t *clusterTraining) carryOut(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	g := given{start: cmp.Or(t.opts.Start, t.spec.Start), threads: t.opts.Threads, obs: t.obs}
+	g := given{start: cmp.Or(t.opts.Start, t.spec.Start), dev: choice.Current(), threads: t.opts.Threads, obs: t.obs}
 	if t.pretrainer, err = g.pretrainer(ctx, t.spec, data); err != nil {
 		return err
 	}
 	if err := t.prepareDescent(t.spec.Train); err != nil {
 		return err
 	}
-	t.dev, t.threads = choice.Current(), t.opts.Threads
 	identity, err := t.agree()
 	if err != nil {
 		return err
 	}
+	t.dev, t.threads = choice.For(identity.Kind).Device, t.opts.Threads // for the pictures
 	parts, err := t.partsOn(identity.Kind)
 	if err != nil {
 		return err

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/optim"
 	"github.com/dploda/dploda/model/batch"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -75,7 +74,7 @@ func (p *descent) resume(folder string, obs watch.Observer) (begin int, err erro
 	if begin > 0 {
 		obs.Note(fmt.Sprintf("going on from step %d", begin))
 	}
-	if now := choice.Current().Kind(); p.before != "" && p.before != now {
+	if now := p.dev.Kind(); p.before != "" && p.before != now {
 		obs.Note(fmt.Sprintf("the base was trained on %s, and goes on on %s: its bits are of both", p.before, now))
 	}
 	obs.Stage(p.stage)

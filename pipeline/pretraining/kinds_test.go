@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
@@ -27,7 +28,7 @@ type heard struct {
 
 func (h *heard) Stage(stage string) { h.notes.Stage(stage) }
 
-// TestAPretrainingGoesOnOnAnotherKind and says so once.
+// TestAPretrainingGoesOnOnAnotherKind only where its own is not offered, and says so once.
 func TestAPretrainingGoesOnOnAnotherKind(t *testing.T) {
 	spec, err := config.ParsePretrain("tiny.yaml", fmt.Appendf(nil, tinyPretrainConfig, false), nil)
 	if err != nil {
@@ -48,9 +49,15 @@ func TestAPretrainingGoesOnOnAnotherKind(t *testing.T) {
 	}
 	before := choice.Process()
 	defer choice.Use(before)
-	train(2)
+	const old = "cpu-f32-2"
+	choice.Use(choice.For(old))
+	train(1)
+	choice.Use(before)
+	if said := strings.Join(train(2), "\n"); strings.Contains(said, "goes on on") || begunOn(o.Out) != old {
+		t.Errorf("it goes on on %s, and says\n%s", begunOn(o.Out), said)
+	}
 	choice.Use(&choice.Device{Device: renamed{choice.Current()}})
-	told := fmt.Sprintf("the base was trained on %s, and goes on on cuda-sm90-f32-16: its bits are of both", before.Kind())
+	told := fmt.Sprintf("the base was trained on %s, and goes on on cuda-sm90-f32-16: its bits are of both", old)
 	if said := train(3); !slices.Contains(said, told) || !slices.Contains(said, "going on from step 2") {
 		t.Errorf("it says %q", said)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/model/classifier"
@@ -51,7 +52,7 @@ func AddKnowledge(ctx context.Context, spec *config.PretrainSpec, opts Knowledge
 		return fmt.Errorf("%s is there already; choose another --out", folder)
 	}
 	base.Encoder, base.Public = nil, nil
-	if err := addKnowledge(ctx, spec, network, Options{Data: opts.Data, State: opts.State, Threads: opts.Threads}, base, obs); err != nil {
+	if err := addKnowledge(ctx, spec, network, Options{Data: opts.Data, State: opts.State, Threads: opts.Threads}, choice.Current(), base, obs); err != nil {
 		return err
 	}
 	if opts.Out != "" {
@@ -105,7 +106,7 @@ func loadCNN(path string) (*encoder.Network, error) {
 }
 
 // addKnowledge gives a base what the config says, out of the public images as they are.
-func addKnowledge(ctx context.Context, spec *config.PretrainSpec, network *encoder.Network, opts Options, base *pretrained.Base, obs watch.Observer) error {
+func addKnowledge(ctx context.Context, spec *config.PretrainSpec, network *encoder.Network, opts Options, dev device.Device, base *pretrained.Base, obs watch.Observer) error {
 	plain := *spec
 	plain.Classes, plain.BroadClasses, plain.Train.Handwriting = "", nil, nil
 	obs.Stage("read the public images")
@@ -131,7 +132,7 @@ func addKnowledge(ctx context.Context, spec *config.PretrainSpec, network *encod
 	}
 	obs.Stage(stageEncode)
 	var vectors [][]float32
-	if base.Encoder, vectors, err = encoder.Fit(ctx, choice.Current(), opts.Threads, network, &watched{Dataset: data, obs: obs}); err != nil {
+	if base.Encoder, vectors, err = encoder.Fit(ctx, dev, opts.Threads, network, &watched{Dataset: data, obs: obs}); err != nil {
 		return fmt.Errorf("knowledge.encoder: %w", err)
 	}
 	if p := base.Public; p != nil {

@@ -94,11 +94,12 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 	if err != nil {
 		return err
 	}
-	coder, err := provideAutoencoder(ctx, spec, opts, data, obs)
+	dev := choice.Resume(begunOn(opts.Out), obs)
+	coder, err := provideAutoencoder(ctx, spec, opts, dev, data, obs)
 	if err != nil {
 		return err
 	}
-	p, err := given{start: spec.Start, coder: coder, threads: opts.Threads, obs: obs}.pretrainer(ctx, spec, data)
+	p, err := given{start: spec.Start, coder: coder, dev: dev, threads: opts.Threads, obs: obs}.pretrainer(ctx, spec, data)
 	if err != nil {
 		return err
 	}
@@ -123,7 +124,7 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		return err
 	}
 	if spec.Knowledge != nil {
-		if err := addKnowledge(ctx, spec, encoder, opts, base, obs); err != nil {
+		if err := addKnowledge(ctx, spec, encoder, opts, dev, base, obs); err != nil {
 			return err
 		}
 	}
@@ -150,8 +151,7 @@ func tagsOf(spec *config.PretrainSpec, folder string) func(key []byte) ([]tags.T
 
 // trainBy trains in this process or with workers.
 func (p *pretrainer) trainBy(ctx context.Context, spec *config.PretrainSpec, opts Options, begin int, obs watch.Observer) error {
-	p.dev, p.threads = choice.Current(), opts.Threads
-	p.lanes = p.dev.Lanes()
+	p.lanes, p.threads = p.dev.Lanes(), opts.Threads
 	if opts.Workers > 0 {
 		return p.trainWithWorkers(ctx, spec, opts, begin, obs)
 	}
@@ -212,7 +212,8 @@ type given struct {
 	start   string                   // where the base lies that it begins from
 	coder   *autoencoder.Autoencoder // of the config's section
 	latents *autoencoder.Latents     // of the images, if they are known
-	threads int                      // that compute them if not
+	dev     device.Device            // that computes them if not, and the steps
+	threads int                      // that compute the latents
 	obs     watch.Observer           // is told of that; may be nil
 }
 
@@ -266,7 +267,7 @@ func (g given) untrained(spec *config.PretrainSpec, data dataset.Dataset, d *dra
 
 // newPretrainer is that of a config which needs nothing from elsewhere.
 func newPretrainer(spec *config.PretrainSpec, data dataset.Dataset) (*pretrainer, error) {
-	return given{start: spec.Start}.pretrainer(context.Background(), spec, data)
+	return given{start: spec.Start, dev: choice.Current()}.pretrainer(context.Background(), spec, data)
 }
 
 // pretrainer builds the network and everything that its steps need.
@@ -291,7 +292,7 @@ func (g given) pretrainer(ctx context.Context, spec *config.PretrainSpec, data d
 	}
 	p.descent = descent{
 		objective: p, stage: stagePretrain, hash: pretrainHash(spec, cmp.Or(base.Traits.StartHash, base.Traits.Autoencoder)),
-		batch: spec.Train.Batch, weights: base.Flat(), exponent: firstExponent,
+		dev: g.dev, batch: spec.Train.Batch, weights: base.Flat(), exponent: firstExponent,
 	}
 	if err := p.preparation.Validate(); err != nil {
 		return nil, err

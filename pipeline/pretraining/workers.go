@@ -76,9 +76,9 @@ func (p *pretrainer) startWorkers(ctx context.Context, spec *config.PretrainSpec
 		Run: run, Kind: p.dev.Kind(), Job: content, Count: opts.Workers, Need: 1, Processes: opts.Processes, Log: log,
 		Goroutine: func(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
 			return worker.Run(ctx, worker.Options{
-				Connection: worker.InProcess(c.Server.Server, credentials), Kind: p.dev.Kind(), Logger: log, Sound: choice.Process().Check,
+				Connection: worker.InProcess(c.Server.Server, credentials), Kind: p.dev.Kind(), Logger: log, Sound: choice.For(p.dev.Kind()).Check,
 				NewTasks: func([]byte) (map[string]worker.Task, error) {
-					return given{start: spec.Start, coder: p.base.Autoencoder, latents: p.latents, threads: threads}.tasks(ctx, spec, p.data)
+					return given{start: spec.Start, coder: p.base.Autoencoder, latents: p.latents, dev: p.dev, threads: threads}.tasks(ctx, spec, p.data)
 				},
 			})
 		},
@@ -110,7 +110,7 @@ func NewTasksContext(ctx context.Context, j crew.Job, find func(base string) (st
 	if err != nil {
 		return nil, err
 	}
-	g := given{start: spec.Start, threads: max(1, cmp.Or(j.Threads, runtime.NumCPU()))}
+	g := given{start: spec.Start, dev: choice.For(j.Kind).Device, threads: max(1, cmp.Or(j.Threads, runtime.NumCPU()))}
 	if find != nil && g.start != "" {
 		if g.start, err = find(g.start); err != nil {
 			return nil, err
@@ -143,7 +143,7 @@ func (g given) tasks(ctx context.Context, spec *config.PretrainSpec, data datase
 	if err != nil {
 		return nil, err
 	}
-	return map[string]worker.Task{phasePretrain: &pretrainTask{p}}, p.compile(choice.Current(), g.threads)
+	return map[string]worker.Task{phasePretrain: &pretrainTask{p}}, p.compile(g.dev, g.threads)
 }
 
 // pretrainTask is a worker's part of the steps. Its ids are groups of the

@@ -119,7 +119,11 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	for _, n := range m.base.Notes {
 		obs.Note(n)
 	}
-	dev := choice.Current()
+	kind := m.adapter.Device
+	if begun, err := results.ReadSampled(filepath.Join(opts.Out, results.SampledFile)); err == nil { // else openSampling says why
+		kind = begun.Arithmetic
+	}
+	dev := choice.Resume(kind, obs)
 	s, err := m.plan(opts, dev)
 	if err != nil {
 		return nil, err

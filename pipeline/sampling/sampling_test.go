@@ -84,6 +84,27 @@ func TestSampleGoesOn(t *testing.T) {
 	}
 }
 
+// TestSampleKeepsItsKind: that which the adapter names, and that of a folder that was begun.
+func TestSampleKeepsItsKind(t *testing.T) {
+	t.Parallel()
+	const old = "cpu-f32-2"
+	opts := tinyShare(t, asLoDA, true).options(t, 2)
+	m, err := openShared(opts.Files)
+	must(t, err)
+	begun, err := m.plan(opts, choice.For(old).Device)
+	must(t, err)
+	must(t, os.MkdirAll(opts.Out, 0o755))
+	must(t, begun.Save(opts.Out))
+	if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != old {
+		t.Errorf("a folder that was begun: %+v, %v", report, err)
+	}
+	m.adapter.Device, opts.Out = old, filepath.Join(t.TempDir(), "out")
+	must(t, m.adapter.Save(filepath.Join(m.share, AdapterFile)))
+	if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != old {
+		t.Errorf("an adapter that names it: %+v, %v", report, err)
+	}
+}
+
 // TestSampleOnAFullDisk: the sentence of the store, and the parts before remain.
 func TestSampleOnAFullDisk(t *testing.T) {
 	t.Parallel()
