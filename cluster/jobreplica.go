@@ -39,7 +39,11 @@ func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, er
 // Kind implements crew.Replica.
 func (r *jobReplica) Kind() (string, error) {
 	for {
-		if kind, settled := commonKind(r.n.fleets.members(), time.Now()); settled {
+		workers := r.n.fleets.members()
+		if r.n.site.Lacks(severalKinds) {
+			workers = asHeardEarlier(workers)
+		}
+		if kind, settled := commonKind(workers, time.Now()); settled {
 			return kind, nil
 		}
 		term, _ := r.n.site.Leads()

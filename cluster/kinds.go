@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"log/slog"
 	"slices"
 	"time"
@@ -13,6 +14,11 @@ import (
 // one kind, or of the several that a job's config declares. Which these are may change while the
 // job runs: machines are upgraded one by one, and GPUs fail and come back.
 
+// offers reports whether a worker can compute on one of some kinds.
+func offers(m natsfleet.Member, kinds []string) bool {
+	return slices.ContainsFunc(m.Kinds(), func(kind string) bool { return slices.Contains(kinds, kind) })
+}
+
 // home is where a job belongs: on the kinds that its config names, or on the one that it began on.
 type home struct {
 	kinds    []string
@@ -23,10 +29,10 @@ type home struct {
 // are there, but for the way home: from a processor to a GPU, and to what the config declares.
 func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []string {
 	workers = slices.DeleteFunc(slices.Clone(workers), func(m natsfleet.Member) bool {
-		return m.Why != "" && slices.Contains(now, m.Kind) // it may join and cannot prepare the job
+		return m.Why != "" && offers(m, now) // it may join and cannot prepare the job
 	})
 	staffed := func(kinds []string) bool {
-		return slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return slices.Contains(kinds, m.Kind) && there(m, at) })
+		return slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return offers(m, kinds) && there(m, at) })
 	}
 	better := h.declared || slices.ContainsFunc(h.kinds, choice.GPU) && !slices.ContainsFunc(now, choice.GPU)
 	switch {
@@ -51,24 +57,59 @@ func there(m natsfleet.Member, now time.Time) bool {
 	return m.Why == "" || now.Sub(m.Asked) < vainRetry+joinTime
 }
 
-// commonKind is what a job that names no kind of device is computed on: of the kinds that
-// workers have which are there, a GPU's before a processor's, then the one that most have.
+// commonKind is what a job that names no kind of device is computed on. Of the kinds that the
+// workers offer which are there, that is a GPU's; else the best in bfloat16 that all offer; else
+// one in float32, so that no worker is idle for the others' speed. Among equals it is the one that
+// most offer, then the newest.
 // It is empty while none is there, and not settled while others may be about to come.
 func commonKind(workers []natsfleet.Member, now time.Time) (best string, settled bool) {
-	count := map[string]int{}
+	var kinds []string
+	count, all := map[string]int{}, 0
 	for _, m := range workers {
-		if there(m, now) && m.Kind != "" {
-			count[m.Kind]++
-			settled = settled || now.Sub(m.Asked) >= gathering
+		if !there(m, now) || m.Kind == "" {
+			continue
+		}
+		all++
+		settled = settled || now.Sub(m.Asked) >= gathering
+		for _, kind := range m.Kinds() {
+			kinds = append(kinds, kind)
+			count[kind]++
 		}
 	}
-	for kind, n := range count {
-		gpu, other := choice.GPU(kind), choice.GPU(best)
-		if best == "" || gpu && !other || gpu == other && (n > count[best] || n == count[best] && kind > best) {
-			best = kind
+	if all == 0 {
+		return "", false
+	}
+	shared := slices.IndexFunc(kinds, func(kind string) bool { return choice.BFloat16(kind) && count[kind] == all })
+	rank := func(kind string) int {
+		switch {
+		case choice.GPU(kind):
+			return 3
+		case shared >= 0 && kind == kinds[shared]:
+			return 2
+		case !choice.BFloat16(kind):
+			return 1
+		}
+		return 0
+	}
+	return slices.MaxFunc(kinds, func(a, b string) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(count[a], count[b]), cmp.Compare(a, b))
+	}), settled
+}
+
+// severalKinds is what earlier coordinators do not know. They hear of the last kind that a worker
+// offers, and the first release gives a job up that began on a later one than cpu-f32-2. The log
+// is not marked with it: every job would bar the way back to them.
+const severalKinds = "that a worker offers several kinds of device"
+
+// asHeardEarlier are workers as such a coordinator sees them.
+func asHeardEarlier(workers []natsfleet.Member) []natsfleet.Member {
+	workers = slices.Clone(workers)
+	for i, m := range workers {
+		if kinds := m.Kinds(); len(kinds) > 0 {
+			workers[i].Kind, workers[i].Offered = kinds[len(kinds)-1], ""
 		}
 	}
-	return best, settled
+	return workers
 }
 
 // patience is how long other workers must have been the better ones before they take over a
@@ -112,7 +153,7 @@ func (p *place) first(waiting []natsfleet.Member, at time.Time) []string {
 
 // due is on which kinds the job is to be computed at this time.
 func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
-	own := func(m natsfleet.Member) bool { return slices.Contains(p.now, m.Kind) }
+	own := func(m natsfleet.Member) bool { return offers(m, p.now) }
 	goesOn := slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return own(m) && m.Ready })
 	if goesOn {
 		p.vain = 0

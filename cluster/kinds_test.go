@@ -81,11 +81,29 @@ func TestWhatAJobIsComputedOn(t *testing.T) {
 	worker := func(kind string, since time.Duration, why string) natsfleet.Member {
 		return natsfleet.Member{Kind: kind, Asked: now.Add(-since), Why: why}
 	}
+	offering := func(offered ...string) (workers []natsfleet.Member) {
+		for _, kinds := range offered {
+			workers = append(workers, natsfleet.Member{Kind: strings.Fields(kinds)[0], Offered: kinds, Asked: now.Add(-time.Hour)})
+		}
+		return workers
+	}
+	const float32s = "cpu-f32-3 " + cpu
+	const zen, xeon = "cpu-bf16-1 " + float32s, "cpu-bf16-0a-1 cpu-bf16-1 " + float32s
 	for _, c := range []struct {
 		name    string
 		workers []natsfleet.Member
 		want    string
 	}{
+		{"all are upgraded", offering(float32s, float32s), "cpu-f32-3"},
+		{"one is not upgraded", offering(zen, float32s, cpu), cpu},
+		{"all have bfloat16", offering(xeon, zen), "cpu-bf16-1"},
+		{"all have a better one", offering(xeon, xeon), "cpu-bf16-0a-1"},
+		{"one has none", offering(zen, zen, float32s), "cpu-f32-3"},
+		{"the one that had none is gone", append(offering(zen), worker(cpu, time.Hour, "refused")), "cpu-bf16-1"},
+		{"most have nothing else", offering("cpu-bf16-1", "cpu-bf16-1", float32s), "cpu-f32-3"},
+		{"none has float32", offering("cpu-bf16-1", "cpu-bf16-1", "cpu-bf16-amx-1"), "cpu-bf16-1"},
+		{"a GPU beside bfloat16", offering(zen, zen, gpuKind), gpuKind},
+		{"a coordinator is not upgraded", asHeardEarlier(offering(zen, xeon)), cpu},
 		{"nobody is there", nil, ""},
 		{"the first has just come", []natsfleet.Member{worker(cpu, time.Second, "")}, ""},
 		{"nobody else came", []natsfleet.Member{worker(cpu, gathering, "")}, cpu},
@@ -113,6 +131,7 @@ func TestWhereAJobGoesOn(t *testing.T) {
 	left := func(kind string) natsfleet.Member {
 		return natsfleet.Member{Kind: kind, Asked: now.Add(-time.Hour), Why: "refused"}
 	}
+	both := natsfleet.Member{Kind: updated, Offered: updated + " " + old, Asked: now.Add(-time.Hour)}
 	began := func(kind string) home { return home{kinds: []string{kind}} }
 	declared := home{kinds: []string{old, gpuKind}, declared: true}
 	for _, c := range []struct {
@@ -125,6 +144,7 @@ func TestWhereAJobGoesOn(t *testing.T) {
 		{"nobody is there", began(old), old, nil, old},
 		{"the last one is not updated yet", began(old), old, []natsfleet.Member{here(old), asks(updated), asks(updated)}, old},
 		{"all are updated", began(old), old, []natsfleet.Member{left(old), asks(updated), asks(updated)}, updated},
+		{"all are updated, and offer the old kind", began(old), old, []natsfleet.Member{both}, old},
 		{"one comes back as it was", began(old), updated, []natsfleet.Member{here(updated), asks(old)}, updated},
 		{"GPUs are gone", began(gpuKind), gpuKind, []natsfleet.Member{left(gpuKind), asks(old)}, old},
 		{"GPUs are gone, and others come", began(gpuKind), gpuKind, []natsfleet.Member{asks(old), asks(otherGPU)}, otherGPU},
@@ -262,6 +282,48 @@ func TestAJobIsComputedOnWhatItsWorkersHave(t *testing.T) {
 	s.complete(mixed.Job)
 	if got := s.arithmetics(mixed.Job); len(got) != 1 || !got[own+"+"+gpuKind] {
 		t.Errorf("the mixed run's plans name %v", got)
+	}
+}
+
+// TestWorkersOfTwoVersionsShareAJob: one that offers the newest arithmetic and the earlier one
+// computes on the earlier, beside a worker or for a coordinator that knows no other.
+func TestWorkersOfTwoVersionsShareAJob(t *testing.T) {
+	t.Parallel()
+	const old = "cpu-f32-2"
+	for name, earlier := range map[string]func(*testSite) (workers int){
+		"worker": func(s *testSite) int {
+			s.pretender("w2", old)
+			return 2
+		},
+		"coordinator": func(s *testSite) int {
+			s.coordinator("c2", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
+			s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
+			return 1
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := newTestSite(t)
+			s.coordinator("c1", nil)
+			s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+			s.worker("w1", "")
+			workers := earlier(s)
+			ready := func(kind string) (n int) {
+				for _, w := range s.status().Workers {
+					if w.State == api.WorkerReady && strings.HasPrefix(w.Kind, kind) {
+						n++
+					}
+				}
+				return n
+			}
+			s.eventually("all wait for a job", func() bool { return ready("cpu") == workers && ready(choice.Current().Kind()) == 1 })
+			j := s.submit(s.images(20), absolute(t, testBase), 400)
+			s.eventually("a step is planned", func() bool { return len(s.arithmetics(j.Job)) > 0 })
+			if got := s.arithmetics(j.Job); !got[old] {
+				t.Fatalf("the plans name %v", got)
+			}
+			s.eventually("all compute on "+old, func() bool { return ready(old) == workers })
+		})
 	}
 }
 

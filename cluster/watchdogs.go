@@ -103,7 +103,7 @@ func (n *node) reachedByWorkers() bool {
 	now := time.Now()
 	kinds, since := n.fleets.computedOn()
 	return now.Sub(since) < vainRetry+joinTime || slices.ContainsFunc(n.fleets.members(), func(m natsfleet.Member) bool {
-		return m.Why == "" || there(m, now) && m.Kind != "" && !slices.Contains(kinds, m.Kind)
+		return m.Why == "" || there(m, now) && m.Kind != "" && !offers(m, kinds)
 	})
 }
 

@@ -197,28 +197,38 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 	if err := credentials.Probe(); err != nil {
 		return err
 	}
-	newTasks := func(job []byte) (map[string]worker.Task, error) {
-		state.at.Store(int64(admin.PhasePrepare))
-		state.answered.Store(true)
-		state.connected.Store(true)
-		list, err := tasks.New(job)
-		if err == nil && !state.told.Swap(true) {
-			o.Log.Info("this worker is part of the cluster", "device", choice.Description())
-		}
-		switch {
-		case err != nil:
-			state.answered.Store(false) // it will ask in vain
-		case len(job) == 0:
-			state.at.Store(int64(admin.PhaseLobby))
-		default:
-			state.at.Store(int64(admin.PhaseReady))
-		}
-		return list, err
+	var offers []worker.Offer
+	for _, kind := range choice.Process().Kinds() {
+		offers = append(offers, worker.Offer{Kind: kind, NewTasks: func(job []byte) (map[string]worker.Task, error) {
+			return prepare(o, tasks, state, kind, job)
+		}})
 	}
+	last := len(offers) - 1 // the oldest arithmetic, which coordinators of all versions know
 	return worker.Run(ctx, worker.Options{
 		Connection: worker.Dial(credentials), Sessions: servers.sessions,
-		Kind: choice.Current().Kind(), NewTasks: newTasks, JoinTimeout: joinTime, Logger: o.Log, Sound: choice.Process().Check,
+		Kind: offers[last].Kind, NewTasks: offers[last].NewTasks, Better: offers[:last],
+		JoinTimeout: joinTime, Logger: o.Log, Sound: choice.Process().Check,
 		Turn: state.loop.Ping, Left: func() { state.connected.Store(false) },
 		RingListen: o.RingListen, RingAdvertise: o.RingAdvertise,
 	})
+}
+
+// prepare makes the tasks of a job, or of the lobby, on the kind of device that the leader took.
+func prepare(o WorkerOptions, tasks *pipeline.WorkerTasks, state *workerState, kind string, job []byte) (map[string]worker.Task, error) {
+	state.at.Store(int64(admin.PhasePrepare))
+	state.answered.Store(true)
+	state.connected.Store(true)
+	list, err := tasks.NewOn(kind, job)
+	if err == nil && !state.told.Swap(true) {
+		o.Log.Info("this worker is part of the cluster", "device", choice.For(kind).String(), "offers", choice.Process().Kinds())
+	}
+	switch {
+	case err != nil:
+		state.answered.Store(false) // it will ask in vain
+	case len(job) == 0:
+		state.at.Store(int64(admin.PhaseLobby))
+	default:
+		state.at.Store(int64(admin.PhaseReady))
+	}
+	return list, err
 }

@@ -78,6 +78,15 @@ func (s *Site) Need(what string) error {
 	return err
 }
 
+// Lacks reports whether another replica ran a version that does not know something when it was
+// met last. Unlike Need it binds nobody: it is for a leader that can as well do without.
+func (s *Site) Lacks(what string) bool {
+	return !s.ledger.alone() && slices.ContainsFunc(s.Node().Servers(), func(server replica.Server) bool {
+		who, met := s.ledger.fsm.others.Last(replica.Name(server.ID))
+		return server.ID != s.Node().ID() && met && !slices.Contains(who.Knows, what)
+	})
+}
+
 func latest(a, b time.Time) time.Time {
 	if a.After(b) {
 		return a

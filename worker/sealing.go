@@ -3,6 +3,7 @@ package worker
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/seal"
@@ -17,7 +18,8 @@ const stock = 2
 // sealing is the keys of a session. Its methods, but for secure, are called by
 // the session's goroutine.
 type sealing struct {
-	own         *seal.Key     // the session's, until the coordinator has answered
+	asked       []asking      // until the coordinator has answered
+	taken       Offer         // by its answer
 	coordinator certs.Peer    // who answered
 	keys        *seal.Session // nil until then
 	prekeys     map[uint64]*seal.Key
@@ -28,30 +30,19 @@ func (s *session) place() seal.Place {
 	return seal.Place{Run: s.subjects.Run, Worker: s.name, Session: s.id}
 }
 
-// hello is the signed request to join.
-func (s *session) hello() ([]byte, error) {
-	if s.own == nil {
-		key, err := seal.NewKey()
-		if err != nil {
-			return nil, err
-		}
-		s.own = key
-	}
-	return seal.Sign(s.o.Connection.Identity, s.place(), &wire.Hello{Kind: s.o.Kind, Key: s.own.Public(), Ring: s.ringAddress()})
-}
-
 // welcomed agrees on the session's keys with the first coordinator that answers.
 func (s *session) welcomed(w *wire.Welcome, by certs.Peer) error {
-	if s.keys != nil || w.Worker != s.own.Public() {
+	i := slices.IndexFunc(s.asked, func(a asking) bool { return a.key.Public() == w.Worker })
+	if i < 0 {
 		return nil
 	}
 	id := s.o.Connection.Identity
-	keys, err := seal.NewSession(s.own, id.Cluster, s.place(),
+	keys, err := seal.NewSession(s.asked[i].key, id.Cluster, s.place(),
 		seal.Party{Role: certs.Worker, Name: s.name, Key: w.Worker}, seal.Party{Role: certs.Coordinator, Name: by.Name, Key: w.Key})
 	if err != nil {
 		return err
 	}
-	s.keys, s.coordinator, s.own = keys, by, nil
+	s.keys, s.coordinator, s.taken, s.asked = keys, by, s.asked[i].Offer, nil
 	return nil
 }
 

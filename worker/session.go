@@ -87,11 +87,12 @@ func (s *session) send(m wire.Message) error {
 	if err != nil {
 		return err
 	}
-	return s.publish(b)
+	return s.publish(&nats.Msg{Data: b})
 }
 
-func (s *session) publish(b []byte) error {
-	if err := s.data.Publish(s.subjects.Up(s.name, s.id), b); err != nil {
+func (s *session) publish(m *nats.Msg) error {
+	m.Subject = s.subjects.Up(s.name, s.id)
+	if err := s.data.PublishMsg(m); err != nil {
 		return s.data.Cause()
 	}
 	return nil

@@ -54,7 +54,7 @@ func InProcess(s *bus.Server, c bus.Credentials) Connection {
 // Options of a worker. Connection, Kind and NewTasks are required.
 type Options struct {
 	Connection Connection
-	Kind       string  // device and arithmetic, wire.ValidName; the coordinator's must be the same
+	Kind       string  // device and arithmetic, wire.ValidName; the coordinator must take it, or one of Better
 	Speed      float64 // examples per second, where no task measures it; 0 means 1
 
 	// RingListen is HOST:PORT where a ring's neighbours connect straight to this
@@ -70,6 +70,10 @@ type Options struct {
 	// called once for every time the worker joins.
 	NewTasks func(job []byte) (map[string]Task, error)
 
+	// Better are further kinds that the worker can compute on, all of which it prefers to Kind,
+	// the best first. The coordinator takes one. Those of earlier versions hear of Kind alone.
+	Better []Offer
+
 	// Sound, if given, tells after a failure of a task whether the device still computes. If
 	// it does not, the worker leaves, and Run returns ErrDevice.
 	Sound func() error
@@ -83,11 +87,17 @@ type Options struct {
 }
 
 func (o Options) normalized() (Options, error) {
+	for _, offer := range o.offers() {
+		switch {
+		case o.Connection.dial == nil || offer.NewTasks == nil:
+			return o, errors.New("worker: Connection and NewTasks must be set")
+		case !wire.ValidName(offer.Kind):
+			return o, fmt.Errorf("worker: %q cannot name a device kind", offer.Kind)
+		}
+	}
 	switch {
-	case o.Connection.dial == nil || o.NewTasks == nil:
-		return o, errors.New("worker: Connection and NewTasks must be set")
-	case !wire.ValidName(o.Kind):
-		return o, fmt.Errorf("worker: %q cannot name a device kind", o.Kind)
+	case len(o.Better) > wire.MaxOffers:
+		return o, fmt.Errorf("worker: %d better kinds of device, more than %d", len(o.Better), wire.MaxOffers)
 	case o.RingAdvertise != "" && !wire.ValidAddress(o.RingAdvertise):
 		return o, fmt.Errorf("worker: %q is no address of a ring; use HOST:PORT", o.RingAdvertise)
 	case o.Speed < 0:

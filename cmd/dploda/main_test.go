@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/dploda/dploda/internal/device/choice"
 )
 
 // TestMain makes this test binary the program dploda for the processes that
@@ -23,6 +25,9 @@ func TestMain(m *testing.M) {
 		for _, name := range []string{"CLUSTER", "IDENTITY", "TOKEN", "CACHE", "DATA_DIR"} { // of whoever runs the tests
 			os.Unsetenv("DPLODA_" + name)
 		}
+		// Tests hold a cluster's bytes against one machine's, and workers that all have bfloat16
+		// would take that by themselves.
+		os.Setenv(choice.Variable, "cpu")
 	}
 	testscript.Main(m, map[string]func(){"dploda": main})
 }

@@ -50,8 +50,8 @@ func (s *site) killCharging(name string) {
 }
 
 // TestUpgradeWhileAJobRuns: a cluster of the released version is replaced process by process.
-// The first new coordinator leads, charges and is killed, and an old one goes on with all
-// that it charged. The job makes the very bits of a machine that was never disturbed.
+// A new worker joins the old leader. The first new coordinator leads both kinds of worker, charges
+// and is killed, and an old one goes on with all that it charged. The job makes the very bits of a machine that was never disturbed.
 func TestUpgradeWhileAJobRuns(t *testing.T) {
 	released := releasedProgram(t)
 	t.Parallel()
@@ -69,6 +69,9 @@ func TestUpgradeWhileAJobRuns(t *testing.T) {
 	j := s.submit(config)
 	s.released(j, 4)
 
+	s.upgrade("w1") // it joins a coordinator that knows of no choice of kinds
+	s.ready(3, 2)
+	s.steps(j, 5)
 	first, _ := s.leader()
 	_, second := s.leader()
 	s.upgrade(second)

@@ -8,6 +8,8 @@ var allowedCalls = map[string]string{
 	`pipeline/pretraining: log.Info("complete")`:                                                                               noImages,
 	`pipeline/pretraining: log.Info("stopped as asked")`:                                                                       noImages,
 	// The log.
+	`pipeline: r.log.Info("the run keeps its kind of device", "kind", r.dev.Kind())`:                                        "a kind of device",
+	`internal/device/choice: obs.Note("this goes on on the processor, as " + kind + "; --device cuda takes it to the GPU")`: "a kind of device",
 	`coordinator: s.log.Warn(note)`: "names the kinds of devices that the run was and is computed on",
 	`cluster: log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)`: "kinds of devices",
 	`cluster: log.Warn("other workers could take over the job, and must not yet", "cause", err)`:    "which coordinators do not know of it yet",
@@ -196,7 +198,7 @@ var allowedCalls = map[string]string{
 	`cluster: n.log.Warn("the disk of --state takes no file in time: another coordinator shall lead")`:                                                                 "a constant sentence",
 	`cluster: n.log.Info("coordinator ready", "name", n.id.Name, "port", n.self.Port, "bus", n.self.Bus)`:                                                              "addresses of the cluster's own ports",
 	`cluster: n.log.Info("base", "text", text)`:                                                                                                                        "names a public base by its hash, and a folder of it",
-	`cluster: o.Log.Info("this worker is part of the cluster", "device", choice.Description())`:                                                                        setting,
+	`cluster: o.Log.Info("this worker is part of the cluster", "device", choice.For(kind).String(), "offers", choice.Process().Kinds())`:                               setting,
 	`cluster: o.Log.Info("base", "text", text)`:                                                                                                                        "names a public base by its hash, and a folder of it",
 	`cluster: n.log.Warn("checkpoints that no job needs are still here", "cause", err)`:                                                                                freeText,
 	`cluster: n.log.Warn("bases that no job needs are still here", "cause", err)`:                                                                                      freeText,

@@ -79,6 +79,7 @@ var fields = map[string]map[string]string{
 		"Fingerprint []byte":          sealed,
 		"Mechanisms []plan.Mechanism": "in the statement",
 		"Contributions int":           "a number of the program's version",
+		"Kind string":                 "the device; a worker fills it in for itself",
 	},
 	"internal/wire.Hello": {
 		"Kind string":  "the device",

@@ -9,6 +9,7 @@
 package natsfleet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,7 +34,7 @@ import (
 type Options struct {
 	Server bus.Bus
 	Run    [16]byte
-	Kinds  []string // of device and arithmetic, of which every worker must have one; nil, without a job: any
+	Kinds  []string // of device and arithmetic, of which every worker must offer one; nil, without a job: any
 	Job    []byte   // what every worker prepares its tasks from, at most wire.MaxJob bytes
 	Term   uint64   // of the coordinator's leadership; workers refuse lower ones
 	Direct bool     // chunks of the ring go straight from worker to worker, not through the bus
@@ -260,13 +261,19 @@ func (f *Fleet) Workers() []string {
 // Member is a worker as people are told of it.
 type Member struct {
 	Name  string
-	Kind  string    // device and arithmetic
+	Kind  string    // device and arithmetic: the fleet's, if it offers that, and else its best
 	Ready bool      // it has its tasks; still so while it takes the parameters of the next step
 	Rests string    // it could not compute its last share, for this reason, and has no other
 	Speed float64   // micro-batches a second; 0 until it has measured
 	Why   string    // it is no member: one sentence
 	Asked time.Time // to join, last
+	// Offered are all kinds that it can compute on, the best first, between spaces: members are
+	// comparable. Empty stands for Kind alone.
+	Offered string
 }
+
+// Kinds are those that the worker offers, the best first.
+func (m Member) Kinds() []string { return strings.Fields(cmp.Or(m.Offered, m.Kind)) }
 
 // Members are all workers that are there, or tried to be, by name.
 func (f *Fleet) Members() []Member {
@@ -274,7 +281,7 @@ func (f *Fleet) Members() []Member {
 	defer f.mu.Unlock()
 	list := []Member{}
 	for name, m := range f.members {
-		list = append(list, Member{Name: name, Kind: m.kind, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked})
+		list = append(list, Member{Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked})
 	}
 	for name, m := range f.outside {
 		if f.members[name] == nil {

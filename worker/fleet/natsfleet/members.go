@@ -20,6 +20,7 @@ import (
 type member struct {
 	name, session string
 	kind          string // of its device
+	offered       string // see Member
 	peer          certs.Peer
 	chain         [][]byte // of its certificate
 	key           [32]byte // of its Hello
@@ -64,7 +65,7 @@ func (f *Fleet) hear(msg *nats.Msg) {
 	if err != nil {
 		if other := (wire.VersionError{}); errors.As(err, &other) {
 			why := other.Between("worker "+name, "the coordinator")
-			f.keepOut(name, "", why)
+			f.keepOut(name, "", "", why)
 			f.refuse(name, session, false, why)
 			return
 		}
@@ -72,7 +73,7 @@ func (f *Fleet) hear(msg *nats.Msg) {
 		return
 	}
 	if signed, ok := m.(*wire.Signed); ok {
-		f.hello(name, session, signed)
+		f.hello(name, session, signed, wire.Offers(msg.Header))
 		return
 	}
 	member := f.members[name]
@@ -101,13 +102,13 @@ func (f *Fleet) hear(msg *nats.Msg) {
 		f.prekey(member, m)
 	case *wire.Leave:
 		if !member.joined {
-			f.keepOut(member.name, member.kind, m.Reason)
+			f.keepOut(member.name, member.kind, member.offered, m.Reason)
 		}
 		f.drop(member, LostLeft, "it left: "+m.Reason)
 	}
 }
 
-func (f *Fleet) hello(name, session string, signed *wire.Signed) {
+func (f *Fleet) hello(name, session string, signed *wire.Signed, better []*wire.Signed) {
 	present := f.members[name]
 	m, peer, err := seal.CheckSigned(f.identity, certs.Worker, f.place(name, session), signed)
 	if err != nil {
@@ -120,8 +121,9 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed) {
 	if !ok {
 		return
 	}
+	h, offered := choose(f.o.Kinds, append(f.hellosOf(name, session, better), h))
 	if err := f.o.Refused(peer); err != nil {
-		f.keepOut(name, h.Kind, err.Error())
+		f.keepOut(name, h.Kind, offered, err.Error())
 		f.refuse(name, session, false, err.Error())
 		return
 	}
@@ -132,19 +134,19 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed) {
 	}
 	switch {
 	case f.o.Kinds != nil && !slices.Contains(f.o.Kinds, h.Kind):
-		why := fmt.Sprintf("this run computes on %s, the worker on %s", strings.Join(f.o.Kinds, " and "), h.Kind)
-		f.keepOut(name, h.Kind, why)
+		why := fmt.Sprintf("this run computes on %s, the worker on %s", strings.Join(f.o.Kinds, " and "), strings.Join(strings.Fields(offered), " or "))
+		f.keepOut(name, h.Kind, offered, why)
 		f.refuse(name, session, false, why)
 		return
 	case f.o.Direct && h.Ring == "":
 		const why = "the ring goes straight from worker to worker here (--link direct of the coordinators), and this worker listens for none: start it with --ring-listen HOST:PORT"
-		f.keepOut(name, h.Kind, why)
+		f.keepOut(name, h.Kind, offered, why)
 		f.refuse(name, session, false, why)
 		return
 	case present != nil && (present.session != session || present.key != h.Key):
 		// It may be the successor of one whose death is noticed in a moment.
 		why := fmt.Sprintf("a worker named %s is already part of the run", name)
-		f.keepOut(name, h.Kind, why)
+		f.keepOut(name, h.Kind, offered, why)
 		f.refuse(name, session, true, why)
 		return
 	case present == nil:
@@ -152,22 +154,45 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed) {
 			f.refuse(name, session, false, err.Error())
 			return
 		}
+		present.offered = offered
 	}
 	// A repeated Hello means that the answer has not arrived.
 	f.publishSigned(f.subjects.Down(name, session), f.place(name, session), &present.welcome)
 	f.tell(present, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: f.o.Job})
 }
 
+// hellosOf are those among signed messages that a session has said.
+func (f *Fleet) hellosOf(name, session string, messages []*wire.Signed) (hellos []*wire.Hello) {
+	for _, signed := range messages {
+		m, _, err := seal.CheckSigned(f.identity, certs.Worker, f.place(name, session), signed)
+		if h, ok := m.(*wire.Hello); ok && err == nil {
+			hellos = append(hellos, h)
+		}
+	}
+	return hellos
+}
+
+// choose returns the first of a worker's Hellos whose kind is wanted, or else the very first,
+// and the kinds of all as Member.Offered has them.
+func choose(wanted []string, hellos []*wire.Hello) (*wire.Hello, string) {
+	var kinds []string
+	for _, h := range hellos {
+		kinds = append(kinds, h.Kind)
+	}
+	i := slices.IndexFunc(kinds, func(kind string) bool { return slices.Contains(wanted, kind) })
+	return hellos[max(0, i)], strings.Join(kinds, " ")
+}
+
 // mostOutside bounds what is kept of workers that could not join.
 const mostOutside = 256
 
 // keepOut notes why a worker cannot join, and logs it once.
-func (f *Fleet) keepOut(name, kind, why string) {
+func (f *Fleet) keepOut(name, kind, offered, why string) {
 	before := f.outside[name].Why
 	if before == "" && len(f.outside) == mostOutside {
 		return
 	}
-	f.outside[name] = Member{Name: name, Kind: kind, Why: why, Asked: time.Now()}
+	f.outside[name] = Member{Name: name, Kind: kind, Offered: offered, Why: why, Asked: time.Now()}
 	if before == why {
 		return
 	}
