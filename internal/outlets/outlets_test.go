@@ -261,7 +261,7 @@ func (p *program) tells(pkg string, function ast.Expr) bool {
 		if slices.Contains(innocent, p.text(f.X)) {
 			return false
 		}
-		observing := pkg == "pipeline" || strings.HasPrefix(pkg, "pipeline/") || pkg == "cmd/dploda"
+		observing := pkg == "pipeline" || strings.HasPrefix(pkg, "pipeline/") || pkg == "cmd/dploda" || pkg == "internal/device/choice"
 		return slices.Contains(logs, f.Sel.Name) || observing && slices.Contains(show, f.Sel.Name)
 	}
 	return false
