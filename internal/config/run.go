@@ -133,8 +133,8 @@ type Workers struct {
 	Processes bool `yaml:"processes"` // each a process of its own
 	Threads   int  `yaml:"threads"`   // of each; 0: the cores divided among them, in a cluster all that each has
 	// Kinds are those of the workers' devices, as 'dploda status' shows them, and Speeds how
-	// fast a worker of each is against the others. For clusters; none: that of the workers
-	// that are there when the run begins.
+	// fast a worker of each is against the others. None: that of the workers that are there
+	// when the run begins, or on one machine that of its device.
 	Kinds      []string  `yaml:"kinds,omitempty"`
 	Speeds     []float64 `yaml:"speeds,omitempty"`
 	MicroBatch int       `yaml:"micro_batch"` // examples that a device computes at once; 0: as many as it takes
