@@ -37,7 +37,7 @@ finetune:
 sample:
   images: 5000
   sampler: dpm++
-  steps: 12
+  steps: 6
   guidance: 0
 evaluate:
   epochs: 9

@@ -44,3 +44,20 @@ func TestDemoIsARealTask(t *testing.T) {
 		}
 	}
 }
+
+func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
+	for steps, kept := range map[int]bool{12: true, 7: false} {
+		begun, err := DemoSpec()
+		if err != nil {
+			t.Fatal(err)
+		}
+		begun.Sample.Steps = steps
+		folder := t.TempDir()
+		if err := os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if spec, err := DemoSpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != kept {
+			t.Errorf("a demo begun with %d steps: error %v, or kept is not %t", steps, err, kept)
+		}
+	}
+}

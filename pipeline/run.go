@@ -15,6 +15,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"path/filepath"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
@@ -72,6 +73,22 @@ var demoConfig []byte
 // DemoSpec is the config of `dploda demo`.
 func DemoSpec() (*config.RunSpec, error) {
 	return config.ParseRun("demo.yaml", demoConfig, os.LookupEnv)
+}
+
+// DemoSpecIn is the demo's config for a run folder. One that was begun when the demo sampled in
+// another number of steps keeps that, and so stays the same run.
+func DemoSpecIn(folder string) (*config.RunSpec, error) {
+	spec, err := DemoSpec()
+	if err != nil {
+		return nil, err
+	}
+	const earlierSteps = 12
+	earlier := *spec
+	earlier.Sample.Steps = earlierSteps
+	if begun, err := config.LoadRun(filepath.Join(folder, "config.yaml")); err == nil && begun.Hash() == earlier.Hash() {
+		return &earlier, nil
+	}
+	return spec, nil
 }
 
 // run is one run under way.

@@ -19,7 +19,7 @@ it on held-out private images. The same command in the same folder goes on
 where it was stopped.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := pipeline.DemoSpec()
+			spec, err := pipeline.DemoSpecIn(f.out)
 			if err != nil {
 				return err
 			}
