@@ -67,9 +67,20 @@ func judge(rows []Row) []Claim {
 		claims = append(claims,
 			verdict(method+" beats a classifier trained directly by DP-SGD", gains, 0),
 			verdict(fmt.Sprintf("%s comes within %g points of full%s", method, 100*closeEnough, additions), against(rows, method, "full"+additions), -closeEnough),
-			verdict(method+" gains more on the direct classifier with the fewest images than with the most", fewestAgainstMost(gains), 0))
+			gainsMost(method, gains))
 	}
 	return claims
+}
+
+// gainsMost needs a gain: a method that only guesses also comes nearer to the direct classifier
+// where that has too few images to learn.
+func gainsMost(method string, gains []contrast) Claim {
+	fewest, growth := fewestAgainstMost(gains)
+	c := verdict(method+" gains more on the direct classifier with the fewest images than with the most", growth, 0)
+	if ahead := verdict("", fewest, 0); ahead.Verdict != Holds && c.Verdict != DoesNot && len(growth) > 0 {
+		c.Verdict, c.Because = ahead.Verdict, "for that it must be ahead with the fewest; "+ahead.Because
+	}
+	return c
 }
 
 // against is one method less another, wherever both have two seeds.
@@ -84,16 +95,17 @@ func against(rows []Row, method, other string) (all []contrast) {
 	return all
 }
 
-// fewestAgainstMost is for each ε the gain at the smallest share less that at the largest.
-func fewestAgainstMost(gains []contrast) (all []contrast) {
+// fewestAgainstMost is for each ε the gain at the smallest share, and that less the gain at the largest.
+func fewestAgainstMost(gains []contrast) (atFewest, growth []contrast) {
 	for _, epsilon := range distinct(gains, func(c contrast) float64 { return c.at.Epsilon }) {
 		own := slices.DeleteFunc(slices.Clone(gains), func(c contrast) bool { return c.at.Epsilon != epsilon })
 		slices.SortFunc(own, func(a, b contrast) int { return cmp.Compare(a.at.Share, b.at.Share) })
 		if fewest, most := own[0], own[len(own)-1]; len(own) > 1 {
-			all = append(all, contrast{fewest.at, slices.Concat(fewest.plus, most.minus), slices.Concat(fewest.minus, most.plus)})
+			atFewest = append(atFewest, fewest)
+			growth = append(growth, contrast{fewest.at, slices.Concat(fewest.plus, most.minus), slices.Concat(fewest.minus, most.plus)})
 		}
 	}
-	return all
+	return atFewest, growth
 }
 
 // verdict says whether all contrasts lie above a bound: one that lies below refutes the claim.

@@ -39,6 +39,16 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
+func TestGuessingGainsNothingWhereImagesAreFew(t *testing.T) {
+	claims := judge([]Row{
+		rowOf("direct", 1, 97, 97.1, 97.2), rowOf("direct", 0.01, 45, 46, 47),
+		rowOf("loda", 1, 10, 11, 12), rowOf("loda", 0.01, 9, 10, 11),
+	})
+	if c := claims[2]; c.Verdict != DoesNot || c.Differences[0].Low <= 0 {
+		t.Errorf("%s %+v", c.Sentence(), c.Differences)
+	}
+}
+
 // TestIntervalIsWelchs: equal variances of 1 in three seeds each have 4 degrees of freedom, whose
 // 97.5 % point is 2.776445.
 func TestIntervalIsWelchs(t *testing.T) {
