@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math"
-	"math/rand/v2"
 )
 
 // A probe is one small convolution, by which a processor's instruction is compared with its
@@ -21,12 +20,12 @@ const (
 func newProbe() probe {
 	// This seed has no sum in AMX's order that cancels to below 2⁻¹²⁵ and is still normal:
 	// Bochs 3.0 flushes those.
-	source := rand.NewPCG(2, 1)
+	state := uint64(1)
 	draw := func(n int, exponent func(i int) uint32) []float32 {
 		v := make([]float32, n)
 		for i := range v {
-			r := source.Uint64()
-			v[i] = math.Float32frombits(uint32(r)&^(0xff<<23) | (exponent(i)-uint32(r>>61))<<23)
+			state = state*6364136223846793005 + 1 // Knuth's, whose upper bits are good
+			v[i] = math.Float32frombits(uint32(state>>29)&^(0xff<<23) | (exponent(i)-uint32(state>>61))<<23)
 		}
 		return v
 	}
