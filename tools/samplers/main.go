@@ -12,7 +12,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"log"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -33,16 +32,13 @@ func main() {
 	features := flag.String("features", "", "a file of 'dploda features'")
 	images := flag.Int("images", 3000, "to draw for each setting, and of the real ones")
 	flag.Parse()
-	log.SetFlags(0)
 	s, err := open(*run, *data, *features, *images)
-	if err != nil {
-		log.Fatal(err)
+	if err == nil {
+		err = s.table(context.Background(), flag.Args())
 	}
-	fmt.Println("sampler  steps  to real  to first  accuracy")
-	for _, setting := range flag.Args() {
-		if err := s.row(context.Background(), setting); err != nil {
-			log.Fatalf("%s: %v", setting, err)
-		}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "samplers:", err)
+		os.Exit(1)
 	}
 }
 
@@ -87,6 +83,16 @@ func open(run, data, features string, images int) (*study, error) {
 	real, err := s.features.Gaussian(context.Background(), cpu.New(), runtime.NumCPU(), s.real)
 	s.others = append(s.others, real)
 	return s, err
+}
+
+func (s *study) table(ctx context.Context, settings []string) error {
+	fmt.Println("sampler  steps  to real  to first  accuracy")
+	for _, setting := range settings {
+		if err := s.row(ctx, setting); err != nil {
+			return fmt.Errorf("%s: %w", setting, err)
+		}
+	}
+	return nil
 }
 
 // row prints the figures of a setting, SAMPLER:STEPS.
