@@ -40,9 +40,9 @@ sample:
   steps: 6
   guidance: 0
 evaluate:
-  epochs: 9
-  batch: 64
-  learning_rate: 1e-3
+  epochs: 5
+  batch: 32
+  learning_rate: 2e-3
   augment: true
   features: builtin:demo
 workers:

@@ -52,6 +52,7 @@ func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		begun.Sample.Steps = steps
+		begun.Evaluate.Epochs, begun.Evaluate.Batch, begun.Evaluate.LearningRate = 9, 64, 1e-3
 		folder := t.TempDir()
 		if err := os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600); err != nil {
 			t.Fatal(err)
