@@ -3,7 +3,7 @@
 #   dploda pretrain examples/pretrain-cifar100-broad.yaml --data DIR --out bases/cifar100-broad
 # DIR holds train-1.png, the images one below another, train-1-labels-idx1-ubyte.gz
 # and classes.txt.
-# Cost: 5 ms of one core an image on an AMD EPYC with AVX2, so a quarter of an hour on
+# Cost: 3.4 ms of one core an image on an AMD EPYC with AVX2, so 9 minutes on
 # two cores that have nothing else to do. More images and a wider network make a better
 # base, in as much more time.
 name: cifar100-broad

@@ -1,7 +1,7 @@
 # Second step of a public base for RGB 32x32 images: CIFAR-100 under its hundred
 # classes, from what pretrain-cifar100-broad.yaml made.
 #   dploda pretrain examples/pretrain-cifar100.yaml --data DIR --out bases/cifar100
-# Cost: 9 minutes on two cores that have nothing else to do.
+# Cost: 6 minutes on two cores that have nothing else to do.
 name: cifar100
 seed: 2
 data:
