@@ -220,7 +220,7 @@ def main():
             if any(w == work for w, _ in rows):
                 ways[work], tried[work] = fastest_way(work, config, TRIAL)
         record = {
-            "command": "python tools/bench_torch.py" + (" --bfloat16" if args.bfloat16 else ""),
+            "command": "python tools/bench_torch.py" + (" --bfloat16" if args.bfloat16 else "") + (f" --filter {args.filter!r}" if args.filter else ""),
             "pairs": args.pairs, "seconds": args.seconds, "rank": RANK, "copies": COPIES, "evaluations": EVALUATIONS,
             "machine": first["machine"], "cpu": first["cpu"], "level": first["level"], "peak_gflops": first["peak_gflops"],
             "versions": {
