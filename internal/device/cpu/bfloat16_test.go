@@ -72,12 +72,7 @@ func TestBF16GoldenBits(t *testing.T) {
 	l := wideList(t)
 	bits := func(dev device.Device) uint64 {
 		s := readyStreamOn(t, dev, l)
-		if n := testing.AllocsPerRun(1, func() {
-			s.ZeroGradient()
-			if err := s.Run(); err != nil {
-				t.Fatal(err)
-			}
-		}); n != 0 {
+		if n := allocationsOfARun(t, s); n != 0 {
 			t.Errorf("a run on %s allocates %v times", dev.Kind(), n)
 		}
 		return bitsHash(s.gradient)

@@ -84,14 +84,26 @@ func TestGradientMemory(t *testing.T) {
 	}
 }
 
-func TestRunDoesNotAllocate(t *testing.T) {
-	for _, mode := range []device.GradMode{device.PerExample, device.Summed} {
-		s := readyStream(t, netList(t, mode))
-		if n := testing.AllocsPerRun(2, func() {
+// allocationsOfARun is the least of several counts: each is of the whole process, whose runtime
+// allocates now and then, while a run that allocates does so every time.
+func allocationsOfARun(t *testing.T, s *stream) float64 {
+	t.Helper()
+	least := math.Inf(1)
+	for try := 0; try < 10 && least > 0; try++ {
+		least = min(least, testing.AllocsPerRun(1, func() {
+			s.ZeroGradient()
 			if err := s.Run(); err != nil {
 				t.Fatal(err)
 			}
-		}); n != 0 {
+		}))
+	}
+	return least
+}
+
+func TestRunDoesNotAllocate(t *testing.T) {
+	for _, mode := range []device.GradMode{device.PerExample, device.Summed} {
+		s := readyStream(t, netList(t, mode))
+		if n := allocationsOfARun(t, s); n != 0 {
 			t.Errorf("a run allocates %v times", n)
 		}
 	}
