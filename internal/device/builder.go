@@ -241,7 +241,7 @@ func (b *Builder) MaxPool2(x Value) Value {
 }
 
 // MaxPoolWide is the maximum of 3x3 pixels around every other pixel, from the first on,
-// of an image with zeros around it. Only the frozen part of a network can have it.
+// of an image with zeros around it.
 func (b *Builder) MaxPoolWide(x Value) Value {
 	s := b.Shape(x)
 	y := b.value(Shape{s.C, (s.H + 1) / 2, (s.W + 1) / 2})

@@ -1,6 +1,9 @@
 package device
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // OpList is a static program for one group of examples. It is read-only: a
 // device reads its fields, a model's code only its methods.
@@ -54,22 +57,39 @@ func (b *Builder) Forward() (*OpList, error) {
 // Gradient returns the list that computes the outputs and the gradient of loss
 // {1,1,1} with respect to the trainable parameters.
 func (b *Builder) Gradient(loss Value, mode GradMode) (*OpList, error) {
-	if b.err == nil && b.Shape(loss) != (Shape{1, 1, 1}) {
-		b.fail("a loss is one number, not %v", b.Shape(loss))
-	}
 	if mode != PerExample && mode != Summed {
 		b.fail("%d is not a mode of gradient", mode)
+	}
+	return b.reversed(mode, loss, NamedValue{Value: NoValue})
+}
+
+// InputGradient returns the list of a frozen network that computes the outputs and one more:
+// under a name, the gradient of loss {1,1,1} with respect to an input.
+func (b *Builder) InputGradient(name string, loss, input Value) (*OpList, error) {
+	b.declare("output", name)
+	if b.size > 0 || !slices.ContainsFunc(b.inputs, func(in NamedValue) bool { return in.Value == input }) {
+		b.fail("gradient %q must be that of an input, in a network without trainable parameters", name)
+	}
+	return b.reversed(NoGradient, loss, NamedValue{name, input})
+}
+
+func (b *Builder) reversed(mode GradMode, loss Value, input NamedValue) (*OpList, error) {
+	if b.err == nil && b.Shape(loss) != (Shape{1, 1, 1}) {
+		b.fail("a loss is one number, not %v", b.Shape(loss))
 	}
 	if b.err != nil {
 		return nil, b.err
 	}
 	l := b.list(mode)
 	forward := needed(b.ops, append(b.outputValues(), loss))
-	backward, shapes, err := differentiate(forward, l.Shapes, b.params, loss)
+	r, err := differentiate(forward, l.Shapes, b.params, loss, input.Value)
 	if err != nil {
 		return nil, err
 	}
-	l.Ops, l.Shapes = append(plain(forward), backward...), shapes
+	l.Ops, l.Shapes = append(plain(forward), r.ops...), r.shapes
+	if input.Value != NoValue {
+		l.Outputs = append(l.Outputs, NamedValue{input.Name, r.gradient(input.Value)})
+	}
 	l.fuse()
 	return l, l.check()
 }

@@ -160,11 +160,14 @@ type UpsampleBackward struct {
 type MaxPool struct{ Y, X Value }
 
 // MaxPoolWide is the maximum of 3x3 pixels of X at every other pixel; a zero stands
-// for each pixel beyond the border. It has no backward op.
+// for each pixel beyond the border.
 type MaxPoolWide struct{ Y, X Value }
 
 // MaxPoolBackward adds DY to DX at the first pixel that holds the maximum.
 type MaxPoolBackward struct{ DX, DY, X Value }
+
+// MaxPoolWideBackward is the same for [MaxPoolWide]. What falls to the border is lost.
+type MaxPoolWideBackward struct{ DX, DY, X Value }
 
 // Embedding is a row of Table.
 type Embedding struct {
@@ -250,6 +253,8 @@ func (o *MaxPoolWide) Reads() []Value           { return []Value{o.X} }
 func (o *MaxPoolWide) Writes() []Value          { return []Value{o.Y} }
 func (o *MaxPoolBackward) Reads() []Value       { return []Value{o.DY, o.X} }
 func (o *MaxPoolBackward) Writes() []Value      { return []Value{o.DX} }
+func (o *MaxPoolWideBackward) Reads() []Value   { return []Value{o.DY, o.X} }
+func (o *MaxPoolWideBackward) Writes() []Value  { return []Value{o.DX} }
 func (o *Embedding) Reads() []Value             { return nil }
 func (o *Embedding) Writes() []Value            { return []Value{o.Y} }
 func (o *EmbeddingBackward) Reads() []Value     { return []Value{o.DY} }

@@ -1,9 +1,6 @@
 package device
 
-import (
-	"errors"
-	"fmt"
-)
+import "errors"
 
 // reverse derives the reverse list. The rules in rules.go see only its methods.
 //
@@ -22,16 +19,16 @@ type reverse struct {
 	err    error
 }
 
-// differentiate appends the reverse list of loss to forward, whose values have
-// the given shapes. It returns the ops and the shapes of all values.
-func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss Value) ([]Op, []Shape, error) {
+// differentiate derives the reverse list of loss from forward, whose values have the given
+// shapes: by the trainable parameters, and by an input unless that is NoValue.
+func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss, input Value) (*reverse, error) {
 	r := &reverse{shapes: shapes, params: params, owners: map[Value]int{}, grad: make([]Value, len(shapes))}
 	for i := range r.grad {
 		r.grad[i] = NoValue
 	}
-	r.wanted = wanted(forward, len(shapes), params, loss)
+	r.wanted = wanted(forward, len(shapes), params, loss, input)
 	if !r.wanted[loss] {
-		return nil, nil, fmt.Errorf("device: the loss depends on no trainable parameter")
+		return nil, errors.New("device: the loss depends on no trainable parameter, nor on an input whose gradient is asked for")
 	}
 	seed, _ := r.contribute(loss)
 	r.emit(&Fill{Y: seed, S: 1})
@@ -42,13 +39,16 @@ func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss Val
 			r.owners[g]--
 		}
 	}
-	return r.ops, r.shapes, r.err
+	return r, r.err
 }
 
 // wanted marks the values whose gradients matter: those that the loss depends
-// on and that depend on a trainable parameter.
-func wanted(forward []forwardOp, n int, params []Param, loss Value) []bool {
+// on and that depend on a trainable parameter or the input.
+func wanted(forward []forwardOp, n int, params []Param, loss, input Value) []bool {
 	trained, used := make([]bool, n), make([]bool, n)
+	if input != NoValue {
+		trained[input] = true
+	}
 	for _, op := range forward {
 		for _, p := range op.params() {
 			trained[op.result()] = trained[op.result()] || p != NoParam && params[p].Trainable
@@ -111,6 +111,15 @@ func (r *reverse) contribute(v Value) (dv Value, add bool) {
 	r.owners[g]--
 	r.emit(&Scale{Y: r.grad[v], X: g, S: 1})
 	return r.grad[v], true
+}
+
+// addTo is contribute for an op that can only add.
+func (r *reverse) addTo(v Value) Value {
+	dv, add := r.contribute(v)
+	if dv != NoValue && !add {
+		r.emit(&Fill{Y: dv, S: 0})
+	}
+	return dv
 }
 
 // pass contributes dy unchanged to the gradient of v.

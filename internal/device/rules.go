@@ -86,14 +86,9 @@ func (o *SumPixels) result() Value     { return o.V }
 func (o *SumPixels) params() []ParamID { return nil }
 
 func (o *SumPixels) backward(r *reverse) {
-	dx, add := r.contribute(o.X)
-	if dx == NoValue {
-		return
+	if dx := r.addTo(o.X); dx != NoValue {
+		r.emit(&AddChannels{Y: dx, X: dx, V: r.gradient(o.V)})
 	}
-	if !add {
-		r.emit(&Fill{Y: dx, S: 0})
-	}
-	r.emit(&AddChannels{Y: dx, X: dx, V: r.gradient(o.V)})
 }
 
 func (o *Concat) result() Value     { return o.Z }
@@ -138,21 +133,18 @@ func (o *MaxPool) result() Value     { return o.Y }
 func (o *MaxPool) params() []ParamID { return nil }
 
 func (o *MaxPool) backward(r *reverse) {
-	dx, add := r.contribute(o.X)
-	if dx == NoValue {
-		return
+	if dx := r.addTo(o.X); dx != NoValue {
+		r.emit(&MaxPoolBackward{DX: dx, DY: r.gradient(o.Y), X: o.X})
 	}
-	if !add {
-		r.emit(&Fill{Y: dx, S: 0})
-	}
-	r.emit(&MaxPoolBackward{DX: dx, DY: r.gradient(o.Y), X: o.X})
 }
 
 func (o *MaxPoolWide) result() Value     { return o.Y }
 func (o *MaxPoolWide) params() []ParamID { return nil }
 
 func (o *MaxPoolWide) backward(r *reverse) {
-	r.refuse(o.X, "a maximum of 3x3 pixels has no gradient: nothing before it can be trained")
+	if dx := r.addTo(o.X); dx != NoValue {
+		r.emit(&MaxPoolWideBackward{DX: dx, DY: r.gradient(o.Y), X: o.X})
+	}
 }
 
 func (o *Embedding) result() Value     { return o.Y }

@@ -164,9 +164,10 @@ func elementwise() (cases []Case) {
 		}
 	}
 	for _, s := range []device.Shape{{C: 1, H: 1, W: 1}, {C: 3, H: 2, W: 5}, {C: 9, H: 7, W: 8}} {
-		cases = append(cases, Case{fmt.Sprintf("wide max pool %dx%dx%d", s.C, s.H, s.W), func(n Net) device.Value {
-			return compareWithInput(n, n.Linear(n.MaxPoolWide(n.Input("x", s)), n.Param("w", true, 2, s.C), device.NoParam))
-		}})
+		add("wide max pool", s, func(n Net, x device.Value) device.Value { return n.MaxPoolWide(x) })
+		add("wide max pool of a convolution", s, func(n Net, x device.Value) device.Value { // whose gradient needs zeros around it
+			return n.MaxPoolWide(n.Conv2D(x, n.Param("w", true, 2, s.C, 3, 3), device.NoParam, device.Pad(1)))
+		})
 	}
 	for _, gn := range []struct {
 		s      device.Shape

@@ -85,7 +85,9 @@ func halos(l *device.OpList) []halo {
 		case *device.ConvolutionData:
 			h[o.DY] = h[o.DY].union(backwardHalo(l.Shapes[o.DX], l.Shapes[o.DY], o.Kernel, o.Conv))
 		case *device.MaxPoolWide:
-			h[o.X] = h[o.X].union(convolutionHalo(l.Shapes[o.X], l.Shapes[o.Y], [2]int{3, 3}, device.Conv{Stride: 2, Top: 1, Left: 1}))
+			h[o.X] = h[o.X].union(widePoolHalo(l.Shapes[o.X], l.Shapes[o.Y]))
+		case *device.MaxPoolWideBackward:
+			h[o.DX] = h[o.DX].union(widePoolHalo(l.Shapes[o.DX], l.Shapes[o.DY]))
 		case *device.Attention:
 			h[o.P] = h[o.P].union(scoresHalo(l.Shapes[o.P]))
 		case *device.AttentionBackward:
@@ -93,6 +95,10 @@ func halos(l *device.OpList) []halo {
 		}
 	}
 	return h
+}
+
+func widePoolHalo(x, y device.Shape) halo {
+	return convolutionHalo(x, y, [2]int{3, 3}, device.Conv{Stride: 2, Top: 1, Left: 1})
 }
 
 // place lays out the arena: the inputs first, for they stay from run to run,

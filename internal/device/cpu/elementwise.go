@@ -87,14 +87,23 @@ func (c *compiler) spatial(op device.Op) step {
 		return func(s *stream) { kernel.MaxPool2(y.extent(), y.view(s), x.view(s)) }
 	case *device.MaxPoolWide:
 		y, x := c.layout(o.Y), c.layout(o.X)
+		return func(s *stream) { kernel.MaxPoolWide(y.extent(), y.view(s), bordered(x, s)) }
+	case *device.MaxPoolWideBackward:
+		dx, dy, x := c.layout(o.DX), c.layout(o.DY), c.layout(o.X)
 		return func(s *stream) {
-			kernel.MaxPoolWide(y.extent(), y.view(s), kernel.View{Data: x.buffer(s)[x.pixel(-1, -1):], Chan: x.plane, Row: x.row})
+			kernel.MaxPoolWideBackward(dy.extent(), bordered(dx, s), dy.view(s), bordered(x, s))
+			dx.clearHalo(s)
 		}
 	case *device.MaxPoolBackward:
 		dx, dy, x := c.layout(o.DX), c.layout(o.DY), c.layout(o.X)
 		return func(s *stream) { kernel.MaxPool2Backward(dy.extent(), dx.view(s), dy.view(s), x.view(s)) }
 	}
 	return nil
+}
+
+// bordered views a value from one pixel above and left of its first.
+func bordered(l *layout, s *stream) kernel.View {
+	return kernel.View{Data: l.buffer(s)[l.pixel(-1, -1):], Chan: l.plane, Row: l.row}
 }
 
 func (c *compiler) groupNorm(o *device.GroupNorm) step {

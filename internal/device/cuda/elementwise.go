@@ -87,6 +87,8 @@ func (c *compiler) elementwise(op device.Op) step {
 		return c.resize("max_pool", o.Y, o.X, o.X, false)
 	case *device.MaxPoolWide:
 		return c.resize("max_pool_wide", o.Y, o.X, o.X, false)
+	case *device.MaxPoolWideBackward:
+		return c.resize("max_pool_wide_backward", o.DX, o.X, o.DY, true)
 	case *device.MaxPoolBackward:
 		return c.resize("max_pool_backward", o.DX, o.X, o.DY, true)
 	}

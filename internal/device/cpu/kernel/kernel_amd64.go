@@ -219,6 +219,9 @@ func maxPoolAVX512(a *planeArgs)
 func maxPoolWideAVX512(a *planeArgs)
 
 //go:noescape
+func maxPoolWideBackwardAVX512(a *planeArgs)
+
+//go:noescape
 func maxPoolBackwardAVX512(a *planeArgs)
 
 //go:noescape
@@ -531,6 +534,8 @@ func planeAVX512(op planeOp, a *planeArgs) {
 		maxPoolAVX512(a)
 	case opMaxPoolWide:
 		maxPoolWideAVX512(a)
+	case opMaxPoolWideBackward:
+		maxPoolWideBackwardAVX512(a)
 	case opMaxPoolBackward:
 		maxPoolBackwardAVX512(a)
 	case opSoftmax:
@@ -819,6 +824,9 @@ func maxPoolAVX2(a *planeArgs)
 func maxPoolWideAVX2(a *planeArgs)
 
 //go:noescape
+func maxPoolWideBackwardAVX2(a *planeArgs)
+
+//go:noescape
 func maxPoolBackwardAVX2(a *planeArgs)
 
 //go:noescape
@@ -1079,6 +1087,8 @@ func planeAVX2(op planeOp, a *planeArgs) {
 		maxPoolAVX2(a)
 	case opMaxPoolWide:
 		maxPoolWideAVX2(a)
+	case opMaxPoolWideBackward:
+		maxPoolWideBackwardAVX2(a)
 	case opMaxPoolBackward:
 		maxPoolBackwardAVX2(a)
 	case opSoftmax:

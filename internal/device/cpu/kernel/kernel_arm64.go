@@ -195,6 +195,9 @@ func maxPoolNEON(a *planeArgs)
 func maxPoolWideNEON(a *planeArgs)
 
 //go:noescape
+func maxPoolWideBackwardNEON(a *planeArgs)
+
+//go:noescape
 func maxPoolBackwardNEON(a *planeArgs)
 
 //go:noescape
@@ -476,6 +479,8 @@ func planeNEON(op planeOp, a *planeArgs) {
 		maxPoolNEON(a)
 	case opMaxPoolWide:
 		maxPoolWideNEON(a)
+	case opMaxPoolWideBackward:
+		maxPoolWideBackwardNEON(a)
 	case opMaxPoolBackward:
 		maxPoolBackwardNEON(a)
 	case opSoftmax:

@@ -7644,6 +7644,382 @@ main:
 	BNE row
 	RET
 
+// func maxPoolWideBackwardNEON(a *planeArgs)
+TEXT ·maxPoolWideBackwardNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_y(R0), R3
+	MOVD planeArgs_rows(R0), R12
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R5), (F2, F3)
+	MOVD R5, R8
+	FLDPQ 64(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 128(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	ADD R10, R8, R8
+	FLDPQ 0(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 64(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 128(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	ADD R10, R8, R8
+	FLDPQ 0(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 64(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 128(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 0(R6), (F8, F9)
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	MOVD R4, R7
+	MOVD R5, R8
+	FLDPQ 0(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 0(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 0(R7)
+	FLDPQ 64(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 64(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 64(R7)
+	FLDPQ 128(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 128(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 128(R7)
+	ADD R9, R7, R7
+	ADD R10, R8, R8
+	FLDPQ 0(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 0(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 0(R7)
+	FLDPQ 64(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 64(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 64(R7)
+	FLDPQ 128(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 128(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 128(R7)
+	ADD R9, R7, R7
+	ADD R10, R8, R8
+	FLDPQ 0(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 0(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 0(R7)
+	FLDPQ 64(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 64(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 64(R7)
+	FLDPQ 128(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 128(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 128(R7)
+	FLDPQ 32(R5), (F2, F3)
+	MOVD R5, R8
+	FLDPQ 96(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 160(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	ADD R10, R8, R8
+	FLDPQ 32(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 96(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 160(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	ADD R10, R8, R8
+	FLDPQ 32(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 96(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 160(R8), (F0, F1)
+	WORD $0x6ea0e444 // fcmgt v4.4s, v2.4s, v0.4s
+	WORD $0x6ea1e465 // fcmgt v5.4s, v3.4s, v1.4s
+	VBIF V4.B16, V0.B16, V2.B16
+	VBIF V5.B16, V1.B16, V3.B16
+	FLDPQ 32(R6), (F8, F9)
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	MOVD R4, R7
+	MOVD R5, R8
+	FLDPQ 32(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 32(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 32(R7)
+	FLDPQ 96(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 96(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 96(R7)
+	FLDPQ 160(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 160(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 160(R7)
+	ADD R9, R7, R7
+	ADD R10, R8, R8
+	FLDPQ 32(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 32(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 32(R7)
+	FLDPQ 96(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 96(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 96(R7)
+	FLDPQ 160(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 160(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 160(R7)
+	ADD R9, R7, R7
+	ADD R10, R8, R8
+	FLDPQ 32(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 32(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 32(R7)
+	FLDPQ 96(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 96(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 96(R7)
+	FLDPQ 160(R8), (F0, F1)
+	WORD $0x4e22e404 // fcmeq v4.4s, v0.4s, v2.4s
+	WORD $0x4e23e425 // fcmeq v5.4s, v1.4s, v3.4s
+	WORD $0x4e661c84 // bic v4.16b, v4.16b, v6.16b
+	WORD $0x4e671ca5 // bic v5.16b, v5.16b, v7.16b
+	VORR V4.B16, V6.B16, V6.B16
+	VORR V5.B16, V7.B16, V7.B16
+	FLDPQ 160(R7), (F10, F11)
+	WORD $0x4e28d54c // fadd v12.4s, v10.4s, v8.4s
+	WORD $0x4e29d56d // fadd v13.4s, v11.4s, v9.4s
+	VBIT V4.B16, V12.B16, V10.B16
+	VBIT V5.B16, V13.B16, V11.B16
+	FSTPQ (F10, F11), 160(R7)
+	ADD $128, R4
+	ADD $128, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R9, R1
+	ADD R10, R2
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	RET
+
 // func maxPoolBackwardNEON(a *planeArgs)
 TEXT ·maxPoolBackwardNEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0

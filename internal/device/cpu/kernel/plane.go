@@ -42,6 +42,7 @@ const (
 	opMaxPool                            // d = max of 2x2 pixels of x
 	opMaxPoolWide                        // d = max of 3x3 pixels of x, at every other pixel
 	opMaxPoolBackward                    // first pixel of d's 2x2 whose x is v's maximum += y
+	opMaxPoolWideBackward                // the same of 3x3 pixels, at every other pixel
 	opSoftmax                            // one row: d = e^(v0·(d - max)) / Σ
 	opSoftmaxBackward                    // one row: d = x·(d - Σ x·d)·v0
 	planeOps

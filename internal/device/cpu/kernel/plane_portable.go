@@ -8,7 +8,7 @@ func runPlanePortable(op planeOp, a *planeArgs) {
 	switch op {
 	case opSum, opSquares, opSquaredDifference, opNormSums:
 		reducePortable(op, a)
-	case opUpsample, opUpsampleBackward, opUpsampleBackwardAdd, opMaxPool, opMaxPoolWide, opMaxPoolBackward:
+	case opUpsample, opUpsampleBackward, opUpsampleBackwardAdd, opMaxPool, opMaxPoolWide, opMaxPoolBackward, opMaxPoolWideBackward:
 		quadsPortable(op, a)
 	case opSoftmax:
 		softmaxPortable(a)
@@ -194,12 +194,16 @@ func quadsPortable(op planeOp, a *planeArgs) {
 					d[l] = max4(q, l)
 				}
 			case opMaxPoolWide:
-				d := pixel(a.dst, r*a.dRow+c*Lanes)
-				*d = *pixel(a.x, 2*r*a.xRow+2*c*Lanes)
-				for k := 1; k < 9; k++ {
-					x := pixel(a.x, (2*r+k/3)*a.xRow+(2*c+k%3)*Lanes)
-					for l := range d {
-						d[l] = maxSecond(d[l], x[l])
+				*pixel(a.dst, r*a.dRow+c*Lanes) = max9(nine(a.x, a.xRow, r, c))
+			case opMaxPoolWideBackward:
+				d, x := nine(a.dst, a.dRow, r, c), nine(a.x, a.xRow, r, c)
+				y := pixel(a.y, r*a.yRow+c*Lanes)
+				for l, top := range max9(x) {
+					for k := range x {
+						if x[k][l] == top {
+							d[k][l] += y[l]
+							break
+						}
 					}
 				}
 			case opMaxPoolBackward:
@@ -223,6 +227,24 @@ func quadsPortable(op planeOp, a *planeArgs) {
 func quad(p *float32, row, r, c int) [4]*[Lanes]float32 {
 	off := 2*r*row + 2*c*Lanes
 	return [4]*[Lanes]float32{pixel(p, off), pixel(p, off+Lanes), pixel(p, off+row), pixel(p, off+row+Lanes)}
+}
+
+// nine is quad with one more row and column.
+func nine(p *float32, row, r, c int) (pixels [9]*[Lanes]float32) {
+	for k := range pixels {
+		pixels[k] = pixel(p, (2*r+k/3)*row+(2*c+k%3)*Lanes)
+	}
+	return pixels
+}
+
+func max9(pixels [9]*[Lanes]float32) [Lanes]float32 {
+	m := *pixels[0]
+	for _, x := range pixels[1:] {
+		for l := range m {
+			m[l] = maxSecond(m[l], x[l])
+		}
+	}
+	return m
 }
 
 // max4 is the maximum of lane l of four pixels, NaN only if the last is NaN.

@@ -84,6 +84,9 @@ var planeCases = []planeCase{
 	}},
 	{name: "max pool", scaleX: 2, run: func(e Extent, o operands) { MaxPool2(e, o.dst.view(), o.x.view()) }},
 	{name: "max pool wide", scaleX: 3, run: func(e Extent, o operands) { MaxPoolWide(e, o.dst.view(), o.x.view()) }},
+	{name: "max pool wide backward", scaleDst: 3, scaleX: 3, run: func(e Extent, o operands) {
+		MaxPoolWideBackward(e, o.dst.view(), o.y.view(), o.x.view())
+	}},
 	{name: "max pool backward", scaleDst: 2, scaleX: 2, run: func(e Extent, o operands) {
 		MaxPool2Backward(e, o.dst.view(), o.y.view(), o.x.view())
 	}},
@@ -95,7 +98,7 @@ func (c planeCase) operands(e Extent, seed uint64, value func(*rand.Rand) float3
 		case 2:
 			return e.times2()
 		case 3:
-			return Extent{e.C, 2*e.H + 1, 2*e.W + 1}
+			return e.wide()
 		}
 		return e
 	}

@@ -26,9 +26,7 @@ func MaxPool2(e Extent, dst, x View) {
 // MaxPoolWide sets dst of extent e to the maxima of 3x3 pixels of x at stride 2.
 func MaxPoolWide(e Extent, dst, x View) {
 	check1(e, dst)
-	if !e.empty() {
-		check1(Extent{e.C, 2*e.H + 1, 2*e.W + 1}, x)
-	}
+	check1(e.wide(), x)
 	eachPlane(opMaxPoolWide, e, dst, x, View{}, nil)
 }
 
@@ -40,6 +38,23 @@ func MaxPool2Backward(e Extent, dx, dy, x View) {
 	check1(e.times2(), x)
 	check1(e, dy)
 	eachPlane(opMaxPoolBackward, e, dx, x, dy, nil)
+}
+
+// MaxPoolWideBackward is [MaxPool2Backward] for [MaxPoolWide]. Where windows overlap, they
+// add in row-major order.
+func MaxPoolWideBackward(e Extent, dx, dy, x View) {
+	check1(e.wide(), dx)
+	check1(e.wide(), x)
+	check1(e, dy)
+	eachPlane(opMaxPoolWideBackward, e, dx, x, dy, nil)
+}
+
+// wide is what windows of 3x3 pixels at stride 2 cover.
+func (e Extent) wide() Extent {
+	if e.empty() {
+		return e
+	}
+	return Extent{e.C, 2*e.H + 1, 2*e.W + 1}
 }
 
 // times2 keeps an empty extent empty.

@@ -164,17 +164,41 @@ KERNEL(max_pool, 256, Resize) {
     });
 }
 
-// max_pool_wide sees zeros beyond the border. NaN is larger than any number here, too.
+// largest_of_nine sets v to the maxima of the window of a pixel of half the size, and pixel to
+// the first that holds each. It sees zeros beyond the border; NaN is larger than any number.
+__device__ inline void largest_of_nine(const Plane &plane, int example, int row, int column, int octet, float v[8], int pixel[8]) {
+    for (int i = 0; i < 9; i++) {
+        float x[8] = {0, 0, 0, 0, 0, 0, 0, 0};
+        const int r = 2 * row + i / 3 - 1, c = 2 * column + i % 3 - 1;
+        if (r >= 0 && r < plane.height && c >= 0 && c < plane.width) plane.get(example, r, c, octet, x);
+#pragma unroll
+        for (int j = 0; j < 8; j++)
+            if (i == 0 || (v[j] == v[j] && !(x[j] <= v[j]))) v[j] = x[j], pixel[j] = i;
+    }
+}
+
 KERNEL(max_pool_wide, 256, Resize) {
     each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
-        for (int i = 0; i < 9; i++) {
-            float x[8] = {0, 0, 0, 0, 0, 0, 0, 0};
-            const int r = 2 * row + i / 3 - 1, c = 2 * column + i % 3 - 1;
-            if (r >= 0 && r < a.x.height && c >= 0 && c < a.x.width) a.x.get(example, r, c, octet, x);
+        int pixel[8];
+        largest_of_nine(a.x, example, row, column, octet, v, pixel);
+    });
+}
+
+// max_pool_wide_backward gathers from the windows that a pixel lies in, which are up to four.
+KERNEL(max_pool_wide_backward, 256, Resize) {
+    each_pixel(a, [&](int example, int row, int column, int octet, float v[8]) {
 #pragma unroll
-            for (int j = 0; j < 8; j++)
-                if (i == 0 || (v[j] == v[j] && !(x[j] <= v[j]))) v[j] = x[j];
-        }
+        for (int j = 0; j < 8; j++) v[j] = 0;
+        for (int r = row / 2; r <= (row + 1) / 2 && r < a.z.height; r++)
+            for (int c = column / 2; c <= (column + 1) / 2 && c < a.z.width; c++) {
+                float top[8], dy[8];
+                int pixel[8];
+                largest_of_nine(a.x, example, r, c, octet, top, pixel);
+                a.z.get(example, r, c, octet, dy);
+#pragma unroll
+                for (int j = 0; j < 8; j++)
+                    if (pixel[j] == (row - 2 * r + 1) * 3 + column - 2 * c + 1) v[j] += dy[j];
+            }
     });
 }
 

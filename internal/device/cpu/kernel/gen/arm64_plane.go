@@ -292,19 +292,48 @@ func (t *arm64) quads() {
 			p.put(m, dPixel, off)
 		}, nil
 	}})
+	wideMaximum := func(p *neonPlane, x, m, mask vec, off int) {
+		p.get(xPixel, off, m)
+		p.p("MOVD R5, R8")
+		for i := 1; i < 9; i++ {
+			if i%3 == 0 {
+				p.p("ADD R10, R8, R8")
+			}
+			p.get("R8", 64*(i%3)+off, x)
+			p.larger(m, x, mask)
+		}
+	}
 	t.plane(neonStream{op: "opMaxPoolWide", name: "maxPoolWide", size: 4, scaleX: 2, open: func(p *neonPlane) (func(u, off int), func()) {
 		x, m, mask := p.wide(), p.wide(), p.wide()
 		return func(_, off int) {
-			p.get(xPixel, off, m)
+			wideMaximum(p, x, m, mask, off)
+			p.put(m, dPixel, off)
+		}, nil
+	}})
+	t.plane(neonStream{op: "opMaxPoolWideBackward", name: "maxPoolWideBackward", size: 2, scaleX: 2, scaleDst: 2, open: func(p *neonPlane) (func(u, off int), func()) {
+		x, m, mask := p.wide(), p.wide(), p.wide()
+		found, y, d, sum := p.wide(), p.wide(), p.wide(), p.wide()
+		return func(_, off int) {
+			wideMaximum(p, x, m, mask, off)
+			p.get(yPixel, off, y)
+			p.clear(found) // lanes whose maximum was met
+			p.p("MOVD R4, R7")
 			p.p("MOVD R5, R8")
-			for i := 1; i < 9; i++ {
-				if i%3 == 0 {
+			for i := range 9 {
+				if i > 0 && i%3 == 0 {
+					p.p("ADD R9, R7, R7")
 					p.p("ADD R10, R8, R8")
 				}
-				p.get("R8", 64*(i%3)+off, x)
-				p.larger(m, x, mask)
+				at := 64*(i%3) + off
+				p.get("R8", at, x)
+				p.do("fcmeq", mask, x, m)
+				p.do("bic", mask, mask, found)
+				p.do("orr", found, found, mask)
+				p.get("R7", at, d)
+				p.do("fadd", sum, d, y)
+				p.do("bit", d, sum, mask)
+				p.put(d, "R7", at)
 			}
-			p.put(m, dPixel, off)
 		}, nil
 	}})
 	t.plane(neonStream{op: "opMaxPoolBackward", name: "maxPoolBackward", size: 2, scaleX: 2, scaleDst: 2, open: func(p *neonPlane) (func(u, off int), func()) {

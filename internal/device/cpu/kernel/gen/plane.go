@@ -1,6 +1,9 @@
 package main
 
-import "math"
+import (
+	"fmt"
+	"math"
+)
 
 // A plane kernel walks rows of pixels. dst, x and y of the current row are in
 // R8, R9 and R10, the byte offset within the row in AX.
@@ -468,50 +471,81 @@ func (t *target) quads() {
 		maximum()
 		t.p("VMOVUPS %s, (R8)(AX*1)", t.v(4))
 	}})
+	// nine calls each with the address of every pixel of a window, which pointer walks.
+	nine := func(plane, stride, pointer string, each func(i int, at string)) {
+		t.p("MOVQ %s, %s", plane, pointer)
+		for i := range 9 {
+			if i > 0 && i%3 == 0 {
+				t.p("ADDQ %s, %s", stride, pointer)
+			}
+			each(i, fmt.Sprintf("%d(%s)(AX*2)", 64*(i%3), pointer))
+		}
+	}
+	// wideMaximum leaves that of a window in register 4.
+	wideMaximum := func() {
+		nine("R9", "R12", "SI", func(i int, at string) {
+			if i == 0 {
+				t.p("VMOVUPS %s, %s", at, t.v(4))
+				return
+			}
+			t.p("VMAXPS %s, %[2]s, %[2]s", at, t.v(4))
+		})
+	}
 	t.plane(stream{op: "opMaxPoolWide", name: "maxPoolWide", unroll: 1, scaleX: 2, one: func(u, off int) {
-		t.p("VMOVUPS (R9)(AX*2), %s", t.v(0))
+		wideMaximum()
+		t.p("VMOVUPS %s, (R8)(AX*1)", t.v(4))
+	}})
+	t.plane(stream{op: "opMaxPoolWideBackward", name: "maxPoolWideBackward", unroll: 1, scaleX: 2, scaleDst: 2, one: func(u, off int) {
+		wideMaximum()
+		t.p("VMOVUPS (R10)(AX*1), %s", t.v(5))
+		t.noMaximumYet()
 		t.p("MOVQ R9, SI")
-		for i := 1; i < 9; i++ {
-			if i%3 == 0 {
+		nine("R8", "R11", "DX", func(i int, at string) {
+			if i > 0 && i%3 == 0 {
 				t.p("ADDQ R12, SI")
 			}
-			t.p("VMOVUPS %d(SI)(AX*2), %s", 64*(i%3), t.v(1))
-			t.p("VMAXPS %s, %[2]s, %[2]s", t.v(1), t.v(0))
-		}
-		t.p("VMOVUPS %s, (R8)(AX*1)", t.v(0))
+			t.p("VMOVUPS %d(SI)(AX*2), %s", 64*(i%3), t.v(0))
+			t.addAtFirstMaximum(0, at)
+		})
 	}})
 	t.plane(stream{op: "opMaxPoolBackward", name: "maxPoolBackward", unroll: 1, scaleX: 2, scaleDst: 2, one: func(u, off int) {
 		maximum()
 		t.p("LEAQ (R8)(R11*1), SI")
 		t.p("VMOVUPS (R10)(AX*1), %s", t.v(5))
-		t.firstMaximum(upper("R8"))
+		t.noMaximumYet()
+		for i, at := range upper("R8") {
+			t.addAtFirstMaximum(i, at)
+		}
 	}})
 }
 
-// firstMaximum adds register 5 to the pixels at d, in each lane to the first
-// whose register 0 to 3 equals register 4.
-func (t *target) firstMaximum(d []string) {
+// noMaximumYet comes before a window's calls of addAtFirstMaximum.
+func (t *target) noMaximumYet() {
 	if t == avx512 {
 		t.p("KXNORW K1, K1, K1") // lanes without a maximum so far
-		for i, p := range d {
-			t.p("VCMPPS $0, %s, %s, K1, K2", t.v(4), t.v(i))
-			t.p("KANDNW K1, K2, K1")
-			t.p("VMOVUPS %s, %s", p, t.v(6))
-			t.p("VADDPS %s, %[2]s, K2, %[2]s", t.v(5), t.v(6))
-			t.p("VMOVUPS %s, %s", t.v(6), p)
-		}
 		return
 	}
 	t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(7)) // lanes with a maximum
-	for i, p := range d {
-		t.p("VCMPPS $0, %s, %s, %s", t.v(4), t.v(i), t.v(8))
-		t.p("VANDNPS %s, %s, %s", t.v(8), t.v(7), t.v(9))
-		t.p("VORPS %s, %[2]s, %[2]s", t.v(8), t.v(7))
-		t.p("VMOVUPS %s, %s", p, t.v(6))
-		t.p("VADDPS %s, %s, %s", t.v(5), t.v(6), t.v(10))
-		t.p("VBLENDVPS %s, %s, %[3]s, %[3]s", t.v(9), t.v(10), t.v(6))
-		t.p("VMOVUPS %s, %s", t.v(6), p)
+}
+
+// addAtFirstMaximum adds register 5 to a pixel, in the lanes in which register x is the first
+// to equal register 4.
+func (t *target) addAtFirstMaximum(x int, pixel string) {
+	if t == avx512 {
+		t.p("VCMPPS $0, %s, %s, K1, K2", t.v(4), t.v(x))
+		t.p("KANDNW K1, K2, K1")
+		t.p("VMOVUPS %s, %s", pixel, t.v(6))
+		t.p("VADDPS %s, %[2]s, K2, %[2]s", t.v(5), t.v(6))
+		t.p("VMOVUPS %s, %s", t.v(6), pixel)
+		return
 	}
+	t.p("VCMPPS $0, %s, %s, %s", t.v(4), t.v(x), t.v(8))
+	t.p("VANDNPS %s, %s, %s", t.v(8), t.v(7), t.v(9))
+	t.p("VORPS %s, %[2]s, %[2]s", t.v(8), t.v(7))
+	t.p("VMOVUPS %s, %s", pixel, t.v(6))
+	t.p("VADDPS %s, %s, %s", t.v(5), t.v(6), t.v(10))
+	t.p("VBLENDVPS %s, %s, %[3]s, %[3]s", t.v(9), t.v(10), t.v(6))
+	t.p("VMOVUPS %s, %s", t.v(6), pixel)
 }
 
 // softmax works on one row, R8; CX counts its columns.
