@@ -16,7 +16,7 @@ import torch
 import torchvision
 from safetensors.torch import save_file
 from timm.models.resnet import BasicBlock, Bottleneck, ResNet
-from torch.nn.functional import interpolate
+from torch.nn.functional import adaptive_avg_pool2d, interpolate
 
 NORMAL = {"mean": [0.485, 0.456, 0.406], "std": [0.229, 0.224, 0.225]}
 
@@ -56,12 +56,25 @@ def write(folder, model, config, side, shapes):
     save_file(golden, folder / "golden.safetensors", metadata={"side": str(side)})
 
 
+def write_cut(folder: pathlib.Path, model: ResNet, config: dict[str, object]) -> None:
+    """The features after two stages, in 4x4 cells."""
+
+    def cut(x: torch.Tensor) -> torch.Tensor:
+        x = model.maxpool(model.act1(model.bn1(model.conv1(x))))
+        return adaptive_avg_pool2d(model.layer2(model.layer1(x)), 4).flatten(1)
+
+    images = torch.randint(0, 256, (3, 3, 32, 32), dtype=torch.uint8, generator=torch.Generator().manual_seed(2))
+    golden = {"images 3 32 32": images, "features 3 32 32": features(cut, images, 64, config)}
+    save_file(golden, folder / "cut.safetensors", metadata={"side": "64", "stages": "2"})
+
+
 def main(out):
     torch.manual_seed(1)
     small = {"num_classes": 0, "channels": (8, 12, 16, 20)}
     basic = randomise(ResNet(BasicBlock, [2, 2, 2, 2], **small))
     other = {"tag": "random", "mean": [0.5, 0.4, 0.3], "std": [0.2, 0.3, 0.4]}
     write(out / "resnet18", basic, {"architecture": "resnet18", "num_classes": 0, "pretrained_cfg": other}, 40, [(3, 32, 32), (1, 28, 28), (3, 50, 70)])
+    write_cut(out / "resnet18", basic, other)
     small["channels"] = (4, 4, 8, 8)
     deep = randomise(ResNet(Bottleneck, [3, 4, 6, 3], **small))
     write(out / "resnet50", deep, {"architecture": "resnet50", "pretrained_cfg": NORMAL | {"tag": "random"}}, 33, [(3, 32, 32)])

@@ -40,6 +40,8 @@ type Knowledge struct {
 	// wrote; "": the base has none.
 	Encoder string `yaml:"encoder"`
 	Side    int    `yaml:"side"` // in pixels, to which images are scaled; 0: 96 for a ResNet, 28 for edges
+	// Stages is after how many of its four a ResNet is cut; 0: it stays whole.
+	Stages int `yaml:"stages"`
 	// Images is how many of the public images come along, of every class alike. Runs may hand
 	// some out, and quote where they are from and under which licence.
 	Images  int    `yaml:"images"`
@@ -193,6 +195,7 @@ func (p *PretrainSpec) Validate() error {
 func (k Knowledge) check(c *checker) {
 	c.require("knowledge.encoder", k.Encoder != "" || k.Images > 0, "must name a ResNet's folder or a file by 'dploda features', or knowledge.images how many public images come along")
 	c.require("knowledge.side", k.Side == 0 || k.Side >= 8 && k.Side <= 512, "must be 8 to 512, or 0 for the usual 96, not %d", k.Side)
+	c.within("knowledge.stages", k.Stages, 0, 3)
 	c.within("knowledge.images", k.Images, 0, maxImages)
 	for _, said := range []struct{ key, text, what string }{
 		{"knowledge.source", k.Source, "where the images are from"}, {"knowledge.licence", k.Licence, "under which licence the images may be passed on"},

@@ -60,7 +60,8 @@ var layers = map[string][]string{
 	"internal/bench/ring": {"internal/bench", "internal/bus", "internal/certs", "internal/wire", "ringallreduce"},
 
 	// Models are op lists and mathematics; no DP, ranks or files of a run.
-	"model": {"internal/device", "internal/disk", "internal/safetensors", "internal/optim", "internal/floatbits", "internal/tensors", "dataset"},
+	"internal/resample": {"internal/device"},
+	"model":             {"internal/resample", "internal/device", "internal/disk", "internal/safetensors", "internal/optim", "internal/floatbits", "internal/tensors", "dataset"},
 	// ... but for the public bases, which are files, and have names in a cluster.
 	"model/pretrained": {"model", "internal/device", "internal/disk", "internal/safetensors", "coordinator/bases", "dataset"},
 
@@ -123,6 +124,7 @@ var layers = map[string][]string{
 	"internal/imports": {},
 	"internal/outlets": {},
 	"tools":            {},
+	"tools/ablation":   {"pipeline", "model", "dataset", "internal"},
 	"tools/samplers":   {"pipeline/inputs", "pipeline/sampling", "model/classifier", "dataset", "internal"},
 }
 

@@ -1,4 +1,10 @@
-package encoder
+// Package resample scales images by cubic convolution with a = -1/2 (Keys 1981, equation 15).
+// Where it makes them smaller the kernel is as much wider, so that every pixel counts: PyTorch's
+// interpolate does the same with mode="bicubic" and antialias=True.
+//
+// Products of two float32 are exact in float64, so that every processor gives the same
+// bits, whether or not it fuses them with the sums.
+package resample
 
 import (
 	"math"
@@ -6,15 +12,9 @@ import (
 	"github.com/dploda/dploda/internal/device"
 )
 
-// resampler scales images of one size to another, by cubic convolution with a = -1/2
-// (Keys 1981, equation 15). Where it makes them smaller the kernel is as much wider, so
-// that every pixel counts: PyTorch's interpolate does the same with mode="bicubic" and
-// antialias=True.
-//
-// Products of two float32 are exact in float64, so that every processor gives the same
-// bits, whether or not it fuses them with the sums.
-type resampler struct {
-	from, to      device.Shape
+// Scaler is a linear map between images of two sizes. Goroutines may share it.
+type Scaler struct {
+	From, To      device.Shape
 	columns, rows []taps
 }
 
@@ -24,10 +24,26 @@ type taps struct {
 	weights []float64 // each a float32
 }
 
-// newResampler keeps the channels of from.
-func newResampler(from device.Shape, height, width int) *resampler {
+// New keeps the channels of from.
+func New(from device.Shape, height, width int) *Scaler {
 	to := device.Shape{C: from.C, H: height, W: width}
-	return &resampler{from: from, to: to, columns: axis(from.W, to.W), rows: axis(from.H, to.H)}
+	return &Scaler{From: from, To: to, columns: axis(from.W, to.W), rows: axis(from.H, to.H)}
+}
+
+// Adjoint is the transposed map, which takes the gradient of a scaled image to that of the image.
+func (r *Scaler) Adjoint() *Scaler {
+	return &Scaler{From: r.To, To: r.From, columns: transposed(r.columns, r.From.W), rows: transposed(r.rows, r.From.H)}
+}
+
+func transposed(all []taps, from int) []taps {
+	back := make([]taps, from)
+	for i, t := range all {
+		for j, w := range t.weights {
+			b := &back[t.first+j] // the pixels that it is part of follow one another
+			b.first, b.weights = i-len(b.weights), append(b.weights, w)
+		}
+	}
+	return back
 }
 
 func axis(from, to int) []taps {
@@ -65,39 +81,37 @@ func cubic(x float64) float64 {
 	return 0
 }
 
-// scaled sets dst [C][H][W] to the scaled pixels, which may lie beyond [0, 255]. between
-// is scratch of scratchLen.
-func (r *resampler) scaled(dst, between []float32, pixels []uint8) {
-	if r.from == r.to {
+// Scale sets dst [C][H][W] to the scaled pixels, which may overshoot their range.
+func Scale[T uint8 | float32](r *Scaler, dst []float32, pixels []T) {
+	from, to := r.From, r.To
+	if from == to {
 		for i, p := range pixels {
 			dst[i] = float32(p)
 		}
 		return
 	}
-	for row := range r.from.C * r.from.H {
-		in, out := pixels[row*r.from.W:][:r.from.W], between[row*r.to.W:][:r.to.W]
-		for x, t := range r.columns {
-			var sum float64
-			for j, p := range in[t.first:][:len(t.weights)] {
-				sum += float64(t.weights[j] * float64(p))
+	between, sums := make([]float32, from.H*to.W), make([]float64, to.W)
+	for c := range from.C {
+		for row := range from.H {
+			in, out := pixels[(c*from.H+row)*from.W:][:from.W], between[row*to.W:][:to.W]
+			for x, t := range r.columns {
+				var sum float64
+				for j, p := range in[t.first:][:len(t.weights)] {
+					sum += float64(t.weights[j] * float64(p))
+				}
+				out[x] = float32(sum)
 			}
-			out[x] = float32(sum)
 		}
-	}
-	sums := make([]float64, r.to.W)
-	for c := range r.to.C {
 		for y, t := range r.rows {
 			clear(sums)
 			for j, w := range t.weights {
-				for x, v := range between[(c*r.from.H+t.first+j)*r.to.W:][:r.to.W] {
+				for x, v := range between[(t.first+j)*to.W:][:len(sums)] {
 					sums[x] += float64(w * float64(v))
 				}
 			}
 			for x, v := range sums {
-				dst[(c*r.to.H+y)*r.to.W+x] = float32(v)
+				dst[(c*to.H+y)*to.W+x] = float32(v)
 			}
 		}
 	}
 }
-
-func (r *resampler) scratchLen() int { return r.from.C * r.from.H * r.to.W }

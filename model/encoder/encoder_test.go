@@ -259,10 +259,12 @@ func TestFilesRefused(t *testing.T) {
 	}
 	for want, change := range map[string]func([]safetensors.Tensor, map[string]string){
 		"not an encoder that dploda wrote":          func(_ []safetensors.Tensor, m map[string]string) { delete(m, keyFormat) },
-		`encoder format "2"; this dploda reads "1"`: func(_ []safetensors.Tensor, m map[string]string) { m[keyFormat] = "2" },
-		"not three numbers":                         func(_ []safetensors.Tensor, m map[string]string) { m[keyImage] = "3 x" },
-		"one line of text each":                     func(_ []safetensors.Tensor, m map[string]string) { m[keyName] = "a\nb" },
-		"beyond what an encoder takes":              func(_ []safetensors.Tensor, m map[string]string) { m[keyImage] = "3 100000 100000" },
+		`encoder format "3"; this dploda reads "1"`: func(_ []safetensors.Tensor, m map[string]string) { m[keyFormat] = "3" },
+		"not a number":                 func(_ []safetensors.Tensor, m map[string]string) { m[keyFormat] = cutFormat },
+		"after -1":                     func(_ []safetensors.Tensor, m map[string]string) { m[keyFormat], m[keyStages] = cutFormat, "-1" },
+		"not three numbers":            func(_ []safetensors.Tensor, m map[string]string) { m[keyImage] = "3 x" },
+		"one line of text each":        func(_ []safetensors.Tensor, m map[string]string) { m[keyName] = "a\nb" },
+		"beyond what an encoder takes": func(_ []safetensors.Tensor, m map[string]string) { m[keyImage] = "3 100000 100000" },
 		"do not fit the network's 20 features": func(tensors []safetensors.Tensor, _ map[string]string) {
 			for i := range tensors {
 				if tensors[i].Name == whitening {

@@ -22,8 +22,10 @@ const (
 	keyName         = "dploda.name"
 	keyLicence      = "dploda.licence"
 	keyImage        = "dploda.image" // channels, height and width
+	keyStages       = "dploda.stages"
 
 	format      = "1"
+	cutFormat   = "2" // has keyStages
 	imageFormat = "%d %d %d"
 
 	networkPrefix = "network."
@@ -39,10 +41,14 @@ func IsEncoder(metadata map[string]string) bool { return metadata[keyFormat] != 
 // Encode returns the encoder's file. Equal encoders give equal bytes.
 func (e *Encoder) Encode() ([]byte, error) {
 	i := e.Input
-	content, err := safetensors.Encode(e.tensors(), map[string]string{
+	metadata := map[string]string{
 		keyFormat: format, keyArchitecture: e.Architecture, keyName: e.Name, keyLicence: e.Licence,
 		keyImage: fmt.Sprintf(imageFormat, i.C, i.H, i.W),
-	})
+	}
+	if e.stages > 0 {
+		metadata[keyFormat], metadata[keyStages] = cutFormat, strconv.Itoa(e.stages)
+	}
+	content, err := safetensors.Encode(e.tensors(), metadata)
 	if err == nil && len(content) > MaxSize {
 		err = fmt.Errorf("%s takes %d MB as an encoder, and %d are allowed; take a smaller one", e.Name, len(content)>>20, MaxSize>>20)
 	}
@@ -77,14 +83,18 @@ func Parse(content []byte) (*Encoder, error) {
 	if err != nil {
 		return nil, err
 	}
+	n := &Network{Architecture: metadata[keyArchitecture], Name: metadata[keyName], Licence: metadata[keyLicence], weights: map[string]safetensors.Tensor{}}
 	switch version := metadata[keyFormat]; version {
 	case format:
+	case cutFormat:
+		if n.stages, err = strconv.Atoi(metadata[keyStages]); err != nil {
+			return nil, fmt.Errorf("its metadata key %s is %.20q, not a number", keyStages, metadata[keyStages])
+		}
 	case "":
 		return nil, errors.New("it is not an encoder that dploda wrote: its metadata do not say so")
 	default:
-		return nil, fmt.Errorf("it has encoder format %q; this dploda reads %q", version, format)
+		return nil, fmt.Errorf("it has encoder format %q; this dploda reads %q and %q", version, format, cutFormat)
 	}
-	n := &Network{Architecture: metadata[keyArchitecture], Name: metadata[keyName], Licence: metadata[keyLicence], weights: map[string]safetensors.Tensor{}}
 	if _, err := fmt.Sscanf(metadata[keyImage], imageFormat, &n.Input.C, &n.Input.H, &n.Input.W); err != nil {
 		return nil, fmt.Errorf("its metadata key %s is %s, not three numbers", keyImage, strconv.Quote(metadata[keyImage]))
 	}

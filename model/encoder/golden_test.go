@@ -45,6 +45,7 @@ func TestPyTorchsFeatures(t *testing.T) {
 		folder := filepath.Join("testdata", name)
 		compareWithGolden(t, folder, filepath.Join(folder, "golden.safetensors"))
 	}
+	compareWithGolden(t, "testdata/resnet18", "testdata/resnet18/cut.safetensors")
 }
 
 func compareWithGolden(t *testing.T, folder, golden string) {
@@ -58,6 +59,9 @@ func compareWithGolden(t *testing.T, folder, golden string) {
 		t.Fatal(err)
 	}
 	n, err := Load(folder, side)
+	if stages, _ := strconv.Atoi(metadata["stages"]); err == nil && stages > 0 {
+		n, err = n.Cut(stages)
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

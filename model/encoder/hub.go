@@ -109,7 +109,7 @@ func parseConfig(content []byte) (*Network, error) {
 	case c.GlobalPool != "" && c.GlobalPool != "avg":
 		return nil, fmt.Errorf("global_pool is %.40q; dploda computes avg", c.GlobalPool)
 	}
-	if _, err := layersOf(c.Architecture); err != nil || c.Architecture == SmallCNN {
+	if _, err := layersOf(c.Architecture, 0); err != nil || c.Architecture == SmallCNN {
 		return nil, errOtherArchitecture(c.Architecture)
 	}
 	p := c.preprocessing

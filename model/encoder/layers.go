@@ -32,15 +32,21 @@ var resNets = map[string]resNet{
 	"wide_resnet101_2": {[4]int{3, 4, 23, 3}, true},
 }
 
-func layersOf(architecture string) (func(*graph, device.Value) device.Value, error) {
-	switch architecture {
-	case SmallCNN:
-		return smallCNN, nil
-	case edges:
-		return edgeLayers, nil
-	}
-	if r, ok := resNets[architecture]; ok {
+// layersOf are the first stages of a ResNet, or with 0 all layers of any network.
+func layersOf(architecture string, stages int) (func(*graph, device.Value) device.Value, error) {
+	r, residual := resNets[architecture]
+	switch {
+	case stages != 0 && (!residual || stages < 0 || stages >= len(r.blocks)):
+		return nil, fmt.Errorf("a ResNet can be cut after 1, 2 or 3 stages, but not %.60s after %d", architecture, stages)
+	case residual:
+		if stages > 0 {
+			clear(r.blocks[stages:])
+		}
 		return r.layers, nil
+	case architecture == SmallCNN:
+		return smallCNN, nil
+	case architecture == edges:
+		return edgeLayers, nil
 	}
 	return nil, errOtherArchitecture(architecture)
 }

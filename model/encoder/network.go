@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/resample"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/batch"
 )
@@ -26,6 +27,7 @@ type Network struct {
 	Name         string       // as who made it calls it, or what it was trained on
 	Licence      string       // "" where its makers' folder says nothing
 	Input        device.Shape // to which images are scaled
+	stages       int          // of a ResNet that is cut short; else 0
 	mean, std    []float32    // of the values that the network takes, pixels being in [0, 1]
 	list         *device.OpList
 	weights      map[string]safetensors.Tensor
@@ -38,13 +40,12 @@ const (
 
 // build makes the op list and holds the weights against it.
 func (n *Network) build() error {
-	layers, err := layersOf(n.Architecture)
+	g, _, last, err := n.graph()
 	if err != nil {
 		return err
 	}
-	b := device.NewBuilder()
-	b.Output(planes, layers(&graph{b, n.weights}, b.Input(imageInput, n.Input)))
-	if n.list, err = b.Forward(); err != nil {
+	g.Output(planes, last)
+	if n.list, err = g.Forward(); err != nil {
 		return err
 	}
 	known := map[string]bool{}
@@ -66,6 +67,31 @@ func (n *Network) build() error {
 		}
 	}
 	return nil
+}
+
+// graph records the layers.
+func (n *Network) graph() (g *graph, image, last device.Value, err error) {
+	layers, err := layersOf(n.Architecture, n.stages)
+	if err != nil {
+		return nil, 0, 0, err
+	}
+	g = &graph{device.NewBuilder(), n.weights}
+	image = g.Input(imageInput, n.Input)
+	return g, image, layers(g, image), nil
+}
+
+// compile puts a list on a device, with the weights of its parameters.
+func compile(dev device.Device, list *device.OpList, weights map[string]safetensors.Tensor) (device.Executable, error) {
+	exe, err := dev.Compile(list)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range list.Params() {
+		if err := exe.SetParam(p.Name, weights[p.Name].Data); err != nil {
+			return nil, err
+		}
+	}
+	return exe, nil
 }
 
 func notFinite(v float32) bool { return v-v != 0 }
@@ -102,14 +128,9 @@ type Prepared struct {
 
 // Prepare is for those who call Pooled often.
 func (n *Network) Prepare(dev device.Device, threads int) (*Prepared, error) {
-	exe, err := dev.Compile(n.list)
+	exe, err := compile(dev, n.list, n.weights)
 	if err != nil {
 		return nil, err
-	}
-	for _, p := range n.list.Params() {
-		if err := exe.SetParam(p.Name, n.weights[p.Name].Data); err != nil {
-			return nil, err
-		}
 	}
 	runner, err := batch.New(exe, dev, threads)
 	return &Prepared{n, runner}, err
@@ -132,9 +153,9 @@ func (r *Prepared) unchecked(ctx context.Context, images Images, ids []int, each
 	if err := n.Fits(from); err != nil {
 		return err
 	}
-	scale, out, pool := newResampler(from, n.Input.H, n.Input.W), n.planes(), n.pooling()
+	scale, out, pool := resample.New(from, n.Input.H, n.Input.W), n.planes(), n.pooling()
 	load := func(s device.Stream, lane, i int) error {
-		return s.SetInput(imageInput, lane, n.input(scale, images.Image(ids[i])))
+		return s.SetInput(imageInput, lane, input(n, scale, images.Image(ids[i])))
 	}
 	read := func(s device.Stream, lane, i int) error {
 		maps := make([]float32, out.Len())
@@ -146,14 +167,14 @@ func (r *Prepared) unchecked(ctx context.Context, images Images, ids []int, each
 	return r.runner.Forward(ctx, len(ids), load, read)
 }
 
-// input is an image as the network takes it: scaled, normalised, and a grey one in each
-// of its channels.
-func (n *Network) input(scale *resampler, pixels []uint8) []float32 {
+// input is an image of levels 0 to 255 as the network takes it: scaled, normalised, and a grey
+// one in each of its channels.
+func input[T uint8 | float32](n *Network, scale *resample.Scaler, pixels []T) []float32 {
 	values := make([]float32, n.Input.Len())
-	scale.scaled(values, make([]float32, scale.scratchLen()), pixels)
+	resample.Scale(scale, values, pixels)
 	plane := n.Input.H * n.Input.W
 	for c := n.Input.C - 1; c >= 0; c-- {
-		from := values[min(c, scale.from.C-1)*plane:][:plane]
+		from := values[min(c, scale.From.C-1)*plane:][:plane]
 		divisor, shift := 255*n.std[c], n.mean[c]/n.std[c]
 		for i, v := range from {
 			values[c*plane+i] = v/divisor - shift

@@ -10,7 +10,8 @@ import (
 func (n *Network) pooling() func(maps []float32) []float64 {
 	s := n.planes()
 	if n.Architecture != edges {
-		return func(maps []float32) []float64 { return means(maps, s) }
+		cells := n.cells()
+		return func(maps []float32) []float64 { return means(maps, s, cells) }
 	}
 	rows, columns := tents(s.H), tents(s.W)
 	return func(maps []float32) []float64 { return cellRoots(maps, s, rows, columns) }
@@ -18,20 +19,37 @@ func (n *Network) pooling() func(maps []float32) []float64 {
 
 // Width is the number of pooled features.
 func (n *Network) Width() int {
-	if n.Architecture == edges {
-		return n.planes().C * cellsASide * cellsASide
-	}
-	return n.planes().C
+	return n.planes().C * n.cells() * n.cells()
 }
 
-func means(maps []float32, s device.Shape) []float64 {
-	features, plane := make([]float64, s.C), s.H*s.W
-	for k := range features {
-		sum := 0.0
-		for _, v := range maps[k*plane : (k+1)*plane] {
-			sum += float64(v)
+// mostWidth bounds the features of a cut ResNet: whitening takes the cube of their number.
+const mostWidth = 2048
+
+// cells is how many there are along a side of the planes.
+func (n *Network) cells() int {
+	switch {
+	case n.Architecture == edges:
+		return cellsASide
+	case n.stages == 0:
+		return 1
+	}
+	s, cells := n.planes(), 4
+	for cells > 1 && (s.C*cells*cells > mostWidth || s.H%cells != 0 || s.W%cells != 0) {
+		cells /= 2
+	}
+	return cells
+}
+
+// means are those of each channel's cells, row by row.
+func means(maps []float32, s device.Shape, cells int) []float64 {
+	features, high, wide := make([]float64, s.C*cells*cells), s.H/cells, s.W/cells
+	for row := range s.C * s.H {
+		for x, v := range maps[row*s.W:][:s.W] {
+			features[row/high*cells+x/wide] += float64(v)
 		}
-		features[k] = sum / float64(plane)
+	}
+	for k := range features {
+		features[k] /= float64(high * wide)
 	}
 	return features
 }

@@ -73,12 +73,11 @@ func loadEncoder(spec *config.PretrainSpec) (n *encoder.Network, err error) {
 	if k == nil || k.Encoder == "" {
 		return nil, nil
 	}
-	if k.Encoder == builtinEdges {
-		return encoder.Edges(cmp.Or(k.Side, edgesSide))
-	}
 	path := disk.Find(k.Encoder, spec.Data.Beside)
 	info, err := os.Stat(path)
 	switch {
+	case k.Encoder == builtinEdges:
+		n, err = encoder.Edges(cmp.Or(k.Side, edgesSide))
 	case err != nil:
 	case info.IsDir():
 		n, err = encoder.Load(path, cmp.Or(k.Side, encoder.DefaultSide))
@@ -89,6 +88,12 @@ func loadEncoder(spec *config.PretrainSpec) (n *encoder.Network, err error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("knowledge.encoder: %w", err)
+	}
+	if k.Stages == 0 {
+		return n, nil
+	}
+	if n, err = n.Cut(k.Stages); err != nil {
+		return nil, fmt.Errorf("knowledge.stages: %w", err)
 	}
 	return n, nil
 }
