@@ -23,9 +23,9 @@ type Options struct {
 	Parts string // some of "ABC"
 	// Training is what part C trains on images that are drawn for it.
 	Training func(images, steps int) (Training, error)
-	// Teacher is a second training for it, in whose steps everyone takes part; nil: none.
-	Teacher func(images, steps int) (Training, error)
-	// Direct is a third, of a classifier, and Score the count of what one gets right; nil: none.
+	// Teacher and Clusters are further trainings for it, in whose steps everyone takes part; nil: none.
+	Teacher, Clusters func(images, steps int) (Training, error)
+	// Direct is one of a classifier, and Score the count of what one gets right; nil: none.
 	Direct, Score func(images, steps int) (Training, error)
 	// Process is a command that runs ServeWorker, with stay if it gets --stay.
 	Process func(ctx context.Context, args ...string) *exec.Cmd
@@ -155,6 +155,11 @@ func (o Options) oneRuns() []test {
 		teacher := t // the sums of the classes, and a step of descent
 		teacher.name, teacher.training, teacher.sampleRate, teacher.steps = "teacher", o.Teacher, 1, 2
 		tests = append(tests, teacher)
+	}
+	if o.Clusters != nil {
+		clusters := t
+		clusters.name, clusters.training, clusters.sampleRate, clusters.steps = "clustering", o.Clusters, 1, 2
+		tests = append(tests, clusters)
 	}
 	if o.Direct != nil {
 		direct := t

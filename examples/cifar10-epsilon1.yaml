@@ -11,19 +11,24 @@ privacy:
   epsilon: 1
   delta: 1e-5
 teacher:
-  epsilon: 0.9
-  temperature: 1 # the teacher is unsure of public images as it is
+  epsilon: 0.6
+  temperature: 3
   public_images: if-alike
+distill:
+  epsilon: 0.68
+  rounds: 3
 finetune: # short: the network draws only where the public images are unlike the private ones
   batch: 512
   steps: 20
   ema: 0.8
+  time_range: [0.35, 0.95]
 sample:
   images: 150000
+  steps: 8
 evaluate:
   hold_out: 0
   choose: last
-  epochs: 7
+  epochs: 3
   batch: 32
   learning_rate: 1.5e-3
   augment: false # the images come mirrored and moved

@@ -1,5 +1,6 @@
-# CIFAR-10 as the private set at ε = 10: a teacher chooses and labels public photographs
-# (docs/teacher.md). The base is that of pretrain-photographs.yaml.
+# CIFAR-10 as the private set at ε = 10: images are distilled from private clusters
+# (docs/distill.md), and a teacher labels them and chooses public photographs (docs/teacher.md).
+# The base is that of pretrain-photographs.yaml.
 #   dploda run examples/cifar10.yaml --data DIR
 # DIR holds train-1.png to train-5.png and test.png, the images one below another, and their labels.
 name: cifar10
@@ -13,19 +14,23 @@ privacy:
   epsilon: 10
   delta: 1e-5
 teacher:
-  epsilon: 8
-  temperature: 1 # the teacher is unsure of public images as it is
+  epsilon: 4
+  temperature: 3
   public_images: if-alike
+distill:
+  epsilon: 8
 finetune: # short: the network draws only where the public images are unlike the private ones
   batch: 512
   steps: 20
   ema: 0.8
+  time_range: [0.35, 0.95]
 sample:
   images: 150000
+  steps: 8
 evaluate:
   hold_out: 0
   choose: last
-  epochs: 7
+  epochs: 3
   batch: 32
   learning_rate: 1.5e-3
   augment: false # the images come mirrored and moved

@@ -2,8 +2,8 @@
 # (docs/teacher.md, which also says where the folder resnet18 comes from).
 #   dploda pretrain examples/pretrain-photographs.yaml --data DIR --out bases/photographs
 # DIR holds CIFAR-100: the images one below another, their labels, and classes.txt.
-# The network is trained for a minute only: on two cores none learns to draw things, and runs
-# on photographs hand out the public images. Raise train.images where there is a GPU.
+# The network learns colours and layout, but on two cores no things. Runs that hand out only
+# distilled and public images do not need it: for them train.images: 25600 saves a quarter of an hour.
 name: cifar100
 data:
   kind: strip
@@ -12,7 +12,8 @@ data:
   labels: [train-1-labels-idx1-ubyte.gz, train-2-labels-idx1-ubyte.gz, train-3-labels-idx1-ubyte.gz]
 knowledge:
   encoder: resnet18
-  side: 96
+  side: 64
+  stages: 2
   images: 30000
   source: CIFAR-100 (Krizhevsky, Nair, Hinton)
   licence: none stated
@@ -29,9 +30,9 @@ unet:
 prediction: v
 schedule: cosine
 train:
-  images: 25600
+  images: 512000
   batch: 64
   learning_rate: 2e-3
   weight_decay: 0.01
-  ema: 0.98
-  warmup: 40
+  ema: 0.998
+  warmup: 200

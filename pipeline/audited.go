@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/pipeline/pretraining"
@@ -89,6 +90,15 @@ func AuditTraining(images, steps int) (audit.Training, error) {
 // AuditTeacher is the teacher that `dploda audit` attacks: that of a run on the demo's images,
 // with the shipped encoder.
 func AuditTeacher(images, steps int) (audit.Training, error) {
+	return auditFeatures(teacherPhase, images, steps, func(r *resolved) int { return r.teacherSpec().Dim() })
+}
+
+// AuditClusters is the same for the clusters from which images are distilled.
+func AuditClusters(images, steps int) (audit.Training, error) {
+	return auditFeatures(clustersPhase, images, steps, func(r *resolved) int { return r.clusters.Dim() })
+}
+
+func auditFeatures(p earlyPhase, images, steps int, dim func(*resolved) int) (audit.Training, error) {
 	data := drawn.Shapes(1, images)
 	edges, err := encoder.Shipped()
 	if err != nil {
@@ -96,24 +106,26 @@ func AuditTeacher(images, steps int) (audit.Training, error) {
 	}
 	spec := &config.RunSpec{Data: config.Data{NominalSize: images}, Teacher: &config.Teacher{Steps: steps}}
 	r := resolved{spec: spec, classes: len(data.Classes()), encoder: edges}
+	r.clusters = distill.Spec{Classes: r.classes, PerClass: auditClusters, Dimensions: edges.Dimensions(), Channels: 1}
 	under := func(m plan.Mechanism) *resolved {
 		own := r
-		m.Phase = phaseTeacher
+		m.Phase = p.name
 		own.mechanisms = []plan.Mechanism{m}
 		return &own
 	}
 	return audit.Training{
-		Dim: r.teacherSpec().Dim(), Arithmetic: choice.Current().Kind(),
+		Dim: dim(&r), Arithmetic: choice.Current().Kind(),
 		NewTask: func(m plan.Mechanism) (worker.Task, error) {
-			return (&taskFactory{resolved: under(m), data: data, units: dataset.EachImage(images), dev: choice.Current(), threads: 1}).teacherTask(), nil
+			return p.task(&taskFactory{resolved: under(m), data: data, units: dataset.EachImage(images), dev: choice.Current(), threads: 1}), nil
 		},
-		NewLearner: func(m plan.Mechanism) (coordinator.Learner, error) { return under(m).newTeacherLearner(), nil },
+		NewLearner: func(m plan.Mechanism) (coordinator.Learner, error) { return p.learner(under(m), new(model)), nil },
 	}, nil
 }
 
 const (
-	auditRank = 2
-	auditRate = 1e-3 // learning rate
+	auditClusters = 4 // of each class
+	auditRank     = 2
+	auditRate     = 1e-3 // learning rate
 	// auditTimes is the share of the timesteps that are trained, those of little
 	// noise: there a random base's gradients of different images have least in
 	// common, and an attacker tells images apart best.

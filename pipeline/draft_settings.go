@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/model/teacher"
@@ -20,6 +21,7 @@ type settings struct {
 	prototypes           *config.Prototypes // nil: the base has no such channel, or they would be noise
 	noPrototypes         string             // why not, if the base has the channel
 	teacher              float64            // its ε; 0: the base has no encoder, or it would be noise
+	distill              float64            // the same of the clusters
 	images               int
 }
 
@@ -52,7 +54,9 @@ func (d *draft) chooseSettings() (settings, error) {
 		s.images = 5_000
 	}
 	s.images = max(min(s.images, mostDrawnBytes/d.base.Codec().Size()/100*100), 10*classes)
-	s.teacher = d.chooseTeacher()
+	if s.teacher = d.chooseTeacher(); s.teacher > 0 {
+		s.distill = d.chooseDistill()
+	}
 	if !d.base.PrototypeChannel() {
 		return s, nil
 	}
@@ -75,6 +79,20 @@ func (d *draft) chooseTeacher() (epsilon float64) {
 		return 0
 	}
 	return t.Epsilon
+}
+
+// chooseDistill gives the clusters 0.6 of ε, if the encoder can paint and a class can afford several.
+func (d *draft) chooseDistill() (epsilon float64) {
+	if d.base.Encoder == nil || d.base.Encoder.Invertible() != nil {
+		return 0
+	}
+	c := config.DefaultDistill()
+	c.Epsilon = twoDigitsUp(min(0.6*d.Epsilon, 20)) // very large ones compose to their sum, and would leave nothing
+	z, err := clustersNoise(c, d.Delta, account.AddRemove)
+	if err != nil || distill.Affordable(d.nominal/len(d.found.Classes), z*distill.Norm) < 2 {
+		return 0
+	}
+	return c.Epsilon
 }
 
 // mostTaught bounds images times classes for a draft's teacher: each of its steps takes all of

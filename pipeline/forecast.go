@@ -39,6 +39,7 @@ type Forecast struct {
 	PrototypeChannel bool                `json:"prototype_channel"` // the base has one
 	Prototypes       *ForecastPrototypes `json:"prototypes"`        // null: the config has no such section
 	Teacher          *ForecastTeacher    `json:"teacher,omitempty"`
+	Distill          *ForecastDistill    `json:"distill,omitempty"`
 	Latents          *ForecastLatents    `json:"latents,omitempty"`
 	Work             workload            `json:"work"`
 	Rates            *Rates              `json:"rates"` // null: not measured
@@ -129,7 +130,7 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 	f := &Forecast{
 		Name: spec.Name, Base: r.base.Source, Direct: r.direct != nil, Trained: r.dim, Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.unit(),
 		Nominal: spec.Nominal(), Batch: spec.Finetune.Batch, Copies: spec.Finetune.Copies,
-		PrototypeChannel: r.base.PrototypeChannel(), Teacher: r.forecastTeacher(), Work: r.workload(), Notes: []string{}, classes: r.classes,
+		PrototypeChannel: r.base.PrototypeChannel(), Teacher: r.forecastTeacher(), Distill: r.forecastDistill(), Work: r.workload(), Notes: []string{}, classes: r.classes,
 	}
 	if f.Prototypes, err = r.forecastPrototypes(); err != nil {
 		return nil, err

@@ -95,6 +95,7 @@ func (f *Forecast) note(r *resolved, o ForecastOptions) {
 		say("%s", n)
 	}
 	f.Notes = append(f.Notes, r.teacherNotes()...)
+	f.Notes = append(f.Notes, r.distillNotes()...)
 	f.Notes = append(f.Notes, r.scoreNotes()...)
 	if perClass := f.Nominal / r.classes; perClass < fewPerClass && !f.Direct {
 		say("%d classes of about %d %s each: few for images of each class to look right; join classes if you can", r.classes, perClass, f.counted())
@@ -176,6 +177,10 @@ func (f *Forecast) Text() string {
 	if t := f.Teacher; t != nil {
 		fmt.Fprintf(&b, "teacher: ε %g by itself, out of each ε below; features of %s, %s on each worker; it knows classes of more than %.0f %s\n",
 			t.Epsilon, terminal.Harmless(t.Encoder), bytesText(t.MemoryBytes), t.LeastImages, f.counted())
+	}
+	if d := f.Distill; d != nil {
+		fmt.Fprintf(&b, "distill: ε %g by itself, out of each ε below; %s of about %.0f %s in each class, of which those above %.0f are painted, %s in all\n",
+			d.Epsilon, terminal.Count(d.Clusters, "cluster"), d.ClusterImages, f.counted(), d.LeastImages, terminal.Count(d.Images, "image"))
 	}
 	b.WriteString("\n")
 	f.table(&b)
@@ -334,6 +339,9 @@ func (f *Forecast) parts(b *strings.Builder, where string, h *Hours) {
 	}
 	if f.Teacher != nil {
 		fmt.Fprintf(b, "teacher %s, ", hoursText(h.Teacher))
+	}
+	if f.Distill != nil {
+		fmt.Fprintf(b, "distilling %s, ", hoursText(h.Distill))
 	}
 	fmt.Fprintf(b, "fine-tuning %s, sampling %s, evaluation %s\n", hoursText(h.Finetune), hoursText(h.Sample), hoursText(h.Evaluate))
 }

@@ -3,6 +3,7 @@ package pipeline
 import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/model/teacher"
@@ -16,13 +17,18 @@ type model struct {
 	centers *prototype.Centers // nil without prototypes
 	// teacher is what its phase fills, and teaching the same as it was read back for sampling.
 	teacher  *teacher.Teacher
+	clusters *distill.Clusters // as teacher is
 	teaching *sampling.Teaching
 }
 
 // startAdapter is the adapter before any private step, a function of public
 // things only.
 func (r *resolved) startAdapter() (*adapter.Adapter, error) {
-	return adapter.Start(r.base.Base, r.adapter, draws.New(draws.SeedKey(r.spec.Seed, "adapter")))
+	a, err := adapter.Start(r.base.Base, r.adapter, draws.New(draws.SeedKey(r.spec.Seed, "adapter")))
+	if err == nil && r.spec.Adapter.BaseClasses {
+		a.KeepClasses(r.base.Base)
+	}
+	return a, err
 }
 
 // startModel is the model before any private step; that of a direct classifier has nothing.

@@ -25,7 +25,7 @@ type earlyPhase struct {
 
 // earlyPhases are in the order in which runs take them. (A function, for theirs refer to it.)
 func earlyPhases() []earlyPhase {
-	return []earlyPhase{prototypesPhase, teacherPhase}
+	return []earlyPhase{prototypesPhase, teacherPhase, clustersPhase}
 }
 
 // fitEarly adds the mechanisms of the early phases that the config has, and of its score.

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/charts"
@@ -42,16 +43,22 @@ func (r *run) writePage(report *results.Report, statement *privacy.Statement) er
 }
 
 // drawSamples writes share/samples.png: no private image is in it.
-func (r *run) drawSamples(before dataset.Dataset, public *results.PublicImages) error {
+func (r *run) drawSamples(m *model, before dataset.Dataset, public *results.PublicImages) error {
 	grid := images.Grid{
 		Title: fmt.Sprintf("%s: %s images", r.spec.Name, public.Kind()), RowLabels: r.train.Classes(), Scale: 2,
-		Panels: []images.Panel{
-			{Title: "before fine-tuning", Rows: rowsOf(before, r.classes)},
-			{Title: r.afterTitle(), Rows: rowsOf(r.synthetic, r.classes)},
-		},
+		Panels: []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, r.classes)}},
 	}
+	g, others := r.finished(m), r.afterTitle()
 	if public != nil {
-		grid.Panels[1].Title += ": public images, the surest"
+		others += ": public images, the surest"
+	}
+	for _, panel := range []images.Panel{
+		{Title: r.afterTitle() + ": distilled", Rows: rowsWhere(r.synthetic, r.classes, g.IsDistilled)},
+		{Title: others, Rows: rowsWhere(r.synthetic, r.classes, func(i int) bool { return !g.IsDistilled(i) })},
+	} {
+		if len(slices.Concat(panel.Rows...)) > 0 {
+			grid.Panels = append(grid.Panels, panel)
+		}
 	}
 	return grid.Write(r.folder.Share("samples.png"))
 }
@@ -78,11 +85,15 @@ func (r *run) drawComparison() error {
 
 // rowsOf takes the first images of each class.
 func rowsOf(d dataset.Dataset, classes int) [][]images.Image {
+	return rowsWhere(d, classes, func(int) bool { return true })
+}
+
+func rowsWhere(d dataset.Dataset, classes int, shown func(i int) bool) [][]images.Image {
 	rows := make([][]images.Image, classes)
 	c, h, w := d.Shape()
 	for i, full := 0, 0; i < d.Len() && full < classes; i++ {
 		k := d.Label(i)
-		if len(rows[k]) == sampling.GridColumns {
+		if len(rows[k]) == sampling.GridColumns || !shown(i) {
 			continue
 		}
 		rows[k] = append(rows[k], images.Image{C: c, H: h, W: w, Pix: d.Image(i)})

@@ -44,11 +44,12 @@ type sampleTask struct {
 
 // samplingFrom is what a sampling's parameters say: which model it draws from.
 type samplingFrom struct {
-	Key      []byte           `json:"key"`               // draws.Key
-	Public   bool             `json:"public"`            // the base under its own classes
-	Weights  []byte           `json:"weights,omitempty"` // of the adapter, as little-endian bits
-	Centers  []byte           `json:"centers,omitempty"` // as in prototypes.safetensors
-	Teacher  []byte           `json:"teacher,omitempty"` // teacher.safetensors
+	Key      []byte           `json:"key"`                // draws.Key
+	Public   bool             `json:"public"`             // the base under its own classes
+	Weights  []byte           `json:"weights,omitempty"`  // of the adapter, as little-endian bits
+	Centers  []byte           `json:"centers,omitempty"`  // as in prototypes.safetensors
+	Teacher  []byte           `json:"teacher,omitempty"`  // teacher.safetensors
+	Clusters []byte           `json:"clusters,omitempty"` // clusters.safetensors
 	Teaching results.Teaching `json:"teaching,omitzero"`
 }
 
@@ -65,7 +66,7 @@ func encodeSampling(g *sampling.Generator) ([]byte, error) {
 		}
 	}
 	if t := g.Teaching; t != nil {
-		from.Teacher, from.Teaching = t.File, t.Teaching
+		from.Teacher, from.Clusters, from.Teaching = t.File, t.Clusters, t.Teaching
 	}
 	return json.Marshal(from)
 }
@@ -95,6 +96,11 @@ func (f *taskFactory) decodeSampling(state []byte) (*sampling.Generator, error) 
 	if from.Teacher != nil {
 		if g.Teaching, err = sampling.NewTeaching(from.Teaching, from.Teacher, f.classes, f.base); err != nil {
 			return nil, fmt.Errorf("the sampling's teacher: %w", err)
+		}
+		if from.Clusters != nil {
+			if err := g.Teaching.SetClusters(from.Clusters, f.base); err != nil {
+				return nil, fmt.Errorf("the sampling's clusters: %w", err)
+			}
 		}
 	}
 	return g, nil

@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/prototype"
@@ -32,6 +33,7 @@ import (
 const (
 	phasePrototypes = "prototypes"
 	phaseTeacher    = "teacher"
+	phaseClusters   = "clusters"
 	phaseFinetune   = "finetune"
 	phaseDirect     = privacy.PhaseDirect // in the place of phaseFinetune
 	phaseScore      = domain.PhaseScore
@@ -49,6 +51,7 @@ type resolved struct {
 	// prototypes is nil if the run has no such stage.
 	prototypes *prototype.Spec
 	encoder    *encoder.Encoder   // the teacher's; nil without one
+	clusters   distill.Spec       // the zero value where no image is distilled
 	direct     *classifier.Direct // nil where the run makes images
 	mechanisms []plan.Mechanism   // by phases, in their order
 }
@@ -103,6 +106,9 @@ func fit(spec *config.RunSpec, source string) (*resolved, error) {
 	if steps := spec.Sample.Steps; steps > base.Traits.Timesteps {
 		return nil, fmt.Errorf("sample.steps: base %s was trained with %d timesteps, which is the most that a sampler can take, not %d", spec.Base, base.Traits.Timesteps, steps)
 	}
+	if n := base.PublicClasses(); spec.Adapter.BaseClasses && n != r.classes {
+		return nil, fmt.Errorf("adapter.base_classes: base %s has %d classes and the run %d; leave the key out", spec.Base, n, r.classes)
+	}
 	t := spec.Finetune.TimeRange
 	r.times = diffusion.Fractions(t[0], t[1], base.Traits.Timesteps)
 	r.adapter = adapter.Spec{
@@ -148,6 +154,7 @@ func (r *resolved) cautions() (list []string) {
 		list = append(list, n)
 	}
 	list = append(list, r.teacherNotes()...)
+	list = append(list, r.distillNotes()...)
 	list = append(list, r.scoreNotes()...)
 	odd := func(name string) bool { return strings.Trim(name, "“”„‘’,;") != name }
 	if i := slices.IndexFunc(r.spec.Data.ClassNames, odd); i >= 0 {
@@ -235,10 +242,11 @@ func (r *resolved) checkRoom(b ledger.Budget) error {
 		}
 	}
 	if r.spec.Teacher != nil {
-		return &noRoomError{
-			fmt.Sprintf("privacy.epsilon is %g, but the phases before fine-tuning cost %.3g", b.Epsilon(), g.Epsilon),
-			lowerTeacher,
+		remedy := lowerTeacher
+		if r.spec.Distill != nil {
+			remedy = "lower teacher.epsilon or distill.epsilon, or raise privacy.epsilon"
 		}
+		return &noRoomError{fmt.Sprintf("privacy.epsilon is %g, but the phases before fine-tuning cost %.3g", b.Epsilon(), g.Epsilon), remedy}
 	}
 	return &noRoomError{
 		fmt.Sprintf("privacy.epsilon is %g, but the prototypes alone cost %.3g", b.Epsilon(), g.Epsilon),

@@ -28,6 +28,7 @@ type Rates struct {
 	// Encoder and Teacher, a step on features that are known, are of one thread.
 	Encoder float64 `json:"encoder,omitempty"`
 	Teacher float64 `json:"teacher,omitempty"`
+	Distill float64 `json:"distill,omitempty"` // images that one thread paints
 	// Sample and Classifiers, by their networks, are on Cores threads: all cores, or
 	// as many as keep a GPU busy.
 	Sample      float64            `json:"sample"`
@@ -52,6 +53,7 @@ const (
 	shareSample      = 0.2
 	shareClassifier  = 0.1
 	shareTeacher     = 0.05
+	shareDistill     = 0.05
 	sharePrototypes  = 0.03
 	shareAutoencoder = 0.05
 )
@@ -114,6 +116,13 @@ func (r *resolved) measure(ctx context.Context, about time.Duration) (*Rates, er
 			return nil, err
 		}
 		rates.Encoder, rates.Teacher, alone.Encoder, alone.Teacher = encoding.perSecond, step.perSecond, encoding.alone(), step.alone()
+	}
+	if r.spec.Distill != nil {
+		painted, err := probe.paintRate(ctx, part(shareDistill))
+		if err != nil {
+			return nil, err
+		}
+		rates.Distill, alone.Distill = painted.perSecond, painted.alone()
 	}
 	if r.base.Autoencoder != nil {
 		encode, decode, err := probe.autoencoderRates(ctx, part(shareAutoencoder))
@@ -250,6 +259,9 @@ func (r *resolved) workload() workload {
 	if r.spec.Teacher != nil {
 		train(first, s) // without soft labels
 	}
+	if n := r.mostDistilled(); n < s {
+		train(first, n)
+	}
 	train(first, rows)
 	if r.base.PublicClasses() > 1 {
 		w.Sample += rows
@@ -270,6 +282,7 @@ type Hours struct {
 	Latents    float64 `json:"latents,omitempty"` // of all images: each machine computes them, unless it has kept them
 	Prototypes float64 `json:"prototypes"`
 	Teacher    float64 `json:"teacher,omitempty"` // its steps, and its labels
+	Distill    float64 `json:"distill,omitempty"` // the clusters' rounds, and the painting
 	Finetune   float64 `json:"finetune"`
 	Sample     float64 `json:"sample"`
 	Evaluate   float64 `json:"evaluate"` // the samples beside ours and the classifiers
@@ -312,6 +325,9 @@ func (r *resolved) hours(rates *Rates, on machines) *Hours {
 	if t, n := r.spec.Teacher, r.spec.Nominal(); t != nil {
 		h.Teacher = (float64(n+r.spec.Sample.Images)/perHour(rates.Encoder) + float64(n*t.Steps)/perHour(rates.Teacher)) / float64(workers)
 	}
+	if d := r.spec.Distill; d != nil { // a round takes about as long as a step of the teacher
+		h.Distill = (float64(r.spec.Nominal()*d.Rounds)/perHour(rates.Teacher) + float64(r.mostDistilled())/perHour(rates.Distill)) / float64(workers)
+	}
 	perCore := func(perSecond float64, cores int) float64 {
 		return perHour(perSecond / float64(rates.Cores) * float64(cores))
 	}
@@ -320,7 +336,7 @@ func (r *resolved) hours(rates *Rates, on machines) *Hours {
 		h.Latents = float64(r.spec.Data.NominalSize) / perCore(rates.Encode, on.cores)
 		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
 	}
-	h.Sample = float64(r.spec.Sample.Images) / sample
+	h.Sample = float64(r.spec.Sample.Images-r.mostDistilled()) / sample
 	h.Evaluate = float64(w.Sample-r.spec.Sample.Images) / sample
 	// A classifier's batch has work for so many threads and no more.
 	lanes := choice.Current().Lanes()
@@ -328,7 +344,7 @@ func (r *resolved) hours(rates *Rates, on machines) *Hours {
 	for network, images := range w.Classifiers {
 		h.Evaluate += float64(images) / perCore(rates.Classifiers[network], useful)
 	}
-	h.Total = h.Latents + h.Prototypes + h.Teacher + h.Finetune + h.Sample + h.Evaluate
+	h.Total = h.Latents + h.Prototypes + h.Teacher + h.Distill + h.Finetune + h.Sample + h.Evaluate
 	return h
 }
 

@@ -148,6 +148,9 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	if err := r.reportTeacher(m, view, report); err != nil {
 		return err
 	}
+	if err := r.reportDistilled(m, view, report); err != nil {
+		return err
+	}
 	if err := r.reportPrototypes(view, report); err != nil {
 		return err
 	}
@@ -168,7 +171,7 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	// While the workers train, this process does what needs none of them.
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.evaluate(ctx, e) })
-	g.Go(func() error { return r.describe(ctx, before, report) })
+	g.Go(func() error { return r.describe(ctx, m, before, report) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
@@ -195,8 +198,8 @@ func (r *run) failure(before dataset.Dataset) *results.Failure {
 }
 
 // describe draws the pictures and, for data declared public, compares with the real images.
-func (r *run) describe(ctx context.Context, before dataset.Dataset, report *results.Report) error {
-	if err := r.drawSamples(before, report.PublicImages); err != nil || !r.spec.Data.Public {
+func (r *run) describe(ctx context.Context, m *model, before dataset.Dataset, report *results.Report) error {
+	if err := r.drawSamples(m, before, report.PublicImages); err != nil || !r.spec.Data.Public {
 		return err
 	}
 	if err := r.drawComparison(); err != nil {
@@ -218,6 +221,9 @@ func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Datase
 	}
 	if err := r.judgeTeacher(ctx, m, report.Teacher, e); err != nil {
 		return err
+	}
+	if d := report.Distilled; d != nil && len(d.Without) == 0 && d.Images < r.synthetic.Len() { // else they are not the first, or all
+		e.addScore(training{Set: syntheticImages, First: d.Images, Score: scorePlain}, nil, &d.Accuracy)
 	}
 	e.addScore(r.baseline("before"), before, &report.BaseAccuracy)
 	report.RealImages = min(r.synthetic.Len(), r.train.Len())

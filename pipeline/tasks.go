@@ -34,6 +34,7 @@ type taskFactory struct {
 	heldOut *dataset.Units // nil until tasks has divided the units, and without a score
 	dev     device.Device
 	threads int
+	teacher *task.Teacher // once it is made: the clusters' task takes its features
 	// openTest opens the held-out images of data declared public.
 	openTest func() (dataset.Dataset, error)
 }

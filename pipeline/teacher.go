@@ -92,10 +92,13 @@ func (r *resolved) newTraining() *teacher.Training {
 }
 
 func (f *taskFactory) teacherTask() *task.Teacher {
-	return &task.Teacher{
-		Mechanism: f.mechanism(phaseTeacher), Data: f.data, Units: f.units, Training: f.newTraining(),
-		Encoder: f.encoder, Device: f.dev, Threads: f.threads,
+	if f.teacher == nil {
+		f.teacher = &task.Teacher{
+			Mechanism: f.mechanism(phaseTeacher), Data: f.data, Units: f.units, Training: f.newTraining(),
+			Encoder: f.encoder, Device: f.dev, Threads: f.threads,
+		}
 	}
+	return f.teacher
 }
 
 // tryTeacher refuses, before the ledger knows the run, an encoder that gives no numbers and
@@ -187,11 +190,16 @@ func (r *resolved) newTeacherLearner() *teacherLearner {
 
 // Apply implements coordinator.Learner.
 func (l *teacherLearner) Apply(step uint64, noised []int32) error {
+	return l.training.Update(int(step), offGrid(noised, l.unit))
+}
+
+// offGrid is a released sum in the units of the contributions.
+func offGrid(noised []int32, unit float64) []float32 {
 	sum := make([]float32, len(noised))
 	for i, v := range noised {
-		sum[i] = float32(float64(v) * l.unit)
+		sum[i] = float32(float64(v) * unit)
 	}
-	return l.training.Update(int(step), sum)
+	return sum
 }
 
 // Parameters implements coordinator.Learner.

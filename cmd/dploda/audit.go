@@ -35,8 +35,8 @@ ring, workers, coins, noise) and judges what they release:
      must lie between 0.9 of the claim and the claim
   C  one training of canary images, each there or not (Steinke, Nasr, Jagielski
      2023): the lower bound on ε must not exceed the claim, and must exceed it in
-     a control without noise; the same for a teacher, a direct classifier and the
-     count on held-out units
+     a control without noise; the same for a teacher, clusters of its features, a
+     direct classifier and the count on held-out units
 
 It takes about two minutes on two cores, --quick some ten seconds, and needs no
 images and no state folder. The exit code is 1 if a row fails. What the parts
@@ -52,7 +52,7 @@ pass), false_alarms of (part, rate, seconds), pass.`,
 			}
 			report, err := audit.Run(cmd.Context(), audit.Options{
 				Quick: quick, Parts: parts, Training: pipeline.AuditTraining, Teacher: pipeline.AuditTeacher, Process: auditProcess,
-				Direct: pipeline.AuditDirect, Score: pipeline.AuditScore,
+				Clusters: pipeline.AuditClusters, Direct: pipeline.AuditDirect, Score: pipeline.AuditScore,
 				Observe: func(p string) { fmt.Fprintln(cmd.ErrOrStderr(), "part "+p) },
 			})
 			if err != nil {

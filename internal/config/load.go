@@ -104,6 +104,9 @@ func parse[T any, S spec[T]](name string, content []byte, env Lookup, s S) (S, e
 	if r, ok := any(s).(*RunSpec); ok && doc.has("teacher") {
 		r.Teacher = DefaultTeacher()
 	}
+	if r, ok := any(s).(*RunSpec); ok && doc.has("distill") {
+		r.Distill = DefaultDistill()
+	}
 	if r, ok := any(s).(*RunSpec); ok && doc.has("direct") {
 		r.Direct = DefaultDirect()
 	}
@@ -218,6 +221,8 @@ func find(v reflect.Value, key string) reflect.Value {
 					*p = *DefaultAutoencoder()
 				case *Teacher:
 					*p = *DefaultTeacher()
+				case *Distill:
+					*p = *DefaultDistill()
 				case *Direct:
 					*p = *DefaultDirect()
 				case *Score:

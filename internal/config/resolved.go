@@ -18,7 +18,7 @@ func (r *RunSpec) Resolved() []byte { return marshal(r.text(sameRun)) }
 func (r *RunSpec) Shareable() []byte {
 	part := *r
 	part.Privacy.Domain, part.Evaluate.Features = "", ""
-	public := []string{"seed", "privacy", "prototypes", "teacher", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
+	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
 	if r.Direct != nil {
 		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
 	}
@@ -61,7 +61,7 @@ func samePretrain(p PretrainSpec) PretrainSpec { return p }
 // the run.
 func (r *RunSpec) text(part func(RunSpec) RunSpec) yaml.MapSlice {
 	defaults := defaultRun()
-	defaults.Prototypes, defaults.Teacher = DefaultPrototypes(), DefaultTeacher()
+	defaults.Prototypes, defaults.Teacher, defaults.Distill = DefaultPrototypes(), DefaultTeacher(), DefaultDistill()
 	defaults.Direct, defaults.Score = DefaultDirect(), DefaultScore()
 	return textOf(part(*r), part(defaults), FirstRunKeys)
 }

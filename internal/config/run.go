@@ -13,6 +13,7 @@ type RunSpec struct {
 	Privacy         Privacy     `yaml:"privacy"`
 	Prototypes      *Prototypes `yaml:"prototypes,omitempty"` // nil: no such stage
 	Teacher         *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
+	Distill         *Distill    `yaml:"distill,omitempty"`    // nil: no such stage
 	Direct          *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
 	Score           *Score      `yaml:"score,omitempty"`      // nil: no such stage
 	Adapter         Adapter     `yaml:"adapter"`
@@ -56,6 +57,9 @@ type Adapter struct {
 	Alpha        float64  `yaml:"alpha"`        // the adapter is scaled by Alpha/Rank
 	Nonlinearity string   `yaml:"nonlinearity"` // silu, identity or relu
 	Targets      []string `yaml:"targets"`      // conv, attention, time, all, or module names with *
+	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
+	// starts from the base's, not from its row for "no label".
+	BaseClasses bool `yaml:"base_classes"`
 }
 
 // Finetune configures DP-SGD.
@@ -206,6 +210,9 @@ func (r *RunSpec) Validate() error {
 	}
 	if r.Teacher != nil {
 		r.Teacher.check(&c)
+	}
+	if r.Distill != nil {
+		r.checkDistill(&c)
 	}
 	r.Adapter.check(&c)
 	r.Finetune.check(&c, r.Data.NominalSize)

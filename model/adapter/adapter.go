@@ -54,6 +54,9 @@ func Start(base *unet.Base, s Spec, d *draws.Draws) (*Adapter, error) {
 	return a, nil
 }
 
+// KeepClasses starts the classes' embeddings from the base's, whose classes are the adapter's.
+func (a *Adapter) KeepClasses(base *unet.Base) { copy(a.Tensor(classWeight), base.Tensor(classWeight)) }
+
 // repeatLastRow sets every row of dst to the last row of table.
 func repeatLastRow(dst, table []float32, width int) {
 	if len(table) < width {

@@ -161,6 +161,9 @@ func (r *Report) rows() (rows []pageRow) {
 		row(t.HardAccuracy, "the same without soft labels", "By their folders alone, as whoever ignores the array probabilities of samples.npz has them.")
 		row(t.Accuracy, "the teacher itself", "A linear classifier of the encoder's features, learned from the private images within the same ε.")
 	}
+	if d := r.Distilled; d != nil {
+		row(d.Accuracy, fmt.Sprintf("the %d distilled images alone", d.Images), "With their soft labels, for as many epochs.")
+	}
 	n := r.BaselineImages
 	if p := r.Prototypes; p != nil {
 		row(p.BothAccuracy, fmt.Sprintf("%d of them", n), "As many as in the rows below: fine-tuned, with the private prototypes.")

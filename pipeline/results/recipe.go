@@ -63,6 +63,8 @@ func (r *Recipe) validate() error {
 		return errors.New("names no classes")
 	case r.Teacher != nil && !(r.Teacher.Trust >= 0 && r.Teacher.Trust <= 1 && r.Teacher.Temperature > 0):
 		return fmt.Errorf("trusts its teacher by %v at the temperature %v, which cannot be", r.Teacher.Trust, r.Teacher.Temperature)
+	case r.Teacher != nil && r.Teacher.Distilling != Distilling{} && !r.Teacher.Distilling.possible():
+		return fmt.Errorf("distils %d images of each class in %d steps, which cannot be", r.Teacher.Distilling.PerClass, r.Teacher.Distilling.Steps)
 	case r.TimeRange[0] < 0 || r.TimeRange[0] > r.TimeRange[1]:
 		return fmt.Errorf("has the time range %v, which is none", r.TimeRange)
 	}

@@ -57,6 +57,7 @@ type Report struct {
 
 	Prototypes *Prototypes `json:"prototypes,omitempty"`
 	Teacher    *Teacher    `json:"teacher,omitempty"`
+	Distilled  *Distilled  `json:"distilled,omitempty"`
 	// PublicImages is there where some of SyntheticImages are public ones.
 	PublicImages *PublicImages `json:"public_images,omitempty"`
 
@@ -214,6 +215,9 @@ func (r *Report) Summary(runDir string) string {
 		accuracy("  without soft labels", t.HardAccuracy)
 		accuracy("  the teacher itself", t.Accuracy)
 	}
+	if d := r.Distilled; d != nil {
+		accuracy("  distilled images alone", d.Accuracy)
+	}
 	accuracy(fmt.Sprintf("  on %d real images", r.RealImages), r.RealAccuracy)
 	if p := r.Prototypes; p != nil {
 		accuracy("  prototypes alone", p.Accuracy)
@@ -227,6 +231,9 @@ func (r *Report) Summary(runDir string) string {
 	accuracy("  nearest centroid (real)", r.NearestCentroidAccuracy)
 	if t := r.Teacher; t != nil && t.Rule != nil {
 		line("public images' likeness", "%.2f; they are handed out from %g on", t.Rule.Likeness, t.Rule.Least)
+	}
+	if d := r.Distilled; d != nil {
+		line("distilled images", "%s", terminal.Harmless(d.Sentence()))
 	}
 	if p := r.PublicImages; p != nil {
 		line("public images", "%s", terminal.Harmless(p.Sentence()))

@@ -11,7 +11,8 @@ type Teaching struct {
 	Temperature float64 `json:"temperature"`
 	Trust       float64 `json:"trust"`
 	// Knowledge is the hash of the base's encoder and public images where these are handed out.
-	Knowledge string `json:"knowledge_sha256,omitempty"`
+	Knowledge  string     `json:"knowledge_sha256,omitempty"`
+	Distilling Distilling `json:"distill,omitzero"`
 }
 
 // Teacher is what a report says of one.
@@ -42,20 +43,29 @@ type PublicImages struct {
 	Images    int      `json:"images"`
 	Unchanged int      `json:"unchanged"` // the others are mirrored or moved a little
 	Classes   []string `json:"classes"`   // all of whose images they are
-	Source    string   `json:"source"`
-	Licence   string   `json:"licence"`
+	// After is how many distilled images come first in such a class.
+	After   int    `json:"after_distilled,omitempty"`
+	Source  string `json:"source"`
+	Licence string `json:"licence"`
 }
 
 // Sentence is the credit for people.
 func (p *PublicImages) Sentence() string {
-	return fmt.Sprintf("%d of the images are public ones that the teacher chose, %d as they are and %d hardly changed: all of %s. Source: %s. Licence: %s.",
-		p.Images, p.Unchanged, p.Images-p.Unchanged, strings.Join(p.Classes, ", "), p.Source, p.Licence)
+	which := "all"
+	if p.After > 0 {
+		which = fmt.Sprintf("all but the first %d, which are distilled,", p.After)
+	}
+	return fmt.Sprintf("%d of the images are public ones that the teacher chose, %d as they are and %d hardly changed: %s of %s. Source: %s. Licence: %s.",
+		p.Images, p.Unchanged, p.Images-p.Unchanged, which, strings.Join(p.Classes, ", "), p.Source, p.Licence)
 }
 
 // Kind is the word for a set of images of which p, or nil, credits the public ones.
 func (p *PublicImages) Kind() string {
-	if p == nil {
+	switch {
+	case p == nil:
 		return "synthetic"
+	case p.After > 0:
+		return "distilled and chosen"
 	}
 	return "chosen"
 }

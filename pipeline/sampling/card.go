@@ -93,7 +93,7 @@ given as many, and diffusers can only make new ones with low_cpu_mem_usage=False
 
 {{range $i, $name := .Classes}}    {{$i}}  {{printf "%q" $name}}
 {{end}}{{if .Teacher}}
-The run also had a teacher, which is no part of this model: its soft labels{{if .Teacher.Knowledge}} and the public images that it chose{{end}} come from ` + "`dploda sample`" + `.
+The run also had a teacher, which is no part of this model: its soft labels{{if .Teacher.Distilling.Hash}}, the distilled images{{end}}{{if .Teacher.Knowledge}} and the public images that it chose{{end}} come from ` + "`dploda sample`" + `.
 {{end}}{{end}}{{end}}
 
 {{define "origin"}}{{with .Privacy}}

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
@@ -74,7 +75,8 @@ type Drawer struct {
 	*Generator
 	Sampler  *diffusion.Sampler
 	Denoiser *diffusion.Denoiser
-	mapper   *encoder.Mapper // the teacher's
+	mapper   *encoder.Mapper  // the teacher's
+	painter  *distill.Painter // nil where no image is distilled
 }
 
 // Compile compiles the networks for the generator's device.
@@ -93,13 +95,17 @@ func (g *Generator) Compile() (*Drawer, error) {
 			return nil, err
 		}
 	}
+	painter, err := g.newPainter()
+	if err != nil {
+		return nil, err
+	}
 	var decoder diffusion.Decoder
 	if a := g.Base.Autoencoder; a != nil {
 		if decoder, err = a.Decoder(g.Device, max(1, g.Threads), g.Base.Codec().Image); err != nil {
 			return nil, err
 		}
 	}
-	return &Drawer{Generator: g, mapper: mapper, Denoiser: denoiser, Sampler: &diffusion.Sampler{
+	return &Drawer{Generator: g, mapper: mapper, painter: painter, Denoiser: denoiser, Sampler: &diffusion.Sampler{
 		Tables: tables, Prediction: g.Base.Traits.Prediction, Codec: g.Base.Codec(), Decoder: decoder,
 		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
 		Guidance: float32(g.Settings.Guidance), Key: g.Key, Threads: g.Device.Streams(g.Threads),
@@ -115,29 +121,50 @@ const windowGroups = 64
 // in CHW order: in any order, but never two at once; out must copy what it
 // keeps. Its first error ends the work.
 func (d *Drawer) Draw(ctx context.Context, indices iter.Seq[int], out func(index int, image []uint8) error) error {
-	next, stop := iter.Pull(indices)
-	defer stop()
-	window := make([]int, 0, windowGroups*max(d.Sampler.Threads, 1)*d.Denoiser.Lanes)
-	for {
-		window = window[:0]
-		for len(window) < cap(window) {
-			i, ok := next()
-			if !ok {
-				break
-			}
-			if image := d.publicImage(i); image == nil {
-				window = append(window, i)
-			} else if err := cmp.Or(ctx.Err(), out(i, image)); err != nil {
-				return err
-			}
+	drawn := window{size: windowGroups * max(d.Sampler.Threads, 1) * d.Denoiser.Lanes, make: func(some []int) error { return d.drawWindow(ctx, some, out) }}
+	painted := window{make: func(some []int) error { return d.paintWindow(ctx, some, out) }}
+	if d.painter != nil {
+		painted.size = d.painter.AtOnce()
+	}
+	for i := range indices {
+		var err error
+		if d.IsDistilled(i) {
+			err = painted.add(i)
+		} else if image := d.publicImage(i); image != nil {
+			err = cmp.Or(ctx.Err(), out(i, image))
+		} else {
+			err = drawn.add(i)
 		}
-		if len(window) == 0 {
-			return nil
-		}
-		if err := d.drawWindow(ctx, window, out); err != nil {
+		if err != nil {
 			return err
 		}
 	}
+	if err := painted.flush(); err != nil {
+		return err
+	}
+	return drawn.flush()
+}
+
+// window collects the indices of images that are made together.
+type window struct {
+	size    int
+	make    func(indices []int) error
+	indices []int
+}
+
+func (w *window) add(i int) error {
+	if w.indices = append(w.indices, i); len(w.indices) < w.size {
+		return nil
+	}
+	return w.flush()
+}
+
+func (w *window) flush() error {
+	if len(w.indices) == 0 {
+		return nil
+	}
+	defer func() { w.indices = w.indices[:0] }()
+	return w.make(w.indices)
 }
 
 func (d *Drawer) drawWindow(ctx context.Context, indices []int, out func(index int, image []uint8) error) error {

@@ -5,17 +5,17 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// origin is the public image that image i is, and how often it came before; false where the
-// network draws i. A class goes through its chosen images again and again.
+// origin is the public image that image i is, and how often it came before; false where i is
+// distilled or drawn. A class goes through its chosen images again and again.
 func (g *Generator) origin(i int) (id, repeat int, ok bool) {
 	if g.Teaching == nil {
 		return 0, 0, false
 	}
 	chosen := g.Teaching.chosen[g.Class(i)]
-	if len(chosen) == 0 {
+	n := g.before(i) - g.Distilled(g.Class(i))
+	if len(chosen) == 0 || n < 0 {
 		return 0, 0, false
 	}
-	n := g.before(i)
 	return chosen[n%len(chosen)], n / len(chosen), true
 }
 
@@ -32,7 +32,7 @@ func (g *Generator) before(i int) (n int) {
 	return n
 }
 
-// publicImage is image i, or nil where the network draws it. Every other repeat is mirrored, and
+// publicImage is image i, or nil where it is no public one. Every other repeat is mirrored, and
 // later ones are moved by up to a tenth of a side: by whole pixels, which keeps them sharp.
 func (g *Generator) publicImage(i int) []uint8 {
 	id, repeat, ok := g.origin(i)
@@ -73,8 +73,8 @@ func (g *Generator) Credit(n int) *results.PublicImages {
 		if p.Images++; repeat == 0 {
 			p.Unchanged++
 		}
-		if g.before(i) == 0 {
-			p.Classes = append(p.Classes, g.Classes[g.Class(i)])
+		if first := g.Distilled(g.Class(i)); g.before(i) == first {
+			p.Classes, p.After = append(p.Classes, g.Classes[g.Class(i)]), max(p.After, first)
 		}
 	}
 	if p.Images == 0 {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/teacher"
@@ -24,7 +25,10 @@ type Teaching struct {
 	File    []byte // the teacher's
 	Teacher *teacher.Teacher
 	Encoder *encoder.Encoder
-	chosen  [][]int // of the base's public images, by class; the network draws those without
+	// Clusters is their file and Motifs are by class; nil where no image is distilled.
+	Clusters []byte
+	Motifs   [][]distill.Motif
+	chosen   [][]int // of the base's public images, by class; the network draws those without
 }
 
 // NewTeaching holds a teacher's file against a recipe, its number of classes and a base.
@@ -61,10 +65,7 @@ func ReadTeaching(share string, recipe *results.Recipe, base *pretrained.Base) (
 		return nil, nil
 	}
 	path := filepath.Join(share, TeacherFile)
-	file, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("the run had a teacher, and %s is missing: copy it there from the run's share/", path)
-	}
+	file, err := readBeside(path)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +73,25 @@ func ReadTeaching(share string, recipe *results.Recipe, base *pretrained.Base) (
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
+	if t.Distilling == (results.Distilling{}) {
+		return t, nil
+	}
+	path = filepath.Join(share, ClustersFile)
+	if file, err = readBeside(path); err != nil {
+		return nil, err
+	}
+	if err := t.SetClusters(file, base); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
 	return t, nil
+}
+
+func readBeside(path string) ([]byte, error) {
+	file, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("the run had a teacher, and %s is missing: copy it there from the run's share/", path)
+	}
+	return file, err
 }
 
 // LabelSize is the number of probabilities that an image has: none without a teacher.

@@ -32,14 +32,21 @@ type Teacher struct {
 	mapper *encoder.Mapper
 	// features are those of the images that this worker has had, and as private as these.
 	// Every step takes all examples, so having them tells of no sample.
-	features [][]float32
+	features  [][]float32
+	handsOver bool // the features to a task of Clusters, which then drops them
 }
 
 // SetParameters implements worker.Task.
 func (t *Teacher) SetParameters(state []byte) error { return t.Training.SetState(state) }
 
 // Drop implements worker.Dropper.
-func (t *Teacher) Drop() { t.mapper, t.features = nil, nil }
+func (t *Teacher) Drop() {
+	if !t.handsOver {
+		t.forget()
+	}
+}
+
+func (t *Teacher) forget() { t.mapper, t.features = nil, nil }
 
 // Accumulate implements worker.Task.
 func (t *Teacher) Accumulate(ctx context.Context, _ uint64, _ [32]byte, ids []uint32, sum []int32) error {
