@@ -1,0 +1,29 @@
+package pipeline
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/model/unet"
+)
+
+func TestClassesStartFromTheBasesOnRequest(t *testing.T) {
+	const table = unet.ClassEmbedding + ".weight"
+	spec := tinySpec(t)
+	spec.Base = tinyBase(t, true)
+	for _, keep := range []bool{false, true} {
+		spec.Adapter.BaseClasses = keep
+		r, err := resolve(spec)
+		must(t, err)
+		a, err := r.startAdapter()
+		must(t, err)
+		if slices.Equal(a.Tensor(table), r.base.Tensor(table)) != keep {
+			t.Errorf("base_classes: %v is not what the embedding starts by", keep)
+		}
+	}
+	spec.Data.ClassNames = []string{"a", "b"}
+	if _, err := resolve(spec); err == nil || !strings.Contains(err.Error(), "has 3 classes and the run 2") {
+		t.Errorf("with other classes: %v", err)
+	}
+}
