@@ -14,6 +14,7 @@ teacher:
   epsilon: 0.6
   temperature: 3
   public_images: if-alike
+  least_likeness: 0.3
 distill:
   epsilon: 0.68
   rounds: 3

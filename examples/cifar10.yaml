@@ -17,6 +17,7 @@ teacher:
   epsilon: 4
   temperature: 3
   public_images: if-alike
+  least_likeness: 0.3
 distill:
   epsilon: 8
 finetune: # short: the network draws only where the public images are unlike the private ones

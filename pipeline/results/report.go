@@ -230,7 +230,7 @@ func (r *Report) Summary(runDir string) string {
 	accuracy("  before any private step", r.BaseAccuracy)
 	accuracy("  nearest centroid (real)", r.NearestCentroidAccuracy)
 	if t := r.Teacher; t != nil && t.Rule != nil {
-		line("public images' likeness", "%.2f; they are handed out from %g on", t.Rule.Likeness, t.Rule.Least)
+		line("public images' likeness", "%.3f; they are handed out from %g on", t.Rule.Likeness, t.Rule.Least)
 	}
 	if d := r.Distilled; d != nil {
 		line("distilled images", "%s", terminal.Harmless(d.Sentence()))
