@@ -95,7 +95,7 @@ func (r *run) reportDistilled(m *model, view ledger.View, report *results.Report
 	if r.spec.Distill == nil {
 		return nil
 	}
-	d := &results.Distilled{Images: len(r.distilled(m)), Rounds: r.spec.Distill.Rounds}
+	d := &results.Distilled{Images: r.finished(m).CountDistilled(r.spec.Sample.Images), Rounds: r.spec.Distill.Rounds}
 	for k, motifs := range m.teaching.Motifs {
 		if d.Clusters += len(motifs); len(motifs) == 0 {
 			d.Without = append(d.Without, r.train.Classes()[k])
@@ -106,17 +106,6 @@ func (r *run) reportDistilled(m *model, view ledger.View, report *results.Report
 		d.EpsilonAlone, err = r.epsilonAlone(run, phaseClusters)
 	}
 	return err
-}
-
-// distilled are the indices of such images among the run's own.
-func (r *run) distilled(m *model) (indices []int) {
-	g := r.finished(m)
-	for i := range r.spec.Sample.Images {
-		if g.IsDistilled(i) {
-			indices = append(indices, i)
-		}
-	}
-	return indices
 }
 
 // mostDistilled is their number if every class has a cluster.

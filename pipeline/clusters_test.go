@@ -60,10 +60,10 @@ func TestDistilledImagesComeFirstAndAreCharged(t *testing.T) {
 	}
 
 	files, out := sampling.SharedFiles{Run: opts.Out}, t.TempDir()
-	_, err = sampling.Sample(t.Context(), sampling.SampleOptions{Files: files, Out: out, Formats: []string{sampling.FormatNPZ}, Threads: 3}, nil)
+	again, err := sampling.Sample(t.Context(), sampling.SampleOptions{Files: files, Out: out, Formats: []string{sampling.FormatNPZ}, Threads: 3}, nil)
 	must(t, err)
-	if !bytes.Equal(fileOf(t, out, "samples.npz"), fileOf(t, opts.Out, "share", "samples.npz")) {
-		t.Error("'sample' gives other images or labels than the run")
+	if !bytes.Equal(fileOf(t, out, "samples.npz"), fileOf(t, opts.Out, "share", "samples.npz")) || again.Distilled != d.Images {
+		t.Error("'sample' gives other images, labels or counts than the run")
 	}
 	path := filepath.Join(opts.Out, "share", sampling.ClustersFile)
 	must(t, os.WriteFile(path, fileOf(t, opts.Out, "share", sampling.TeacherFile), 0o600))

@@ -30,6 +30,10 @@ func (n *Network) Invertible() error {
 	if n.stages == 0 {
 		return errors.New("only the first stages of a ResNet keep enough of an image: make the base with knowledge.stages: 2")
 	}
+	const mostPooling = 1 << 26 // weights of the convolution that takes the cells' means
+	if s, cells := n.planes(), n.cells(); s.C*s.Len()/(cells*cells) > mostPooling {
+		return errors.New("its planes are too large to paint with: make the base with a smaller knowledge.side, or a resnet18")
+	}
 	return nil
 }
 

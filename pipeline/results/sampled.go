@@ -28,6 +28,7 @@ type Sampled struct {
 	Arithmetic string        `json:"arithmetic"` // the kind of device
 	Complete   bool          `json:"complete"`
 
+	Distilled    int           `json:"distilled_images,omitempty"` // so many are painted from clusters, not drawn
 	PublicImages *PublicImages `json:"public_images,omitempty"`
 }
 

@@ -29,8 +29,8 @@ func (t *Teaching) SetClusters(file []byte, base *pretrained.Base) error {
 	return nil
 }
 
-// Distilled is how many images of a class are distilled: its first ones.
-func (g *Generator) Distilled(class int) int {
+// distilled is how many images of a class are distilled: its first ones.
+func (g *Generator) distilled(class int) int {
 	if t := g.Teaching; t != nil && t.Motifs != nil && len(t.Motifs[class]) > 0 {
 		return t.Distilling.PerClass
 	}
@@ -38,7 +38,20 @@ func (g *Generator) Distilled(class int) int {
 }
 
 // IsDistilled reports that image i is one of those.
-func (g *Generator) IsDistilled(i int) bool { return g.before(i) < g.Distilled(g.Class(i)) }
+func (g *Generator) IsDistilled(i int) bool { return g.before(i) < g.distilled(g.Class(i)) }
+
+// CountDistilled is how many of the first n images are.
+func (g *Generator) CountDistilled(n int) (count int) {
+	if g.Teaching == nil || g.Teaching.Motifs == nil {
+		return 0
+	}
+	for i := range n {
+		if g.IsDistilled(i) {
+			count++
+		}
+	}
+	return count
+}
 
 // paintWindow distils images. A class goes through its motifs again and again.
 func (d *Drawer) paintWindow(ctx context.Context, indices []int, out func(index int, image []uint8) error) error {

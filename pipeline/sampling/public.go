@@ -12,7 +12,7 @@ func (g *Generator) origin(i int) (id, repeat int, ok bool) {
 		return 0, 0, false
 	}
 	chosen := g.Teaching.chosen[g.Class(i)]
-	n := g.before(i) - g.Distilled(g.Class(i))
+	n := g.before(i) - g.distilled(g.Class(i))
 	if len(chosen) == 0 || n < 0 {
 		return 0, 0, false
 	}
@@ -73,7 +73,7 @@ func (g *Generator) Credit(n int) *results.PublicImages {
 		if p.Images++; repeat == 0 {
 			p.Unchanged++
 		}
-		if first := g.Distilled(g.Class(i)); g.before(i) == first {
+		if first := g.distilled(g.Class(i)); g.before(i) == first {
 			p.Classes, p.After = append(p.Classes, g.Classes[g.Class(i)]), max(p.After, first)
 		}
 	}

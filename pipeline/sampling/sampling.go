@@ -83,6 +83,9 @@ func (r *SampleReport) Summary() string {
 	for _, f := range r.Formats {
 		fmt.Fprintf(&b, "  %s\n", filepath.Join(r.Out, formatFile[f]))
 	}
+	if r.Distilled > 0 {
+		fmt.Fprintf(&b, "%d of the images, the first of their classes, are distilled.\n", r.Distilled)
+	}
 	if r.PublicImages != nil {
 		b.WriteString(terminal.Harmless(r.PublicImages.Sentence()) + "\n")
 	}
@@ -132,7 +135,7 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	if err != nil {
 		return nil, err
 	}
-	s.PublicImages = g.Credit(s.Sample.Images)
+	s.Distilled, s.PublicImages = g.CountDistilled(s.Sample.Images), g.Credit(s.Sample.Images)
 	folder, err := openSampling(opts.Out, s)
 	if err != nil {
 		return nil, err
