@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/images"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/pretrained"
@@ -33,7 +33,7 @@ func (s *study) ownBase(context.Context) (string, error) { return s.ours.Base.So
 func (s *study) nearestBase(context.Context) (string, error) {
 	const table, surest = unet.ClassEmbedding + ".weight", 100
 	folder, b := filepath.Join(s.work, "nearest"), s.ours.Base
-	if disk.Exists(folder) {
+	if _, err := pretrained.Load(folder); err == nil {
 		return folder, nil
 	}
 	public := slices.Collect(slices.Chunk(b.Tensor(table), len(b.Tensor(table))/b.Config.NumClassEmbeds))
@@ -67,6 +67,9 @@ func (s *study) nearestBase(context.Context) (string, error) {
 func (s *study) taughtBase(ctx context.Context) (string, error) {
 	const file = "chosen.npz"
 	folder := filepath.Join(s.work, "taught")
+	if _, err := pretrained.Load(folder); err == nil {
+		return folder, nil
+	}
 	spec, err := config.LoadPretrain(s.pretrain)
 	if err != nil {
 		return "", err
@@ -103,7 +106,7 @@ func (s *study) finetune(ctx context.Context, base string) (*sampling.Generator,
 	spec.Privacy.Epsilon, spec.Teacher, spec.Distill = s.spec.Distill.Epsilon, nil, nil
 	spec.Finetune.Batch, spec.Finetune.Steps = finetuneBatch, finetuneSteps
 	spec.Sample.Images, spec.Evaluate.Classifiers = sampling.GridColumns*len(s.ours.Classes), nil
-	if _, err := pipeline.Run(ctx, &spec, pipeline.RunOptions{Out: out, Data: s.data, OwnLedger: true}, nil); err != nil {
+	if _, err := pipeline.Run(ctx, &spec, pipeline.RunOptions{Out: out, Data: s.data, OwnLedger: true}, nil); err != nil && !errors.Is(err, pipeline.ErrComplete) {
 		return nil, err
 	}
 	return sampling.Open(sampling.SharedFiles{Run: out, Base: base})
