@@ -41,7 +41,9 @@ func distilling(t *testing.T) (*config.RunSpec, RunOptions) {
 func TestDistilledImagesComeFirstAndAreCharged(t *testing.T) {
 	t.Parallel()
 	spec, opts := distilling(t)
-	opts.TestSeed = nil
+	// The noise is real: so many images put every count and class mean far clear of it.
+	opts.TestSeed, spec.Data.NominalSize, spec.Distill.Clusters = nil, 3000, 1
+	must(t, dataset.WriteIdx(opts.Data, dataset.Train, barred(t, 3000, 2)))
 	report, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
 	d, p := report.Distilled, report.PublicImages

@@ -11,6 +11,7 @@ says, pooled.
 import json
 import pathlib
 import sys
+from collections.abc import Mapping
 
 import torch
 import torchvision
@@ -56,7 +57,7 @@ def write(folder, model, config, side, shapes):
     save_file(golden, folder / "golden.safetensors", metadata={"side": str(side)})
 
 
-def write_cut(folder: pathlib.Path, model: ResNet, config: dict[str, object]) -> None:
+def write_cut(folder: pathlib.Path, model: ResNet, config: Mapping[str, object]) -> None:
     """The features after two stages, in 4x4 cells."""
 
     def cut(x: torch.Tensor) -> torch.Tensor:
