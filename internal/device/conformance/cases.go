@@ -166,11 +166,6 @@ func elementwise() (cases []Case) {
 	for _, s := range []device.Shape{{C: 1, H: 1, W: 1}, {C: 3, H: 2, W: 5}, {C: 9, H: 7, W: 8}} {
 		add("wide max pool", s, func(n Net, x device.Value) device.Value { return n.MaxPoolWide(x) })
 	}
-	// Every window reaches the border, where the convolution's gradient needs zeros. They are few,
-	// for among many some have two maxima that bfloat16 cannot tell apart.
-	add("wide max pool of a convolution", device.Shape{C: 3, H: 7, W: 1}, func(n Net, x device.Value) device.Value {
-		return n.MaxPoolWide(n.Conv2D(x, n.Param("w", true, 2, 3, 3, 3), device.NoParam, device.Pad(1)))
-	})
 	for _, gn := range []struct {
 		s      device.Shape
 		groups int

@@ -287,3 +287,13 @@ func TestBadLanesContributeNothing(t *testing.T) {
 		t.Errorf("sums %v: lanes 0 and 1 give 30 and 20, all others must be out", sum)
 	}
 }
+
+// Gradients that fall to the wide maximum's border must not stay there: Winograd's transform reads it.
+func TestTheWideMaximumLeavesZerosAround(t *testing.T) {
+	conformance.Check(t, New(), conformance.Case{Name: "pooled", Build: func(n conformance.Net) device.Value {
+		x := n.Linear(n.Input("x", device.Shape{C: 2, H: 8, W: 8}), n.Param("mix", true, 32, 2), device.NoParam)
+		y := n.MaxPoolWide(n.Conv2D(x, n.Param("w", false, 32, 32, 3, 3), device.NoParam, device.Pad(1)))
+		n.Output("y", y)
+		return n.MSE(y, n.Input("target", n.Shape(y)), n.Input("weight", device.Shape{C: 1, H: 1, W: 1}))
+	}}, conformance.Float32)
+}
