@@ -38,7 +38,7 @@ ring, workers, coins, noise) and judges what they release:
      a control without noise; the same for a teacher, clusters of its features, a
      direct classifier and the count on held-out units
 
-It takes about two minutes on two cores, --quick some ten seconds, and needs no
+It takes about three minutes on two cores, --quick half a minute, and needs no
 images and no state folder. The exit code is 1 if a row fails. What the parts
 show and what they cannot show: docs/audit.md.
 
