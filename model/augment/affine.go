@@ -77,9 +77,14 @@ func newPatch(x, y float32, shape device.Shape) patch {
 // neighbours returns the pixels on both sides of x among n, and the fraction
 // of the way from the first to the second.
 func neighbours(x float32, n int) (int, int, float32) {
-	x = min(max(x, 0), float32(n-1))
+	switch { // much faster than min and max, which mind NaN and the sign of zero
+	case !(x > 0):
+		return 0, min(1, n-1), 0
+	case x >= float32(n-1):
+		return n - 1, n - 1, 0
+	}
 	i := int(x)
-	return i, min(i+1, n-1), x - float32(i)
+	return i, i + 1, x - float32(i)
 }
 
 func (p patch) value(plane []float32) float32 {

@@ -121,22 +121,41 @@ func PoolLatent(latent []float32, c, h, w, side int) []float32 {
 // pool appends one channel of values from 0 to 255.
 func pool[T uint8 | float32](out []float32, channel []T, h, w, side int) []float32 {
 	const scale = float32(1) / 255
-	for oy := range side {
-		y0, y1 := float32(oy*h)/float32(side), float32((oy+1)*h)/float32(side)
-		for ox := range side {
-			x0, x1 := float32(ox*w)/float32(side), float32((ox+1)*w)/float32(side)
+	across := windows(w, side)
+	for _, rows := range windows(h, side) {
+		for _, cols := range across {
 			var sum float32
-			for y := int(y0); y < h && float32(y) < y1; y++ {
-				wy := min(y1, float32(y+1)) - max(y0, float32(y))
-				for x := int(x0); x < w && float32(x) < x1; x++ {
-					wx := min(x1, float32(x+1)) - max(x0, float32(x))
-					sum += float32(float32(wy*wx) * float32(channel[y*w+x]))
+			for i, wy := range rows.shares {
+				row := channel[(rows.first+i)*w+cols.first:][:len(cols.shares)]
+				for j, wx := range cols.shares {
+					sum += float32(float32(wy*wx) * float32(row[j]))
 				}
 			}
-			out = append(out, float32(sum*scale)/float32((y1-y0)*(x1-x0)))
+			out = append(out, float32(sum*scale)/float32(rows.length*cols.length))
 		}
 	}
 	return out
+}
+
+// A window is the pixels that go into one pooled pixel, in one direction.
+type window struct {
+	first  int
+	shares []float32
+	length float32
+}
+
+// windows cuts n pixels into side windows.
+func windows(n, side int) []window {
+	all, shares := make([]window, side), make([]float32, 0, n+side)
+	for o := range all {
+		from, to := float32(o*n)/float32(side), float32((o+1)*n)/float32(side)
+		begin := len(shares)
+		for p := int(from); p < n && float32(p) < to; p++ {
+			shares = append(shares, min(to, float32(p+1))-max(from, float32(p)))
+		}
+		all[o] = window{int(from), shares[begin:], to - from}
+	}
+	return all
 }
 
 // Channel fills dst with a centre as the network takes it: [0, 1] becomes
