@@ -58,18 +58,16 @@ func (r *run) kinds() []string {
 	return []string{r.dev.Kind()}
 }
 
-// drawnOn is the kind that the adapter names for whoever wants the run's own images again. Only
-// a processor's bfloat16 is named: no command takes that by itself, and all kinds in float32 draw
-// the same images and write the same adapter.
+// drawnOn is the kind that the adapter names for whoever wants the run's own images again.
 func (r *run) drawnOn() string {
 	kinds := r.kinds()
 	if r.opts.Replica != nil {
 		kinds = r.opts.Replica.Site().ComputedOn(r.identity.RunID)
 	}
-	if len(kinds) != 1 || !choice.BFloat16(kinds[0]) {
+	if len(kinds) != 1 {
 		return ""
 	}
-	return kinds[0]
+	return choice.Named(kinds[0])
 }
 
 // checkKinds refuses kinds that no worker can have, and a new run of one machine that would

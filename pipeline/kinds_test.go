@@ -187,21 +187,25 @@ func TestARunKeepsItsKind(t *testing.T) {
 	}
 }
 
-// TestTheAdapterNamesBFloat16, and no kind that would change the bytes of a run in float32.
-func TestTheAdapterNamesBFloat16(t *testing.T) {
+// TestTheAdapterNamesItsKind, but none that would change the bytes of a run begun by an earlier version.
+func TestTheAdapterNamesItsKind(t *testing.T) {
 	r := tinyRun(t)
-	if got := r.drawnOn(); got != "" {
-		t.Errorf("in float32 it names %s", got)
-	}
-	if r.dev = (halved{r.dev}); r.drawnOn() != r.dev.Kind() {
-		t.Errorf("in bfloat16 it names %q", r.drawnOn())
+	for kind, want := range map[string]string{
+		"cpu-f32-2": "", "cpu-f32-3": "", "cuda-sm90-bf16-256": "", "cpu-f32-4": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-1",
+	} {
+		if r.dev = (called{r.dev, kind}); r.drawnOn() != want {
+			t.Errorf("on %s it names %q, want %q", kind, r.drawnOn(), want)
+		}
 	}
 }
 
-// halved passes for a processor in bfloat16.
-type halved struct{ device.Device }
+// called passes for a device of another kind.
+type called struct {
+	device.Device
+	kind string
+}
 
-func (halved) Kind() string { return "cpu-bf16-1" }
+func (c called) Kind() string { return c.kind }
 
 // TestARunGoesOnWithOtherContributions than it was begun with, and says so once. No worker adds its
 // own to those of another version.

@@ -142,6 +142,12 @@ type Stream interface {
 	Accumulate(n int, scale []float64, limitSq uint64, sum []int32, kept []bool) error
 }
 
+// A Host is a Stream whose gradient may lie in this process's memory.
+type Host interface {
+	// Summed is what AddGradient adds, to be read until the stream is used again; or nil.
+	Summed() []float32
+}
+
 // A Profiler is a Stream that can time its ops.
 type Profiler interface {
 	// Profile makes Run add up the time of each op by a clock, from zero.

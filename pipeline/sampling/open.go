@@ -10,7 +10,7 @@ func Open(files SharedFiles) (*Generator, error) {
 	if err != nil {
 		return nil, err
 	}
-	dev := choice.For(m.adapter.Device).Device
+	dev := choice.For(choice.Process().Drawing(m.adapter.Device)).Device
 	s, err := m.plan(SampleOptions{}, dev)
 	if err != nil {
 		return nil, err

@@ -122,7 +122,7 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	for _, n := range m.base.Notes {
 		obs.Note(n)
 	}
-	kind := m.adapter.Device
+	kind := choice.Process().Drawing(m.adapter.Device)
 	if begun, err := results.ReadSampled(filepath.Join(opts.Out, results.SampledFile)); err == nil { // else openSampling says why
 		kind = begun.Arithmetic
 	}

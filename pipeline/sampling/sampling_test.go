@@ -98,10 +98,15 @@ func TestSampleKeepsItsKind(t *testing.T) {
 	if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != old {
 		t.Errorf("a folder that was begun: %+v, %v", report, err)
 	}
-	m.adapter.Device, opts.Out = old, filepath.Join(t.TempDir(), "out")
-	must(t, m.adapter.Save(filepath.Join(m.share, AdapterFile)))
-	if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != old {
-		t.Errorf("an adapter that names it: %+v, %v", report, err)
+	for named, want := range map[string]string{old: old, "cpu-f32-4": "cpu-f32-4", "": "cpu-f32-3"} {
+		m.adapter.Device, opts.Out = named, filepath.Join(t.TempDir(), "out")
+		must(t, m.adapter.Save(filepath.Join(m.share, AdapterFile)))
+		if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != want {
+			t.Errorf("an adapter that names %q: %+v, %v", named, report, err)
+		}
+		if g, err := Open(opts.Files); err != nil || g.Device.Kind() != want {
+			t.Errorf("an adapter that names %q is not opened on %s: %v", named, want, err)
+		}
 	}
 }
 

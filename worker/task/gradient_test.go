@@ -44,7 +44,9 @@ type network struct {
 	mechanism   plan.Mechanism
 }
 
-var tiny = sync.OnceValues(func() (*network, error) {
+var tiny = sync.OnceValues(func() (*network, error) { return tinyOn(cpu.New()) })
+
+func tinyOn(dev device.Device) (*network, error) {
 	c := unet.Defaults()
 	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels = 8, 8, 2, 1
 	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups = []int{8, 16}, 1, 4
@@ -73,7 +75,6 @@ var tiny = sync.OnceValues(func() (*network, error) {
 	if err != nil {
 		return nil, err
 	}
-	dev := cpu.New()
 	n := &network{lanes: dev.Lanes(), weights: a.Flat(), data: noisyImages(testExamples)}
 	if n.exe, err = dev.Compile(list); err != nil {
 		return nil, err
@@ -100,7 +101,7 @@ var tiny = sync.OnceValues(func() (*network, error) {
 		LossBound: testLossBound, ClipShare: true,
 	})
 	return n, err
-})
+}
 
 // noisyImages are random 8x8 images whose contrast varies a great deal.
 func noisyImages(n int) dataset.Dataset {
@@ -137,6 +138,11 @@ func newGradient(t *testing.T, threads, microBatch int) (*Gradient, *network) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return n.gradient(t, threads, microBatch), n
+}
+
+func (n *network) gradient(t *testing.T, threads, microBatch int) *Gradient {
+	t.Helper()
 	g := &Gradient{
 		Mechanism: n.mechanism, Executable: n.exe, Lanes: n.lanes, Preparation: n.preparation, Time: n.times, Data: n.data, Units: dataset.EachImage(n.data.Len()),
 		Copies: testCopies, Centers: prototype.New(testCenters().Spec), Threads: threads, MicroBatch: microBatch,
@@ -151,7 +157,7 @@ func newGradient(t *testing.T, threads, microBatch int) (*Gradient, *network) {
 	if err := g.SetParameters(EncodeParameters(n.mechanism.ClipNorm, centers, n.weights)); err != nil {
 		t.Fatal(err)
 	}
-	return g, n
+	return g
 }
 
 var planKey = [32]byte(draws.SeedKey(5, "a plan"))

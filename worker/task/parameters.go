@@ -12,10 +12,10 @@ import (
 )
 
 // Version counts the changes of what an example contributes: it grows whenever a bit of
-// that changes for the same example, weights and Plan, be it here, in package model or in
-// a GPU's kernels. A step's shares are cut by the workers' speeds, so that one example more
-// moves others from worker to worker: all must have the same Version. Else the sum would
-// change by more than one contribution.
+// that changes for the same example, weights, Plan and kind of device, be it here, in package
+// model or in a GPU's kernels. A step's shares are cut by the workers' speeds, so that one
+// example more moves others from worker to worker: all must have the same Version. Else the sum
+// would change by more than one contribution.
 const Version = 4
 
 // parametersHeader is the length of the prototypes and the clipping norm.

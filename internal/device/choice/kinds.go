@@ -1,6 +1,7 @@
 package choice
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -27,6 +28,28 @@ func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
 
 // Float32 reports whether a kind is that of a processor which computes in float32 throughout.
 func Float32(kind string) bool { return strings.HasPrefix(kind, "cpu-f32-") }
+
+// unnamed is the kind in float32 that an adapter without one stands for. It draws the same images
+// as the earlier ones.
+const unnamed = "cpu-f32-3"
+
+// Named is what an adapter says of the kind that trained it: that, if it is a processor's and draws
+// other images than [unnamed].
+func Named(kind string) string {
+	if !processorKind.MatchString(kind) || kind == unnamed || kind == "cpu-f32-2" {
+		return ""
+	}
+	return kind
+}
+
+// Drawing is the kind on which d draws the images of an adapter that names one, or none. Float32 is
+// no reason to leave a GPU.
+func (d *Device) Drawing(named string) string {
+	if !BFloat16(named) && !Float32(d.Kind()) {
+		return d.Kind()
+	}
+	return cmp.Or(named, unnamed)
+}
 
 // BFloat16 reports whether a kind is that of a processor which multiplies in bfloat16.
 func BFloat16(kind string) bool { return strings.HasPrefix(kind, bfloat16+"-") }

@@ -89,3 +89,14 @@ type renamed struct {
 }
 
 func (r renamed) Kind() string { return r.kind }
+
+// TestAGPUDrawsWhatFloat32Trained, as fast as it can; bfloat16 is asked for by name.
+func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
+	const kind = "cuda-sm90-bf16-16"
+	gpu := &Device{Device: renamed{cpu.New(), kind}}
+	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": "cpu-bf16-2"} {
+		if got := gpu.Drawing(named); got != want {
+			t.Errorf("an adapter that names %q is drawn on %s, want %s", named, got, want)
+		}
+	}
+}

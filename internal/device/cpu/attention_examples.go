@@ -18,7 +18,7 @@ func (c *compiler) chooseAttentions() {
 			slices.ContainsFunc(values, func(v device.Value) bool { return v != device.NoValue && c.layout(v).halo != halo{} }) {
 			return false
 		}
-		c.byExample[p] = kernel.Attention{Pixels: q.H * q.W, Channels: q.C / heads, Scale: attentionScale(q.C / heads)}
+		c.byExample[p] = kernel.Attention{Pixels: q.H * q.W, Channels: q.C / heads, Scale: attentionScale(q.C / heads), Base2: c.base2}
 		return true
 	}
 	kept := map[device.Value]int{} // floats of a head
@@ -28,7 +28,8 @@ func (c *compiler) chooseAttentions() {
 			choose(o.P, o.Heads, o.Q, o.K, o.V, o.Y)
 		case *device.AttentionBackward:
 			_, forward := c.byExample[o.P]
-			if o.Keep && !forward || o.AddQ || o.AddK || o.AddV || !choose(o.P, o.Heads, o.Q, o.K, o.V, o.DY, o.DQ, o.DK, o.DV) {
+			adds := o.AddQ || o.AddK || o.AddV && !(c.rewrites && o.DV == o.DK)
+			if o.Keep && !forward || adds || !choose(o.P, o.Heads, o.Q, o.K, o.V, o.DY, o.DQ, o.DK, o.DV) {
 				delete(c.byExample, o.P)
 				continue
 			}
@@ -80,6 +81,30 @@ func (c *compiler) exampleAttentionBackward(o *device.AttentionBackward, a kerne
 	return func(s *stream) {
 		for h := range o.Heads {
 			a.Backward(dq(s, h), dk(s, h), dv(s, h), dy(s, h), q(s, h), k(s, h), v(s, h), kept(s, h), s.scratch)
+		}
+	}
+}
+
+// mostKeptScores are the probabilities of an example that a processor keeps for the backward pass:
+// it has the memory, and reads them faster than it computes them.
+const mostKeptScores = 1 << 17
+
+// keepScores keeps those that the list would compute again.
+func (r *rewriting) keepScores() {
+	for _, o := range opsOf[*device.AttentionBackward](r.Ops) {
+		all := r.Shapes[o.P]
+		all.C = o.Heads
+		if o.Keep || all.Len() > mostKeptScores {
+			continue
+		}
+		for _, f := range opsOf[*device.Attention](r.Ops) {
+			if !f.Keep && f.Q == o.Q && f.K == o.K && f.V == o.V && f.Heads == o.Heads {
+				forward, backward := *f, *o
+				forward.Keep, backward.Keep, backward.P, r.Shapes[f.P] = true, true, f.P, all
+				r.replace(f, &forward)
+				r.replace(o, &backward)
+				break
+			}
 		}
 	}
 }

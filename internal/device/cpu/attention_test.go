@@ -18,7 +18,8 @@ func TestAttentionByExampleHasTheBitsOfLanes(t *testing.T) {
 	}{
 		{device.Shape{C: 48, H: 8, W: 8}, 1, "qkv"},
 		{device.Shape{C: 32, H: 12, W: 11}, 2, "qkv"}, // the last pixels are no whole group
-		{device.Shape{C: 64, H: 13, W: 11}, 4, "qkv"}, // the probabilities are computed again
+		{device.Shape{C: 64, H: 13, W: 11}, 4, "qkv"}, // the list would compute the probabilities again
+		{device.Shape{C: 48, H: 15, W: 14}, 3, "qkv"}, // and so does the device
 		{device.Shape{C: 16, H: 3, W: 43}, 1, "k"},
 		{device.Shape{C: 16, H: 8, W: 10}, 1, "qv"},
 		{device.Shape{C: 16, H: 12, W: 11}, 1, ""},

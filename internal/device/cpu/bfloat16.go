@@ -1,6 +1,9 @@
 package cpu
 
-import "github.com/dploda/dploda/internal/device/cpu/kernel"
+import (
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
 
 // The functions here choose between float32 and bfloat16 for each convolution and product,
 // by its shapes alone, and return it ready to run. So the bits of the bfloat16 kinds also depend
@@ -26,10 +29,10 @@ func (c *compiler) direct(g kernel.ConvGeometry, p packing) convolve {
 	return func(s *stream, dst, x, bias []float32, add bool) { conv.Run(dst, x, w.of(s), bias, scratch(s), add) }
 }
 
-// tilesPay tells whether AMX takes a 3x3 convolution from Winograd's algorithm. That is too
+// amxPays tells whether AMX takes a 3x3 convolution from Winograd's algorithm. That is too
 // inexact in bfloat16, and in float32 saves more than VDPBF16PS would.
-func (c *compiler) tilesPay(x, y *layout) bool {
-	return c.bf16 != nil && c.bf16.Tiles && c.bf16.ConvPays(x.C, y.C, 3*3, 1, y.H*y.W)
+func (a arithmetic) amxPays(x, y device.Shape) bool {
+	return a.bf16 != nil && a.bf16.Tiles && a.bf16.ConvPays(x.C, y.C, 3*3, 1, y.H*y.W)
 }
 
 // product compiles a lane product, which its op runs so many times.
@@ -46,7 +49,7 @@ func (c *compiler) product(spec *kernel.ProductSpec, times int) multiply {
 type pairUse struct {
 	by      *kernel.Multiplier
 	scratch int           // floats that the neediest op keeps pairs in
-	flops   map[int]int64 // by op, for one example
+	flops   map[int]int64 // by origin, for one example
 }
 
 // inPairs notes each x pixels multiply-adds of the op in bfloat16, and reserves room for
@@ -55,7 +58,7 @@ func (c *compiler) inPairs(floats, each, pixels int) func(*stream) []float32 {
 	if c.pairs.flops == nil {
 		c.pairs.by, c.pairs.flops = c.bf16, map[int]int64{}
 	}
-	c.pairs.flops[c.op] += 2 * int64(each) * int64(pixels)
+	c.pairs.flops[c.origin(c.op)] += 2 * int64(each) * int64(pixels)
 	c.pairs.scratch = max(c.pairs.scratch, floats)
 	return func(s *stream) []float32 { return s.scratch[len(s.scratch)-floats:] }
 }

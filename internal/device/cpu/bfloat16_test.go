@@ -20,9 +20,15 @@ import (
 // bfloat16Devices are the emulation, the twin of AMX, and what the processor has.
 func bfloat16Devices() (devices []processor) {
 	for _, m := range append([]kernel.Multiplier{kernel.Emulation(), {Tiles: true}}, kernel.Multipliers()...) {
-		devices = append(devices, processor{bfloat16Kind(m)})
+		devices = append(devices, devicesOf(m)...)
 	}
 	return devices
+}
+
+// devicesOf are those of a multiplier, the newest first.
+func devicesOf(m kernel.Multiplier) []processor {
+	newest, earlier := bfloat16Kinds(m)
+	return []processor{{newest}, {earlier}}
 }
 
 // wideNet is just wide enough for bfloat16 in each op that can have it, which few cases of the
@@ -68,7 +74,10 @@ func TestBF16Conformance(t *testing.T) {
 // TestBF16GoldenBits: a kind's name stands for its bits, whatever computes them. Those of a
 // kind with a fingerprint are not known, but are not float32's.
 func TestBF16GoldenBits(t *testing.T) {
-	golden := map[string]uint64{"cpu-bf16-1": 0x65204b9d7b25b273, "cpu-bf16-amx-1": 0xe40dd22c2052ec38}
+	golden := map[string]uint64{
+		"cpu-bf16-1": 0x65204b9d7b25b273, "cpu-bf16-amx-1": 0xe40dd22c2052ec38,
+		"cpu-bf16-2": 0x95d8ee8e871144b9, "cpu-bf16-amx-2": 0x2a3d32ea211aac6c,
+	}
 	l := wideList(t)
 	bits := func(dev device.Device) uint64 {
 		s := readyStreamOn(t, dev, l)
@@ -78,9 +87,9 @@ func TestBF16GoldenBits(t *testing.T) {
 		return bitsHash(s.gradient)
 	}
 	exact := bits(New())
-	for _, dev := range append(bfloat16Devices(), processor{bfloat16Kind(kernel.Multiplier{})}) {
+	for _, dev := range append(bfloat16Devices(), devicesOf(kernel.Multiplier{})...) {
 		if got, want := bits(dev), golden[dev.Kind()]; got == exact || dev.bf16.Fingerprint == "" && got != want {
-			t.Errorf("%+v gives bits %#x, want %#x", *dev.bf16, got, want)
+			t.Errorf("%s by %+v gives bits %#x, want %#x", dev.Kind(), *dev.bf16, got, want)
 		}
 	}
 }
@@ -94,11 +103,13 @@ func TestBF16Choices(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for m, want := range map[kernel.Multiplier]map[string]int{
-		{}:            {"Attention": 4, "AttentionBackward": 4, "Convolution": 47, "ConvolutionData": 28, "ConvolutionWeights": 20},
-		{Tiles: true}: {"Convolution": 83, "ConvolutionData": 63},
-	} {
-		compiled, err := processor{bfloat16Kind(m)}.Compile(l)
+	choices := map[bool]map[string]int{ // by whether there are tiles
+		false: {"Attention": 4, "AttentionBackward": 4, "Convolution": 47, "ConvolutionData": 28, "ConvolutionWeights": 20},
+		true:  {"Convolution": 83, "ConvolutionData": 63},
+	}
+	for _, dev := range append(devicesOf(kernel.Multiplier{}), devicesOf(kernel.Multiplier{Tiles: true})...) {
+		m, want := *dev.bf16, choices[dev.bf16.Tiles]
+		compiled, err := dev.Compile(l)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -110,7 +121,7 @@ func TestBF16Choices(t *testing.T) {
 			}
 		}
 		if !maps.Equal(got, want) {
-			t.Errorf("%+v takes %v, want %v", m, got, want)
+			t.Errorf("%s takes %v, want %v", dev.Kind(), got, want)
 		}
 		// Odd rows of products stay in float32.
 		if most := inPairs - inPairs/int64(m.Speedup()); e.Spared() > most || e.Spared() < most*8/10 {
@@ -122,17 +133,17 @@ func TestBF16Choices(t *testing.T) {
 func TestBF16Kinds(t *testing.T) {
 	t.Setenv(emulationVariable, "")
 	own := Kinds()
-	if own[0] != New().Kind() || len(own) != len(float32Kinds)+len(kernel.Multipliers()) {
+	if own[0] != New().Kind() || len(own) != len(float32Kinds)+2*len(kernel.Multipliers()) {
 		t.Errorf("the kinds are %v, the multipliers %+v", own, kernel.Multipliers())
 	}
 	t.Setenv(emulationVariable, "emulated")
-	if got, want := Kinds(), append(own[:len(float32Kinds)], "cpu-bf16-1"); !slices.Equal(got, want) {
+	if got, want := Kinds(), append(own[:len(float32Kinds)], "cpu-bf16-2", "cpu-bf16-1"); !slices.Equal(got, want) {
 		t.Errorf("with the emulation the kinds are %v, want %v", got, want)
 	}
 	if dev, err := OfKind("cpu-bf16-1"); err != nil || *dev.(processor).bf16 != kernel.Emulation() {
 		t.Errorf("got %+v, %v for the emulation", dev, err)
 	}
-	if got := bfloat16Kind(kernel.Multiplier{Tiles: true, Fingerprint: "0a1b2c3d"}).kind; got != "cpu-bf16-amx-0a1b2c3d-1" {
+	if got := devicesOf(kernel.Multiplier{Tiles: true, Fingerprint: "0a1b2c3d"})[1].kind; got != "cpu-bf16-amx-0a1b2c3d-1" {
 		t.Errorf("tiles that round otherwise are %s", got)
 	}
 }

@@ -23,7 +23,7 @@ func (l steps) run(s *stream) {
 // compiler turns an op list into steps.
 type compiler struct {
 	arithmetic
-	list      *device.OpList
+	list      *rewriting
 	layouts   []*layout // by value
 	spans     []device.Span
 	inputs    int // floats at the start of the arena that hold the inputs
@@ -32,20 +32,20 @@ type compiler struct {
 	store     weightStore
 	byExample map[device.Value]kernel.Attention // see chooseAttentions
 	steps     steps
-	ops       []int // the op of each step
-	op        int   // that is being compiled
-	taken     int   // the last op that was compiled with the one before it
-	// winogradFLOPs has the operations of the products of each op that is
-	// computed by Winograd's algorithm, for one example.
-	winogradFLOPs map[int]int64
-	pairs         pairUse
+	ops       []int             // the origin of each step
+	op        int               // that is being compiled
+	taken     int               // the last op that was compiled with the one before it
+	executed  map[int]algorithm // by origin, unless the op is computed as it is defined
+	pairs     pairUse
 }
 
 func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
-	c := &compiler{arithmetic: a, list: l, spans: l.Spans(), taken: -1, winogradFLOPs: map[int]int64{}}
-	c.store.params = l.Params()
-	halos := halos(l)
-	for v, s := range l.Shapes {
+	r := rewrite(l, a)
+	c := &compiler{arithmetic: a, list: r, spans: r.Spans(), taken: -1, executed: r.executed}
+	c.store = weightStore{params: r.params, uses: make([][]packedUse, len(r.params))}
+	halos := halos(&r.OpList)
+	r.shareHalos(halos)
+	for v, s := range r.Shapes {
 		n := newLayout(s, halos[v])
 		c.layouts = append(c.layouts, &n)
 	}
@@ -80,6 +80,10 @@ func halos(l *device.OpList) []halo {
 		switch o := op.(type) {
 		case *device.Convolution:
 			h[o.X] = h[o.X].union(convolutionHalo(l.Shapes[o.X], l.Shapes[o.Y], o.Kernel, o.Conv))
+		case *tiledConvolution:
+			for _, x := range o.inputs {
+				h[x.value] = h[x.value].union(convolutionHalo(l.Shapes[x.value], l.Shapes[o.results[0].y], [2]int{3, 3}, x.Conv))
+			}
 		case *device.ConvolutionWeights:
 			h[o.X] = h[o.X].union(convolutionHalo(l.Shapes[o.X], l.Shapes[o.DY], o.Kernel, o.Conv))
 		case *device.ConvolutionData:
@@ -115,11 +119,16 @@ func (c *compiler) place() {
 	for v, l := range c.layouts {
 		sizes[v] = l.size
 	}
+	c.list.shareSpans(spans)
 	buffers, total := device.PlaceBuffers(spans, sizes)
 	for v, b := range buffers {
 		if spans[v].Last >= spans[v].First {
 			c.layouts[v].offset = c.inputs + b.Offset
 		}
+	}
+	for v, p := range c.list.parts {
+		whole := c.layout(p.whole)
+		c.layout(v).offset = whole.offset + p.first*whole.plane
 	}
 	c.arena = c.inputs + total
 }
@@ -128,23 +137,25 @@ func (c *compiler) layout(v device.Value) *layout { return c.layouts[v] }
 
 // compile appends the steps of op i.
 func (c *compiler) compile(i int, op device.Op) error {
+	c.op = i
 	if i == c.taken {
+		c.clearHalos(i)
 		return nil
 	}
-	c.op = i
-	c.clearHalos(i)
 	s := c.step(op)
 	if s == nil {
 		return fmt.Errorf("cpu: no kernel for the op %T", op)
 	}
 	c.add(s)
+	c.clearHalos(i)
 	return nil
 }
 
-// clearHalos: a value born in op i lies on memory that held another.
+// clearHalos: a value born in op i lies on memory that held another. After the op, the
+// lines of its border are in the caches.
 func (c *compiler) clearHalos(i int) {
 	for _, v := range c.list.Ops[i].Writes() {
-		if v == device.NoValue || c.spans[v].First != i {
+		if v == device.NoValue || c.spans[v].First != i || c.list.parts[v].sliced {
 			continue
 		}
 		if l := c.layout(v); l.halo != (halo{}) {
@@ -155,8 +166,11 @@ func (c *compiler) clearHalos(i int) {
 
 // add appends a step of the op that is being compiled.
 func (c *compiler) add(s step) {
-	c.steps, c.ops = append(c.steps, s), append(c.ops, c.op)
+	c.steps, c.ops = append(c.steps, s), append(c.ops, c.origin(c.op))
 }
+
+// origin is the position of op i in the list that the caller gave.
+func (c *compiler) origin(i int) int { return c.list.origins[c.list.Ops[i]] }
 
 func (c *compiler) step(op device.Op) step {
 	switch o := op.(type) {
@@ -166,6 +180,10 @@ func (c *compiler) step(op device.Op) step {
 		return c.convolutionData(o)
 	case *device.ConvolutionWeights:
 		return c.convolutionWeights(o)
+	case *tiledConvolution:
+		return c.tiledConvolution(o)
+	case *joinedBackward:
+		return c.joinedBackward(o.joinedLayer)
 	case *device.GroupNorm:
 		return c.groupNorm(o)
 	case *device.GroupNormBackward:

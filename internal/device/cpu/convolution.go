@@ -127,7 +127,7 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	dx, dy := c.layout(o.DX), c.layout(o.DY)
 	rows, cols := axes(dx.Shape, dy.Shape, o.Kernel, o.Conv)
 	// A single row or column of results has a better direct way, see backwardStride.
-	if min(dy.H, dy.W) > 1 && winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) && !c.tilesPay(dy, dx) {
+	if min(dy.H, dy.W) > 1 && c.winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) && !c.amxPays(dy.Shape, dx.Shape) {
 		base := dy.pixel(o.Conv.Top-2, o.Conv.Left-2)
 		w := packing{param: o.W, cout: dx.C, cin: dy.C, winograd: true, transposed: true, flipped: true}
 		of := c.transformed(c.op, dx, dy, base, w, weights{}, o.Accumulate)
@@ -173,6 +173,9 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 const maxWeightScratch = 1 << 13
 
 func (c *compiler) convolutionWeights(o *device.ConvolutionWeights) step {
+	if s := c.tiledGradient(o); s != nil {
+		return s
+	}
 	var steps steps
 	if o.Bias != device.NoParam {
 		dy := c.layout(o.DY)

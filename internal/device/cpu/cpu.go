@@ -28,10 +28,10 @@ func (p processor) Compile(l *device.OpList) (device.Executable, error) {
 	if err != nil {
 		return nil, err
 	}
-	for i, op := range l.Ops {
+	for i, op := range c.list.Ops {
 		if err := c.compile(i, op); err != nil {
 			return nil, err
 		}
 	}
-	return c.executable(), nil
+	return c.executable(l), nil
 }

@@ -87,11 +87,11 @@ func (c *compiler) spatial(op device.Op) step {
 		return func(s *stream) { kernel.MaxPool2(y.extent(), y.view(s), x.view(s)) }
 	case *device.MaxPoolWide:
 		y, x := c.layout(o.Y), c.layout(o.X)
-		return func(s *stream) { kernel.MaxPoolWide(y.extent(), y.view(s), bordered(x, s)) }
+		return func(s *stream) { kernel.MaxPoolWide(y.extent(), y.view(s), x.viewFrom(s, -1, -1)) }
 	case *device.MaxPoolWideBackward:
 		dx, dy, x := c.layout(o.DX), c.layout(o.DY), c.layout(o.X)
 		return func(s *stream) {
-			kernel.MaxPoolWideBackward(dy.extent(), bordered(dx, s), dy.view(s), bordered(x, s))
+			kernel.MaxPoolWideBackward(dy.extent(), dx.viewFrom(s, -1, -1), dy.view(s), x.viewFrom(s, -1, -1))
 			dx.clearHalo(s)
 		}
 	case *device.MaxPoolBackward:
@@ -101,15 +101,10 @@ func (c *compiler) spatial(op device.Op) step {
 	return nil
 }
 
-// bordered views a value from one pixel above and left of its first.
-func bordered(l *layout, s *stream) kernel.View {
-	return kernel.View{Data: l.buffer(s)[l.pixel(-1, -1):], Chan: l.plane, Row: l.row}
-}
-
 func (c *compiler) groupNorm(o *device.GroupNorm) step {
 	y, x, stats := c.layout(o.Y), c.layout(o.X), c.layout(o.Stats)
 	gamma, beta := c.raw(o.Gamma), c.raw(o.Beta)
-	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU}
+	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU, Base2: c.base2}
 	return func(s *stream) {
 		n.Forward(y.view(s), x.view(s), gamma.of(s), beta.of(s), stats.buffer(s))
 	}
@@ -118,7 +113,7 @@ func (c *compiler) groupNorm(o *device.GroupNorm) step {
 func (c *compiler) groupNormBackward(o *device.GroupNormBackward) step {
 	dx, dy, x, stats := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.layout(o.Stats)
 	gamma, beta := c.raw(o.Gamma), c.raw(o.Beta)
-	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU}
+	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU, Base2: c.base2}
 	g, b := c.vectorGradient(o.Gamma, 0), c.vectorGradient(o.Beta, 1)
 	scratch := max(g.end(), b.end())
 	c.scratch = max(c.scratch, scratch+n.ScratchLen())

@@ -2,6 +2,8 @@ package cpu
 
 import (
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/dploda/dploda/internal/device"
@@ -12,7 +14,8 @@ type executable struct {
 	list     *device.OpList
 	steps    []step
 	ops      []int // the op of each step
-	winograd map[int]int64
+	executed map[int]algorithm
+	joined   []joinedWeights
 	pairs    pairUse
 	layouts  []*layout
 	inputs   map[string]*layout
@@ -25,11 +28,14 @@ type executable struct {
 	persist  int
 	scratch  int
 	gradient int
+	streams  atomic.Int32 // that were made
 }
 
-func (c *compiler) executable() *executable {
+// executable runs the list l, of which c has compiled a rewriting.
+func (c *compiler) executable(l *device.OpList) *executable {
+	joined := c.joinedWeights() // which take room in the store
 	e := &executable{
-		list: c.list, steps: c.steps, ops: c.ops, winograd: c.winogradFLOPs, layouts: c.layouts, store: c.store,
+		list: l, steps: c.steps, ops: c.ops, executed: c.executed, joined: joined, layouts: c.layouts, store: c.store,
 		inputs: map[string]*layout{}, outputs: map[string]*layout{},
 		params: map[string]device.ParamID{}, indexes: map[string]int{},
 		arena: c.arena, persist: c.inputs, scratch: c.scratch + c.pairs.scratch, pairs: c.pairs,
@@ -40,7 +46,7 @@ func (c *compiler) executable() *executable {
 	for _, out := range c.list.Outputs {
 		e.outputs[out.Name] = c.layout(out.Value)
 	}
-	for i, p := range c.store.params {
+	for i, p := range l.Params() {
 		e.params[p.Name] = device.ParamID(i)
 	}
 	for i, n := range c.list.Indexes {
@@ -50,9 +56,9 @@ func (c *compiler) executable() *executable {
 	case device.PerExample:
 		e.gradient = c.list.Trainable() * lanes
 	case device.Summed:
-		e.gradient = c.list.Trainable()
+		e.gradient = c.list.gradients
 	}
-	e.set = make([]bool, len(c.store.params))
+	e.set = make([]bool, len(l.Params()))
 	e.store.data = alignedFloats(e.store.size)
 	return e
 }
@@ -77,26 +83,40 @@ func (e *executable) SetParam(name string, values []float32) error {
 	if !ok {
 		return fmt.Errorf("cpu: the op list has no parameter %q", name)
 	}
-	if err := e.store.set(p, values); err != nil {
-		return err
+	if want := e.store.params[p].Len(); len(values) != want {
+		return fmt.Errorf("cpu: parameter %q has %d values, not %d", name, want, len(values))
 	}
+	e.store.pack(p, values)
 	e.set[p] = true
+	e.join(func(of device.ParamID) bool { return of == p })
 	return nil
 }
+
+// packedAlone is how many weights are worth a goroutine.
+const packedAlone = 1 << 15
 
 func (e *executable) SetTrainable(flat []float32) error {
 	if len(flat) != e.list.Trainable() {
 		return fmt.Errorf("cpu: %d trainable values given, the op list has %d", len(flat), e.list.Trainable())
 	}
-	for i, p := range e.store.params {
-		if !p.Trainable {
-			continue
+	// The threads of the streams are idle between runs.
+	params := e.list.Params()
+	var next atomic.Int64
+	pack := func() {
+		for i := int(next.Add(1)) - 1; i < len(params); i = int(next.Add(1)) - 1 {
+			if p := params[i]; p.Trainable {
+				e.store.pack(device.ParamID(i), flat[p.Offset:][:p.Len()])
+				e.set[i] = true
+			}
 		}
-		if err := e.store.set(device.ParamID(i), flat[p.Offset:p.Offset+p.Len()]); err != nil {
-			return err
-		}
-		e.set[i] = true
 	}
+	var helpers sync.WaitGroup
+	for range min(int(e.streams.Load()), len(flat)/packedAlone) - 1 {
+		helpers.Go(pack)
+	}
+	pack()
+	helpers.Wait()
+	e.join(func(of device.ParamID) bool { return e.store.params[of].Trainable })
 	return nil
 }
 
@@ -111,6 +131,7 @@ func (e *executable) checkParams() error {
 }
 
 func (e *executable) NewStream() (device.Stream, error) {
+	e.streams.Add(1)
 	return &stream{
 		executable: e,
 		weights:    e.store.data,

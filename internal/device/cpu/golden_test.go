@@ -13,7 +13,7 @@ import (
 // TestGoldenBits holds every implementation of the kernels, on every machine,
 // to the bits of two nets: one with per-example gradients of adapters, one with
 // the summed gradient of every weight, both with direct and with Winograd's
-// convolutions. The kinds of float32 differ in the summed gradient alone.
+// convolutions. Two more hold all that a rewriting changes.
 func TestGoldenBits(t *testing.T) {
 	before := kernel.Level()
 	defer func() {
@@ -36,6 +36,10 @@ func TestGoldenBits(t *testing.T) {
 			list              *device.OpList
 			gradient, outputs uint64
 		}{
+			{"per-example", "cpu-f32-4", netList(t, device.PerExample), 0xed606c3a8483cfb9, 0x38c1c41dd553248d},
+			{"summed", "cpu-f32-4", l, 0x71d76c3b41176f26, 0x2e5b084af32abf73},
+			{"rewritten per-example", "cpu-f32-4", rewrittenList(t, device.PerExample), 0x11c4383bda90db5b, 0x3232ea9079cd788b},
+			{"rewritten summed", "cpu-f32-4", rewrittenList(t, device.Summed), 0x760b0ddb2b5fd38c, 0x23d609bbad8821db},
 			{"per-example", "cpu-f32-3", netList(t, device.PerExample), 0xa4ad8ffb77968978, 0xf81fc2977a9e02be},
 			{"summed", "cpu-f32-3", l, 0x36eb93611aa4a050, 0xbc881125b1fc827a},
 			{"summed", "cpu-f32-2", l, 0x91a28fee60bb1f2b, 0xbc881125b1fc827a},

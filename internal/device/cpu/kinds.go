@@ -17,19 +17,24 @@ type arithmetic struct {
 	kind string
 	// winogradGradients: summed lists take the gradients of 3x3 weights by transforms.
 	winogradGradients bool
+	// rewrites: lists are changed to take fewer operations, see rewriting.
+	rewrites bool
+	// base2: softmax, and the SiLU of a group norm, take powers of two.
+	base2 bool
 	// bf16 takes the products that it makes faster; nil if all are in float32.
 	bf16 *kernel.Multiplier
 }
 
 // float32Kinds are those of every machine, the newest first.
 var float32Kinds = []arithmetic{
+	{kind: "cpu-f32-4", winogradGradients: true, rewrites: true, base2: true},
 	{kind: "cpu-f32-3", winogradGradients: true},
 	{kind: "cpu-f32-2"},
 }
 
-// bfloat16Kind is the arithmetic of a multiplier. Processors that round in a way of their
-// own have a kind of their own.
-func bfloat16Kind(m kernel.Multiplier) arithmetic {
+// bfloat16Kinds are the arithmetics of a multiplier, the newest first. Processors that round in a
+// way of their own have kinds of their own.
+func bfloat16Kinds(m kernel.Multiplier) (newest, earlier arithmetic) {
 	name := "cpu-bf16-"
 	if m.Tiles {
 		name += "amx-"
@@ -37,10 +42,11 @@ func bfloat16Kind(m kernel.Multiplier) arithmetic {
 	if m.Fingerprint != "" {
 		name += m.Fingerprint + "-"
 	}
-	return arithmetic{kind: name + "1", winogradGradients: true, bf16: &m}
+	return arithmetic{kind: name + "2", winogradGradients: true, rewrites: true, base2: true, bf16: &m},
+		arithmetic{kind: name + "1", winogradGradients: true, bf16: &m}
 }
 
-// emulationVariable asks for cpu-bf16-1 without the processor's instructions.
+// emulationVariable asks for cpu-bf16-2 and cpu-bf16-1 without the processor's instructions.
 const emulationVariable = "DPLODA_CPU_BF16"
 
 // As for DPLODA_CPU: no program computes on what was not asked for.
@@ -54,12 +60,14 @@ func init() {
 // offered lists the arithmetics of this machine: those of float32, then those of bfloat16,
 // the fastest first.
 func offered() []arithmetic {
-	kinds := slices.Clone(float32Kinds)
+	multipliers := kernel.Multipliers()
 	if os.Getenv(emulationVariable) != "" {
-		return append(kinds, bfloat16Kind(kernel.Emulation()))
+		multipliers = []kernel.Multiplier{kernel.Emulation()}
 	}
-	for _, m := range kernel.Multipliers() {
-		kinds = append(kinds, bfloat16Kind(m))
+	kinds := slices.Clone(float32Kinds)
+	for _, m := range multipliers {
+		newest, earlier := bfloat16Kinds(m)
+		kinds = append(kinds, newest, earlier)
 	}
 	return kinds
 }

@@ -71,6 +71,11 @@ func (l *layout) view(s *stream) kernel.View {
 	return kernel.View{Data: l.interior(s), Chan: l.plane, Row: l.row}
 }
 
+// viewFrom views the value from a pixel on, which may lie in the halo.
+func (l *layout) viewFrom(s *stream, y, x int) kernel.View {
+	return kernel.View{Data: l.buffer(s)[l.pixel(y, x):], Chan: l.plane, Row: l.row}
+}
+
 // slice is the view of the channels from c on.
 func (l *layout) slice(s *stream, c int) kernel.View {
 	return kernel.View{Data: l.interior(s)[c*l.plane:], Chan: l.plane, Row: l.row}
@@ -79,15 +84,11 @@ func (l *layout) slice(s *stream, c int) kernel.View {
 // clearHalo zeroes the border of every plane. The right border of a row and
 // the left one of the next are adjacent.
 func (l *layout) clearHalo(s *stream) {
-	between := (l.left + l.right) * lanes
+	between := kernel.Extent{C: 1, H: l.H - 1, W: l.left + l.right}
 	for c := range l.C {
 		one := l.buffer(s)[c*l.plane:][:l.plane]
 		clear(one[:l.base])
-		if between > 0 {
-			for y := range l.H - 1 {
-				clear(one[l.pixel(y, l.W):][:between])
-			}
-		}
+		kernel.Fill(between, kernel.View{Data: one[l.pixel(0, l.W):], Row: l.row}, 0)
 		clear(one[l.pixel(l.H-1, l.W):])
 	}
 }

@@ -37,13 +37,23 @@ func (s *stream) OpTimes() []time.Duration {
 	return slices.Clone(s.profile.times)
 }
 
-// winogradName names the algorithm of [kernel.Winograd].
-const winogradName = "winograd F(4x4,3x3)"
+// algorithm is how an op is computed, with the operations of its products for one example.
+type algorithm struct {
+	name  string
+	flops int64
+}
+
+// The names of [kernel.Winograd], of [kernel.Tiling], and of what a joinedLayer does in passing.
+const (
+	winogradName = "winograd F(4x4,3x3)"
+	tiledName    = "winograd F(6x6,3x3)"
+	joinedName   = "joined with another"
+)
 
 // Algorithm implements [device.Arithmetic].
 func (e *executable) Algorithm(position int) (string, int64) {
-	if n := e.winograd[position]; n > 0 {
-		return winogradName, n
+	if a, ok := e.executed[position]; ok {
+		return a.name, a.flops
 	}
 	name := device.Direct
 	if e.pairs.flops[position] > 0 {

@@ -121,8 +121,16 @@ func (s *stream) AddGradient(dst []float32) error {
 	if err := s.executable.list.CheckVector("gradient", len(dst)); err != nil {
 		return err
 	}
-	kernel.AddScaled(dst, 1, s.gradient)
+	kernel.AddScaled(dst, 1, s.gradient[:len(dst)])
 	return nil
+}
+
+// Summed implements [device.Host].
+func (s *stream) Summed() []float32 {
+	if s.executable.list.Mode != device.Summed {
+		return nil
+	}
+	return s.gradient[:s.executable.list.Trainable()]
 }
 
 func (s *stream) SquaredNorms(dst []float64) error {

@@ -14,8 +14,10 @@ type packing struct {
 	cout, cin, kernel int
 	taps              []int32 // kernel positions; nil for the values as they are
 	transposed        bool
-	winograd, flipped bool // see [kernel.PackWinograd]
-	pairs             bool // see [kernel.PackPairs]
+	winograd, flipped bool             // see [kernel.PackWinograd]
+	pairs             bool             // see [kernel.PackPairs]
+	tiled             kernel.TiledConv // with a Tiling, the parameter is a part of its weights
+	part              kernel.TiledPart
 }
 
 func (p *packing) len() int {
@@ -32,7 +34,7 @@ func (p *packing) len() int {
 // kernels read.
 type weightStore struct {
 	params []device.Param
-	uses   []packedUse
+	uses   [][]packedUse // by parameter
 	byKey  map[string]weights
 	data   []float32
 	size   int
@@ -46,11 +48,13 @@ type packedUse struct {
 // weights is a place in a weightStore; the zero value is an absent parameter.
 type weights struct{ offset, size int }
 
-func (w weights) of(s *stream) []float32 {
+func (w weights) of(s *stream) []float32 { return w.in(s.weights) }
+
+func (w weights) in(store []float32) []float32 {
 	if w.size == 0 {
 		return nil
 	}
-	return s.weights[w.offset : w.offset+w.size]
+	return store[w.offset : w.offset+w.size]
 }
 
 // pack reserves room for an order of weights; equal orders share it.
@@ -74,24 +78,30 @@ func (w *weightStore) reserve(p packing, n int) weights {
 	if w.byKey == nil {
 		w.byKey = map[string]weights{}
 	}
-	at := weights{w.size, n}
-	w.size += (n + lanes - 1) / lanes * lanes // aligned like a cache line
+	at := w.room(n)
 	w.byKey[key] = at
-	w.uses = append(w.uses, packedUse{p, at})
+	w.use(p, at)
 	return at
 }
 
-// set stores a parameter in all its orders.
-func (w *weightStore) set(p device.ParamID, values []float32) error {
-	if want := w.params[p].Len(); len(values) != want {
-		return fmt.Errorf("cpu: parameter %q has %d values, not %d", w.params[p].Name, want, len(values))
-	}
-	for _, u := range w.uses {
-		if u.param != p {
-			continue
-		}
-		dst := w.data[u.at.offset : u.at.offset+u.at.size]
+func (w *weightStore) use(p packing, at weights) {
+	w.uses[p.param] = append(w.uses[p.param], packedUse{p, at})
+}
+
+// room reserves n floats, aligned like a cache line.
+func (w *weightStore) room(n int) weights {
+	at := weights{w.size, n}
+	w.size += (n + lanes - 1) / lanes * lanes
+	return at
+}
+
+// pack stores a parameter in all its orders.
+func (w *weightStore) pack(p device.ParamID, values []float32) {
+	for _, u := range w.uses[p] {
+		dst := u.at.in(w.data)
 		switch {
+		case u.tiled.Tiling != nil:
+			u.tiled.Pack(dst, values, u.part)
 		case u.winograd:
 			kernel.PackWinograd(dst, values, u.cout, u.cin, u.transposed, u.flipped)
 		case u.pairs:
@@ -102,5 +112,4 @@ func (w *weightStore) set(p device.ParamID, values []float32) error {
 			kernel.PackConv(dst, values, u.cout, u.cin, u.taps, u.kernel, u.transposed)
 		}
 	}
-	return nil
 }

@@ -5,15 +5,18 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
-// winogradPays: of the convolutions that package kernel has transforms for,
-// those that they make faster. out is the plane that is written.
-func winogradPays(cin, cout int, out device.Shape, k [2]int, c device.Conv) bool {
-	return k == [2]int{3, 3} && c.Stride == 1 && kernel.WinogradPays(cin, cout, out.H, out.W)
+// transformable reports whether Winograd's transforms apply to a convolution.
+func transformable(k [2]int, c device.Conv) bool { return k == [2]int{3, 3} && c.Stride == 1 }
+
+// winogradPays: of the convolutions that package kernel has transforms for, those that they make
+// faster, in the kinds that have no tiledConvolution. out is the plane that is written.
+func (a arithmetic) winogradPays(cin, cout int, out device.Shape, k [2]int, c device.Conv) bool {
+	return !a.rewrites && transformable(k, c) && kernel.WinogradPays(cin, cout, out.H, out.W)
 }
 
 func (c *compiler) byTransforms(o *device.Convolution) bool {
 	x, y := c.layout(o.X), c.layout(o.Y)
-	return winogradPays(x.C, y.C, y.Shape, o.Kernel, o.Conv) && !c.tilesPay(x, y)
+	return c.winogradPays(x.C, y.C, y.Shape, o.Kernel, o.Conv) && !c.amxPays(x.Shape, y.Shape)
 }
 
 // transformedConvolution computes an op and, if that takes the same transforms of its input, the
@@ -29,7 +32,6 @@ func (c *compiler) transformedConvolution(o *device.Convolution) step {
 	if next == nil {
 		return func(s *stream) { kernel.Winograd(x.buffer(s), s.scratch, first(s)) }
 	}
-	c.clearHalos(c.op + 1)
 	c.taken = c.op + 1
 	second := result(c.op+1, next)
 	return func(s *stream) { kernel.Winograd(x.buffer(s), s.scratch, first(s), second(s)) }
@@ -56,7 +58,7 @@ func (c *compiler) transformed(op int, y, x *layout, base int, p packing, bias w
 		DstBase: y.base, DstChan: y.plane, DstRow: y.row,
 	})
 	c.scratch = max(c.scratch, spec.ScratchLen())
-	c.winogradFLOPs[op] = 2 * spec.Products()
+	c.executed[c.origin(op)] = algorithm{winogradName, 2 * spec.Products()}
 	w := c.pack(p)
 	return func(s *stream) kernel.WinogradOf {
 		return kernel.WinogradOf{Dst: y.buffer(s), W: w.of(s), Bias: bias.of(s), Spec: spec, Accumulate: add}

@@ -1,7 +1,5 @@
 package kernel
 
-import "math"
-
 // Attention computes one head example by example, with 16 pixels in the lanes of a register.
 // The scores of one example fit the second-level cache, where those of 16 do not, and a
 // product of matrices loads less than one of lanes. Every sum has the order that
@@ -11,6 +9,7 @@ import "math"
 type Attention struct {
 	Pixels, Channels int // the latter a multiple of 16
 	Scale            float32
+	Base2            bool // [SoftmaxBase2] stands for [Softmax]
 }
 
 // AttentionPays reports whether [Attention] takes a head, and is faster than products of lanes:
@@ -22,8 +21,8 @@ func AttentionPays(pixels, channels int) bool {
 // panels is the shape of a matrix [group][row][16], whose columns are cut into groups of 16.
 type panels struct{ rows, groups int }
 
-// step is the floats of a group: whole squares, and a line that spreads groups over the caches' sets.
-func (p panels) step() int { return (p.rows+Lanes-1)/Lanes*square + Lanes }
+// step is the floats of a group: an odd number of lines, which spreads groups over the caches' sets.
+func (p panels) step() int { return p.rows*Lanes | Lanes }
 func (p panels) len() int  { return (p.groups*p.step()/Lanes | 1) * Lanes }
 
 // matrices holds one for each example, or a single one.
@@ -88,8 +87,8 @@ func (a Attention) Forward(y, q, k, v View, kept, scratch []float32) {
 	w.fromWide(y, queries)
 }
 
-// Backward sets those of dq, dk and dv that have data. Without kept it computes the
-// probabilities again.
+// Backward sets those of dq, dk and dv that have data; if dk is dv, to their sum. Without kept it
+// computes the probabilities again.
 func (a Attention) Backward(dq, dk, dv, dy, q, k, v View, kept, scratch []float32) {
 	w := a.work(scratch, true, dq, dk, dv, dy, q, k, v)
 	wideDY, tallDY, tallQ, wideK, tallV := w.toWide(dy), w.toTall(dy), w.toTall(q), w.toWide(k), w.toTall(v)
@@ -98,6 +97,7 @@ func (a Attention) Backward(dq, dk, dv, dy, q, k, v View, kept, scratch []float3
 	if kept == nil {
 		wideQ, tallK = w.toWide(q), w.toTall(k)
 	}
+	shared := dk.Data != nil && dv.Data != nil && &dk.Data[0] == &dv.Data[0]
 	// Each result takes the place of a factor that is no longer needed.
 	for e := range Lanes {
 		if kept == nil {
@@ -106,7 +106,6 @@ func (a Attention) Backward(dq, dk, dv, dy, q, k, v View, kept, scratch []float3
 			p = w.kept(kept, e)
 		}
 		ds.multiply(tallV.of(e), wideDY.of(e))
-		ds.pad(0)
 		SoftmaxBackward(ds.data, p.data, ds.groups, a.Pixels, ds.step(), a.Scale)
 		if dq.Data != nil {
 			wideDY.of(e).multiply(wideK.of(e), ds)
@@ -114,12 +113,16 @@ func (a Attention) Backward(dq, dk, dv, dy, q, k, v View, kept, scratch []float3
 		if dv.Data != nil {
 			tallV.of(e).multiply(p, tallDY.of(e))
 		}
-		if dk.Data != nil {
+		if shared {
+			tallV.of(e).product(ds, tallQ.of(e), true)
+		} else if dk.Data != nil {
 			tallDY.of(e).multiply(ds, tallQ.of(e))
 		}
 	}
 	w.fromWide(dq, wideDY)
-	w.fromTall(dk, tallDY)
+	if !shared {
+		w.fromTall(dk, tallDY)
+	}
 	w.fromTall(dv, tallV)
 }
 
@@ -130,33 +133,18 @@ func (w *attentionWork) kept(kept []float32, example int) matrices {
 
 func (w *attentionWork) probabilities(p, queries, keys matrices) {
 	p.multiply(keys, queries)
-	p.pad(0)
-	Softmax(p.data, p.groups, w.Pixels, p.step(), w.Scale)
+	choose(w.Base2, SoftmaxBase2, Softmax)(p.data, p.groups, w.Pixels, p.step(), w.Scale)
 }
 
 // multiply sets m to x·y.
-func (m matrices) multiply(x, y matrices) {
+func (m matrices) multiply(x, y matrices) { m.product(x, y, false) }
+
+func (m matrices) product(x, y matrices, accumulate bool) {
 	summedArgs{
-		dst: &m.data[0], dstRow: 4 * Lanes, dstGroup: 4 * m.step(),
-		x: &x.data[0], xRow: 4 * Lanes, xRun: 4 * x.step(), runs: x.groups,
+		dst: &m.data[0], dstRow: 4 * Lanes, dstGroup: 4 * m.step(), accumulate: accumulate,
+		x: &x.data[0], xRow: 4 * Lanes, xRun: 4 * x.step(), runs: y.rows / Lanes, tail: y.rows % Lanes,
 		dy: &y.data[0], dyRun: 4 * square, dyGroup: 4 * y.step(),
 	}.multiply(m.rows, m.groups)
-}
-
-// minusZero pads values, and 0 scores: their product changes no sum, not even one of -0.
-var minusZero = float32(math.Copysign(0, -1))
-
-// pad fills the rows beyond the last.
-func (m matrices) pad(value float32) {
-	for g := range m.groups {
-		fill(m.data[g*m.step():][m.rows*Lanes:m.step()-Lanes], value)
-	}
-}
-
-func fill(s []float32, value float32) {
-	for i := range s {
-		s[i] = value
-	}
 }
 
 // wideSquares is the transposition of a group of pixels of all channels into m.
@@ -191,7 +179,7 @@ func (w *attentionWork) toWide(v View) matrices {
 	for g := range w.Pixels / Lanes {
 		w.wideSquares(m, v, g).run()
 	}
-	fill(w.tail, minusZero)
+	clear(w.tail)
 	w.eachTail(m, v, func(pixels []float32, a transposeArgs) {
 		copy(w.tail, pixels)
 		a.run()
@@ -216,9 +204,6 @@ func (w *attentionWork) toTall(v View) matrices {
 	m := w.take(w.tall(), Lanes)
 	for g := range m.groups {
 		w.tallSquares(m, v, g).run()
-	}
-	for e := range Lanes {
-		m.of(e).pad(minusZero)
 	}
 	return m
 }

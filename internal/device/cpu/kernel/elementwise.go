@@ -155,7 +155,7 @@ func broadcast(s float32) (v [Lanes]float32) {
 	return v
 }
 
-func choose(cond bool, yes, no planeOp) planeOp {
+func choose[T any](cond bool, yes, no T) T {
 	if cond {
 		return yes
 	}

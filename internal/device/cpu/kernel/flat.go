@@ -1,6 +1,9 @@
 package kernel
 
-import "fmt"
+import (
+	"fmt"
+	"unsafe"
+)
 
 // Flat vectors have no lanes: parameters, moments, the pixels of one image.
 
@@ -25,6 +28,13 @@ func DivideDifference(dst, x []float32, b float32, y []float32, a float32) {
 // was a number; NaN stays.
 func Clamp(x []float32, limit float32) bool {
 	return !(&flat{op: opClamp, dst: x, s: flatScalars{-limit, limit}}).run()
+}
+
+// AddRounded adds scale·x[i], rounded to the nearest integer with ties to even, to sum[i] where it
+// is less than bound <= 2³¹ from zero. It reports whether it was everywhere.
+func AddRounded(sum []int32, scale float32, x []float32, bound float32) bool {
+	bits := unsafe.Slice((*float32)(unsafe.Pointer(unsafe.SliceData(sum))), len(sum))
+	return !(&flat{op: opAddRounded, dst: bits, x: x, s: flatScalars{scale, bound}}).run()
 }
 
 // AdamStep holds the constants of one step of Adam.
@@ -64,6 +74,7 @@ const (
 	opAddScaled                      // d = d + s0·x
 	opDivideDifference               // d = (x - s0·y)/s1
 	opClamp                          // d = min(max(d, s0), s1)
+	opAddRounded                     // d, an integer, += round(s0·x) where |s0·x| < s1
 	opAdam                           // d, x, y = p, m, v of Adam
 	opAdamNoise                      // the same with a noise variance
 )
@@ -78,7 +89,7 @@ type flat struct {
 }
 
 // flatArgs are the arguments of an assembly kernel on n times 16 floats. It
-// sets found to whether a NaN was clamped.
+// sets found to whether a NaN was clamped, or a number not added.
 type flatArgs struct {
 	dst, x, y, z *float32
 	n, found     int
@@ -88,7 +99,7 @@ type flatArgs struct {
 // maxFlat bounds the floats of one kernel call.
 const maxFlat = 1 << 16
 
-// run reports whether a NaN was clamped.
+// run reports what flatArgs.found does.
 func (f *flat) run() bool {
 	for _, v := range [][]float32{f.x, f.y, f.z} {
 		if v != nil && len(v) != len(f.dst) {

@@ -1,5 +1,7 @@
 package kernel
 
+import "math"
+
 // portable is the plain Go of every flat kernel: the definition that the
 // assembly is held to, bit for bit.
 func (f *flat) portable() bool {
@@ -22,6 +24,14 @@ func (f *flat) portable() bool {
 		for i, v := range dst {
 			found = found || v != v
 			dst[i] = min(max(v, s[0]), s[1])
+		}
+	case opAddRounded:
+		for i := range dst {
+			if v := float64(float32(s[0] * x[i])); math.Abs(v) < float64(s[1]) {
+				dst[i] = math.Float32frombits(math.Float32bits(dst[i]) + uint32(int32(math.RoundToEven(v))))
+			} else {
+				found = true
+			}
 		}
 	case opAdam:
 		f.adam(func(v float32) float32 { return sqrt32(v) + s[7] })

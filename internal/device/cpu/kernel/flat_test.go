@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -143,4 +144,24 @@ func TestFlatLengths(t *testing.T) {
 		}
 	}()
 	Combine(make([]float32, 3), 1, make([]float32, 3), 1, make([]float32, 4))
+}
+
+// TestAddRoundedLevelsAgree has ties, sums that wrap, and one number that is left out, also in the tail.
+func TestAddRoundedLevelsAgree(t *testing.T) {
+	for _, level := range Levels() {
+		use(t, level)
+		for at, out := range map[int]float64{-1: 0, 0: 200, 9: -200, 17: math.Inf(1), 30: math.NaN(), 36: 1e30} {
+			x, got, want := make([]float32, 37), make([]int32, 37), make([]int32, 37)
+			for i := range x {
+				x[i], got[i] = float32(11*i-199), math.MaxInt32-int32(i*i)
+				want[i] = got[i] + int32(math.RoundToEven(float64(x[i])/2))
+				if i == at {
+					x[i], want[i] = float32(out), got[i]
+				}
+			}
+			if all := AddRounded(got, 0.5, x, 100); all != (at < 0) || !slices.Equal(got, want) {
+				t.Errorf("%s: with %g at %d it reports %v and gives %v, want %v", level, out, at, all, got, want)
+			}
+		}
+	}
 }

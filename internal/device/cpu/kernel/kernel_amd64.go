@@ -168,6 +168,12 @@ func siluBackwardAVX512(a *planeArgs)
 func siluBackwardAddAVX512(a *planeArgs)
 
 //go:noescape
+func siluBase2AVX512(a *planeArgs)
+
+//go:noescape
+func siluBase2BackwardAVX512(a *planeArgs)
+
+//go:noescape
 func tanhAVX512(a *planeArgs)
 
 //go:noescape
@@ -226,6 +232,9 @@ func maxPoolBackwardAVX512(a *planeArgs)
 
 //go:noescape
 func softmaxAVX512(a *planeArgs)
+
+//go:noescape
+func softmaxBase2AVX512(a *planeArgs)
 
 //go:noescape
 func softmaxBackwardAVX512(a *planeArgs)
@@ -294,6 +303,24 @@ func winogradProduct1x1AVX512(a *winogradProductArgs)
 func winogradWeightsAVX512(a *winogradWeightArgs)
 
 //go:noescape
+func transformInputAVX512(a *transformArgs)
+
+//go:noescape
+func transformOutputGradientAVX512(a *transformArgs)
+
+//go:noescape
+func transformWeightsAVX512(a *transformArgs)
+
+//go:noescape
+func transformOutputAVX512(a *transformArgs)
+
+//go:noescape
+func transformOutputAddAVX512(a *transformArgs)
+
+//go:noescape
+func transformWeightGradientAVX512(a *transformArgs)
+
+//go:noescape
 func summed1x1AVX512(a *summedArgs)
 
 //go:noescape
@@ -343,6 +370,9 @@ func divideDifferenceAVX512(a *flatArgs)
 
 //go:noescape
 func clampAVX512(a *flatArgs)
+
+//go:noescape
+func addRoundedAVX512(a *flatArgs)
 
 //go:noescape
 func adamAVX512(a *flatArgs)
@@ -500,6 +530,10 @@ func planeAVX512(op planeOp, a *planeArgs) {
 		siluBackwardAVX512(a)
 	case opSiLUBackwardAdd:
 		siluBackwardAddAVX512(a)
+	case opSiLUBase2:
+		siluBase2AVX512(a)
+	case opSiLUBase2Backward:
+		siluBase2BackwardAVX512(a)
 	case opTanh:
 		tanhAVX512(a)
 	case opTanhBackward:
@@ -540,6 +574,8 @@ func planeAVX512(op planeOp, a *planeArgs) {
 		maxPoolBackwardAVX512(a)
 	case opSoftmax:
 		softmaxAVX512(a)
+	case opSoftmaxBase2:
+		softmaxBase2AVX512(a)
 	case opSoftmaxBackward:
 		softmaxBackwardAVX512(a)
 	default:
@@ -608,6 +644,25 @@ func winogradProductAVX512(rows, cols int, a *winogradProductArgs) {
 	}
 }
 
+func transformAVX512(op transformOp, a *transformArgs) {
+	switch op {
+	case transformInput:
+		transformInputAVX512(a)
+	case transformOutputGradient:
+		transformOutputGradientAVX512(a)
+	case transformWeights:
+		transformWeightsAVX512(a)
+	case transformOutput:
+		transformOutputAVX512(a)
+	case transformOutputAdd:
+		transformOutputAddAVX512(a)
+	case transformWeightGradient:
+		transformWeightGradientAVX512(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
 func summedAVX512(rows, cols int, a *summedArgs) {
 	switch [2]int{rows, cols} {
 	case [2]int{1, 1}:
@@ -649,6 +704,8 @@ func flatAVX512(op flatOp, a *flatArgs) {
 		divideDifferenceAVX512(a)
 	case opClamp:
 		clampAVX512(a)
+	case opAddRounded:
+		addRoundedAVX512(a)
 	case opAdam:
 		adamAVX512(a)
 	case opAdamNoise:
@@ -773,6 +830,12 @@ func siluBackwardAVX2(a *planeArgs)
 func siluBackwardAddAVX2(a *planeArgs)
 
 //go:noescape
+func siluBase2AVX2(a *planeArgs)
+
+//go:noescape
+func siluBase2BackwardAVX2(a *planeArgs)
+
+//go:noescape
 func tanhAVX2(a *planeArgs)
 
 //go:noescape
@@ -831,6 +894,9 @@ func maxPoolBackwardAVX2(a *planeArgs)
 
 //go:noescape
 func softmaxAVX2(a *planeArgs)
+
+//go:noescape
+func softmaxBase2AVX2(a *planeArgs)
 
 //go:noescape
 func softmaxBackwardAVX2(a *planeArgs)
@@ -893,6 +959,24 @@ func winogradProduct1x1AVX2(a *winogradProductArgs)
 func winogradWeightsAVX2(a *winogradWeightArgs)
 
 //go:noescape
+func transformInputAVX2(a *transformArgs)
+
+//go:noescape
+func transformOutputGradientAVX2(a *transformArgs)
+
+//go:noescape
+func transformWeightsAVX2(a *transformArgs)
+
+//go:noescape
+func transformOutputAVX2(a *transformArgs)
+
+//go:noescape
+func transformOutputAddAVX2(a *transformArgs)
+
+//go:noescape
+func transformWeightGradientAVX2(a *transformArgs)
+
+//go:noescape
 func summed1x1AVX2(a *summedArgs)
 
 //go:noescape
@@ -927,6 +1011,9 @@ func divideDifferenceAVX2(a *flatArgs)
 
 //go:noescape
 func clampAVX2(a *flatArgs)
+
+//go:noescape
+func addRoundedAVX2(a *flatArgs)
 
 //go:noescape
 func adamAVX2(a *flatArgs)
@@ -1053,6 +1140,10 @@ func planeAVX2(op planeOp, a *planeArgs) {
 		siluBackwardAVX2(a)
 	case opSiLUBackwardAdd:
 		siluBackwardAddAVX2(a)
+	case opSiLUBase2:
+		siluBase2AVX2(a)
+	case opSiLUBase2Backward:
+		siluBase2BackwardAVX2(a)
 	case opTanh:
 		tanhAVX2(a)
 	case opTanhBackward:
@@ -1093,6 +1184,8 @@ func planeAVX2(op planeOp, a *planeArgs) {
 		maxPoolBackwardAVX2(a)
 	case opSoftmax:
 		softmaxAVX2(a)
+	case opSoftmaxBase2:
+		softmaxBase2AVX2(a)
 	case opSoftmaxBackward:
 		softmaxBackwardAVX2(a)
 	default:
@@ -1157,6 +1250,25 @@ func winogradProductAVX2(rows, cols int, a *winogradProductArgs) {
 	}
 }
 
+func transformAVX2(op transformOp, a *transformArgs) {
+	switch op {
+	case transformInput:
+		transformInputAVX2(a)
+	case transformOutputGradient:
+		transformOutputGradientAVX2(a)
+	case transformWeights:
+		transformWeightsAVX2(a)
+	case transformOutput:
+		transformOutputAVX2(a)
+	case transformOutputAdd:
+		transformOutputAddAVX2(a)
+	case transformWeightGradient:
+		transformWeightGradientAVX2(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
 func summedAVX2(rows, cols int, a *summedArgs) {
 	switch [2]int{rows, cols} {
 	case [2]int{1, 1}:
@@ -1186,6 +1298,8 @@ func flatAVX2(op flatOp, a *flatArgs) {
 		divideDifferenceAVX2(a)
 	case opClamp:
 		clampAVX2(a)
+	case opAddRounded:
+		addRoundedAVX2(a)
 	case opAdam:
 		adamAVX2(a)
 	case opAdamNoise:

@@ -150,6 +150,12 @@ func affineSiLUNEON(a *planeArgs)
 func affineSiLUBackwardNEON(a *planeArgs)
 
 //go:noescape
+func siluBase2NEON(a *planeArgs)
+
+//go:noescape
+func siluBase2BackwardNEON(a *planeArgs)
+
+//go:noescape
 func tanhNEON(a *planeArgs)
 
 //go:noescape
@@ -202,6 +208,9 @@ func maxPoolBackwardNEON(a *planeArgs)
 
 //go:noescape
 func softmaxNEON(a *planeArgs)
+
+//go:noescape
+func softmaxBase2NEON(a *planeArgs)
 
 //go:noescape
 func softmaxBackwardNEON(a *planeArgs)
@@ -270,6 +279,24 @@ func winogradProduct1x1NEON(a *winogradProductArgs)
 func winogradWeightsNEON(a *winogradWeightArgs)
 
 //go:noescape
+func transformInputNEON(a *transformArgs)
+
+//go:noescape
+func transformOutputGradientNEON(a *transformArgs)
+
+//go:noescape
+func transformWeightsNEON(a *transformArgs)
+
+//go:noescape
+func transformOutputNEON(a *transformArgs)
+
+//go:noescape
+func transformOutputAddNEON(a *transformArgs)
+
+//go:noescape
+func transformWeightGradientNEON(a *transformArgs)
+
+//go:noescape
 func summed1x1NEON(a *summedArgs)
 
 //go:noescape
@@ -301,6 +328,9 @@ func divideDifferenceNEON(a *flatArgs)
 
 //go:noescape
 func clampNEON(a *flatArgs)
+
+//go:noescape
+func addRoundedNEON(a *flatArgs)
 
 //go:noescape
 func adamNEON(a *flatArgs)
@@ -449,6 +479,10 @@ func planeNEON(op planeOp, a *planeArgs) {
 		affineSiLUNEON(a)
 	case opAffineSiLUBackward:
 		affineSiLUBackwardNEON(a)
+	case opSiLUBase2:
+		siluBase2NEON(a)
+	case opSiLUBase2Backward:
+		siluBase2BackwardNEON(a)
 	case opTanh:
 		tanhNEON(a)
 	case opTanhBackward:
@@ -485,6 +519,8 @@ func planeNEON(op planeOp, a *planeArgs) {
 		maxPoolBackwardNEON(a)
 	case opSoftmax:
 		softmaxNEON(a)
+	case opSoftmaxBase2:
+		softmaxBase2NEON(a)
 	case opSoftmaxBackward:
 		softmaxBackwardNEON(a)
 	default:
@@ -553,6 +589,25 @@ func winogradProductNEON(rows, cols int, a *winogradProductArgs) {
 	}
 }
 
+func transformNEON(op transformOp, a *transformArgs) {
+	switch op {
+	case transformInput:
+		transformInputNEON(a)
+	case transformOutputGradient:
+		transformOutputGradientNEON(a)
+	case transformWeights:
+		transformWeightsNEON(a)
+	case transformOutput:
+		transformOutputNEON(a)
+	case transformOutputAdd:
+		transformOutputAddNEON(a)
+	case transformWeightGradient:
+		transformWeightGradientNEON(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
 func summedNEON(rows, cols int, a *summedArgs) {
 	switch [2]int{rows, cols} {
 	case [2]int{1, 1}:
@@ -580,6 +635,8 @@ func flatNEON(op flatOp, a *flatArgs) {
 		divideDifferenceNEON(a)
 	case opClamp:
 		clampNEON(a)
+	case opAddRounded:
+		addRoundedNEON(a)
 	case opAdam:
 		adamNEON(a)
 	case opAdamNoise:

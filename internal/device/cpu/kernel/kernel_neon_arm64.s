@@ -6162,6 +6162,250 @@ main:
 	BNE row
 	RET
 
+// func siluBase2NEON(a *planeArgs)
+TEXT ·siluBase2NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD $0, R15
+
+pass:
+	MOVD planeArgs_dst(R0), R1
+	ADD R15, R1
+	MOVD planeArgs_x(R0), R2
+	ADD R15, R2
+	MOVD planeArgs_y(R0), R3
+	ADD R15, R3
+	MOVD planeArgs_rows(R0), R12
+	MOVD $0xc2c80000, R26 // -100
+	VDUP R26, V0.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V1.S4
+	MOVD $0xbafad4f8, R26 // -0.0019136956
+	VDUP R26, V2.S4
+	MOVD $0xbc649b4f, R26 // -0.013953044
+	VDUP R26, V3.S4
+	MOVD $0xbda40111, R26 // -0.08008016
+	VDUP R26, V4.S4
+	MOVD $0xbeb17152, R26 // -0.3465677
+	VDUP R26, V5.S4
+	MOVD $0xbf7ffffb, R26 // -0.9999997
+	VDUP R26, V6.S4
+	MOVD $0xbfb8aa3b, R26 // -1.442695
+	VDUP R26, V7.S4
+	MOVD $0x42c80000, R26 // 100
+	VDUP R26, V14.S4
+	FLDPQ 0(R13), (F15, F16)
+	FLDPQ 64(R13), (F17, F18)
+	FLDPQ 128(R13), (F19, F20)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R5), (F23, F24)
+	VMOV V19.B16, V21.B16
+	VMOV V20.B16, V22.B16
+	VFMLA V17.S4, V23.S4, V21.S4
+	VFMLA V18.S4, V24.S4, V22.S4
+	WORD $0x4eaef6b7 // fmin v23.4s, v21.4s, v14.4s
+	WORD $0x4eaef6d8 // fmin v24.4s, v22.4s, v14.4s
+	WORD $0x4e20f6f7 // fmax v23.4s, v23.4s, v0.4s
+	WORD $0x4e20f718 // fmax v24.4s, v24.4s, v0.4s
+	WORD $0x4e21d6ea // fadd v10.4s, v23.4s, v1.4s
+	WORD $0x4e21d70b // fadd v11.4s, v24.4s, v1.4s
+	WORD $0x4ea1d548 // fsub v8.4s, v10.4s, v1.4s
+	WORD $0x4ea1d569 // fsub v9.4s, v11.4s, v1.4s
+	WORD $0x4ea8d6f7 // fsub v23.4s, v23.4s, v8.4s
+	WORD $0x4ea9d718 // fsub v24.4s, v24.4s, v9.4s
+	VSHL $23, V10.S4, V10.S4
+	VSHL $23, V11.S4, V11.S4
+	VMOV V3.B16, V8.B16
+	VMOV V3.B16, V9.B16
+	VFMLA V23.S4, V2.S4, V8.S4
+	VFMLA V24.S4, V2.S4, V9.S4
+	VMOV V4.B16, V12.B16
+	VMOV V4.B16, V13.B16
+	VFMLA V23.S4, V8.S4, V12.S4
+	VFMLA V24.S4, V9.S4, V13.S4
+	VMOV V5.B16, V8.B16
+	VMOV V5.B16, V9.B16
+	VFMLA V23.S4, V12.S4, V8.S4
+	VFMLA V24.S4, V13.S4, V9.S4
+	VMOV V6.B16, V12.B16
+	VMOV V6.B16, V13.B16
+	VFMLA V23.S4, V8.S4, V12.S4
+	VFMLA V24.S4, V9.S4, V13.S4
+	VMOV V7.B16, V8.B16
+	VMOV V7.B16, V9.B16
+	VFMLA V23.S4, V12.S4, V8.S4
+	VFMLA V24.S4, V13.S4, V9.S4
+	VMOV V7.B16, V23.B16
+	VMOV V7.B16, V24.B16
+	VFMLA V10.S4, V8.S4, V23.S4
+	VFMLA V11.S4, V9.S4, V24.S4
+	WORD $0x6e37feb5 // fdiv v21.4s, v21.4s, v23.4s
+	WORD $0x6e38fed6 // fdiv v22.4s, v22.4s, v24.4s
+	FSTPQ (F21, F22), 0(R4)
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	ADD $32, R13
+	ADD $32, R15
+	CMP $64, R15
+	BNE pass
+	RET
+
+// func siluBase2BackwardNEON(a *planeArgs)
+TEXT ·siluBase2BackwardNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD planeArgs_dRow(R0), R9
+	LSL $2, R9
+	MOVD planeArgs_xRow(R0), R10
+	LSL $2, R10
+	MOVD planeArgs_yRow(R0), R11
+	LSL $2, R11
+	MOVD planeArgs_v(R0), R13
+	MOVD $0, R15
+
+pass:
+	MOVD planeArgs_dst(R0), R1
+	ADD R15, R1
+	MOVD planeArgs_x(R0), R2
+	ADD R15, R2
+	MOVD planeArgs_y(R0), R3
+	ADD R15, R3
+	MOVD planeArgs_rows(R0), R12
+	MOVD $0xc2c80000, R26 // -100
+	VDUP R26, V0.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V1.S4
+	MOVD $0xbafad4f8, R26 // -0.0019136956
+	VDUP R26, V2.S4
+	MOVD $0xbc649b4f, R26 // -0.013953044
+	VDUP R26, V3.S4
+	MOVD $0xbda40111, R26 // -0.08008016
+	VDUP R26, V4.S4
+	MOVD $0xbeb17152, R26 // -0.3465677
+	VDUP R26, V5.S4
+	MOVD $0xbf7ffffb, R26 // -0.9999997
+	VDUP R26, V6.S4
+	MOVD $0xbfb8aa3b, R26 // -1.442695
+	VDUP R26, V7.S4
+	MOVD $0x42c80000, R26 // 100
+	VDUP R26, V14.S4
+	MOVD $0xbf317218, R26 // -0.6931472
+	VDUP R26, V15.S4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 64(R13), (F18, F19)
+	FLDPQ 128(R13), (F20, F21)
+	FLDPQ 256(R13), (F22, F23)
+	FLDPQ 320(R13), (F24, F25)
+
+row:
+	MOVD planeArgs_cols(R0), R14
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD R3, R6
+
+main:
+	FLDPQ 0(R5), (F28, F29)
+	VMOV V20.B16, V26.B16
+	VMOV V21.B16, V27.B16
+	VFMLA V18.S4, V28.S4, V26.S4
+	VFMLA V19.S4, V29.S4, V27.S4
+	WORD $0x4eaef75c // fmin v28.4s, v26.4s, v14.4s
+	WORD $0x4eaef77d // fmin v29.4s, v27.4s, v14.4s
+	WORD $0x4e20f79c // fmax v28.4s, v28.4s, v0.4s
+	WORD $0x4e20f7bd // fmax v29.4s, v29.4s, v0.4s
+	WORD $0x4e21d78a // fadd v10.4s, v28.4s, v1.4s
+	WORD $0x4e21d7ab // fadd v11.4s, v29.4s, v1.4s
+	WORD $0x4ea1d548 // fsub v8.4s, v10.4s, v1.4s
+	WORD $0x4ea1d569 // fsub v9.4s, v11.4s, v1.4s
+	WORD $0x4ea8d79c // fsub v28.4s, v28.4s, v8.4s
+	WORD $0x4ea9d7bd // fsub v29.4s, v29.4s, v9.4s
+	VSHL $23, V10.S4, V10.S4
+	VSHL $23, V11.S4, V11.S4
+	VMOV V3.B16, V8.B16
+	VMOV V3.B16, V9.B16
+	VFMLA V28.S4, V2.S4, V8.S4
+	VFMLA V29.S4, V2.S4, V9.S4
+	VMOV V4.B16, V12.B16
+	VMOV V4.B16, V13.B16
+	VFMLA V28.S4, V8.S4, V12.S4
+	VFMLA V29.S4, V9.S4, V13.S4
+	VMOV V5.B16, V8.B16
+	VMOV V5.B16, V9.B16
+	VFMLA V28.S4, V12.S4, V8.S4
+	VFMLA V29.S4, V13.S4, V9.S4
+	VMOV V6.B16, V12.B16
+	VMOV V6.B16, V13.B16
+	VFMLA V28.S4, V8.S4, V12.S4
+	VFMLA V29.S4, V9.S4, V13.S4
+	VMOV V7.B16, V8.B16
+	VMOV V7.B16, V9.B16
+	VFMLA V28.S4, V12.S4, V8.S4
+	VFMLA V29.S4, V13.S4, V9.S4
+	VMOV V7.B16, V28.B16
+	VMOV V7.B16, V29.B16
+	VFMLA V10.S4, V8.S4, V28.S4
+	VFMLA V11.S4, V9.S4, V29.S4
+	WORD $0x6e3cfcfc // fdiv v28.4s, v7.4s, v28.4s
+	WORD $0x6e3dfcfd // fdiv v29.4s, v7.4s, v29.4s
+	WORD $0x6e2fdf5a // fmul v26.4s, v26.4s, v15.4s
+	WORD $0x6e2fdf7b // fmul v27.4s, v27.4s, v15.4s
+	VMOV V28.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	WORD $0x6ea0fb8a // fneg v10.4s, v28.4s
+	WORD $0x6ea0fbab // fneg v11.4s, v29.4s
+	VFMLA V28.S4, V10.S4, V8.S4
+	VFMLA V29.S4, V11.S4, V9.S4
+	VFMLA V26.S4, V8.S4, V28.S4
+	VFMLA V27.S4, V9.S4, V29.S4
+	FLDPQ 0(R6), (F8, F9)
+	WORD $0x6e28df9c // fmul v28.4s, v28.4s, v8.4s
+	WORD $0x6e29dfbd // fmul v29.4s, v29.4s, v9.4s
+	FLDPQ 0(R5), (F8, F9)
+	FSTPQ (F28, F29), 0(R4)
+	WORD $0x4eb0d508 // fsub v8.4s, v8.4s, v16.4s
+	WORD $0x4eb1d529 // fsub v9.4s, v9.4s, v17.4s
+	WORD $0x4e3cd6d6 // fadd v22.4s, v22.4s, v28.4s
+	WORD $0x4e3dd6f7 // fadd v23.4s, v23.4s, v29.4s
+	VFMLA V8.S4, V28.S4, V24.S4
+	VFMLA V9.S4, V29.S4, V25.S4
+	ADD $64, R4
+	ADD $64, R5
+	ADD $64, R6
+	SUBS $1, R14, R14
+	BNE main
+	ADD R9, R1
+	ADD R10, R2
+	ADD R11, R3
+	SUBS $1, R12, R12
+	BNE row
+	FSTPQ (F22, F23), 256(R13)
+	FSTPQ (F24, F25), 320(R13)
+	ADD $32, R13
+	ADD $32, R15
+	CMP $64, R15
+	BNE pass
+	RET
+
 // func tanhNEON(a *planeArgs)
 TEXT ·tanhNEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0
@@ -8329,6 +8573,122 @@ quotient:
 	WORD $0x6e39df7b // fmul v27.4s, v27.4s, v25.4s
 	WORD $0x6e3adf9c // fmul v28.4s, v28.4s, v26.4s
 	FSTPQ (F27, F28), 0(R4)
+	ADD $64, R4
+	ADD $64, R5
+	SUBS $1, R14, R14
+	BNE quotient
+	ADD $32, R1
+	ADD $32, R2
+	ADD $32, R13
+	SUBS $1, R15, R15
+	BNE half
+	RET
+
+// func softmaxBase2NEON(a *planeArgs)
+TEXT ·softmaxBase2NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD planeArgs_dst(R0), R1
+	MOVD planeArgs_x(R0), R2
+	MOVD planeArgs_v(R0), R13
+	MOVD $2, R15
+
+half:
+	MOVD $0xc2c80000, R26 // -100
+	VDUP R26, V0.S4
+	MOVD $0x4b40007f, R26 // 1.2583039e+07
+	VDUP R26, V1.S4
+	MOVD $0x3aaddd0a, R26 // 0.0013264727
+	VDUP R26, V2.S4
+	MOVD $0x3c1e7544, R26 // 0.009671513
+	VDUP R26, V3.S4
+	MOVD $0x3d635ba9, R26 // 0.055507336
+	VDUP R26, V4.S4
+	MOVD $0x3e75fcde, R26 // 0.24022242
+	VDUP R26, V5.S4
+	MOVD $0x3f317215, R26 // 0.693147
+	VDUP R26, V6.S4
+	MOVD $0x3f800000, R26 // 1
+	VDUP R26, V7.S4
+	FLDPQ 0(R13), (F14, F15)
+	MOVD $0xff800000, R26 // -Inf
+	VDUP R26, V16.S4
+	VDUP R26, V17.S4
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD planeArgs_cols(R0), R14
+
+maximum:
+	FLDPQ 0(R4), (F20, F21)
+	WORD $0x6eb4e60c // fcmgt v12.4s, v16.4s, v20.4s
+	WORD $0x6eb5e62d // fcmgt v13.4s, v17.4s, v21.4s
+	VBIF V12.B16, V20.B16, V16.B16
+	VBIF V13.B16, V21.B16, V17.B16
+	ADD $64, R4
+	ADD $64, R5
+	SUBS $1, R14, R14
+	BNE maximum
+	VEOR V18.B16, V18.B16, V18.B16
+	VEOR V19.B16, V19.B16, V19.B16
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD planeArgs_cols(R0), R14
+
+exponential:
+	FLDPQ 0(R4), (F20, F21)
+	WORD $0x4eb0d694 // fsub v20.4s, v20.4s, v16.4s
+	WORD $0x4eb1d6b5 // fsub v21.4s, v21.4s, v17.4s
+	WORD $0x6e2ede94 // fmul v20.4s, v20.4s, v14.4s
+	WORD $0x6e2fdeb5 // fmul v21.4s, v21.4s, v15.4s
+	WORD $0x4e20f694 // fmax v20.4s, v20.4s, v0.4s
+	WORD $0x4e20f6b5 // fmax v21.4s, v21.4s, v0.4s
+	WORD $0x4e21d68a // fadd v10.4s, v20.4s, v1.4s
+	WORD $0x4e21d6ab // fadd v11.4s, v21.4s, v1.4s
+	WORD $0x4ea1d548 // fsub v8.4s, v10.4s, v1.4s
+	WORD $0x4ea1d569 // fsub v9.4s, v11.4s, v1.4s
+	WORD $0x4ea8d694 // fsub v20.4s, v20.4s, v8.4s
+	WORD $0x4ea9d6b5 // fsub v21.4s, v21.4s, v9.4s
+	VSHL $23, V10.S4, V10.S4
+	VSHL $23, V11.S4, V11.S4
+	VMOV V3.B16, V8.B16
+	VMOV V3.B16, V9.B16
+	VFMLA V20.S4, V2.S4, V8.S4
+	VFMLA V21.S4, V2.S4, V9.S4
+	VMOV V4.B16, V12.B16
+	VMOV V4.B16, V13.B16
+	VFMLA V20.S4, V8.S4, V12.S4
+	VFMLA V21.S4, V9.S4, V13.S4
+	VMOV V5.B16, V8.B16
+	VMOV V5.B16, V9.B16
+	VFMLA V20.S4, V12.S4, V8.S4
+	VFMLA V21.S4, V13.S4, V9.S4
+	VMOV V6.B16, V12.B16
+	VMOV V6.B16, V13.B16
+	VFMLA V20.S4, V8.S4, V12.S4
+	VFMLA V21.S4, V9.S4, V13.S4
+	VMOV V7.B16, V8.B16
+	VMOV V7.B16, V9.B16
+	VFMLA V20.S4, V12.S4, V8.S4
+	VFMLA V21.S4, V13.S4, V9.S4
+	WORD $0x6e2add14 // fmul v20.4s, v8.4s, v10.4s
+	WORD $0x6e2bdd35 // fmul v21.4s, v9.4s, v11.4s
+	WORD $0x4e34d652 // fadd v18.4s, v18.4s, v20.4s
+	WORD $0x4e35d673 // fadd v19.4s, v19.4s, v21.4s
+	FSTPQ (F20, F21), 0(R4)
+	ADD $64, R4
+	ADD $64, R5
+	SUBS $1, R14, R14
+	BNE exponential
+	WORD $0x6e32fcf2 // fdiv v18.4s, v7.4s, v18.4s
+	WORD $0x6e33fcf3 // fdiv v19.4s, v7.4s, v19.4s
+	MOVD R1, R4
+	MOVD R2, R5
+	MOVD planeArgs_cols(R0), R14
+
+quotient:
+	FLDPQ 0(R4), (F20, F21)
+	WORD $0x6e32de94 // fmul v20.4s, v20.4s, v18.4s
+	WORD $0x6e33deb5 // fmul v21.4s, v21.4s, v19.4s
+	FSTPQ (F20, F21), 0(R4)
 	ADD $64, R4
 	ADD $64, R5
 	SUBS $1, R14, R14
@@ -12426,6 +12786,8520 @@ pair:
 	BNE pair
 	RET
 
+// func transformInputNEON(a *transformArgs)
+TEXT ·transformInputNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transformArgs_plane(R0), R1
+	MOVD transformArgs_positions(R0), R2
+	MOVD transformArgs_addend(R0), R3
+	MOVD transformArgs_n(R0), R4
+	MOVD transformArgs_positionRow(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R14
+	ADD R9, R14, R15
+
+tile:
+	MOVD R1, R5
+	MOVD R3, R7
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_rows(R0), R8
+	MOVD transformArgs_across(R0), R16
+	CMP $1, R16
+	BEQ across1
+	CMP $2, R16
+	BEQ across2
+	CMP $3, R16
+	BEQ across3
+	CMP $4, R16
+	BEQ across4
+
+across0:
+	MOVD $0x40a80000, R26 // 5.25
+	VDUP R26, V31.S4
+	MOVD $0x40880000, R26 // 4.25
+	VDUP R26, V30.S4
+	MOVD $0x3fa00000, R26 // 1.25
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V27.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V26.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V25.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V24.S4
+
+rows0:
+	FMOVQ 384(R5), F0
+	FMOVQ 128(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 256(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 0(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 64(R5), F4
+	FMOVQ 192(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 320(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 64(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 128(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 192(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	FMOVQ F2, 320(R6)
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 384(R6)
+	FMOVQ 448(R5), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	FMOVQ F0, 448(R6)
+	FMOVQ 400(R5), F0
+	FMOVQ 144(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 272(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 16(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 16(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 80(R5), F4
+	FMOVQ 208(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 336(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 80(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 144(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 208(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	FMOVQ F2, 336(R6)
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 400(R6)
+	FMOVQ 464(R5), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	FMOVQ F0, 464(R6)
+	FMOVQ 416(R5), F0
+	FMOVQ 160(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 288(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 32(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 32(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 96(R5), F4
+	FMOVQ 224(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 352(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 96(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 160(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 224(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	FMOVQ F2, 352(R6)
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 416(R6)
+	FMOVQ 480(R5), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	FMOVQ F0, 480(R6)
+	FMOVQ 432(R5), F0
+	FMOVQ 176(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 304(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 48(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 48(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 112(R5), F4
+	FMOVQ 240(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 368(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 112(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 176(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 240(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	FMOVQ F2, 368(R6)
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 432(R6)
+	FMOVQ 496(R5), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	FMOVQ F0, 496(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows0
+	B rowsDone
+
+across1:
+	MOVD $0x40a80000, R26 // 5.25
+	VDUP R26, V31.S4
+	MOVD $0x40880000, R26 // 4.25
+	VDUP R26, V30.S4
+	MOVD $0x3fa00000, R26 // 1.25
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V27.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V26.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V25.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V24.S4
+
+rows1:
+	FMOVQ 384(R5), F0
+	FMOVQ 128(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 256(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 0(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 64(R5), F4
+	FMOVQ 192(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 320(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 64(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 128(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 192(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	FMOVQ F1, 320(R6)
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	FMOVQ F0, 384(R6)
+	FMOVQ 400(R5), F0
+	FMOVQ 144(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 272(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 16(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 16(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 80(R5), F4
+	FMOVQ 208(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 336(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 80(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 144(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 208(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	FMOVQ F1, 336(R6)
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	FMOVQ F0, 400(R6)
+	FMOVQ 416(R5), F0
+	FMOVQ 160(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 288(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 32(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 32(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 96(R5), F4
+	FMOVQ 224(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 352(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 96(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 160(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 224(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	FMOVQ F1, 352(R6)
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	FMOVQ F0, 416(R6)
+	FMOVQ 432(R5), F0
+	FMOVQ 176(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 304(R5), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 48(R5), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 48(R6)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 112(R5), F4
+	FMOVQ 240(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 368(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 112(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 176(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	FMOVQ F8, 240(R6)
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	FMOVQ F1, 368(R6)
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	FMOVQ F0, 432(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows1
+	B rowsDone
+
+across2:
+	MOVD $0x40880000, R26 // 4.25
+	VDUP R26, V31.S4
+	MOVD $0x3fa00000, R26 // 1.25
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V28.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V27.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V26.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V25.S4
+
+rows2:
+	FMOVQ 64(R5), F0
+	FMOVQ 192(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 320(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 0(R5), F4
+	FMOVQ 128(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 256(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 0(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 64(R6)
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	FMOVQ F8, 128(R6)
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	FMOVQ F0, 256(R6)
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	FMOVQ F3, 320(R6)
+	FMOVQ 80(R5), F0
+	FMOVQ 208(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 336(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 16(R5), F4
+	FMOVQ 144(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 272(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 16(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 80(R6)
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	FMOVQ F8, 144(R6)
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	FMOVQ F0, 272(R6)
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	FMOVQ F3, 336(R6)
+	FMOVQ 96(R5), F0
+	FMOVQ 224(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 352(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 32(R5), F4
+	FMOVQ 160(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 288(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 32(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 96(R6)
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	FMOVQ F8, 160(R6)
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	FMOVQ F0, 288(R6)
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	FMOVQ F3, 352(R6)
+	FMOVQ 112(R5), F0
+	FMOVQ 240(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 368(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 48(R5), F4
+	FMOVQ 176(R5), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 304(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 48(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 112(R6)
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	FMOVQ F8, 176(R6)
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	FMOVQ F0, 304(R6)
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	FMOVQ F3, 368(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows2
+	B rowsDone
+
+across3:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+
+rows3:
+	FMOVQ 256(R5), F0
+	FMOVQ 128(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 0(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 192(R5), F3
+	FMOVQ 64(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	FMOVQ F2, 192(R6)
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	FMOVQ F0, 256(R6)
+	FMOVQ 320(R5), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	FMOVQ F0, 320(R6)
+	FMOVQ 272(R5), F0
+	FMOVQ 144(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 16(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 16(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 208(R5), F3
+	FMOVQ 80(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	FMOVQ F2, 208(R6)
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	FMOVQ F0, 272(R6)
+	FMOVQ 336(R5), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	FMOVQ F0, 336(R6)
+	FMOVQ 288(R5), F0
+	FMOVQ 160(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 32(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 32(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 224(R5), F3
+	FMOVQ 96(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	FMOVQ F2, 224(R6)
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	FMOVQ F0, 288(R6)
+	FMOVQ 352(R5), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	FMOVQ F0, 352(R6)
+	FMOVQ 304(R5), F0
+	FMOVQ 176(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 48(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 48(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 240(R5), F3
+	FMOVQ 112(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	FMOVQ F2, 240(R6)
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	FMOVQ F0, 304(R6)
+	FMOVQ 368(R5), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	FMOVQ F0, 368(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows3
+	B rowsDone
+
+across4:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V29.S4
+
+rows4:
+	FMOVQ 256(R5), F0
+	FMOVQ 128(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 0(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 192(R5), F3
+	FMOVQ 64(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 256(R6)
+	FMOVQ 272(R5), F0
+	FMOVQ 144(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 16(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 16(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 208(R5), F3
+	FMOVQ 80(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 272(R6)
+	FMOVQ 288(R5), F0
+	FMOVQ 160(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 32(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 32(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 224(R5), F3
+	FMOVQ 96(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 288(R6)
+	FMOVQ 304(R5), F0
+	FMOVQ 176(R5), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 48(R5), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 48(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 240(R5), F3
+	FMOVQ 112(R5), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 304(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows4
+	B rowsDone
+
+rowsDone:
+	MOVD R2, R5
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_columns(R0), R8
+	MOVD transformArgs_down(R0), R16
+	CMP $1, R16
+	BEQ down1
+	CMP $2, R16
+	BEQ down2
+	CMP $3, R16
+	BEQ down3
+	CMP $4, R16
+	BEQ down4
+
+down0:
+	MOVD $0x40a80000, R26 // 5.25
+	VDUP R26, V31.S4
+	MOVD $0x40880000, R26 // 4.25
+	VDUP R26, V30.S4
+	MOVD $0x3fa00000, R26 // 1.25
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V27.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V26.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V25.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V24.S4
+
+columns0:
+	ADD $0, R5, R17
+	FMOVQ 3072(R6), F0
+	FMOVQ 1024(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2048(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 0(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 512(R6), F4
+	FMOVQ 1536(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2560(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	FMOVQ 3584(R6), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x3caf6a20 // str q0, [x17, x15]
+	ADD $16, R5, R17
+	FMOVQ 3088(R6), F0
+	FMOVQ 1040(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2064(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 16(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 528(R6), F4
+	FMOVQ 1552(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2576(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	FMOVQ 3600(R6), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x3caf6a20 // str q0, [x17, x15]
+	ADD $32, R5, R17
+	FMOVQ 3104(R6), F0
+	FMOVQ 1056(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2080(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 32(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 544(R6), F4
+	FMOVQ 1568(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2592(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	FMOVQ 3616(R6), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x3caf6a20 // str q0, [x17, x15]
+	ADD $48, R5, R17
+	FMOVQ 3120(R6), F0
+	FMOVQ 1072(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2096(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 48(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 560(R6), F4
+	FMOVQ 1584(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2608(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	VMOV V7.B16, V1.B16
+	WORD $0x4f9a50c1 // fmls v1.4s, v6.4s, v26.s[0]
+	WORD $0x4f991081 // fmla v1.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V2.B16
+	WORD $0x4f981022 // fmla v2.4s, v1.4s, v24.s[0]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	FMOVQ 3632(R6), F0
+	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
+	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
+	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
+	WORD $0x3caf6a20 // str q0, [x17, x15]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns0
+	B columnsDone
+
+down1:
+	MOVD $0x40a80000, R26 // 5.25
+	VDUP R26, V31.S4
+	MOVD $0x40880000, R26 // 4.25
+	VDUP R26, V30.S4
+	MOVD $0x3fa00000, R26 // 1.25
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V27.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V26.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V25.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V24.S4
+
+columns1:
+	ADD $0, R5, R17
+	FMOVQ 3072(R6), F0
+	FMOVQ 1024(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2048(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 0(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 512(R6), F4
+	FMOVQ 1536(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2560(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $16, R5, R17
+	FMOVQ 3088(R6), F0
+	FMOVQ 1040(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2064(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 16(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 528(R6), F4
+	FMOVQ 1552(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2576(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $32, R5, R17
+	FMOVQ 3104(R6), F0
+	FMOVQ 1056(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2080(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 32(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 544(R6), F4
+	FMOVQ 1568(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2592(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $48, R5, R17
+	FMOVQ 3120(R6), F0
+	FMOVQ 1072(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2096(R6), F3
+	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
+	FMOVQ 48(R6), F4
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 0(R17)
+	VMOV V2.B16, V1.B16
+	WORD $0x4f9e5061 // fmls v1.4s, v3.4s, v30.s[0]
+	WORD $0x4e20d421 // fadd v1.4s, v1.4s, v0.4s
+	FMOVQ 560(R6), F4
+	FMOVQ 1584(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	FMOVQ 2608(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5061 // fmls v1.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c1041 // fmla v1.4s, v2.4s, v28.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9d50c5 // fmls v5.4s, v6.4s, v29.s[0]
+	WORD $0x4f9c1085 // fmla v5.4s, v4.4s, v28.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9b10a8 // fmla v8.4s, v5.4s, v27.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9b50a1 // fmls v1.4s, v5.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9a5060 // fmls v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f991040 // fmla v0.4s, v2.4s, v25.s[0]
+	WORD $0x4f9a50c7 // fmls v7.4s, v6.4s, v26.s[0]
+	WORD $0x4f991087 // fmla v7.4s, v4.4s, v25.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9810e1 // fmla v1.4s, v7.4s, v24.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns1
+	B columnsDone
+
+down2:
+	MOVD $0x40880000, R26 // 4.25
+	VDUP R26, V31.S4
+	MOVD $0x3fa00000, R26 // 1.25
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V28.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V27.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V26.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V25.S4
+
+columns2:
+	ADD $0, R5, R17
+	FMOVQ 512(R6), F0
+	FMOVQ 1536(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2560(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 0(R6), F4
+	FMOVQ 1024(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 2048(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 0(R17)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	WORD $0x3caa6a28 // str q8, [x17, x10]
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	WORD $0x3cad6a23 // str q3, [x17, x13]
+	ADD $16, R5, R17
+	FMOVQ 528(R6), F0
+	FMOVQ 1552(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2576(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 16(R6), F4
+	FMOVQ 1040(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 2064(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 0(R17)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	WORD $0x3caa6a28 // str q8, [x17, x10]
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	WORD $0x3cad6a23 // str q3, [x17, x13]
+	ADD $32, R5, R17
+	FMOVQ 544(R6), F0
+	FMOVQ 1568(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2592(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 32(R6), F4
+	FMOVQ 1056(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 2080(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 0(R17)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	WORD $0x3caa6a28 // str q8, [x17, x10]
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	WORD $0x3cad6a23 // str q3, [x17, x13]
+	ADD $48, R5, R17
+	FMOVQ 560(R6), F0
+	FMOVQ 1584(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 2608(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 48(R6), F4
+	FMOVQ 1072(R6), F6
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
+	FMOVQ 2096(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 0(R17)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	VMOV V3.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	WORD $0x4f9d1001 // fmla v1.4s, v0.4s, v29.s[0]
+	VMOV V7.B16, V5.B16
+	WORD $0x4f9e50c5 // fmls v5.4s, v6.4s, v30.s[0]
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9c10a8 // fmla v8.4s, v5.4s, v28.s[0]
+	WORD $0x3caa6a28 // str q8, [x17, x10]
+	WORD $0x4f9c50a1 // fmls v1.4s, v5.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9b5043 // fmls v3.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1003 // fmla v3.4s, v0.4s, v26.s[0]
+	WORD $0x4f9b50c7 // fmls v7.4s, v6.4s, v27.s[0]
+	WORD $0x4f9a1087 // fmla v7.4s, v4.4s, v26.s[0]
+	VMOV V3.B16, V0.B16
+	WORD $0x4f9910e0 // fmla v0.4s, v7.4s, v25.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x4f9950e3 // fmls v3.4s, v7.4s, v25.s[0]
+	WORD $0x3cad6a23 // str q3, [x17, x13]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns2
+	B columnsDone
+
+down3:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+
+columns3:
+	ADD $0, R5, R17
+	FMOVQ 2048(R6), F0
+	FMOVQ 1024(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 0(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1536(R6), F3
+	FMOVQ 512(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	WORD $0x3cab6a22 // str q2, [x17, x11]
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	FMOVQ 2560(R6), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $16, R5, R17
+	FMOVQ 2064(R6), F0
+	FMOVQ 1040(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 16(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1552(R6), F3
+	FMOVQ 528(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	WORD $0x3cab6a22 // str q2, [x17, x11]
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	FMOVQ 2576(R6), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $32, R5, R17
+	FMOVQ 2080(R6), F0
+	FMOVQ 1056(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 32(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1568(R6), F3
+	FMOVQ 544(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	WORD $0x3cab6a22 // str q2, [x17, x11]
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	FMOVQ 2592(R6), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $48, R5, R17
+	FMOVQ 2096(R6), F0
+	FMOVQ 1072(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 48(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1584(R6), F3
+	FMOVQ 560(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d461 // fsub v1.4s, v3.4s, v5.4s
+	VMOV V0.B16, V2.B16
+	WORD $0x4f9d1022 // fmla v2.4s, v1.4s, v29.s[0]
+	WORD $0x3cab6a22 // str q2, [x17, x11]
+	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	FMOVQ 2608(R6), F0
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns3
+	B columnsDone
+
+down4:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+	MOVD $0x40a00000, R26 // 5
+	VDUP R26, V29.S4
+
+columns4:
+	ADD $0, R5, R17
+	FMOVQ 2048(R6), F0
+	FMOVQ 1024(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 0(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1536(R6), F3
+	FMOVQ 512(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $16, R5, R17
+	FMOVQ 2064(R6), F0
+	FMOVQ 1040(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 16(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1552(R6), F3
+	FMOVQ 528(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $32, R5, R17
+	FMOVQ 2080(R6), F0
+	FMOVQ 1056(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 32(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1568(R6), F3
+	FMOVQ 544(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $48, R5, R17
+	FMOVQ 2096(R6), F0
+	FMOVQ 1072(R6), F2
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
+	FMOVQ 48(R6), F3
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 0(R17)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
+	FMOVQ 1584(R6), F3
+	FMOVQ 560(R6), F5
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f50a4 // fmls v4.4s, v5.4s, v31.s[0]
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x4ea5d463 // fsub v3.4s, v3.4s, v5.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns4
+	B columnsDone
+
+columnsDone:
+	MOVD transformArgs_planeStep(R0), R16
+	ADD R16, R1
+	MOVD transformArgs_positionStep(R0), R16
+	ADD R16, R2
+	MOVD transformArgs_addendStep(R0), R16
+	ADD R16, R3
+	SUBS $1, R4, R4
+	BNE tile
+	RET
+
+// func transformOutputGradientNEON(a *transformArgs)
+TEXT ·transformOutputGradientNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transformArgs_plane(R0), R1
+	MOVD transformArgs_positions(R0), R2
+	MOVD transformArgs_addend(R0), R3
+	MOVD transformArgs_n(R0), R4
+	MOVD transformArgs_positionRow(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R14
+	ADD R9, R14, R15
+
+tile:
+	MOVD R1, R5
+	MOVD R3, R7
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_rows(R0), R8
+	MOVD transformArgs_across(R0), R16
+	CMP $1, R16
+	BEQ across1
+	CMP $2, R16
+	BEQ across2
+	CMP $3, R16
+	BEQ across3
+	CMP $4, R16
+	BEQ across4
+
+across0:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V27.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V26.S4
+
+rows0:
+	FMOVQ 0(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R6)
+	FMOVQ 128(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 256(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 64(R5), F4
+	FMOVQ 192(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 320(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 64(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 128(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	FMOVQ F8, 192(R6)
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	FMOVQ F1, 320(R6)
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 384(R6)
+	FMOVQ F7, 448(R6)
+	FMOVQ 16(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 16(R6)
+	FMOVQ 144(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 272(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 80(R5), F4
+	FMOVQ 208(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 336(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 80(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 144(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	FMOVQ F8, 208(R6)
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	FMOVQ F1, 336(R6)
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 400(R6)
+	FMOVQ F7, 464(R6)
+	FMOVQ 32(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 32(R6)
+	FMOVQ 160(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 288(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 96(R5), F4
+	FMOVQ 224(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 352(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 96(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 160(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	FMOVQ F8, 224(R6)
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	FMOVQ F1, 352(R6)
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 416(R6)
+	FMOVQ F7, 480(R6)
+	FMOVQ 48(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 48(R6)
+	FMOVQ 176(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 304(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 112(R5), F4
+	FMOVQ 240(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 368(R5), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	FMOVQ F8, 112(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 176(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	FMOVQ F8, 240(R6)
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	FMOVQ F1, 368(R6)
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 432(R6)
+	FMOVQ F7, 496(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows0
+	B rowsDone
+
+across1:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V28.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V27.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V26.S4
+
+rows1:
+	FMOVQ 0(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R6)
+	FMOVQ 128(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 256(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 64(R5), F4
+	FMOVQ 192(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	FMOVQ F7, 64(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 128(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	FMOVQ F7, 192(R6)
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	FMOVQ F1, 320(R6)
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	FMOVQ F0, 384(R6)
+	FMOVQ 16(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 16(R6)
+	FMOVQ 144(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 272(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 80(R5), F4
+	FMOVQ 208(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	FMOVQ F7, 80(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 144(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	FMOVQ F7, 208(R6)
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	FMOVQ F1, 336(R6)
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	FMOVQ F0, 400(R6)
+	FMOVQ 32(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 32(R6)
+	FMOVQ 160(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 288(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 96(R5), F4
+	FMOVQ 224(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	FMOVQ F7, 96(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 160(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	FMOVQ F7, 224(R6)
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	FMOVQ F1, 352(R6)
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	FMOVQ F0, 416(R6)
+	FMOVQ 48(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 48(R6)
+	FMOVQ 176(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 304(R5), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 112(R5), F4
+	FMOVQ 240(R5), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	FMOVQ F7, 112(R6)
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	FMOVQ F1, 176(R6)
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	FMOVQ F7, 240(R6)
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	FMOVQ F1, 368(R6)
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	FMOVQ F0, 432(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows1
+	B rowsDone
+
+across2:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V28.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V27.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V26.S4
+
+rows2:
+	FMOVQ 64(R5), F0
+	FMOVQ 192(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 0(R5), F3
+	FMOVQ 128(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 0(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 64(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 128(R6)
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 320(R6)
+	FMOVQ 80(R5), F0
+	FMOVQ 208(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 16(R5), F3
+	FMOVQ 144(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 16(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 80(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 144(R6)
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 336(R6)
+	FMOVQ 96(R5), F0
+	FMOVQ 224(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 32(R5), F3
+	FMOVQ 160(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 32(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 96(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 160(R6)
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 352(R6)
+	FMOVQ 112(R5), F0
+	FMOVQ 240(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 48(R5), F3
+	FMOVQ 176(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 48(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 112(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 176(R6)
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 368(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows2
+	B rowsDone
+
+across3:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+
+rows3:
+	FMOVQ 0(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R6)
+	FMOVQ 128(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 64(R5), F3
+	FMOVQ 192(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 256(R6)
+	FMOVQ F5, 320(R6)
+	FMOVQ 16(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 16(R6)
+	FMOVQ 144(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 80(R5), F3
+	FMOVQ 208(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 272(R6)
+	FMOVQ F5, 336(R6)
+	FMOVQ 32(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 32(R6)
+	FMOVQ 160(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 96(R5), F3
+	FMOVQ 224(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 288(R6)
+	FMOVQ F5, 352(R6)
+	FMOVQ 48(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 48(R6)
+	FMOVQ 176(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 112(R5), F3
+	FMOVQ 240(R5), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	FMOVQ F0, 304(R6)
+	FMOVQ F5, 368(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows3
+	B rowsDone
+
+across4:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+
+rows4:
+	FMOVQ 0(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R6)
+	FMOVQ 128(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 64(R5), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	FMOVQ F0, 256(R6)
+	FMOVQ 16(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 16(R6)
+	FMOVQ 144(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 80(R5), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	FMOVQ F0, 272(R6)
+	FMOVQ 32(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 32(R6)
+	FMOVQ 160(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 96(R5), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	FMOVQ F0, 288(R6)
+	FMOVQ 48(R5), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 48(R6)
+	FMOVQ 176(R5), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 112(R5), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	FMOVQ F0, 304(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows4
+	B rowsDone
+
+rowsDone:
+	MOVD R2, R5
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_columns(R0), R8
+	MOVD transformArgs_down(R0), R16
+	CMP $1, R16
+	BEQ down1
+	CMP $2, R16
+	BEQ down2
+	CMP $3, R16
+	BEQ down3
+	CMP $4, R16
+	BEQ down4
+
+down0:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V27.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V26.S4
+
+columns0:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1024(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2048(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 512(R6), F4
+	FMOVQ 1536(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 2560(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a27 // str q7, [x17, x15]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1040(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2064(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 528(R6), F4
+	FMOVQ 1552(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 2576(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a27 // str q7, [x17, x15]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1056(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2080(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 544(R6), F4
+	FMOVQ 1568(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 2592(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a27 // str q7, [x17, x15]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1072(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2096(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 560(R6), F4
+	FMOVQ 1584(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	FMOVQ 2608(R6), F7
+	WORD $0x4e27d4a5 // fadd v5.4s, v5.4s, v7.4s
+	WORD $0x4e25d428 // fadd v8.4s, v1.4s, v5.4s
+	WORD $0x3ca96a28 // str q8, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	WORD $0x4f9e10e5 // fmla v5.4s, v7.4s, v30.s[0]
+	VMOV V1.B16, V8.B16
+	WORD $0x4f9d10a8 // fmla v8.4s, v5.4s, v29.s[0]
+	WORD $0x3cab6a28 // str q8, [x17, x11]
+	WORD $0x4f9d50a1 // fmls v1.4s, v5.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1060 // fmla v0.4s, v3.4s, v27.s[0]
+	WORD $0x4f9c10c4 // fmla v4.4s, v6.4s, v28.s[0]
+	WORD $0x4f9b10e4 // fmla v4.4s, v7.4s, v27.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9a1081 // fmla v1.4s, v4.4s, v26.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9a5080 // fmls v0.4s, v4.4s, v26.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a27 // str q7, [x17, x15]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns0
+	B columnsDone
+
+down1:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V28.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V27.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V26.S4
+
+columns1:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1024(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2048(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 512(R6), F4
+	FMOVQ 1536(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	WORD $0x3ca96a27 // str q7, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	WORD $0x3cab6a27 // str q7, [x17, x11]
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1040(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2064(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 528(R6), F4
+	FMOVQ 1552(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	WORD $0x3ca96a27 // str q7, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	WORD $0x3cab6a27 // str q7, [x17, x11]
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1056(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2080(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 544(R6), F4
+	FMOVQ 1568(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	WORD $0x3ca96a27 // str q7, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	WORD $0x3cab6a27 // str q7, [x17, x11]
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1072(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 2096(R6), F3
+	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
+	FMOVQ 560(R6), F4
+	FMOVQ 1584(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4e25d427 // fadd v7.4s, v1.4s, v5.4s
+	WORD $0x3ca96a27 // str q7, [x17, x9]
+	WORD $0x4ea5d421 // fsub v1.4s, v1.4s, v5.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	VMOV V4.B16, V5.B16
+	WORD $0x4f9f10c5 // fmla v5.4s, v6.4s, v31.s[0]
+	VMOV V1.B16, V7.B16
+	WORD $0x4f9e10a7 // fmla v7.4s, v5.4s, v30.s[0]
+	WORD $0x3cab6a27 // str q7, [x17, x11]
+	WORD $0x4f9e50a1 // fmls v1.4s, v5.4s, v30.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9d10c4 // fmla v4.4s, v6.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1081 // fmla v1.4s, v4.4s, v28.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9c5080 // fmls v0.4s, v4.4s, v28.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns1
+	B columnsDone
+
+down2:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V28.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V27.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V26.S4
+
+columns2:
+	ADD $0, R5, R17
+	FMOVQ 512(R6), F0
+	FMOVQ 1536(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 0(R6), F3
+	FMOVQ 1024(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	WORD $0x3caa6a26 // str q6, [x17, x10]
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $16, R5, R17
+	FMOVQ 528(R6), F0
+	FMOVQ 1552(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 16(R6), F3
+	FMOVQ 1040(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	WORD $0x3caa6a26 // str q6, [x17, x10]
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $32, R5, R17
+	FMOVQ 544(R6), F0
+	FMOVQ 1568(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 32(R6), F3
+	FMOVQ 1056(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	WORD $0x3caa6a26 // str q6, [x17, x10]
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $48, R5, R17
+	FMOVQ 560(R6), F0
+	FMOVQ 1584(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 48(R6), F3
+	FMOVQ 1072(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	FMOVQ F6, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	WORD $0x4f9b1041 // fmla v1.4s, v2.4s, v27.s[0]
+	VMOV V3.B16, V4.B16
+	WORD $0x4f9f10a4 // fmla v4.4s, v5.4s, v31.s[0]
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	WORD $0x3caa6a26 // str q6, [x17, x10]
+	WORD $0x4f9e5081 // fmls v1.4s, v4.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9a1040 // fmla v0.4s, v2.4s, v26.s[0]
+	WORD $0x4f9d10a3 // fmla v3.4s, v5.4s, v29.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns2
+	B columnsDone
+
+down3:
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V31.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V30.S4
+
+columns3:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1024(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 512(R6), F3
+	FMOVQ 1536(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a25 // str q5, [x17, x13]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1040(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 528(R6), F3
+	FMOVQ 1552(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a25 // str q5, [x17, x13]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1056(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 544(R6), F3
+	FMOVQ 1568(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a25 // str q5, [x17, x13]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1072(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 560(R6), F3
+	FMOVQ 1584(R6), F5
+	WORD $0x4e25d464 // fadd v4.4s, v3.4s, v5.4s
+	WORD $0x4e24d426 // fadd v6.4s, v1.4s, v4.4s
+	WORD $0x3ca96a26 // str q6, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	WORD $0x4f9f10a3 // fmla v3.4s, v5.4s, v31.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a25 // str q5, [x17, x13]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns3
+	B columnsDone
+
+down4:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+
+columns4:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1024(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 512(R6), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1040(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 528(R6), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1056(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 544(R6), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	VMOV V0.B16, V1.B16
+	FMOVQ F1, 0(R17)
+	FMOVQ 1072(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	FMOVQ 560(R6), F3
+	VMOV V3.B16, V4.B16
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9f5060 // fmls v0.4s, v3.4s, v31.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns4
+	B columnsDone
+
+columnsDone:
+	MOVD transformArgs_planeStep(R0), R16
+	ADD R16, R1
+	MOVD transformArgs_positionStep(R0), R16
+	ADD R16, R2
+	MOVD transformArgs_addendStep(R0), R16
+	ADD R16, R3
+	SUBS $1, R4, R4
+	BNE tile
+	RET
+
+// func transformWeightsNEON(a *transformArgs)
+TEXT ·transformWeightsNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transformArgs_plane(R0), R1
+	MOVD transformArgs_positions(R0), R2
+	MOVD transformArgs_addend(R0), R3
+	MOVD transformArgs_n(R0), R4
+	MOVD transformArgs_positionRow(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R14
+	ADD R9, R14, R15
+
+tile:
+	MOVD R1, R5
+	MOVD R3, R7
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_rows(R0), R8
+	MOVD transformArgs_across(R0), R16
+	CMP $1, R16
+	BEQ across1
+	CMP $2, R16
+	BEQ across2
+	CMP $3, R16
+	BEQ across3
+	CMP $4, R16
+	BEQ across4
+
+across0:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V27.S4
+	MOVD $0xbf800000, R26 // -1
+	VDUP R26, V26.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V25.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V24.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V23.S4
+
+rows0:
+	FMOVQ 0(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 128(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 64(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 192(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 320(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 384(R6)
+	FMOVQ F2, 448(R6)
+	FMOVQ 16(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 16(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 144(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 80(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 208(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 336(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 400(R6)
+	FMOVQ F2, 464(R6)
+	FMOVQ 32(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 32(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 160(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 96(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 224(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 352(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 416(R6)
+	FMOVQ F2, 480(R6)
+	FMOVQ 48(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 48(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 176(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 112(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 240(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 368(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 432(R6)
+	FMOVQ F2, 496(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows0
+	B rowsDone
+
+across1:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V27.S4
+	MOVD $0xbf800000, R26 // -1
+	VDUP R26, V26.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V25.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V24.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V23.S4
+
+rows1:
+	FMOVQ 0(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 128(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 64(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 192(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 320(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 384(R6)
+	FMOVQ 16(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 16(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 144(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 80(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 208(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 336(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 400(R6)
+	FMOVQ 32(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 32(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 160(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 96(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 224(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 352(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 416(R6)
+	FMOVQ 48(R5), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 48(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 176(R5), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 112(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 240(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 368(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 432(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows1
+	B rowsDone
+
+across2:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V27.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V26.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V25.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V24.S4
+
+rows2:
+	FMOVQ 0(R5), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 128(R5), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 64(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 0(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 64(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 128(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 256(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 320(R6)
+	FMOVQ 16(R5), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 144(R5), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 80(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 16(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 80(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 144(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 272(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 336(R6)
+	FMOVQ 32(R5), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 160(R5), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 96(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 32(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 96(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 160(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 288(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 352(R6)
+	FMOVQ 48(R5), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 176(R5), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 112(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 48(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 112(R6)
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	FMOVQ F5, 176(R6)
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 304(R6)
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	FMOVQ F0, 368(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows2
+	B rowsDone
+
+across3:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V30.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V29.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V28.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V27.S4
+
+rows3:
+	FMOVQ 0(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 128(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 64(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 256(R6)
+	FMOVQ F2, 320(R6)
+	FMOVQ 16(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 16(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 144(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 80(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 272(R6)
+	FMOVQ F2, 336(R6)
+	FMOVQ 32(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 32(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 160(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 96(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 288(R6)
+	FMOVQ F2, 352(R6)
+	FMOVQ 48(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 48(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 176(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 112(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 304(R6)
+	FMOVQ F2, 368(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows3
+	B rowsDone
+
+across4:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V30.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V29.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V28.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V27.S4
+
+rows4:
+	FMOVQ 0(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 128(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 64(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 64(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 128(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 192(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 256(R6)
+	FMOVQ 16(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 16(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 144(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 80(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 80(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 144(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 208(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 272(R6)
+	FMOVQ 32(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 32(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 160(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 96(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 96(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 160(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 224(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 288(R6)
+	FMOVQ 48(R5), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 48(R6)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 176(R5), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 112(R5), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 112(R6)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	FMOVQ F1, 176(R6)
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	FMOVQ F1, 240(R6)
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	FMOVQ F0, 304(R6)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows4
+	B rowsDone
+
+rowsDone:
+	MOVD R2, R5
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_columns(R0), R8
+	MOVD transformArgs_down(R0), R16
+	CMP $1, R16
+	BEQ down1
+	CMP $2, R16
+	BEQ down2
+	CMP $3, R16
+	BEQ down3
+	CMP $4, R16
+	BEQ down4
+
+down0:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V27.S4
+	MOVD $0xbf800000, R26 // -1
+	VDUP R26, V26.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V25.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V24.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V23.S4
+
+columns0:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1024(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 512(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a22 // str q2, [x17, x15]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1040(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 528(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a22 // str q2, [x17, x15]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1056(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 544(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a22 // str q2, [x17, x15]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1072(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 560(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	WORD $0x3caf6a22 // str q2, [x17, x15]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns0
+	B columnsDone
+
+down1:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V27.S4
+	MOVD $0xbf800000, R26 // -1
+	VDUP R26, V26.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V25.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V24.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V23.S4
+
+columns1:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1024(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 512(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1040(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 528(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1056(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 544(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	WORD $0x6e3adc01 // fmul v1.4s, v0.4s, v26.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1072(R6), F2
+	WORD $0x4f995041 // fmls v1.4s, v2.4s, v25.s[0]
+	FMOVQ 560(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f981041 // fmla v1.4s, v2.4s, v24.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a25 // str q5, [x17, x11]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a21 // str q1, [x17, x13]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cae6a20 // str q0, [x17, x14]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns1
+	B columnsDone
+
+down2:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V29.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V28.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V27.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V26.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V25.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V24.S4
+
+columns2:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1024(R6), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 512(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3caa6a25 // str q5, [x17, x10]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1040(R6), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 528(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3caa6a25 // str q5, [x17, x10]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1056(R6), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 544(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3caa6a25 // str q5, [x17, x10]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1072(R6), F2
+	WORD $0x4f9a5041 // fmls v1.4s, v2.4s, v26.s[0]
+	FMOVQ 560(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	FMOVQ F5, 0(R17)
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3ca96a21 // str q1, [x17, x9]
+	WORD $0x6e3edc01 // fmul v1.4s, v0.4s, v30.4s
+	WORD $0x4f991041 // fmla v1.4s, v2.4s, v25.s[0]
+	WORD $0x6e3edc64 // fmul v4.4s, v3.4s, v30.4s
+	VMOV V1.B16, V5.B16
+	WORD $0x4f9d1085 // fmla v5.4s, v4.4s, v29.s[0]
+	WORD $0x3caa6a25 // str q5, [x17, x10]
+	WORD $0x4f9d5081 // fmls v1.4s, v4.4s, v29.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x6e3cdc00 // fmul v0.4s, v0.4s, v28.4s
+	WORD $0x4f981040 // fmla v0.4s, v2.4s, v24.s[0]
+	WORD $0x6e3cdc63 // fmul v3.4s, v3.4s, v28.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	WORD $0x3cac6a21 // str q1, [x17, x12]
+	WORD $0x4f9b5060 // fmls v0.4s, v3.4s, v27.s[0]
+	WORD $0x3cad6a20 // str q0, [x17, x13]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns2
+	B columnsDone
+
+down3:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V30.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V29.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V28.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V27.S4
+
+columns3:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1024(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 512(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1040(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 528(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1056(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 544(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1072(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 560(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	WORD $0x3cad6a22 // str q2, [x17, x13]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns3
+	B columnsDone
+
+down4:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V30.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V29.S4
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V28.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V27.S4
+
+columns4:
+	ADD $0, R5, R17
+	FMOVQ 0(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1024(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 512(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $16, R5, R17
+	FMOVQ 16(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1040(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 528(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $32, R5, R17
+	FMOVQ 32(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1056(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 544(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	ADD $48, R5, R17
+	FMOVQ 48(R6), F0
+	WORD $0x6e3bdc01 // fmul v1.4s, v0.4s, v27.4s
+	FMOVQ F1, 0(R17)
+	WORD $0x6e3fdc01 // fmul v1.4s, v0.4s, v31.4s
+	FMOVQ 1072(R6), F2
+	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
+	FMOVQ 560(R6), F3
+	WORD $0x6e3fdc64 // fmul v4.4s, v3.4s, v31.4s
+	WORD $0x4e24d425 // fadd v5.4s, v1.4s, v4.4s
+	WORD $0x3ca96a25 // str q5, [x17, x9]
+	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
+	WORD $0x3caa6a21 // str q1, [x17, x10]
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x4f9e1040 // fmla v0.4s, v2.4s, v30.s[0]
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VMOV V0.B16, V1.B16
+	WORD $0x4f9c1061 // fmla v1.4s, v3.4s, v28.s[0]
+	WORD $0x3cab6a21 // str q1, [x17, x11]
+	WORD $0x4f9c5060 // fmls v0.4s, v3.4s, v28.s[0]
+	WORD $0x3cac6a20 // str q0, [x17, x12]
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns4
+	B columnsDone
+
+columnsDone:
+	MOVD transformArgs_planeStep(R0), R16
+	ADD R16, R1
+	MOVD transformArgs_positionStep(R0), R16
+	ADD R16, R2
+	MOVD transformArgs_addendStep(R0), R16
+	ADD R16, R3
+	SUBS $1, R4, R4
+	BNE tile
+	RET
+
+// func transformOutputNEON(a *transformArgs)
+TEXT ·transformOutputNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transformArgs_plane(R0), R1
+	MOVD transformArgs_positions(R0), R2
+	MOVD transformArgs_addend(R0), R3
+	MOVD transformArgs_n(R0), R4
+	MOVD transformArgs_positionRow(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R14
+	ADD R9, R14, R15
+
+tile:
+	MOVD R2, R5
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_columns(R0), R8
+	MOVD transformArgs_down(R0), R16
+	CMP $1, R16
+	BEQ down1
+	CMP $2, R16
+	BEQ down2
+	CMP $3, R16
+	BEQ down3
+	CMP $4, R16
+	BEQ down4
+
+down0:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+	MOVD $0x42000000, R26 // 32
+	VDUP R26, V23.S4
+	MOVD $0x3d000000, R26 // 0.03125
+	VDUP R26, V22.S4
+
+columns0:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 512(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1024(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1536(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2048(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2560(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 528(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1040(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1552(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2064(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2576(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 544(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1056(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1568(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2080(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2592(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 560(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1072(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1584(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2096(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2608(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns0
+	B columnsDone
+
+down1:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+columns1:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 512(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1024(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1536(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2048(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 528(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1040(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1552(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2064(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 544(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1056(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1568(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2080(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 560(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1072(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1584(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2096(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns1
+	B columnsDone
+
+down2:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+columns2:
+	ADD $0, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 0(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 512(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1024(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1536(R6)
+	ADD $16, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 16(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 528(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1040(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1552(R6)
+	ADD $32, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 32(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 544(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1056(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1568(R6)
+	ADD $48, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 48(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 560(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1072(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1584(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns2
+	B columnsDone
+
+down3:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V29.S4
+
+columns3:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 0(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 512(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1024(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1536(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 16(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 528(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1040(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1552(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 32(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 544(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1056(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1568(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 48(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 560(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1072(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1584(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns3
+	B columnsDone
+
+down4:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+
+columns4:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 0(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1024(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 16(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1040(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 32(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1056(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 48(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns4
+	B columnsDone
+
+columnsDone:
+	MOVD R1, R5
+	MOVD R3, R7
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_rows(R0), R8
+	MOVD transformArgs_across(R0), R16
+	CMP $1, R16
+	BEQ across1
+	CMP $2, R16
+	BEQ across2
+	CMP $3, R16
+	BEQ across3
+	CMP $4, R16
+	BEQ across4
+
+across0:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+	MOVD $0x42000000, R26 // 32
+	VDUP R26, V23.S4
+	MOVD $0x3d000000, R26 // 0.03125
+	VDUP R26, V22.S4
+
+rows0:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 320(R6), F4
+	FMOVQ 384(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 64(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 128(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 192(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 256(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 448(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 320(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 336(R6), F4
+	FMOVQ 400(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 16(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 80(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 144(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 208(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 272(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 464(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 336(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 352(R6), F4
+	FMOVQ 416(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 32(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 96(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 160(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 224(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 288(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 480(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 352(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 368(R6), F4
+	FMOVQ 432(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 48(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 112(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 176(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 240(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 304(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 496(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 368(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows0
+	B rowsDone
+
+across1:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+rows1:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 320(R6), F4
+	FMOVQ 384(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 64(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 128(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 192(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 256(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 336(R6), F4
+	FMOVQ 400(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 16(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 80(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 144(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 208(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 272(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 352(R6), F4
+	FMOVQ 416(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 32(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 96(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 160(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 224(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 288(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 368(R6), F4
+	FMOVQ 432(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 48(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 112(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 176(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 240(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 304(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows1
+	B rowsDone
+
+across2:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+rows2:
+	FMOVQ 0(R6), F0
+	FMOVQ 64(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 128(R6), F2
+	FMOVQ 192(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 256(R6), F4
+	FMOVQ 320(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 0(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 64(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 128(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 192(R5)
+	FMOVQ 16(R6), F0
+	FMOVQ 80(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 144(R6), F2
+	FMOVQ 208(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 272(R6), F4
+	FMOVQ 336(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 16(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 80(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 144(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 208(R5)
+	FMOVQ 32(R6), F0
+	FMOVQ 96(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 160(R6), F2
+	FMOVQ 224(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 288(R6), F4
+	FMOVQ 352(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 32(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 96(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 160(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 224(R5)
+	FMOVQ 48(R6), F0
+	FMOVQ 112(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 176(R6), F2
+	FMOVQ 240(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 304(R6), F4
+	FMOVQ 368(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 48(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 112(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 176(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 240(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows2
+	B rowsDone
+
+across3:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V29.S4
+
+rows3:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 0(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 64(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 128(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 320(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 192(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 16(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 16(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 80(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 144(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 336(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 208(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 32(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 32(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 96(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 160(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 352(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 224(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 48(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 48(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 112(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 176(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 368(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 240(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows3
+	B rowsDone
+
+across4:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+
+rows4:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 0(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 64(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 128(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 16(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 16(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 80(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 144(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 32(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 32(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 96(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 160(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 48(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 48(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 112(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows4
+	B rowsDone
+
+rowsDone:
+	MOVD transformArgs_planeStep(R0), R16
+	ADD R16, R1
+	MOVD transformArgs_positionStep(R0), R16
+	ADD R16, R2
+	MOVD transformArgs_addendStep(R0), R16
+	ADD R16, R3
+	SUBS $1, R4, R4
+	BNE tile
+	RET
+
+// func transformOutputAddNEON(a *transformArgs)
+TEXT ·transformOutputAddNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transformArgs_plane(R0), R1
+	MOVD transformArgs_positions(R0), R2
+	MOVD transformArgs_addend(R0), R3
+	MOVD transformArgs_n(R0), R4
+	MOVD transformArgs_positionRow(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R14
+	ADD R9, R14, R15
+
+tile:
+	MOVD R2, R5
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_columns(R0), R8
+	MOVD transformArgs_down(R0), R16
+	CMP $1, R16
+	BEQ down1
+	CMP $2, R16
+	BEQ down2
+	CMP $3, R16
+	BEQ down3
+	CMP $4, R16
+	BEQ down4
+
+down0:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+	MOVD $0x42000000, R26 // 32
+	VDUP R26, V23.S4
+	MOVD $0x3d000000, R26 // 0.03125
+	VDUP R26, V22.S4
+
+columns0:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 512(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1024(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1536(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2048(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2560(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 528(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1040(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1552(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2064(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2576(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 544(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1056(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1568(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2080(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2592(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 560(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1072(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ F6, 1584(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2096(R6)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	WORD $0x3cef6a21 // ldr q1, [x17, x15]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 2608(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns0
+	B columnsDone
+
+down1:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+columns1:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 512(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1024(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1536(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2048(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 528(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1040(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1552(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2064(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 544(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1056(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1568(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2080(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R17), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R6)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 560(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 1072(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1584(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 2096(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns1
+	B columnsDone
+
+down2:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+columns2:
+	ADD $0, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 0(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 512(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1024(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1536(R6)
+	ADD $16, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 16(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 528(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1040(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1552(R6)
+	ADD $32, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 32(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 544(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1056(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1568(R6)
+	ADD $48, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ F6, 48(R6)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ F6, 560(R6)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ F0, 1072(R6)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ F1, 1584(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns2
+	B columnsDone
+
+down3:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V29.S4
+
+columns3:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 0(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 512(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1024(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1536(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 16(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 528(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1040(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1552(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 32(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 544(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1056(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1568(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 48(R6)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ F4, 560(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1072(R6)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	WORD $0x3ced6a21 // ldr q1, [x17, x13]
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ F0, 1584(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns3
+	B columnsDone
+
+down4:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+
+columns4:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 0(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1024(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 16(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1040(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 32(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1056(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R17), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ F4, 48(R6)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ F1, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns4
+	B columnsDone
+
+columnsDone:
+	MOVD R1, R5
+	MOVD R3, R7
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_rows(R0), R8
+	MOVD transformArgs_across(R0), R16
+	CMP $1, R16
+	BEQ across1
+	CMP $2, R16
+	BEQ across2
+	CMP $3, R16
+	BEQ across3
+	CMP $4, R16
+	BEQ across4
+
+across0:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+	MOVD $0x42000000, R26 // 32
+	VDUP R26, V23.S4
+	MOVD $0x3d000000, R26 // 0.03125
+	VDUP R26, V22.S4
+
+rows0:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 320(R6), F4
+	FMOVQ 384(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 0(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 0(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 64(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 64(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 128(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 128(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ 192(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 192(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 256(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 256(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 448(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 320(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 320(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 336(R6), F4
+	FMOVQ 400(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 16(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 16(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 16(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 80(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 80(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 144(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 144(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ 208(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 208(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 272(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 272(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 464(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 336(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 336(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 352(R6), F4
+	FMOVQ 416(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 32(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 32(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 32(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 96(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 96(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 160(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 160(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ 224(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 224(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 288(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 288(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 480(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 352(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 352(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 368(R6), F4
+	FMOVQ 432(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 48(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 48(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 48(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 112(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 112(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 176(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 176(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9b1046 // fmla v6.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1086 // fmla v6.4s, v4.4s, v26.s[0]
+	FMOVQ 240(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 240(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 304(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 304(R5)
+	WORD $0x4f971040 // fmla v0.4s, v2.4s, v23.s[0]
+	WORD $0x4f961080 // fmla v0.4s, v4.4s, v22.s[0]
+	FMOVQ 496(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 368(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 368(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows0
+	B rowsDone
+
+across1:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+rows1:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 320(R6), F4
+	FMOVQ 384(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 0(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 0(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 0(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 64(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 64(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 128(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 128(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 192(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 192(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 256(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 256(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 336(R6), F4
+	FMOVQ 400(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 16(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 16(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 16(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 80(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 80(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 144(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 144(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 208(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 208(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 272(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 272(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 352(R6), F4
+	FMOVQ 416(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 32(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 32(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 32(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 96(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 96(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 160(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 160(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 224(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 224(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 288(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 288(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 368(R6), F4
+	FMOVQ 432(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x4e23d426 // fadd v6.4s, v1.4s, v3.4s
+	WORD $0x4e25d4c6 // fadd v6.4s, v6.4s, v5.4s
+	FMOVQ 48(R6), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ 48(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 48(R5)
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 112(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 112(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 176(R7), F8
+	WORD $0x4e28d4c6 // fadd v6.4s, v6.4s, v8.4s
+	FMOVQ F6, 176(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 240(R7), F8
+	WORD $0x4e28d400 // fadd v0.4s, v0.4s, v8.4s
+	FMOVQ F0, 240(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 304(R7), F8
+	WORD $0x4e28d421 // fadd v1.4s, v1.4s, v8.4s
+	FMOVQ F1, 304(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows1
+	B rowsDone
+
+across2:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x3f000000, R26 // 0.5
+	VDUP R26, V30.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V27.S4
+	MOVD $0x3e000000, R26 // 0.125
+	VDUP R26, V26.S4
+	MOVD $0x41800000, R26 // 16
+	VDUP R26, V25.S4
+	MOVD $0x3d800000, R26 // 0.0625
+	VDUP R26, V24.S4
+
+rows2:
+	FMOVQ 0(R6), F0
+	FMOVQ 64(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 128(R6), F2
+	FMOVQ 192(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 256(R6), F4
+	FMOVQ 320(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 0(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 64(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 64(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 128(R7), F7
+	WORD $0x4e27d400 // fadd v0.4s, v0.4s, v7.4s
+	FMOVQ F0, 128(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 192(R7), F7
+	WORD $0x4e27d421 // fadd v1.4s, v1.4s, v7.4s
+	FMOVQ F1, 192(R5)
+	FMOVQ 16(R6), F0
+	FMOVQ 80(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 144(R6), F2
+	FMOVQ 208(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 272(R6), F4
+	FMOVQ 336(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 16(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 80(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 80(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 144(R7), F7
+	WORD $0x4e27d400 // fadd v0.4s, v0.4s, v7.4s
+	FMOVQ F0, 144(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 208(R7), F7
+	WORD $0x4e27d421 // fadd v1.4s, v1.4s, v7.4s
+	FMOVQ F1, 208(R5)
+	FMOVQ 32(R6), F0
+	FMOVQ 96(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 160(R6), F2
+	FMOVQ 224(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 288(R6), F4
+	FMOVQ 352(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 32(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 96(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 96(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 160(R7), F7
+	WORD $0x4e27d400 // fadd v0.4s, v0.4s, v7.4s
+	FMOVQ F0, 160(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 224(R7), F7
+	WORD $0x4e27d421 // fadd v1.4s, v1.4s, v7.4s
+	FMOVQ F1, 224(R5)
+	FMOVQ 48(R6), F0
+	FMOVQ 112(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 176(R6), F2
+	FMOVQ 240(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 304(R6), F4
+	FMOVQ 368(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	VMOV V0.B16, V6.B16
+	WORD $0x4f9f1046 // fmla v6.4s, v2.4s, v31.s[0]
+	WORD $0x4f9e1086 // fmla v6.4s, v4.4s, v30.s[0]
+	FMOVQ 48(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R5)
+	VMOV V1.B16, V6.B16
+	WORD $0x4f9d1066 // fmla v6.4s, v3.4s, v29.s[0]
+	WORD $0x4f9c10a6 // fmla v6.4s, v5.4s, v28.s[0]
+	FMOVQ 112(R7), F7
+	WORD $0x4e27d4c6 // fadd v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 112(R5)
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	WORD $0x4f9a1080 // fmla v0.4s, v4.4s, v26.s[0]
+	FMOVQ 176(R7), F7
+	WORD $0x4e27d400 // fadd v0.4s, v0.4s, v7.4s
+	FMOVQ F0, 176(R5)
+	WORD $0x4f991061 // fmla v1.4s, v3.4s, v25.s[0]
+	WORD $0x4f9810a1 // fmla v1.4s, v5.4s, v24.s[0]
+	FMOVQ 240(R7), F7
+	WORD $0x4e27d421 // fadd v1.4s, v1.4s, v7.4s
+	FMOVQ F1, 240(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows2
+	B rowsDone
+
+across3:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+	MOVD $0x41000000, R26 // 8
+	VDUP R26, V29.S4
+
+rows3:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 0(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 0(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ 64(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 64(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 128(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 128(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 320(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 192(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 192(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 16(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 16(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 16(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ 80(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 80(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 144(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 144(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 336(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 208(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 208(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 32(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 32(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 32(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ 96(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 96(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 160(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 160(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 352(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 224(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 224(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 48(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 48(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 48(R5)
+	VMOV V0.B16, V4.B16
+	WORD $0x4f9f1044 // fmla v4.4s, v2.4s, v31.s[0]
+	FMOVQ 112(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 112(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 176(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 176(R5)
+	WORD $0x4f9d1040 // fmla v0.4s, v2.4s, v29.s[0]
+	FMOVQ 368(R6), F1
+	WORD $0x4e21d400 // fadd v0.4s, v0.4s, v1.4s
+	FMOVQ 240(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 240(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows3
+	B rowsDone
+
+across4:
+	MOVD $0x40000000, R26 // 2
+	VDUP R26, V31.S4
+	MOVD $0x40800000, R26 // 4
+	VDUP R26, V30.S4
+
+rows4:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 0(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 0(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 0(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ 64(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 64(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 128(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 128(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 16(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 16(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 16(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ 80(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 80(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 144(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 144(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 32(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 32(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 32(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ 96(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 96(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 160(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 160(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x4e23d424 // fadd v4.4s, v1.4s, v3.4s
+	FMOVQ 48(R6), F5
+	WORD $0x4e25d484 // fadd v4.4s, v4.4s, v5.4s
+	FMOVQ 48(R7), F6
+	WORD $0x4e26d484 // fadd v4.4s, v4.4s, v6.4s
+	FMOVQ F4, 48(R5)
+	WORD $0x4f9f1040 // fmla v0.4s, v2.4s, v31.s[0]
+	FMOVQ 112(R7), F6
+	WORD $0x4e26d400 // fadd v0.4s, v0.4s, v6.4s
+	FMOVQ F0, 112(R5)
+	WORD $0x4f9e1061 // fmla v1.4s, v3.4s, v30.s[0]
+	FMOVQ 176(R7), F6
+	WORD $0x4e26d421 // fadd v1.4s, v1.4s, v6.4s
+	FMOVQ F1, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows4
+	B rowsDone
+
+rowsDone:
+	MOVD transformArgs_planeStep(R0), R16
+	ADD R16, R1
+	MOVD transformArgs_positionStep(R0), R16
+	ADD R16, R2
+	MOVD transformArgs_addendStep(R0), R16
+	ADD R16, R3
+	SUBS $1, R4, R4
+	BNE tile
+	RET
+
+// func transformWeightGradientNEON(a *transformArgs)
+TEXT ·transformWeightGradientNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD transformArgs_plane(R0), R1
+	MOVD transformArgs_positions(R0), R2
+	MOVD transformArgs_addend(R0), R3
+	MOVD transformArgs_n(R0), R4
+	MOVD transformArgs_positionRow(R0), R9
+	ADD R9, R9, R10
+	ADD R9, R10, R11
+	ADD R9, R11, R12
+	ADD R9, R12, R13
+	ADD R9, R13, R14
+	ADD R9, R14, R15
+
+tile:
+	MOVD R2, R5
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_columns(R0), R8
+	MOVD transformArgs_down(R0), R16
+	CMP $1, R16
+	BEQ down1
+	CMP $2, R16
+	BEQ down2
+	CMP $3, R16
+	BEQ down3
+	CMP $4, R16
+	BEQ down4
+
+down0:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V29.S4
+	MOVD $0x3cb60b61, R26 // 0.022222223
+	VDUP R26, V28.S4
+	MOVD $0x3eb60b61, R26 // 0.35555556
+	VDUP R26, V27.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V26.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V25.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V24.S4
+
+columns0:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x3cef6a20 // ldr q0, [x17, x15]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 1024(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x3cef6a20 // ldr q0, [x17, x15]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 1040(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x3cef6a20 // ldr q0, [x17, x15]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 1056(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x3cef6a20 // ldr q0, [x17, x15]
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns0
+	B columnsDone
+
+down1:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V29.S4
+	MOVD $0x3cb60b61, R26 // 0.022222223
+	VDUP R26, V28.S4
+	MOVD $0x3eb60b61, R26 // 0.35555556
+	VDUP R26, V27.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V26.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V25.S4
+
+columns1:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1024(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1040(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1056(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3ced6a24 // ldr q4, [x17, x13]
+	WORD $0x3cee6a26 // ldr q6, [x17, x14]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R17), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns1
+	B columnsDone
+
+down2:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V29.S4
+	MOVD $0x3cb60b61, R26 // 0.022222223
+	VDUP R26, V28.S4
+	MOVD $0x3eb60b61, R26 // 0.35555556
+	VDUP R26, V27.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V26.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V25.S4
+
+columns2:
+	ADD $0, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 0(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1024(R6)
+	ADD $16, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 16(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1040(R6)
+	ADD $32, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 32(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1056(R6)
+	ADD $48, R5, R17
+	FMOVQ 0(R17), F0
+	WORD $0x3ce96a22 // ldr q2, [x17, x9]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x3ceb6a24 // ldr q4, [x17, x11]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x3ced6a26 // ldr q6, [x17, x13]
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 48(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns2
+	B columnsDone
+
+down3:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V30.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x3daaaaab, R26 // 0.083333336
+	VDUP R26, V27.S4
+
+columns3:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 0(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x3ced6a20 // ldr q0, [x17, x13]
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 1024(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 16(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x3ced6a20 // ldr q0, [x17, x13]
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 1040(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 32(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x3ced6a20 // ldr q0, [x17, x13]
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 1056(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 48(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x3ced6a20 // ldr q0, [x17, x13]
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns3
+	B columnsDone
+
+down4:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x3daaaaab, R26 // 0.083333336
+	VDUP R26, V28.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V27.S4
+
+columns4:
+	ADD $0, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 0(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 512(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 1024(R6)
+	ADD $16, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 16(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 528(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 1040(R6)
+	ADD $32, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 32(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 544(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 1056(R6)
+	ADD $48, R5, R17
+	WORD $0x3ce96a20 // ldr q0, [x17, x9]
+	WORD $0x3cea6a22 // ldr q2, [x17, x10]
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	WORD $0x3ceb6a22 // ldr q2, [x17, x11]
+	WORD $0x3cec6a24 // ldr q4, [x17, x12]
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 0(R17), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 48(R6)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 560(R6)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 1072(R6)
+	MOVD transformArgs_positionColumn(R0), R16
+	ADD R16, R5
+	ADD $64, R6
+	SUBS $1, R8, R8
+	BNE columns4
+	B columnsDone
+
+columnsDone:
+	MOVD R1, R5
+	MOVD R3, R7
+	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_rows(R0), R8
+	MOVD transformArgs_across(R0), R16
+	CMP $1, R16
+	BEQ across1
+	CMP $2, R16
+	BEQ across2
+	CMP $3, R16
+	BEQ across3
+	CMP $4, R16
+	BEQ across4
+
+across0:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V29.S4
+	MOVD $0x3cb60b61, R26 // 0.022222223
+	VDUP R26, V28.S4
+	MOVD $0x3eb60b61, R26 // 0.35555556
+	VDUP R26, V27.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V26.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V25.S4
+	MOVD $0x3e638e39, R26 // 0.22222222
+	VDUP R26, V24.S4
+
+rows0:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 320(R6), F4
+	FMOVQ 384(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 64(R5)
+	FMOVQ 448(R6), F0
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 128(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 336(R6), F4
+	FMOVQ 400(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 16(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 80(R5)
+	FMOVQ 464(R6), F0
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 144(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 352(R6), F4
+	FMOVQ 416(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 32(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 96(R5)
+	FMOVQ 480(R6), F0
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 160(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 368(R6), F4
+	FMOVQ 432(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 48(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 112(R5)
+	FMOVQ 496(R6), F0
+	WORD $0x4f9a1060 // fmla v0.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a0 // fmla v0.4s, v5.4s, v25.s[0]
+	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
+	FMOVQ F0, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows0
+	B rowsDone
+
+across1:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V29.S4
+	MOVD $0x3cb60b61, R26 // 0.022222223
+	VDUP R26, V28.S4
+	MOVD $0x3eb60b61, R26 // 0.35555556
+	VDUP R26, V27.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V26.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V25.S4
+
+rows1:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 320(R6), F4
+	FMOVQ 384(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 0(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 0(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 64(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 128(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 336(R6), F4
+	FMOVQ 400(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 16(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 16(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 80(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 144(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 352(R6), F4
+	FMOVQ 416(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 32(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 32(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 96(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 160(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 368(R6), F4
+	FMOVQ 432(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ 48(R6), F7
+	WORD $0x4ea7d4c6 // fsub v6.4s, v6.4s, v7.4s
+	FMOVQ F6, 48(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 112(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows1
+	B rowsDone
+
+across2:
+	MOVD $0xbe638e39, R26 // -0.22222222
+	VDUP R26, V31.S4
+	MOVD $0x3c360b61, R26 // 0.011111111
+	VDUP R26, V30.S4
+	MOVD $0x3f360b61, R26 // 0.7111111
+	VDUP R26, V29.S4
+	MOVD $0x3cb60b61, R26 // 0.022222223
+	VDUP R26, V28.S4
+	MOVD $0x3eb60b61, R26 // 0.35555556
+	VDUP R26, V27.S4
+	MOVD $0x3d360b61, R26 // 0.044444446
+	VDUP R26, V26.S4
+	MOVD $0x3e360b61, R26 // 0.17777778
+	VDUP R26, V25.S4
+
+rows2:
+	FMOVQ 0(R6), F0
+	FMOVQ 64(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 128(R6), F2
+	FMOVQ 192(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 256(R6), F4
+	FMOVQ 320(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 0(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 64(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 128(R5)
+	FMOVQ 16(R6), F0
+	FMOVQ 80(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 144(R6), F2
+	FMOVQ 208(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 272(R6), F4
+	FMOVQ 336(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 16(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 80(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 144(R5)
+	FMOVQ 32(R6), F0
+	FMOVQ 96(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 160(R6), F2
+	FMOVQ 224(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 288(R6), F4
+	FMOVQ 352(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 32(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 96(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 160(R5)
+	FMOVQ 48(R6), F0
+	FMOVQ 112(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 176(R6), F2
+	FMOVQ 240(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	FMOVQ 304(R6), F4
+	FMOVQ 368(R6), F6
+	WORD $0x4e26d485 // fadd v5.4s, v4.4s, v6.4s
+	WORD $0x4ea6d484 // fsub v4.4s, v4.4s, v6.4s
+	WORD $0x6e3fdc26 // fmul v6.4s, v1.4s, v31.4s
+	WORD $0x4f9e1066 // fmla v6.4s, v3.4s, v30.s[0]
+	WORD $0x4f9d10a6 // fmla v6.4s, v5.4s, v29.s[0]
+	FMOVQ F6, 48(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	WORD $0x4f9b1080 // fmla v0.4s, v4.4s, v27.s[0]
+	FMOVQ F0, 112(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9a1061 // fmla v1.4s, v3.4s, v26.s[0]
+	WORD $0x4f9910a1 // fmla v1.4s, v5.4s, v25.s[0]
+	FMOVQ F1, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows2
+	B rowsDone
+
+across3:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V30.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V29.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V28.S4
+	MOVD $0x3daaaaab, R26 // 0.083333336
+	VDUP R26, V27.S4
+
+rows3:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 0(R6), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 0(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 64(R5)
+	FMOVQ 320(R6), F0
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 128(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 16(R6), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 16(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 80(R5)
+	FMOVQ 336(R6), F0
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 144(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 32(R6), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 32(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 96(R5)
+	FMOVQ 352(R6), F0
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 160(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9d1064 // fmla v4.4s, v3.4s, v29.s[0]
+	FMOVQ 48(R6), F5
+	WORD $0x4f9c10a4 // fmla v4.4s, v5.4s, v28.s[0]
+	FMOVQ F4, 48(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9b1040 // fmla v0.4s, v2.4s, v27.s[0]
+	FMOVQ F0, 112(R5)
+	FMOVQ 368(R6), F0
+	WORD $0x4f9e1060 // fmla v0.4s, v3.4s, v30.s[0]
+	WORD $0x4f9e5020 // fmls v0.4s, v1.4s, v30.s[0]
+	FMOVQ F0, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows3
+	B rowsDone
+
+across4:
+	MOVD $0xbe2aaaab, R26 // -0.16666667
+	VDUP R26, V31.S4
+	MOVD $0x3d2aaaab, R26 // 0.041666668
+	VDUP R26, V30.S4
+	MOVD $0x3e800000, R26 // 0.25
+	VDUP R26, V29.S4
+	MOVD $0x3daaaaab, R26 // 0.083333336
+	VDUP R26, V28.S4
+	MOVD $0x3e2aaaab, R26 // 0.16666667
+	VDUP R26, V27.S4
+
+rows4:
+	FMOVQ 64(R6), F0
+	FMOVQ 128(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 192(R6), F2
+	FMOVQ 256(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 0(R6), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 0(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 64(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 128(R5)
+	FMOVQ 80(R6), F0
+	FMOVQ 144(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 208(R6), F2
+	FMOVQ 272(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 16(R6), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 16(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 80(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 144(R5)
+	FMOVQ 96(R6), F0
+	FMOVQ 160(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 224(R6), F2
+	FMOVQ 288(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 32(R6), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 32(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 96(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 160(R5)
+	FMOVQ 112(R6), F0
+	FMOVQ 176(R6), F2
+	WORD $0x4e22d401 // fadd v1.4s, v0.4s, v2.4s
+	WORD $0x4ea2d400 // fsub v0.4s, v0.4s, v2.4s
+	FMOVQ 240(R6), F2
+	FMOVQ 304(R6), F4
+	WORD $0x4e24d443 // fadd v3.4s, v2.4s, v4.4s
+	WORD $0x4ea4d442 // fsub v2.4s, v2.4s, v4.4s
+	WORD $0x6e3fdc24 // fmul v4.4s, v1.4s, v31.4s
+	WORD $0x4f9e1064 // fmla v4.4s, v3.4s, v30.s[0]
+	FMOVQ 48(R6), F5
+	WORD $0x4f9d10a4 // fmla v4.4s, v5.4s, v29.s[0]
+	FMOVQ F4, 48(R5)
+	WORD $0x6e3fdc00 // fmul v0.4s, v0.4s, v31.4s
+	WORD $0x4f9c1040 // fmla v0.4s, v2.4s, v28.s[0]
+	FMOVQ F0, 112(R5)
+	WORD $0x6e3fdc21 // fmul v1.4s, v1.4s, v31.4s
+	WORD $0x4f9b1061 // fmla v1.4s, v3.4s, v27.s[0]
+	FMOVQ F1, 176(R5)
+	MOVD transformArgs_addendRow(R0), R16
+	ADD R16, R7
+	MOVD transformArgs_planeRow(R0), R16
+	ADD R16, R5
+	ADD $512, R6
+	SUBS $1, R8, R8
+	BNE rows4
+	B rowsDone
+
+rowsDone:
+	MOVD transformArgs_planeStep(R0), R16
+	ADD R16, R1
+	MOVD transformArgs_positionStep(R0), R16
+	ADD R16, R2
+	MOVD transformArgs_addendStep(R0), R16
+	ADD R16, R3
+	SUBS $1, R4, R4
+	BNE tile
+	RET
+
 // func summed1x1NEON(a *summedArgs)
 TEXT ·summed1x1NEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0
@@ -12447,6 +21321,7 @@ tile:
 	ADD R4, R1
 	MOVD summedArgs_dy(R0), R3
 	MOVD summedArgs_runs(R0), R9
+	CBZ R9, tail
 
 run:
 	FMOVQ 0(R11), F8
@@ -12553,6 +21428,25 @@ run:
 	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
+
+tail:
+	MOVD summedArgs_tail(R0), R9
+	CBZ R9, summed
+
+lane:
+	FMOVS (R11), F8
+	ADD $4, R11
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
+	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
+	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
+	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
+	ADD $64, R3
+	SUBS $1, R9, R9
+	BNE lane
+
+summed:
 	CBZ R10, store0
 	FLDPQ 0(R2), (F4, F5)
 	FLDPQ 32(R2), (F6, F7)
@@ -12596,6 +21490,7 @@ tile:
 	ADD R4, R1
 	MOVD summedArgs_dy(R0), R3
 	MOVD summedArgs_runs(R0), R9
+	CBZ R9, tail
 
 run:
 	FMOVQ 0(R11), F12
@@ -12771,6 +21666,31 @@ run:
 	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
+
+tail:
+	MOVD summedArgs_tail(R0), R9
+	CBZ R9, summed
+
+lane:
+	FMOVS (R11), F12
+	ADD $4, R11
+	FMOVS (R12), F13
+	ADD $4, R12
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
+	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
+	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
+	WORD $0x4f8c1163 // fmla v3.4s, v11.4s, v12.s[0]
+	WORD $0x4f8d1104 // fmla v4.4s, v8.4s, v13.s[0]
+	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
+	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
+	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
+	ADD $64, R3
+	SUBS $1, R9, R9
+	BNE lane
+
+summed:
 	CBZ R10, store0
 	FLDPQ 0(R2), (F8, F9)
 	FLDPQ 32(R2), (F10, F11)
@@ -12832,6 +21752,7 @@ tile:
 	ADD R4, R1
 	MOVD summedArgs_dy(R0), R3
 	MOVD summedArgs_runs(R0), R9
+	CBZ R9, tail
 
 run:
 	FMOVQ 0(R11), F16
@@ -13076,6 +21997,37 @@ run:
 	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
+
+tail:
+	MOVD summedArgs_tail(R0), R9
+	CBZ R9, summed
+
+lane:
+	FMOVS (R11), F16
+	ADD $4, R11
+	FMOVS (R12), F17
+	ADD $4, R12
+	FMOVS (R13), F18
+	ADD $4, R13
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
+	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
+	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
+	WORD $0x4f9011e3 // fmla v3.4s, v15.4s, v16.s[0]
+	WORD $0x4f911184 // fmla v4.4s, v12.4s, v17.s[0]
+	WORD $0x4f9111a5 // fmla v5.4s, v13.4s, v17.s[0]
+	WORD $0x4f9111c6 // fmla v6.4s, v14.4s, v17.s[0]
+	WORD $0x4f9111e7 // fmla v7.4s, v15.4s, v17.s[0]
+	WORD $0x4f921188 // fmla v8.4s, v12.4s, v18.s[0]
+	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
+	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
+	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
+	ADD $64, R3
+	SUBS $1, R9, R9
+	BNE lane
+
+summed:
 	CBZ R10, store0
 	FLDPQ 0(R2), (F12, F13)
 	FLDPQ 32(R2), (F14, F15)
@@ -13155,6 +22107,7 @@ tile:
 	ADD R4, R1
 	MOVD summedArgs_dy(R0), R3
 	MOVD summedArgs_runs(R0), R9
+	CBZ R9, tail
 
 run:
 	FMOVQ 0(R11), F20
@@ -13468,6 +22421,43 @@ run:
 	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
+
+tail:
+	MOVD summedArgs_tail(R0), R9
+	CBZ R9, summed
+
+lane:
+	FMOVS (R11), F20
+	ADD $4, R11
+	FMOVS (R12), F21
+	ADD $4, R12
+	FMOVS (R13), F22
+	ADD $4, R13
+	FMOVS (R14), F23
+	ADD $4, R14
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
+	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
+	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
+	WORD $0x4f941263 // fmla v3.4s, v19.4s, v20.s[0]
+	WORD $0x4f951204 // fmla v4.4s, v16.4s, v21.s[0]
+	WORD $0x4f951225 // fmla v5.4s, v17.4s, v21.s[0]
+	WORD $0x4f951246 // fmla v6.4s, v18.4s, v21.s[0]
+	WORD $0x4f951267 // fmla v7.4s, v19.4s, v21.s[0]
+	WORD $0x4f961208 // fmla v8.4s, v16.4s, v22.s[0]
+	WORD $0x4f961229 // fmla v9.4s, v17.4s, v22.s[0]
+	WORD $0x4f96124a // fmla v10.4s, v18.4s, v22.s[0]
+	WORD $0x4f96126b // fmla v11.4s, v19.4s, v22.s[0]
+	WORD $0x4f97120c // fmla v12.4s, v16.4s, v23.s[0]
+	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
+	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
+	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
+	ADD $64, R3
+	SUBS $1, R9, R9
+	BNE lane
+
+summed:
 	CBZ R10, store0
 	FLDPQ 0(R2), (F16, F17)
 	FLDPQ 32(R2), (F18, F19)
@@ -13565,6 +22555,7 @@ tile:
 	ADD R4, R1
 	MOVD summedArgs_dy(R0), R3
 	MOVD summedArgs_runs(R0), R9
+	CBZ R9, tail
 
 run:
 	FMOVQ 0(R11), F24
@@ -13947,6 +22938,49 @@ run:
 	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
+
+tail:
+	MOVD summedArgs_tail(R0), R9
+	CBZ R9, summed
+
+lane:
+	FMOVS (R11), F24
+	ADD $4, R11
+	FMOVS (R12), F25
+	ADD $4, R12
+	FMOVS (R13), F26
+	ADD $4, R13
+	FMOVS (R14), F27
+	ADD $4, R14
+	FMOVS (R15), F28
+	ADD $4, R15
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
+	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
+	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
+	WORD $0x4f9812e3 // fmla v3.4s, v23.4s, v24.s[0]
+	WORD $0x4f991284 // fmla v4.4s, v20.4s, v25.s[0]
+	WORD $0x4f9912a5 // fmla v5.4s, v21.4s, v25.s[0]
+	WORD $0x4f9912c6 // fmla v6.4s, v22.4s, v25.s[0]
+	WORD $0x4f9912e7 // fmla v7.4s, v23.4s, v25.s[0]
+	WORD $0x4f9a1288 // fmla v8.4s, v20.4s, v26.s[0]
+	WORD $0x4f9a12a9 // fmla v9.4s, v21.4s, v26.s[0]
+	WORD $0x4f9a12ca // fmla v10.4s, v22.4s, v26.s[0]
+	WORD $0x4f9a12eb // fmla v11.4s, v23.4s, v26.s[0]
+	WORD $0x4f9b128c // fmla v12.4s, v20.4s, v27.s[0]
+	WORD $0x4f9b12ad // fmla v13.4s, v21.4s, v27.s[0]
+	WORD $0x4f9b12ce // fmla v14.4s, v22.4s, v27.s[0]
+	WORD $0x4f9b12ef // fmla v15.4s, v23.4s, v27.s[0]
+	WORD $0x4f9c1290 // fmla v16.4s, v20.4s, v28.s[0]
+	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
+	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
+	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
+	ADD $64, R3
+	SUBS $1, R9, R9
+	BNE lane
+
+summed:
 	CBZ R10, store0
 	FLDPQ 0(R2), (F20, F21)
 	FLDPQ 32(R2), (F22, F23)
@@ -14678,6 +23712,69 @@ loop:
 	WORD $0x4ea1f463 // fmin v3.4s, v3.4s, v1.4s
 	WORD $0x4ea1f484 // fmin v4.4s, v4.4s, v1.4s
 	WORD $0x4ea1f4a5 // fmin v5.4s, v5.4s, v1.4s
+	FSTPQ (F2, F3), 0(R1)
+	FSTPQ (F4, F5), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	VAND V11.B16, V10.B16, V10.B16
+	VAND V13.B16, V12.B16, V12.B16
+	VAND V12.B16, V10.B16, V10.B16
+	VMOV V10.D[0], R6
+	VMOV V10.D[1], R7
+	AND R6, R7
+	MVN R7, R7
+	MOVD R7, flatArgs_found(R0)
+	RET
+
+// func addRoundedNEON(a *flatArgs)
+TEXT ·addRoundedNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+	VLD1R.P 4(R6), [V0.S4]
+	VLD1R.P 4(R6), [V1.S4]
+	WORD $0x4e21e42a // fcmeq v10.4s, v1.4s, v1.4s
+	WORD $0x4e21e42b // fcmeq v11.4s, v1.4s, v1.4s
+	WORD $0x4e21e42c // fcmeq v12.4s, v1.4s, v1.4s
+	WORD $0x4e21e42d // fcmeq v13.4s, v1.4s, v1.4s
+
+loop:
+	FLDPQ 0(R2), (F2, F3)
+	FLDPQ 32(R2), (F4, F5)
+	WORD $0x6e20dc42 // fmul v2.4s, v2.4s, v0.4s
+	WORD $0x6e20dc63 // fmul v3.4s, v3.4s, v0.4s
+	WORD $0x6e20dc84 // fmul v4.4s, v4.4s, v0.4s
+	WORD $0x6e20dca5 // fmul v5.4s, v5.4s, v0.4s
+	WORD $0x6ea2ec26 // facgt v6.4s, v1.4s, v2.4s
+	WORD $0x6ea3ec27 // facgt v7.4s, v1.4s, v3.4s
+	WORD $0x6ea4ec28 // facgt v8.4s, v1.4s, v4.4s
+	WORD $0x6ea5ec29 // facgt v9.4s, v1.4s, v5.4s
+	VAND V6.B16, V10.B16, V10.B16
+	VAND V7.B16, V11.B16, V11.B16
+	VAND V8.B16, V12.B16, V12.B16
+	VAND V9.B16, V13.B16, V13.B16
+	VAND V6.B16, V2.B16, V2.B16
+	VAND V7.B16, V3.B16, V3.B16
+	VAND V8.B16, V4.B16, V4.B16
+	VAND V9.B16, V5.B16, V5.B16
+	WORD $0x4e21a842 // fcvtns v2.4s, v2.4s
+	WORD $0x4e21a863 // fcvtns v3.4s, v3.4s
+	WORD $0x4e21a884 // fcvtns v4.4s, v4.4s
+	WORD $0x4e21a8a5 // fcvtns v5.4s, v5.4s
+	FLDPQ 0(R1), (F6, F7)
+	FLDPQ 32(R1), (F8, F9)
+	VADD V6.S4, V2.S4, V2.S4
+	VADD V7.S4, V3.S4, V3.S4
+	VADD V8.S4, V4.S4, V4.S4
+	VADD V9.S4, V5.S4, V5.S4
 	FSTPQ (F2, F3), 0(R1)
 	FSTPQ (F4, F5), 32(R1)
 	ADD $64, R1

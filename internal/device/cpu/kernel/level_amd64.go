@@ -174,10 +174,10 @@ func runPlane(op planeOp, a *planeArgs) {
 	case avx512:
 		planeAVX512(op, a)
 	case avx2:
-		second := *a
-		second.dst, second.x, second.y, second.v = upperHalf(a.dst), upperHalf(a.x), upperHalf(a.y), upperHalf(a.v)
 		planeAVX2(op, a)
-		if op != opCopyAround && op != opAddAround { // these take all lanes at once
+		if op != opCopyAround && op != opAddAround && op != opSiLUBase2 && op != opSiLUBase2Backward { // these take all lanes at once
+			second := *a
+			second.dst, second.x, second.y, second.v = upperHalf(a.dst), upperHalf(a.x), upperHalf(a.y), upperHalf(a.v)
 			planeAVX2(op, &second)
 		}
 	default:
@@ -306,5 +306,16 @@ func accumulate(sum []int32, g []float32, scale *[Lanes]float64, mask *[Lanes]in
 		accumulateAVX2(&a)
 	default:
 		accumulatePortable(sum, g, scale, mask)
+	}
+}
+
+func runTransform(op transformOp, a *transformArgs) {
+	switch active {
+	case avx512:
+		transformAVX512(op, a)
+	case avx2:
+		transformAVX2(op, a)
+	default:
+		transformPortable(op, a)
 	}
 }

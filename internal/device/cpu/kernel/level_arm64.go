@@ -181,3 +181,11 @@ func accumulate(sum []int32, g []float32, scale *[Lanes]float64, mask *[Lanes]in
 	}
 	accumulateNEON(&gradientArgs{dst: unsafe.Pointer(&sum[0]), g: &g[0], n: len(sum), scale: scale, mask: mask})
 }
+
+func runTransform(op transformOp, a *transformArgs) {
+	if active == portable {
+		transformPortable(op, a)
+		return
+	}
+	transformNEON(op, a)
+}

@@ -42,3 +42,5 @@ func (a winogradProductArgs) run(size, tiles int) { a.portable(size, tiles) }
 func runWinogradWeights(a *winogradWeightArgs) {
 	winogradWeightsPortable(unsafe.Slice(a.dst, (winogradPositions-1)*a.position/4+winogradWeightTile), winogradWeightTile, a)
 }
+
+func runTransform(op transformOp, a *transformArgs) { transformPortable(op, a) }

@@ -11,6 +11,8 @@ type GroupNorm struct {
 	Groups int // divides C
 	Eps    float32
 	SiLU   bool
+	// Base2 computes SiLU by powers of two: faster, and of other last bits.
+	Base2 bool
 }
 
 // StatsLen is the length of the statistics that Forward leaves for Backward:
@@ -30,20 +32,33 @@ func (n GroupNorm) check(gamma, beta, stats []float32) {
 func (n GroupNorm) Forward(dst, x View, gamma, beta, stats []float32) {
 	n.check(gamma, beta, stats)
 	check2(n.Extent, dst, x)
-	per := n.C / n.Groups
+	per, op := n.C/n.Groups, choose(n.SiLU, choose(n.Base2, opSiLUBase2, opAffineSiLU), opAffine)
 	for g := range n.Groups {
 		mean, rstd := stats[g*2*Lanes:][:Lanes], stats[g*2*Lanes+Lanes:][:Lanes]
 		n.statistics(x, g*per, per, mean, rstd)
-		var v [3 * Lanes]float32 // mean, gamma·rstd, beta
+		var v [3 * Lanes]float32
 		copy(v[:], mean)
 		for c := g * per; c < (g+1)*per; c++ {
-			for l := range Lanes {
-				v[Lanes+l] = gamma[c] * rstd[l]
-				v[2*Lanes+l] = beta[c]
-			}
+			n.setAffine(v[:], rstd, gamma[c], beta[c])
 			// The next group's sums then find their data in the second-level cache.
-			walk(choose(n.SiLU, opAffineSiLU, opAffine), Extent{1, n.H, n.W}, dst.from(c), x.from(c), x.from(min(c+per, n.C-1)), &v[0])
+			walk(op, Extent{1, n.H, n.W}, dst.from(c), x.from(c), x.from(min(c+per, n.C-1)), &v[0])
 		}
+	}
+}
+
+// setAffine sets the two vectors that follow the mean in v to a channel's factor and summand.
+func (n GroupNorm) setAffine(v, rstd []float32, gamma, beta float32) {
+	mean, factor, summand := (*laneVector)(v), (*laneVector)(v[Lanes:]), (*laneVector)(v[2*Lanes:])
+	if n.SiLU && n.Base2 {
+		gamma, beta = gamma*minusLog2E, beta*minusLog2E
+		for l, r := range (*laneVector)(rstd) {
+			factor[l] = gamma * r
+			summand[l] = float32(beta) - float32(mean[l]*factor[l])
+		}
+		return
+	}
+	for l, r := range (*laneVector)(rstd) {
+		factor[l], summand[l] = gamma*r, beta
 	}
 }
 
@@ -94,29 +109,36 @@ func (n GroupNorm) Backward(dx, dy, x View, gamma, beta, stats, dgamma, dbeta, s
 		if n.SiLU {
 			dz = View{Data: scratch, Chan: n.H * n.W * Lanes, Row: n.W * Lanes}
 		}
-		var m1, m2 [Lanes]float32 // Σ gamma·dz, Σ gamma·dz·x̂
+		var m [2 * Lanes]float32 // Σ gamma·dz, Σ gamma·dz·x̂
 		var v [6 * Lanes]float32
 		copy(v[:], mean)
 		copy(v[3*Lanes:], rstd)
 		for i := range per {
 			c := g*per + i
-			for l := range Lanes {
-				v[Lanes+l] = gamma[c] * rstd[l]
-				v[2*Lanes+l] = beta[c]
-				v[4*Lanes+l], v[5*Lanes+l] = 0, 0
-			}
-			if n.SiLU {
-				walk(opAffineSiLUBackward, Extent{1, n.H, n.W}, dz.from(i), x.from(c), dy.from(c), &v[0])
-			}
-			reduce(opNormSums, n.Extent, View{}, x.from(c), dz.from(i), &v[0])
-			for l := range Lanes {
-				m1[l] = fma32(gamma[c], v[4*Lanes+l], m1[l])
-				m2[l] = fma32(gamma[c], v[5*Lanes+l], m2[l])
-			}
+			n.setAffine(v[:], rstd, gamma[c], beta[c])
+			n.channelSums(&v, dz.from(i), dy.from(c), x.from(c))
+			g := broadcast(gamma[c])
+			walk(opAxpy, Extent{1, 1, 2}, View{Data: m[:]}, View{Data: v[4*Lanes:]}, View{}, &g[0])
 			addLanes(dbeta, c, v[4*Lanes:])
 			addLanes(dgamma, c, v[5*Lanes:])
 		}
-		n.inputGradient(dx, dz, x, gamma, mean, rstd, &m1, &m2, g*per, accumulate)
+		n.inputGradient(dx, dz, x, gamma, mean, rstd, (*laneVector)(m[:]), (*laneVector)(m[Lanes:]), g*per, accumulate)
+	}
+}
+
+// channelSums sets dz of one channel, if there is a SiLU, and the last two vectors of v to Σ dz and
+// Σ dz·x̂. The others are the mean, those of setAffine and rstd.
+func (n GroupNorm) channelSums(v *[6 * Lanes]float32, dz, dy, x View) {
+	clear(v[4*Lanes:])
+	if n.SiLU {
+		walk(choose(n.Base2, opSiLUBase2Backward, opAffineSiLUBackward), Extent{1, n.H, n.W}, dz, x, dy, &v[0])
+	}
+	if !n.SiLU || !n.Base2 {
+		reduce(opNormSums, n.Extent, View{}, x, dz, &v[0])
+		return
+	}
+	for l := range Lanes {
+		v[5*Lanes+l] *= v[3*Lanes+l]
 	}
 }
 

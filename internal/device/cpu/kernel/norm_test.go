@@ -51,9 +51,9 @@ func lane64(b buffer, lane int) [][]float64 {
 // TestGroupNorm holds the forward pass to the definition and the backward pass
 // to its finite differences, with a mean far from zero.
 func TestGroupNorm(t *testing.T) {
-	for _, silu := range []bool{false, true} {
-		e := Extent{4, 3, 5}
-		n := GroupNorm{Extent: e, Groups: 2, Eps: 1e-5, SiLU: silu}
+	for _, n := range []GroupNorm{{}, {SiLU: true}, {SiLU: true, Base2: true}} {
+		e, silu := Extent{4, 3, 5}, n.SiLU
+		n.Extent, n.Groups, n.Eps = e, 2, 1e-5
 		x := newBuffer(e, 1).random(1, func(r *rand.Rand) float32 { return 8 + 2*normal(r) })
 		dy := newBuffer(e, 0).random(2, normal)
 		y, dx := newBuffer(e, 2), newBuffer(e, 1).random(3, normal)

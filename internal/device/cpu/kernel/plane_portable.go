@@ -10,8 +10,12 @@ func runPlanePortable(op planeOp, a *planeArgs) {
 		reducePortable(op, a)
 	case opUpsample, opUpsampleBackward, opUpsampleBackwardAdd, opMaxPool, opMaxPoolWide, opMaxPoolBackward, opMaxPoolWideBackward:
 		quadsPortable(op, a)
+	case opSiLUBase2, opSiLUBase2Backward:
+		siluBase2Portable(op, a)
 	case opSoftmax:
-		softmaxPortable(a)
+		softmaxPortable(a, Exp)
+	case opSoftmaxBase2:
+		softmaxPortable(a, exp2Of)
 	case opSoftmaxBackward:
 		softmaxBackwardPortable(a)
 	default:
@@ -265,7 +269,7 @@ func maxSecond(a, b float32) float32 {
 	return b
 }
 
-func softmaxPortable(a *planeArgs) {
+func softmaxPortable(a *planeArgs, exponential func(float32) float32) {
 	scale := a.vector(0)
 	for l := range Lanes {
 		m := float32(math.Inf(-1))
@@ -275,7 +279,7 @@ func softmaxPortable(a *planeArgs) {
 		var sum float32
 		for c := range a.cols {
 			d := pixel(a.dst, c*Lanes)
-			d[l] = Exp(float32(float32(d[l]-m) * scale[l]))
+			d[l] = exponential(float32(float32(d[l]-m) * scale[l]))
 			sum += d[l]
 		}
 		inverse := 1 / sum

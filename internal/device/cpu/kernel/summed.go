@@ -80,9 +80,7 @@ func (s *SummedSpec) Products() int64 {
 // Each block of pixels, or of tiles, is one chain of fused multiply-adds from 0 in the order
 // of pixels and lanes; blocks are added in their order, and dst last.
 func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
-	checkLen("gradient of weights", len(dst), s.Cout*s.Cin*len(s.Taps))
-	checkLen("convolution input", len(x), s.xLen)
-	checkLen("gradient of a convolution", len(dy), s.dyLen)
+	s.check(len(dst), len(dy), len(x))
 	checkLen("scratch", len(scratch), s.ScratchLen())
 	if s.Winograd {
 		s.winograd.gradient(dst, dy, x, scratch)
@@ -109,8 +107,14 @@ func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
 	}
 }
 
-// cut parts a scratch after n floats.
-func cut(scratch []float32, n int) (first, rest []float32) { return scratch[:n], scratch[n:] }
+func (s *SummedSpec) check(dst, dy, x int) {
+	checkLen("gradient of weights", dst, s.Cout*s.Cin*len(s.Taps))
+	checkLen("convolution input", x, s.xLen)
+	checkLen("gradient of a convolution", dy, s.dyLen)
+}
+
+// cut parts a slice after n elements.
+func cut[T any](s []T, n int) (first, rest []T) { return s[:n], s[n:] }
 
 // transpose sets dst[pixel][lane][channel] to n adjacent pixels of a group of dy.
 func (s *SummedSpec) transpose(dst, dy []float32, group, pixel, n int) {
@@ -153,25 +157,49 @@ func (a transposeArgs) reversed() transposeArgs {
 //
 //	dst[row][group][16] (+)= Σ_run Σ_lane x[row][run][lane] · dy[group][run][lane][16].
 //
-// Steps are in bytes. The assembly computes several tiles of rows, one below another.
+// After the whole runs may come one of tail lanes. Steps are in bytes. The assembly computes
+// several tiles of rows, one below another.
 type summedArgs struct {
 	dst, x, dy       *float32
 	dstRow, dstGroup int
 	xRow, xRun       int
 	dyRun, dyGroup   int
-	runs, tiles      int
+	runs, tail       int
+	tiles            int
 	accumulate       bool
+	// Unless fetch is nil, each tile asks for 8 lines there, which then goes on by a step.
+	fetch     *float32
+	fetchStep int
 }
 
-// multiply keeps some groups in the first-level cache while all rows pass.
-func (a summedArgs) multiply(rows, groups int) {
-	tileRows, tileGroups := summedTile()
-	eachPart(groups, tileGroups, func(group, nGroups int) {
-		eachRun(rows, tileRows, func(row, nRows, tiles int) {
-			b := a
-			b.dst, b.tiles = offset(a.dst, (row*a.dstRow+group*a.dstGroup)/4), tiles
-			b.x, b.dy = offset(a.x, row*a.xRow/4), offset(a.dy, group*a.dyGroup/4)
-			runSummed(nRows, nGroups, &b)
-		})
+// rowTiles is how the rows of a product are cut: so many tiles of so many rows, twice.
+type rowTiles [2]struct{ rows, tiles int }
+
+func cutRows(rows int) (t rowTiles) {
+	most, _ := summedTile()
+	eachRun(rows, most, func(start, size, parts int) {
+		run := &t[min(start, 1)]
+		run.rows, run.tiles = size, parts
 	})
+	return t
+}
+
+func (a summedArgs) multiply(rows, groups int) { a.multiplyCut(cutRows(rows), groups, nil) }
+
+// multiplyCut keeps some groups in the first-level cache while all rows pass. It changes the
+// pointers of a.
+func (a *summedArgs) multiplyCut(rows rowTiles, groups int, lines *ahead) {
+	_, most := summedTile()
+	dst, x, dy := a.dst, a.x, a.dy
+	for group := 0; group < groups; group += most {
+		row := 0
+		for _, run := range rows {
+			if a.tiles = run.tiles; a.tiles > 0 {
+				a.dst, a.x, a.dy = offset(dst, (row*a.dstRow+group*a.dstGroup)/4), offset(x, row*a.xRow/4), offset(dy, group*a.dyGroup/4)
+				lines.share(a)
+				runSummed(run.rows, min(most, groups-group), a)
+				row += run.rows * run.tiles
+			}
+		}
+	}
 }

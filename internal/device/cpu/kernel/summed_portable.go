@@ -15,11 +15,10 @@ func summedPortable(rows, groups int, a *summedArgs) {
 	for row := range rows * a.tiles {
 		for group := range groups {
 			var acc laneVector
-			for run := range a.runs {
-				for lane, v := range pixel(a.x, (row*a.xRow+run*a.xRun)/4) {
-					fillLanes(&x, v)
-					fmaLanes(&acc, pixel(a.dy, (group*a.dyGroup+run*a.dyRun)/4+lane*Lanes), &x)
-				}
+			for k := range a.runs*Lanes + a.tail {
+				run, lane := k/Lanes, k%Lanes
+				fillLanes(&x, *offset(a.x, (row*a.xRow+run*a.xRun)/4+lane))
+				fmaLanes(&acc, pixel(a.dy, (group*a.dyGroup+run*a.dyRun)/4+lane*Lanes), &x)
 			}
 			dst := pixel(a.dst, (row*a.dstRow+group*a.dstGroup)/4)
 			if a.accumulate {

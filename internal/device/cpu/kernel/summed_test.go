@@ -10,7 +10,7 @@ import (
 
 type summedCase struct {
 	convCase
-	winograd bool
+	winograd, tiled bool
 }
 
 // summedCases have every tile of rows, groups that overlap, several blocks, and last tiles of
@@ -23,12 +23,17 @@ func summedCases() (cases []summedCase) {
 			cin: 1 + n, cout: 16 + n%3*9, kernel: 3, stride: 1, rows: 1 + n, cols: 1 + n*3%7,
 		}})
 	}
+	for n, plane := range tiledPlanes {
+		cases = append(cases, summedCase{tiled: true, convCase: convCase{
+			cin: 1 + n%7, cout: 16 + n%3*9, kernel: 3, stride: 1, rows: plane[0], cols: plane[1],
+		}})
+	}
 	return append(cases,
 		summedCase{convCase: convCase{cin: 19, cout: 32, kernel: 1, stride: 1, rows: 2, cols: 2}},
 		summedCase{convCase: convCase{cin: 2, cout: 16, kernel: 3, stride: 1, rows: 10, cols: 11}, winograd: true})
 }
 
-// run returns the factors, and the gradient before and after.
+// run returns the factors, and the gradient before and after; with tiles, the bias's follows.
 func (c summedCase) run(t *testing.T, seed uint64, value func(*rand.Rand) float32) (dy, x buffer, before, after []float32) {
 	t.Helper()
 	dy, x, before, _, _, _ = c.build(seed, value)
@@ -43,9 +48,17 @@ func (c summedCase) run(t *testing.T, seed uint64, value func(*rand.Rand) float3
 	})
 	after, checkResult := fenced(len(before))
 	copy(after, before)
+	defer checkResult(t)
+	if c.tiled {
+		g := NewTiledGradient(s)
+		scratch, checkScratch := fenced(g.ScratchLen())
+		bias := make([]float32, c.cout)
+		g.Run(after, bias, dy.data, x.data, scratch)
+		checkScratch(t)
+		return dy, x, before, append(slices.Clip(after), bias...)
+	}
 	scratch, checkScratch := fenced(s.ScratchLen()) // of NaN
 	SummedGradient(after, dy.data, x.data, scratch, s)
-	checkResult(t)
 	checkScratch(t)
 	return dy, x, before, after
 }
@@ -71,8 +84,20 @@ func TestSummedLevelsAgree(t *testing.T) {
 // square, and with transforms, as theirs, to 5e-6.
 func TestSummedReference(t *testing.T) {
 	large := convCase{cin: 2, cout: 16, kernel: 3, stride: 1, rows: 32, cols: 32}
-	for i, c := range append(summedCases(), summedCase{large, false}, summedCase{large, true}) {
+	for i, c := range append(summedCases(), summedCase{large, false, false}, summedCase{large, true, false}, summedCase{large, false, true}) {
 		dy, x, before, after := c.run(t, uint64(i), normal)
+		after, bias := cut(after, len(before))
+		for o, got := range bias {
+			want := 0.0
+			for y := range c.rows {
+				for _, g := range dy.row(o, y) {
+					want += float64(g)
+				}
+			}
+			if size := math.Sqrt(float64(c.rows * c.cols * Lanes)); !(math.Abs(float64(got)-want) <= 1e-6*size) {
+				t.Errorf("%v: the gradient of bias %d is %g, want %g", c.convCase, o, got, want)
+			}
+		}
 		var errors, squares float64
 		for n, got := range after {
 			taps := c.kernel * c.kernel
@@ -86,11 +111,11 @@ func TestSummedReference(t *testing.T) {
 			errors, squares = errors+math.Pow(float64(got)-want, 2), squares+want*want
 		}
 		limit := 1e-6
-		if c.winograd {
+		if c.winograd || c.tiled {
 			limit = 5e-6
 		}
 		if e := math.Sqrt(errors / squares); !(e <= limit) || slices.Equal(before, after) {
-			t.Errorf("%v, transforms %v: the error is %.2g of the root mean square", c.convCase, c.winograd, e)
+			t.Errorf("%v, transforms %v, tiles %v: the error is %.2g of the root mean square", c.convCase, c.winograd, c.tiled, e)
 		}
 	}
 }

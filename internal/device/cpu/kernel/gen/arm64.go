@@ -26,6 +26,9 @@ func (t *arm64) emit() {
 	}
 	t.planes()
 	t.winograd()
+	for _, k := range tileKernels {
+		t.transform(k)
+	}
 	t.summed()
 	t.flats()
 	t.gradients()

@@ -191,9 +191,9 @@ func (t *arm64) softmax() {
 		t.next("R15", "half")
 		t.end()
 	}
-	rows("opSoftmax", "softmax", func(p *neonPlane, pass func(label string, pixel func())) {
-		exp, scale, m, sum, x := p.expSetup(), p.vectors(0, 1)[0], p.wide(), p.wide(), p.wide()
-		mask := exp.a
+	// forward writes a softmax whose exponential replaces x.
+	forward := func(p *neonPlane, pass func(label string, pixel func()), exponential func(x vec), one, mask vec) {
+		scale, m, sum, x := p.vectors(0, 1)[0], p.wide(), p.wide(), p.wide()
 		t.p("MOVD $0xff800000, R26 // -Inf")
 		for q := range p.size {
 			t.p("VDUP R26, V%d.S4", m.first+q)
@@ -207,16 +207,27 @@ func (t *arm64) softmax() {
 			p.get(dPixel, 0, x)
 			p.do("fsub", x, x, m)
 			p.do("fmul", x, x, scale)
-			exp.exp(x)
+			exponential(x)
 			p.do("fadd", sum, sum, x)
 			p.put(x, dPixel, 0)
 		})
-		p.do("fdiv", sum, exp.c["one"], sum)
+		p.do("fdiv", sum, one, sum)
 		pass("quotient", func() {
 			p.get(dPixel, 0, x)
 			p.do("fmul", x, x, sum)
 			p.put(x, dPixel, 0)
 		})
+	}
+	rows("opSoftmax", "softmax", func(p *neonPlane, pass func(label string, pixel func())) {
+		e := p.expSetup()
+		forward(p, pass, e.exp, e.c["one"], e.a)
+	})
+	rows("opSoftmaxBase2", "softmaxBase2", func(p *neonPlane, pass func(label string, pixel func())) {
+		e := p.exp2Setup(1)
+		forward(p, pass, func(x vec) {
+			e.parts(x)
+			p.do("fmul", x, e.rest, e.power)
+		}, e.scale, e.other)
 	})
 	rows("opSoftmaxBackward", "softmaxBackward", func(p *neonPlane, pass func(label string, pixel func())) {
 		scale, dot, x, d := p.vectors(0, 1)[0], p.wide(), p.wide(), p.wide()

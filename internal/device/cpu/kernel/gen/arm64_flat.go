@@ -76,23 +76,28 @@ func (t *arm64) flats() {
 		a, equal, numbers := g.wide(), g.wide(), g.wide()
 		g.do("fcmeq", numbers, s[0], s[0])
 		return func() {
-				g.get(dst, 0, a)
-				g.do("fcmeq", equal, a, a)
-				g.do("and", numbers, numbers, equal)
-				g.do("fmax", a, a, s[0])
-				g.do("fmin", a, a, s[1])
-				g.put(a, dst, 0)
-			}, func() {
-				first := numbers.first
-				g.op("and", first, first, first+1)
-				g.op("and", first+2, first+2, first+3)
-				g.op("and", first, first, first+2)
-				g.p("VMOV V%d.D[0], R6", first)
-				g.p("VMOV V%d.D[1], R7", first)
-				g.p("AND R6, R7")
-				g.p("MVN R7, R7")
-				g.p("MOVD R7, flatArgs_found(R0)")
-			}
+			g.get(dst, 0, a)
+			g.do("fcmeq", equal, a, a)
+			g.do("and", numbers, numbers, equal)
+			g.do("fmax", a, a, s[0])
+			g.do("fmin", a, a, s[1])
+			g.put(a, dst, 0)
+		}, func() { g.findCleared(numbers) }
+	}})
+	t.flat(neonFlat{"opAddRounded", "addRounded", 2, func(g *group, s []vec) (one, finish func()) {
+		a, small, always := g.wide(), g.wide(), g.wide()
+		g.do("fcmeq", always, s[1], s[1])
+		return func() {
+			g.get(x, 0, a)
+			g.do("fmul", a, a, s[0])
+			g.do("facgt", small, s[1], a)
+			g.do("and", always, always, small)
+			g.do("and", a, a, small)
+			g.do("fcvtns", a, a)
+			g.get(dst, 0, small)
+			g.do("add", a, a, small)
+			g.put(a, dst, 0)
+		}, func() { g.findCleared(always) }
 	}})
 	// adam writes a step of Adam whose denominator is made of the
 	// bias-corrected second moment.
@@ -132,4 +137,17 @@ func (t *arm64) flats() {
 		g.do("fmax", v, v, s[9])
 		g.do("fsqrt", v, v)
 	})
+}
+
+// findCleared reports whether a bit of four registers is clear.
+func (g *group) findCleared(mask vec) {
+	first := mask.first
+	g.op("and", first, first, first+1)
+	g.op("and", first+2, first+2, first+3)
+	g.op("and", first, first, first+2)
+	g.p("VMOV V%d.D[0], R6", first)
+	g.p("VMOV V%d.D[1], R7", first)
+	g.p("AND R6, R7")
+	g.p("MVN R7, R7")
+	g.p("MOVD R7, flatArgs_found(R0)")
 }

@@ -121,6 +121,7 @@ func (t *arm64) plane(s neonStream) {
 func (t *arm64) planes() {
 	t.simplePlanes()
 	t.siluPlanes()
+	t.siluBase2Planes()
 	t.tanhPlanes()
 	t.normPlanes()
 	t.reductions()

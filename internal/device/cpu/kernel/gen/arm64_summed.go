@@ -36,13 +36,7 @@ func (t *arm64) summedProduct(rows int) {
 	}
 	args("dy", dy)
 	args("runs", runs)
-	t.label("run")
-	for lane := range 16 {
-		if lane%4 == 0 {
-			for i, r := range pointers {
-				t.load(r, 4*lane, inputs+i)
-			}
-		}
+	product := func(lane int) {
 		g.get(dy, 64*lane, gradient)
 		for i := range rows {
 			for q := range 4 {
@@ -50,11 +44,33 @@ func (t *arm64) summedProduct(rows int) {
 			}
 		}
 	}
+	t.p("CBZ %s, tail", runs)
+	t.label("run")
+	for lane := range 16 {
+		if lane%4 == 0 {
+			for i, r := range pointers {
+				t.load(r, 4*lane, inputs+i)
+			}
+		}
+		product(lane)
+	}
 	for _, r := range pointers {
 		t.p("ADD %s, %s", xRun, r)
 	}
 	t.p("ADD %s, %s", dyRun, dy)
 	t.next(runs, "run")
+	t.label("tail")
+	args("tail", runs)
+	t.p("CBZ %s, summed", runs)
+	t.label("lane")
+	for i, r := range pointers {
+		t.loadFew(r, 1, inputs+i)
+		t.p("ADD $4, %s", r)
+	}
+	product(0)
+	t.p("ADD $64, %s", dy)
+	t.next(runs, "lane")
+	t.label("summed")
 	for i, sum := range sums {
 		t.p("CBZ %s, store%d", accumulate, i)
 		g.get(dst, 0, gradient)

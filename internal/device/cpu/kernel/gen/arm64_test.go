@@ -16,7 +16,7 @@ func TestWords(t *testing.T) {
 		"cmhiD": 0x6ee33441, "frintnD": 0x4e618841, "fcvtnsD": 0x4e61a841, "fcvtzsD": 0x4ee1b841,
 		"fcvtl": 0x0e617841, "fcvtl2": 0x4e617841, "fcvtn": 0x0e616841, "xtn": 0x0ea12841,
 		"xtn2": 0x4ea12841, "smull": 0x0ea3c041, "faddp": 0x7e30d841, "not": 0x6e205841,
-		"bic": 0x4e631c41, "ldr": 0x3ce36841, "str": 0x3ca36841,
+		"bic": 0x4e631c41, "ldr": 0x3ce36841, "str": 0x3ca36841, "facgt": 0x6ea3ec41, "fcvtns": 0x4e21a841,
 	}
 	for name, i := range instructions {
 		if i.bits == 0 {

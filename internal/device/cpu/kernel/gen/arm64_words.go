@@ -33,6 +33,8 @@ var instructions = map[string]instruction{
 	"fcmgt":  {"fcmgt v%d.4s, v%d.4s, v%d.4s", 0x6ea0e400},
 	"fcmgt0": {"fcmgt v%d.4s, v%d.4s, #0.0", 0x4ea0c800},
 	"fcmlt0": {"fcmlt v%d.4s, v%d.4s, #0.0", 0x4ea0e800},
+	"facgt":  {"facgt v%d.4s, v%d.4s, v%d.4s", 0x6ea0ec00}, // |n| > |m|
+	"fcvtns": {"fcvtns v%d.4s, v%d.4s", 0x4e21a800},
 	"fneg":   {"fneg v%d.4s, v%d.4s", 0x6ea0f800},
 	"fsqrt":  {"fsqrt v%d.4s, v%d.4s", 0x6ea1f800},
 	"bic":    {"bic v%d.16b, v%d.16b, v%d.16b", 0x4e601c00}, // d = n and not m

@@ -64,6 +64,7 @@ func (t *target) flats() {
 		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
 	}})
 	t.clamp(at)
+	t.addRounded(at)
 	t.adam("opAdam", "adam", at, func(x string) {
 		t.p("VSQRTPS %[1]s, %[1]s", x)
 		t.p("VADDPS %s, %[2]s, %[2]s", t.s(7), x)
@@ -75,35 +76,69 @@ func (t *target) flats() {
 	})
 }
 
-// clamp keeps NaN and reports it.
-func (t *target) clamp(at func(pointer string, off int) string) {
-	x, nan, unordered := t.v(0), t.v(1), t.v(2)
-	t.flat(flat{op: "opClamp", name: "clamp", scalars: 2, setup: func() {
+// finding writes a kernel that reports whether a comparison held anywhere. find leaves the lanes
+// in which it does in K1, or in register 1.
+func (t *target) finding(f flat, one func(off int, find func(predicate int, a, b string))) {
+	now, ever := t.v(1), t.v(2)
+	f.setup = func() {
 		if t == avx512 {
 			t.p("KXORW K2, K2, K2")
 		} else {
-			t.p("VXORPS %[1]s, %[1]s, %[1]s", unordered)
+			t.p("VXORPS %[1]s, %[1]s, %[1]s", ever)
 		}
-	}, one: func(off int) {
-		t.p("VMOVUPS %s, %s", at("R8", off), x)
-		if t == avx512 {
-			t.p("VCMPPS $3, %[1]s, %[1]s, K1", x)
-			t.p("KORW K1, K2, K2")
-		} else {
-			t.p("VCMPPS $3, %[1]s, %[1]s, %[2]s", x, nan)
-			t.p("VORPS %s, %[2]s, %[2]s", nan, unordered)
-		}
-		t.p("VMAXPS %[1]s, %[2]s, %[1]s", x, t.s(0))
-		t.p("VMINPS %[1]s, %[2]s, %[1]s", x, t.s(1))
-		t.p("VMOVUPS %s, %s", x, at("R8", off))
-	}, finish: func() {
+	}
+	f.one = func(off int) {
+		one(off, func(predicate int, a, b string) {
+			if t == avx512 {
+				t.p("VCMPPS $%d, %s, %s, K1", predicate, b, a)
+				t.p("KORW K1, K2, K2")
+			} else {
+				t.p("VCMPPS $%d, %s, %s, %s", predicate, b, a, now)
+				t.p("VORPS %s, %[2]s, %[2]s", now, ever)
+			}
+		})
+	}
+	f.finish = func() {
 		if t == avx512 {
 			t.p("KMOVW K2, AX")
 		} else {
-			t.p("VMOVMSKPS %s, AX", unordered)
+			t.p("VMOVMSKPS %s, AX", ever)
 		}
 		t.p("MOVQ AX, flatArgs_found(DI)")
-	}})
+	}
+	t.flat(f)
+}
+
+// The predicates of VCMPPS.
+const unordered, notLess = 3, 5
+
+// clamp keeps NaN and reports it.
+func (t *target) clamp(at func(pointer string, off int) string) {
+	x := t.v(0)
+	t.finding(flat{op: "opClamp", name: "clamp", scalars: 2}, func(off int, find func(int, string, string)) {
+		t.p("VMOVUPS %s, %s", at("R8", off), x)
+		find(unordered, x, x)
+		t.p("VMAXPS %[1]s, %[2]s, %[1]s", x, t.s(0))
+		t.p("VMINPS %[1]s, %[2]s, %[1]s", x, t.s(1))
+		t.p("VMOVUPS %s, %s", x, at("R8", off))
+	})
+}
+
+func (t *target) addRounded(at func(pointer string, off int) string) {
+	x, size := t.v(0), t.v(3)
+	t.finding(flat{op: "opAddRounded", name: "addRounded", scalars: 2}, func(off int, find func(int, string, string)) {
+		t.p("VMULPS %s, %s, %s", at("R9", off), t.s(0), x)
+		t.p("VANDPS %s, %s, %s", t.bits("magnitude", 1<<31-1), x, size)
+		find(notLess, size, t.s(1))
+		if t == avx512 {
+			t.p("VXORPS %[1]s, %[1]s, K1, %[1]s", x)
+		} else {
+			t.p("VANDNPS %[1]s, %s, %[1]s", x, t.v(1))
+		}
+		t.p("VCVTPS2DQ %[1]s, %[1]s", x)
+		t.p("VPADDD %s, %[2]s, %[2]s", at("R8", off), x)
+		t.p("VMOVUPS %s, %s", x, at("R8", off))
+	})
 }
 
 // adam writes a step of Adam whose denominator is made of the bias-corrected

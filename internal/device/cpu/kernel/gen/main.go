@@ -69,6 +69,9 @@ func (t *target) emit() {
 	}
 	t.planes()
 	t.winograd()
+	for _, k := range tileKernels {
+		t.transform(k)
+	}
 	t.summed()
 	t.flats()
 	if t == avx512 {

@@ -96,6 +96,7 @@ func (t *target) plane(s stream) {
 func (t *target) planes() {
 	t.simplePlanes()
 	t.siluPlanes()
+	t.siluBase2Planes()
 	t.tanhPlanes()
 	t.normPlanes()
 	t.reductions()
@@ -546,61 +547,4 @@ func (t *target) addAtFirstMaximum(x int, pixel string) {
 	t.p("VADDPS %s, %s, %s", t.v(5), t.v(6), t.v(10))
 	t.p("VBLENDVPS %s, %s, %[3]s, %[3]s", t.v(9), t.v(10), t.v(6))
 	t.p("VMOVUPS %s, %s", t.v(6), pixel)
-}
-
-// softmax works on one row, R8; CX counts its columns.
-func (t *target) softmax() {
-	m, sum, scale, x := t.v(4), t.v(5), t.v(6), t.v(0)
-	pass := func(name string, one func()) {
-		t.p("MOVQ planeArgs_cols(DI), CX")
-		t.p("XORQ AX, AX")
-		t.label(name)
-		one()
-		t.p("ADDQ $64, AX")
-		t.p("DECQ CX")
-		t.p("JNZ %s", name)
-	}
-	open := func() {
-		t.p("MOVQ planeArgs_dst(DI), R8")
-		t.p("MOVQ planeArgs_x(DI), R9")
-		t.p("MOVQ planeArgs_v(DI), DX")
-		t.p("VMOVUPS (DX), %s", scale)
-		t.p("VXORPS %[1]s, %[1]s, %[1]s", sum)
-		t.keepExp()
-	}
-
-	t.begin("plane", "softmax", "opSoftmax", "planeArgs")
-	open()
-	t.p("VMOVUPS %s, %s", t.constant("minusInf", float32(math.Inf(-1))), m)
-	pass("maximum", func() { t.p("VMAXPS (R8)(AX*1), %[1]s, %[1]s", m) })
-	pass("exponential", func() {
-		t.p("VMOVUPS (R8)(AX*1), %s", x)
-		t.p("VSUBPS %s, %[2]s, %[2]s", m, x)
-		t.p("VMULPS %s, %[2]s, %[2]s", scale, x)
-		t.exp(x, t.v(1), t.v(2))
-		t.p("VADDPS %s, %[2]s, %[2]s", x, sum)
-		t.p("VMOVUPS %s, (R8)(AX*1)", x)
-	})
-	t.p("VMOVUPS %s, %s", t.expConstant("one"), x)
-	t.p("VDIVPS %s, %s, %s", sum, x, sum)
-	pass("quotient", func() {
-		t.p("VMULPS (R8)(AX*1), %s, %s", sum, x)
-		t.p("VMOVUPS %s, (R8)(AX*1)", x)
-	})
-	t.end()
-
-	t.begin("plane", "softmaxBackward", "opSoftmaxBackward", "planeArgs")
-	open()
-	pass("dot", func() {
-		t.p("VMOVUPS (R9)(AX*1), %s", x)
-		t.p("VFMADD231PS (R8)(AX*1), %s, %s", x, sum)
-	})
-	pass("gradient", func() {
-		t.p("VMOVUPS (R8)(AX*1), %s", x)
-		t.p("VSUBPS %s, %[2]s, %[2]s", sum, x)
-		t.p("VMULPS (R9)(AX*1), %[1]s, %[1]s", x)
-		t.p("VMULPS %s, %[2]s, %[2]s", scale, x)
-		t.p("VMOVUPS %s, (R8)(AX*1)", x)
-	})
-	t.end()
 }

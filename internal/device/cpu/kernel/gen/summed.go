@@ -37,7 +37,21 @@ func (t *target) summedProduct(rows, groups int) {
 	}
 	t.winogradSteps()
 
+	t.p("MOVQ summedArgs_fetch(DI), R13")
+
 	t.label("tile")
+	t.p("MOVQ R9, AX")
+	for range rows {
+		t.p("PREFETCHT0 (AX)")
+		t.p("ADDQ summedArgs_dstRow(DI), AX")
+	}
+	t.p("TESTQ R13, R13")
+	t.p("JZ fetched")
+	for i := range 8 {
+		t.p("PREFETCHT2 %d(R13)", 64*i)
+	}
+	t.p("ADDQ summedArgs_fetchStep(DI), R13")
+	t.label("fetched")
 	for i := range rows * n {
 		t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(i))
 	}
@@ -47,13 +61,9 @@ func (t *target) summedProduct(rows, groups int) {
 	t.p("MOVQ R8, R15")
 	t.p("MOVQ summedArgs_dy(DI), DX")
 	t.p("MOVQ summedArgs_runs(DI), CX")
-	t.label("run")
-	for lane := range 16 {
+	product := func(lane int) {
 		for j := range n {
 			t.p("VMOVUPS %s, %s", part(j, 64*lane, "DX", "R10"), gradient(j))
-		}
-		if lane%2 == 0 && lane/2 < rows { // the next tile's inputs
-			t.p("PREFETCHT0 %s", place("R15", lane/2))
 		}
 		for i := range rows {
 			x := gradient(n + i%2)
@@ -63,12 +73,31 @@ func (t *target) summedProduct(rows, groups int) {
 			}
 		}
 	}
+	t.p("TESTQ CX, CX")
+	t.p("JZ tail")
+	t.label("run")
+	for lane := range 16 {
+		if lane%2 == 0 && lane/2 < rows { // the next tile's inputs
+			t.p("PREFETCHT0 %s", place("R15", lane/2))
+		}
+		product(lane)
+	}
 	t.p("ADDQ summedArgs_xRun(DI), AX")
 	t.p("ADDQ summedArgs_xRun(DI), R15")
 	t.p("ADDQ summedArgs_dyRun(DI), DX")
 	t.p("DECQ CX")
 	t.p("JNZ run")
+	t.label("tail")
+	t.p("ADDQ summedArgs_tail(DI), CX")
+	t.p("JZ summed")
+	t.label("lane")
+	product(0)
+	t.p("ADDQ $4, AX")
+	t.p("ADDQ $64, DX")
+	t.p("DECQ CX")
+	t.p("JNZ lane")
 
+	t.label("summed")
 	t.p("CMPB summedArgs_accumulate(DI), $0")
 	t.p("JEQ store")
 	t.p("MOVQ R9, AX")

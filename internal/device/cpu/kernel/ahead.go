@@ -1,0 +1,50 @@
+package kernel
+
+// Memory gives one core a line in some 5 ns, in whatever order they are asked for, and a transform
+// can do little meanwhile. Products need no memory, so they ask for the lines of the transforms
+// that follow them: with each tile of rows, for one row of a tile of pixels in one channel.
+
+// ahead is what remains to be asked for.
+type ahead struct {
+	patches      [4*tiledBlock + 1]patch
+	first, end   int
+	row, channel int // of the first patch
+}
+
+// A patch is some rows of a tile in all channels.
+type patch struct {
+	View
+	channels, rows int
+}
+
+// add leaves out a view without data, and what there is no room for.
+func (a *ahead) add(v View, channels, rows int) {
+	if v.Data != nil && a.end < len(a.patches) {
+		a.patches[a.end] = patch{v, channels, rows}
+		a.end++
+	}
+}
+
+// addAll adds adjacent floats.
+func (a *ahead) addAll(data []float32) {
+	const row = 8 * Lanes
+	if len(data) >= row {
+		a.add(View{Data: data, Chan: row}, len(data)/row, 1)
+	}
+}
+
+// share gives the next lines, if there are any, to a call of the kernel.
+func (a *ahead) share(s *summedArgs) {
+	if a == nil || a.first == a.end {
+		s.fetch = nil
+		return
+	}
+	p := &a.patches[a.first]
+	s.fetch, s.fetchStep = &p.Data[a.channel*p.Chan+a.row*p.Row], 4*p.Chan
+	if a.channel += s.tiles; a.channel < p.channels {
+		return
+	}
+	if a.channel, a.row = 0, a.row+1; a.row == p.rows {
+		a.row, a.first = 0, a.first+1
+	}
+}

@@ -1,0 +1,168 @@
+package kernel
+
+import (
+	"fmt"
+)
+
+// A TiledConv is a 3x3 convolution of stride 1 by the transforms of a [Tiling]. Its input channels
+// may lie in several values, and so may its results: a layer and its adapter share the transforms
+// of their input, and those of that input's gradient.
+type TiledConv struct {
+	*Tiling
+	Cin, Cout int // of all values
+}
+
+// TiledInput is some channels, viewed from the first tap of pixel (0, 0) on.
+type TiledInput struct {
+	View
+	Channels int
+}
+
+// TiledResult is some channels of the result, and what is added to them if it has data: a number
+// for each channel, a pixel for each channel, and a whole value, which may be the result itself.
+type TiledResult struct {
+	View
+	Channels       int
+	Bias           []float32
+	Vector, Addend View
+}
+
+// tiledBlock tiles are transformed and multiplied together. The weights pass once for them, and
+// would otherwise be needed faster than memory gives them.
+const tiledBlock = 4
+
+// longestChain of multiply-adds keeps the error under 5e-6 of the results' root mean square.
+const longestChain = 128
+
+// chain is the input channels of one, in whole lines.
+func (c TiledConv) chain() int {
+	chains := (c.Cin + longestChain - 1) / longestChain
+	return (c.Cin + chains*Lanes - 1) / (chains * Lanes) * Lanes
+}
+
+// tileLen is the floats of a tile's channels at one position.
+func (c TiledConv) tileLen() int { return max(c.Cin, c.Cout) * Lanes }
+
+// step is the floats between positions. The odd number of lines keeps the positions of one channel
+// in different sets of the caches.
+func (c TiledConv) step() int { return min(tiledBlock, len(c.tiles))*c.tileLen() | Lanes }
+
+// ScratchLen is the length of the scratch of Run.
+func (c TiledConv) ScratchLen() int { return halfLen + c.Cout*Lanes + (c.positions()+1)*c.step() }
+
+// Run overwrites the results and the scratch; w comes from Pack. A sum over the input channels
+// is one chain of fused multiply-adds from 0, or several added in their order. The sum of Bias and
+// Vector is added to that of one position.
+func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []float32) {
+	c.check(results, inputs, len(w), len(scratch))
+	step := c.step()
+	half, rest := cut(scratch, halfLen)
+	offsets, out := cut(rest, c.Cout*Lanes)
+	setOffsets(offsets, results)
+	// A position's results take the place of the inputs of the one before, which are in the
+	// first-level cache and no longer needed.
+	in := out[step:]
+	tileLen, matrixLen, rows := c.tileLen(), c.matrixLen(), cutRows(c.Cout)
+	chain := c.chain()
+	product := summedArgs{
+		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyRun: 4 * square, dyGroup: 4 * tileLen,
+		xRow: 4 * c.rowLen(), xRun: 4 * Lanes,
+	}
+	for start := 0; start < len(c.tiles); start += tiledBlock {
+		block, later := cut(c.tiles[start:], min(tiledBlock, len(c.tiles)-start))
+		var lines ahead
+		if start == 0 {
+			lines.addAll(w[matrixLen:c.PackedLen()])
+		}
+		for _, tile := range block {
+			for _, y := range results {
+				lines.add(tile.in(y.View), y.Channels, tile.down.Pixels)
+				lines.add(tile.in(y.Addend), y.Channels, tile.down.Pixels)
+			}
+		}
+		for _, tile := range later[:min(tiledBlock, len(later))] {
+			lines.add(tile.in(inputs[0].View), inputs[0].Channels, tile.down.Pixels+2)
+		}
+		for i, tile := range block {
+			at := in[i*tileLen:]
+			for _, x := range inputs {
+				c.between(tile, tile.in(x.View), at, step, x.Channels, half).run(transformInput)
+				at = at[x.Channels*Lanes:]
+			}
+		}
+		c.eachPosition(block, func(p, first, n int) {
+			at := p*step + first*tileLen
+			for k := 0; k < c.Cin; k += chain {
+				left := min(chain, c.Cin-k)
+				product.dst, product.x, product.dy = &out[at], &w[p*matrixLen+k], &in[at+k*Lanes]
+				product.runs, product.tail, product.accumulate = left/Lanes, left%Lanes, k > 0
+				product.multiplyCut(rows, n, &lines)
+			}
+		})
+		for i, tile := range block {
+			at := 0
+			for j := range results {
+				c.finish(&results[j], tile, out[i*tileLen+at:], step, offsets[at:], half)
+				at += results[j].Channels * Lanes
+			}
+		}
+	}
+}
+
+// setOffsets sets a pixel for each channel of the results to its bias and vector.
+func setOffsets(dst []float32, results []TiledResult) {
+	clear(dst)
+	for _, y := range results {
+		for o := range y.Channels {
+			if y.Bias != nil {
+				fillLanes((*laneVector)(dst[o*Lanes:]), y.Bias[o])
+			}
+			if y.Vector.Data != nil {
+				addLanes(dst, o, y.Vector.from(o).Data)
+			}
+		}
+		dst = dst[y.Channels*Lanes:]
+	}
+}
+
+// finish takes a tile of a result from its positions.
+func (c TiledConv) finish(y *TiledResult, tile tiled, positions []float32, step int, offsets, half []float32) {
+	if y.Bias != nil || y.Vector.Data != nil {
+		one := View{Data: positions[c.one()*step:], Chan: Lanes, Row: Lanes}
+		walk(opAdd, Extent{y.Channels, 1, 1}, one, one, View{Data: offsets, Chan: Lanes, Row: Lanes}, nil)
+	}
+	a := c.between(tile, tile.in(y.View), positions, step, y.Channels, half)
+	if y.Addend.Data == nil {
+		a.run(transformOutput)
+		return
+	}
+	a.addend, a.addendRow, a.addendStep = &tile.in(y.Addend).Data[0], 4*y.Addend.Row, 4*y.Addend.Chan
+	a.run(transformOutputAdd)
+}
+
+func (c TiledConv) check(results []TiledResult, inputs []TiledInput, w, scratch int) {
+	checkLen("packed weights", w, c.PackedLen())
+	checkLen("scratch", scratch, c.ScratchLen())
+	cin, cout := 0, 0
+	for _, x := range inputs {
+		x.check("convolution input", Extent{x.Channels, c.rows + 2, c.cols + 2})
+		cin += x.Channels
+	}
+	for _, y := range results {
+		e := Extent{y.Channels, c.rows, c.cols}
+		y.check("convolution output", e)
+		if y.Bias != nil {
+			checkLen("bias", len(y.Bias), y.Channels)
+		}
+		if y.Vector.Data != nil {
+			y.Vector.check("vector of a convolution", Extent{y.Channels, 1, 1})
+		}
+		if y.Addend.Data != nil {
+			y.Addend.check("addend of a convolution", e)
+		}
+		cout += y.Channels
+	}
+	if cin != c.Cin || cout != c.Cout {
+		panic(fmt.Sprintf("kernel: a convolution of %d to %d channels is given %d and %d", c.Cin, c.Cout, cin, cout))
+	}
+}

@@ -1,0 +1,52 @@
+package kernel
+
+import "fmt"
+
+// The weights of a TiledConv are a matrix [Cout][Cin] for each position. Rows are whole lines.
+func (c TiledConv) rowLen() int    { return (c.Cin + Lanes - 1) / Lanes * Lanes }
+func (c TiledConv) matrixLen() int { return c.Cout*c.rowLen() | Lanes }
+
+// PackedLen is the length of all packed weights.
+func (c TiledConv) PackedLen() int { return c.positions() * c.matrixLen() }
+
+// TiledPart is where one layer's weights lie among those of a [TiledConv]: Cout result channels
+// from Row on, Cin input channels from Column on, a multiple of 16.
+type TiledPart struct {
+	Row, Column, Cout, Cin int
+	// Backward: the weights are [Cin][Cout][3][3], not [Cout][Cin][3][3], and both directions of
+	// the kernel are reversed, as the backward pass by data needs it.
+	Backward bool
+}
+
+// Pack transforms a part's weights into dst.
+func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
+	const taps = 9
+	if p.Column%Lanes != 0 || min(p.Row, p.Column) < 0 || p.Row+p.Cout > c.Cout || p.Column+p.Cin > c.Cin {
+		panic(fmt.Sprintf("kernel: a convolution of %d to %d channels has no part %+v", c.Cin, c.Cout, p))
+	}
+	checkLen("packed weights", len(dst), c.PackedLen())
+	checkLen("weights", len(w), p.Cout*p.Cin*taps)
+	var half [halfLen]float32
+	var kernels [square]float32 // [tap][input channel], and what follows the taps in w
+	outStep, inStep, first, next := p.Cin*taps, taps, 0, Lanes
+	if p.Backward {
+		outStep, inStep, first, next = taps, p.Cout*taps, square-Lanes, -Lanes
+	}
+	plane := View{Data: kernels[min(first, square-taps*Lanes):], Row: 3 * Lanes}
+	for o := range p.Cout {
+		for i := 0; i < p.Cin; i += Lanes {
+			from := w[o*outStep+i*inStep:]
+			if i+Lanes <= p.Cin && len(from) >= (Lanes-1)*inStep+Lanes {
+				transposeArgs{dst: &kernels[first], dstRow: 4 * next, src: &from[0], srcRow: 4 * inStep, n: 1}.run()
+			} else {
+				clear(kernels[:])
+				for j := range min(Lanes, p.Cin-i) {
+					for t, v := range from[j*inStep:][:taps] {
+						kernels[first+t*next+j] = v
+					}
+				}
+			}
+			c.between(c.whole(), plane, dst[(p.Row+o)*c.rowLen()+p.Column+i:], c.matrixLen(), 1, half[:]).run(transformWeights)
+		}
+	}
+}

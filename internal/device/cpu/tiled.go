@@ -1,0 +1,161 @@
+package cpu
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
+
+// tiledConvolution is the op of a [kernel.TiledConv]: the convolutions of one input, or the
+// gradients that add up to that of one input. It has at most two layers.
+type tiledConvolution struct {
+	inputs  []tiledInput
+	results []tiledResult
+	layers  []tiledLayer
+}
+
+type tiledInput struct {
+	value device.Value
+	device.Conv
+}
+
+// tiledResult has NoValue and NoParam for what is not added.
+type tiledResult struct {
+	y, vector, addend device.Value
+	bias              device.ParamID
+}
+
+type tiledLayer struct {
+	w      device.ParamID
+	origin int
+	kernel.TiledPart
+}
+
+func (o *tiledConvolution) Reads() (values []device.Value) {
+	for _, x := range o.inputs {
+		values = append(values, x.value)
+	}
+	for _, y := range o.results {
+		values = append(values, y.vector, y.addend)
+	}
+	return values
+}
+
+func (o *tiledConvolution) Writes() (values []device.Value) {
+	for _, y := range o.results {
+		values = append(values, y.y)
+	}
+	return values
+}
+
+// tileConvolutions makes tiledConvolutions of the ops that are faster so. An adapter's first
+// convolution goes with the one that it adapts, next to it in the list, and is little else.
+func (r *rewriting) tileConvolutions(a arithmetic) {
+	pays := func(o *tiledConvolution) bool {
+		x, y := r.Shapes[o.inputs[0].value], r.Shapes[o.results[0].y]
+		return kernel.TilingPays(x.C, y.C, y.H, y.W) && !a.amxPays(x, y)
+	}
+	for i := 0; i < len(r.Ops); i++ {
+		o := r.tiled(i)
+		if o == nil {
+			continue
+		}
+		if next := r.tiled(i + 1); next != nil {
+			if both := together(o, next); both != nil && pays(both) {
+				r.replace(r.Ops[i+1])
+				o = both
+			}
+		}
+		if pays(o) {
+			r.replace(r.Ops[i], o)
+			r.origins[o] = o.layers[0].origin
+		}
+	}
+}
+
+// tiled is op i as a tiledConvolution, nil if it cannot be one.
+func (r *rewriting) tiled(i int) *tiledConvolution {
+	if i == len(r.Ops) {
+		return nil
+	}
+	of := func(x tiledInput, y device.Value, w, bias device.ParamID, add, backward bool) *tiledConvolution {
+		result := tiledResult{y: y, vector: device.NoValue, addend: device.NoValue, bias: bias}
+		if add {
+			result.addend = y
+		}
+		part := kernel.TiledPart{Cout: r.Shapes[y].C, Cin: r.Shapes[x.value].C, Backward: backward}
+		return &tiledConvolution{[]tiledInput{x}, []tiledResult{result}, []tiledLayer{{w, r.origins[r.Ops[i]], part}}}
+	}
+	switch o := r.Ops[i].(type) {
+	case *device.Convolution:
+		if transformable(o.Kernel, o.Conv) {
+			return of(tiledInput{o.X, o.Conv}, o.Y, o.W, o.Bias, o.Accumulate, false)
+		}
+	case *device.ConvolutionData:
+		if transformable(o.Kernel, o.Conv) {
+			full := device.Conv{Stride: 1, Top: 2 - o.Conv.Top, Left: 2 - o.Conv.Left, Bottom: 2 - o.Conv.Bottom, Right: 2 - o.Conv.Right}
+			return of(tiledInput{o.DY, full}, o.DX, o.W, device.NoParam, o.Accumulate, true)
+		}
+	}
+	return nil
+}
+
+// together joins two that follow each other, if they have the same input, or the second adds to the
+// result of the first. The larger layer comes first.
+func together(a, b *tiledConvolution) *tiledConvolution {
+	first, second := a.results[0], b.results[0]
+	if size := func(o *tiledConvolution) int { return o.layers[0].Cin * o.layers[0].Cout }; size(b) > size(a) {
+		a, b = b, a
+	}
+	both := &tiledConvolution{layers: slices.Concat(a.layers, b.layers)}
+	switch {
+	case a.inputs[0] == b.inputs[0] && first.y != second.y:
+		both.inputs, both.results = a.inputs, slices.Concat(a.results, b.results)
+		both.layers[1].Row = a.layers[0].Cout
+	case second.addend == first.y && a.layers[0].Cin%lanes == 0:
+		both.inputs, both.results = slices.Concat(a.inputs, b.inputs), []tiledResult{first}
+		both.layers[1].Column = a.layers[0].Cin
+	default:
+		return nil
+	}
+	return both
+}
+
+func (c *compiler) tiledConvolution(o *tiledConvolution) step {
+	plane := c.layout(o.results[0].y)
+	conv := kernel.TiledConv{Tiling: kernel.NewTiling(plane.H, plane.W, o.layers[0].Cin*o.layers[0].Cout)}
+	for _, l := range o.layers {
+		conv.Cin, conv.Cout = max(conv.Cin, l.Column+l.Cin), max(conv.Cout, l.Row+l.Cout)
+	}
+	c.scratch = max(c.scratch, conv.ScratchLen())
+	w := c.store.room(conv.PackedLen())
+	for _, l := range o.layers {
+		c.store.use(packing{param: l.w, tiled: conv, part: l.TiledPart}, w)
+		c.executed[l.origin] = algorithm{tiledName, 2 * conv.Products() * int64(l.Cin*l.Cout)}
+	}
+	var biases []weights
+	for _, y := range o.results {
+		biases = append(biases, c.raw(y.bias))
+	}
+	layouts := c.layouts
+	view := func(s *stream, v device.Value) kernel.View {
+		if v == device.NoValue {
+			return kernel.View{}
+		}
+		return layouts[v].view(s)
+	}
+	return func(s *stream) {
+		inputs, results := make([]kernel.TiledInput, 0, 2), make([]kernel.TiledResult, 0, 2)
+		for _, x := range o.inputs {
+			l := layouts[x.value]
+			inputs = append(inputs, kernel.TiledInput{View: l.viewFrom(s, -x.Top, -x.Left), Channels: l.C})
+		}
+		for i, y := range o.results {
+			results = append(results, kernel.TiledResult{
+				View: view(s, y.y), Channels: layouts[y.y].C, Bias: biases[i].of(s), Vector: view(s, y.vector), Addend: view(s, y.addend),
+			})
+		}
+		conv.Run(results, inputs, w.of(s), s.scratch)
+	}
+}
