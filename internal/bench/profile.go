@@ -150,6 +150,14 @@ func (s *recordedStream) AddGradient(dst []float32) error {
 	return s.time(collecting, func() error { return s.Stream.AddGradient(dst) })
 }
 
+// Summed implements [device.Host].
+func (s *recordedStream) Summed() []float32 {
+	if host, ok := s.Stream.(device.Host); ok {
+		return host.Summed()
+	}
+	return nil
+}
+
 func (s *recordedStream) SquaredNorms(dst []float64) error {
 	return s.time(norms, func() error { return s.Stream.SquaredNorms(dst) })
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
 // ErrNotFinite says that a gradient held an infinity or no number.
@@ -20,8 +21,8 @@ func (r *Runner) Groups(n int) int { return r.groups(n) }
 //
 //	RoundToEven(g_i/unit), within ±limit
 //
-// where unit is a power of two. Integer sums have no order: it does not matter
-// which goroutine, runner or process takes which groups. limit times the number
+// where unit is a power of two from 2⁻¹²⁶ to 1. Integer sums have no order: it does not
+// matter which goroutine, runner or process takes which groups. limit times the number
 // of groups of the whole batch must fit an int32. Nothing is added where an
 // error is returned.
 func (r *Runner) AccumulateIntegers(ctx context.Context, sum []int32, groups []uint32, n int, unit float32, limit int32, load Load, idle Idle) error {
@@ -45,11 +46,11 @@ func (r *Runner) AccumulateIntegers(ctx context.Context, sum []int32, groups []u
 			return err
 		}
 		own := r.sums[s]
-		clear(own.gradient)
-		if err := s.AddGradient(own.gradient); err != nil {
+		gradient, err := own.gradientOf(s)
+		if err != nil {
 			return err
 		}
-		return own.add(unit, limit)
+		return own.add(gradient, unit, limit)
 	})
 	if err != nil {
 		return err
@@ -64,35 +65,41 @@ func (r *Runner) AccumulateIntegers(ctx context.Context, sum []int32, groups []u
 
 // integers are a stream's share of a sum.
 type integers struct {
-	gradient []float32
+	gradient []float32 // a copy of its own
 	sum      []int32
 }
 
 func (p *integers) reset(dim int) {
 	if len(p.sum) != dim {
-		p.gradient, p.sum = make([]float32, dim), make([]int32, dim)
+		p.sum = make([]int32, dim)
 	}
 	clear(p.sum)
 }
 
-// roundBits is 1.5·2⁵²: adding it rounds a number within ±2³¹ to an integer, ties
-// to even, in the low bits.
-const roundBits = 3 << 51
+// gradientOf is the stream's gradient, copied only if it lies elsewhere.
+func (p *integers) gradientOf(s device.Stream) ([]float32, error) {
+	if host, ok := s.(device.Host); ok && len(host.Summed()) == len(p.sum) {
+		return host.Summed(), nil
+	}
+	p.gradient = append(p.gradient[:0], make([]float32, len(p.sum))...)
+	return p.gradient, s.AddGradient(p.gradient)
+}
 
-func (p *integers) add(unit float32, limit int32) error {
+func (p *integers) add(gradient []float32, unit float32, limit int32) error {
+	// A float32 times a power of two is exact, unless it is too small or too large to matter here.
 	scale, most := 1/float64(unit), float64(limit)
-	sum := p.sum[:len(p.gradient)]
-	for i, g := range p.gradient {
+	bound := math.Nextafter32(float32(limit), 0)
+	if kernel.AddRounded(p.sum, float32(scale), gradient, bound) {
+		return nil
+	}
+	for i, g := range gradient {
 		v := float64(float64(g) * scale)
 		if v-v != 0 {
 			return ErrNotFinite
 		}
-		if v > most {
-			v = most
-		} else if v < -most {
-			v = -most
+		if math.Abs(v) >= float64(bound) {
+			p.sum[i] += int32(math.RoundToEven(min(max(v, -most), most)))
 		}
-		sum[i] += int32(math.Float64bits(v + roundBits)) // the low bits hold the integer, of either sign
 	}
 	return nil
 }
