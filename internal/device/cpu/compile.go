@@ -82,8 +82,10 @@ func halos(l *device.OpList) []halo {
 			h[o.X] = h[o.X].union(convolutionHalo(l.Shapes[o.X], l.Shapes[o.Y], o.Kernel, o.Conv))
 		case *tiledConvolution:
 			for _, x := range o.inputs {
-				h[x.value] = h[x.value].union(convolutionHalo(l.Shapes[x.value], l.Shapes[o.results[0].y], [2]int{3, 3}, x.Conv))
+				h[x.value] = h[x.value].union(x.halo())
 			}
+		case *tiledGradient:
+			h[o.X] = h[o.X].union(o.input().halo())
 		case *device.ConvolutionWeights:
 			h[o.X] = h[o.X].union(convolutionHalo(l.Shapes[o.X], l.Shapes[o.DY], o.Kernel, o.Conv))
 		case *device.ConvolutionData:
@@ -182,6 +184,8 @@ func (c *compiler) step(op device.Op) step {
 		return c.convolutionWeights(o)
 	case *tiledConvolution:
 		return c.tiledConvolution(o)
+	case *tiledGradient:
+		return c.tiledGradient(o)
 	case *joinedBackward:
 		return c.joinedBackward(o.joinedLayer)
 	case *device.GroupNorm:

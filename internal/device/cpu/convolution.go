@@ -173,9 +173,6 @@ func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 const maxWeightScratch = 1 << 13
 
 func (c *compiler) convolutionWeights(o *device.ConvolutionWeights) step {
-	if s := c.tiledGradient(o); s != nil {
-		return s
-	}
 	var steps steps
 	if o.Bias != device.NoParam {
 		dy := c.layout(o.DY)

@@ -31,6 +31,7 @@ func rewrite(l *device.OpList, a arithmetic) *rewriting {
 	if a.rewrites {
 		r.joinProjections()
 		r.tileConvolutions(a)
+		r.tileGradients()
 		r.absorbSums()
 		r.findParts()
 		r.keepScores()

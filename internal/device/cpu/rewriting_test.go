@@ -101,7 +101,7 @@ func rewrittenList(t *testing.T, mode device.GradMode) *device.OpList {
 // TestWhatIsRewritten is part of a kind's bits: what changes it needs a new kind.
 func TestWhatIsRewritten(t *testing.T) {
 	for mode, want := range map[device.GradMode]map[string]int{
-		device.Summed:     {"tiledConvolution": 8, "joinedBackward": 2, "Convolution": 7, "Add": 1},
+		device.Summed:     {"tiledConvolution": 8, "tiledGradient": 4, "joinedBackward": 2, "Convolution": 7, "Add": 1},
 		device.PerExample: {"tiledConvolution": 8, "Convolution": 13, "Add": 1},
 	} {
 		l := rewrittenList(t, mode)
@@ -109,7 +109,7 @@ func TestWhatIsRewritten(t *testing.T) {
 		r, got := rewrite(l, float32Kinds[0]), map[string]int{}
 		for _, op := range r.Ops {
 			switch op.(type) {
-			case *tiledConvolution, *joinedBackward, *device.Convolution, *device.Add, *device.AddChannels, *device.Concat, *device.SliceChannels:
+			case *tiledConvolution, *tiledGradient, *joinedBackward, *device.Convolution, *device.Add, *device.AddChannels, *device.Concat, *device.SliceChannels:
 				got[reflect.TypeOf(op).Elem().Name()]++
 			}
 		}

@@ -9,46 +9,54 @@ import (
 // the products.
 const leastSummedInputs = 5
 
-// summedGeometry describes the gradient of a convolution's weights if that is summed over the
-// examples as it is multiplied, and not made for each lane first.
-func (c *compiler) summedGeometry(o *device.ConvolutionWeights) (g kernel.SummedGeometry, ok bool) {
-	x, dy := c.layout(o.X), c.layout(o.DY)
-	taps, base := inputTaps(x, o.Kernel, o.Conv)
-	return kernel.SummedGeometry{
-		Cin: x.C, Cout: dy.C, Taps: taps, Rows: dy.H, Cols: dy.W,
-		XBase: base, XChan: x.plane, XRow: o.Conv.Stride * x.row, XPix: o.Conv.Stride * lanes,
-		DYBase: dy.base, DYChan: dy.plane, DYRow: dy.row,
-	}, c.winogradGradients && c.list.Mode == device.Summed && dy.C >= lanes && x.C >= leastSummedInputs
+// summable reports whether the gradient of a convolution's weights can be summed over the examples
+// as it is multiplied, and need not be made for each lane first.
+func summable(l *device.OpList, o *device.ConvolutionWeights) bool {
+	return l.Mode == device.Summed && o.W != device.NoParam && l.Shapes[o.DY].C >= lanes && l.Shapes[o.X].C >= leastSummedInputs
 }
 
 // summedGradient is the step of such a gradient, or nil.
 func (c *compiler) summedGradient(o *device.ConvolutionWeights) step {
-	g, ok := c.summedGeometry(o)
-	if !ok {
+	if !c.winogradGradients || !summable(&c.list.OpList, o) {
 		return nil
 	}
-	g.Winograd = !c.rewrites && transformable(o.Kernel, o.Conv) && kernel.SummedWinogradPays(g.Cin, g.Cout, g.Rows, g.Cols)
-	spec := kernel.NewSummedSpec(g)
+	x, dy := c.layout(o.X), c.layout(o.DY)
+	taps, base := inputTaps(x, o.Kernel, o.Conv)
+	spec := kernel.NewSummedSpec(kernel.SummedGeometry{
+		Cin: x.C, Cout: dy.C, Taps: taps, Rows: dy.H, Cols: dy.W,
+		XBase: base, XChan: x.plane, XRow: o.Conv.Stride * x.row, XPix: o.Conv.Stride * lanes,
+		DYBase: dy.base, DYChan: dy.plane, DYRow: dy.row,
+		Winograd: !c.rewrites && transformable(o.Kernel, o.Conv) && kernel.SummedWinogradPays(x.C, dy.C, dy.H, dy.W),
+	})
 	c.scratch = max(c.scratch, spec.ScratchLen())
 	if spec.Winograd {
 		c.executed[c.origin(c.op)] = algorithm{winogradName, 2 * spec.Products()}
 	}
-	x, dy, w := c.layout(o.X), c.layout(o.DY), c.summed(o.W)
+	w := c.summed(o.W)
 	return func(s *stream) { kernel.SummedGradient(w(s), dy.buffer(s), x.buffer(s), s.scratch, spec) }
 }
 
-// tiledGradient is the step of such a gradient, and of the bias's, by the tiles of a
-// tiledConvolution, or nil.
-func (c *compiler) tiledGradient(o *device.ConvolutionWeights) step {
-	g, ok := c.summedGeometry(o)
-	if !ok || !c.rewrites || o.W == device.NoParam || !transformable(o.Kernel, o.Conv) || !kernel.TiledGradientPays(g.Cin, g.Cout, g.Rows, g.Cols) {
-		return nil
+// tiledGradient is the op of a [kernel.TiledGradient].
+type tiledGradient struct{ device.ConvolutionWeights }
+
+func (o *tiledGradient) input() tiledInput { return tiledInput{o.X, o.Conv} }
+
+// tileGradients makes tiledGradients of the ops that are faster so.
+func (r *rewriting) tileGradients() {
+	for _, o := range opsOf[*device.ConvolutionWeights](r.Ops) {
+		x, dy := r.Shapes[o.X], r.Shapes[o.DY]
+		if summable(&r.OpList, o) && transformable(o.Kernel, o.Conv) && kernel.TiledGradientPays(x.C, dy.C, dy.H, dy.W) {
+			r.replace(o, &tiledGradient{*o})
+		}
 	}
-	gradient := kernel.NewTiledGradient(kernel.NewSummedSpec(g))
-	c.scratch = max(c.scratch, gradient.ScratchLen())
-	c.executed[c.origin(c.op)] = algorithm{tiledName, 2 * gradient.Products() * int64(g.Cin*g.Cout)}
+}
+
+func (c *compiler) tiledGradient(o *tiledGradient) step {
 	x, dy, w, bias := c.layout(o.X), c.layout(o.DY), c.summed(o.W), c.summed(o.Bias)
-	return func(s *stream) { gradient.Run(w(s), bias(s), dy.buffer(s), x.buffer(s), s.scratch) }
+	gradient := kernel.NewTiledGradient(x.C, dy.C, dy.H, dy.W)
+	c.scratch = max(c.scratch, gradient.ScratchLen())
+	c.executed[c.origin(c.op)] = algorithm{tiledName, 2 * gradient.Products() * int64(x.C*dy.C)}
+	return func(s *stream) { gradient.Run(w(s), bias(s), dy.view(s), o.input().in(s, x), s.scratch) }
 }
 
 // summed finds a parameter's gradient in a summed list, nil for none.

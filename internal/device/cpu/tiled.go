@@ -20,6 +20,20 @@ type tiledInput struct {
 	device.Conv
 }
 
+// halo is the padding that must be in memory: the transforms make up one pixel.
+func (x tiledInput) halo() halo {
+	stored := func(n int) int { return n &^ 1 }
+	return halo{stored(x.Top), stored(x.Left), stored(x.Bottom), stored(x.Right)}
+}
+
+func (x tiledInput) in(s *stream, l *layout) kernel.TiledInput {
+	h := x.halo()
+	return kernel.TiledInput{
+		View: l.viewFrom(s, -h.top, -h.left), Channels: l.C,
+		Border: kernel.Border{Top: x.Top - h.top, Left: x.Left - h.left, Bottom: x.Bottom - h.bottom, Right: x.Right - h.right},
+	}
+}
+
 // tiledResult has NoValue and NoParam for what is not added.
 type tiledResult struct {
 	y, vector, addend device.Value
@@ -148,8 +162,7 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 	return func(s *stream) {
 		inputs, results := make([]kernel.TiledInput, 0, 2), make([]kernel.TiledResult, 0, 2)
 		for _, x := range o.inputs {
-			l := layouts[x.value]
-			inputs = append(inputs, kernel.TiledInput{View: l.viewFrom(s, -x.Top, -x.Left), Channels: l.C})
+			inputs = append(inputs, x.in(s, layouts[x.value]))
 		}
 		for i, y := range o.results {
 			results = append(results, kernel.TiledResult{

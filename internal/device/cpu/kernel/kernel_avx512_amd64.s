@@ -13757,6 +13757,8 @@ TEXT ·transformInputAVX512(SB), NOSPLIT, $0-8
 	MOVQ transformArgs_addend(DI), R10
 	MOVQ transformArgs_n(DI), R11
 	MOVQ transformArgs_positionRow(DI), BX
+	IMUL3Q $64, transformArgs_left(DI), AX
+	SUBQ AX, R8
 	LEAQ (BX)(BX*2), SI
 	LEAQ (BX)(BX*4), R14
 	LEAQ (SI)(BX*4), R15
@@ -13764,7 +13766,8 @@ TEXT ·transformInputAVX512(SB), NOSPLIT, $0-8
 tile:
 	MOVQ R8, AX
 	MOVQ R10, R13
-	MOVQ transformArgs_half(DI), DX
+	IMUL3Q $512, transformArgs_top(DI), DX
+	ADDQ transformArgs_half(DI), DX
 	MOVQ transformArgs_rows(DI), CX
 	MOVQ transformArgs_across(DI), R12
 	CMPQ R12, $1
@@ -13796,13 +13799,19 @@ rows0:
 	PREFETCHT0 320(AX)(R12*2)
 	PREFETCHT0 384(AX)(R12*2)
 	PREFETCHT0 448(AX)(R12*2)
+	MOVQ AX, R12
+	CMPQ transformArgs_left(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R12
+	MOVQ AX, R13
+	CMPQ transformArgs_right(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R13
 	VMOVUPS 384(AX), Z0
 	VMOVUPS 128(AX), Z2
 	VMOVAPS Z0, Z1
 	VFMADD231PS Z31, Z2, Z1
 	VMOVUPS 256(AX), Z3
 	VFNMADD231PS Z31, Z3, Z1
-	VMOVUPS 0(AX), Z4
+	VMOVUPS 0(R12), Z4
 	VSUBPS Z4, Z1, Z1
 	VMOVUPS Z1, 0(DX)
 	VMOVAPS Z2, Z1
@@ -13839,7 +13848,7 @@ rows0:
 	VMOVUPS Z2, 320(DX)
 	VFNMADD231PS Z24, Z1, Z0
 	VMOVUPS Z0, 384(DX)
-	VMOVUPS 448(AX), Z0
+	VMOVUPS 448(R13), Z0
 	VFMADD231PS Z31, Z6, Z0
 	VFNMADD231PS Z31, Z7, Z0
 	VSUBPS Z4, Z0, Z0
@@ -13869,13 +13878,19 @@ rows1:
 	PREFETCHT0 256(AX)(R12*2)
 	PREFETCHT0 320(AX)(R12*2)
 	PREFETCHT0 384(AX)(R12*2)
-	VMOVUPS 384(AX), Z0
+	MOVQ AX, R12
+	CMPQ transformArgs_left(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R12
+	MOVQ AX, R13
+	CMPQ transformArgs_right(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R13
+	VMOVUPS 384(R13), Z0
 	VMOVUPS 128(AX), Z2
 	VMOVAPS Z0, Z1
 	VFMADD231PS Z31, Z2, Z1
 	VMOVUPS 256(AX), Z3
 	VFNMADD231PS Z31, Z3, Z1
-	VMOVUPS 0(AX), Z4
+	VMOVUPS 0(R12), Z4
 	VSUBPS Z4, Z1, Z1
 	VMOVUPS Z1, 0(DX)
 	VMOVAPS Z2, Z1
@@ -13934,13 +13949,19 @@ rows2:
 	PREFETCHT0 192(AX)(R12*2)
 	PREFETCHT0 256(AX)(R12*2)
 	PREFETCHT0 320(AX)(R12*2)
+	MOVQ AX, R12
+	CMPQ transformArgs_left(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R12
+	MOVQ AX, R13
+	CMPQ transformArgs_right(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R13
 	VMOVUPS 64(AX), Z0
 	VMOVUPS 192(AX), Z2
 	VMOVAPS Z0, Z1
 	VFNMADD231PS Z31, Z2, Z1
-	VMOVUPS 320(AX), Z3
+	VMOVUPS 320(R13), Z3
 	VADDPS Z3, Z1, Z1
-	VMOVUPS 0(AX), Z4
+	VMOVUPS 0(R12), Z4
 	VMOVUPS 128(AX), Z6
 	VMOVAPS Z4, Z5
 	VFNMADD231PS Z31, Z6, Z5
@@ -13989,11 +14010,17 @@ rows3:
 	PREFETCHT0 192(AX)(R12*2)
 	PREFETCHT0 256(AX)(R12*2)
 	PREFETCHT0 320(AX)(R12*2)
+	MOVQ AX, R12
+	CMPQ transformArgs_left(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R12
+	MOVQ AX, R13
+	CMPQ transformArgs_right(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R13
 	VMOVUPS 256(AX), Z0
 	VMOVUPS 128(AX), Z2
 	VMOVAPS Z0, Z1
 	VFNMADD231PS Z30, Z2, Z1
-	VMOVUPS 0(AX), Z3
+	VMOVUPS 0(R12), Z3
 	VFMADD231PS Z31, Z3, Z1
 	VMOVUPS Z1, 0(DX)
 	VMOVAPS Z0, Z1
@@ -14013,7 +14040,7 @@ rows3:
 	VMOVUPS Z2, 192(DX)
 	VFNMADD231PS Z29, Z1, Z0
 	VMOVUPS Z0, 256(DX)
-	VMOVUPS 320(AX), Z0
+	VMOVUPS 320(R13), Z0
 	VFNMADD231PS Z30, Z3, Z0
 	VFMADD231PS Z31, Z5, Z0
 	VMOVUPS Z0, 320(DX)
@@ -14035,11 +14062,17 @@ rows4:
 	PREFETCHT0 128(AX)(R12*2)
 	PREFETCHT0 192(AX)(R12*2)
 	PREFETCHT0 256(AX)(R12*2)
-	VMOVUPS 256(AX), Z0
+	MOVQ AX, R12
+	CMPQ transformArgs_left(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R12
+	MOVQ AX, R13
+	CMPQ transformArgs_right(DI), $0
+	CMOVQNE transformArgs_zeros(DI), R13
+	VMOVUPS 256(R13), Z0
 	VMOVUPS 128(AX), Z2
 	VMOVAPS Z0, Z1
 	VFNMADD231PS Z29, Z2, Z1
-	VMOVUPS 0(AX), Z3
+	VMOVUPS 0(R12), Z3
 	VFMADD231PS Z31, Z3, Z1
 	VMOVUPS Z1, 0(DX)
 	VMOVAPS Z0, Z1
@@ -14387,7 +14420,8 @@ TEXT ·transformOutputGradientAVX512(SB), NOSPLIT, $0-8
 tile:
 	MOVQ R8, AX
 	MOVQ R10, R13
-	MOVQ transformArgs_half(DI), DX
+	IMUL3Q $512, transformArgs_top(DI), DX
+	ADDQ transformArgs_half(DI), DX
 	MOVQ transformArgs_rows(DI), CX
 	MOVQ transformArgs_across(DI), R12
 	CMPQ R12, $1
@@ -14869,7 +14903,8 @@ TEXT ·transformWeightsAVX512(SB), NOSPLIT, $0-8
 tile:
 	MOVQ R8, AX
 	MOVQ R10, R13
-	MOVQ transformArgs_half(DI), DX
+	IMUL3Q $512, transformArgs_top(DI), DX
+	ADDQ transformArgs_half(DI), DX
 	MOVQ transformArgs_rows(DI), CX
 	MOVQ transformArgs_across(DI), R12
 	CMPQ R12, $1
@@ -15614,7 +15649,8 @@ columns4:
 columnsDone:
 	MOVQ R8, AX
 	MOVQ R10, R13
-	MOVQ transformArgs_half(DI), DX
+	IMUL3Q $512, transformArgs_top(DI), DX
+	ADDQ transformArgs_half(DI), DX
 	MOVQ transformArgs_rows(DI), CX
 	MOVQ transformArgs_across(DI), R12
 	CMPQ R12, $1
@@ -16137,7 +16173,8 @@ columns4:
 columnsDone:
 	MOVQ R8, AX
 	MOVQ R10, R13
-	MOVQ transformArgs_half(DI), DX
+	IMUL3Q $512, transformArgs_top(DI), DX
+	ADDQ transformArgs_half(DI), DX
 	MOVQ transformArgs_rows(DI), CX
 	MOVQ transformArgs_across(DI), R12
 	CMPQ R12, $1
@@ -16700,7 +16737,8 @@ columns4:
 columnsDone:
 	MOVQ R8, AX
 	MOVQ R10, R13
-	MOVQ transformArgs_half(DI), DX
+	IMUL3Q $512, transformArgs_top(DI), DX
+	ADDQ transformArgs_half(DI), DX
 	MOVQ transformArgs_rows(DI), CX
 	MOVQ transformArgs_across(DI), R12
 	CMPQ R12, $1

@@ -12800,11 +12800,15 @@ TEXT ·transformInputNEON(SB), NOSPLIT, $0-8
 	ADD R9, R12, R13
 	ADD R9, R13, R14
 	ADD R9, R14, R15
+	MOVD transformArgs_left(R0), R16
+	SUB R16<<6, R1
 
 tile:
 	MOVD R1, R5
 	MOVD R3, R7
 	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_top(R0), R16
+	ADD R16<<9, R6
 	MOVD transformArgs_rows(R0), R8
 	MOVD transformArgs_across(R0), R16
 	CMP $1, R16
@@ -12835,13 +12839,21 @@ across0:
 	VDUP R26, V24.S4
 
 rows0:
+	MOVD transformArgs_zeros(R0), R19
+	MOVD transformArgs_left(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R19, R19
+	MOVD transformArgs_zeros(R0), R20
+	MOVD transformArgs_right(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R20, R20
 	FMOVQ 384(R5), F0
 	FMOVQ 128(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 256(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 0(R5), F4
+	FMOVQ 0(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 0(R6)
 	VMOV V2.B16, V1.B16
@@ -12878,7 +12890,7 @@ rows0:
 	FMOVQ F2, 320(R6)
 	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
 	FMOVQ F0, 384(R6)
-	FMOVQ 448(R5), F0
+	FMOVQ 448(R20), F0
 	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
 	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
 	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
@@ -12889,7 +12901,7 @@ rows0:
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 272(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 16(R5), F4
+	FMOVQ 16(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 16(R6)
 	VMOV V2.B16, V1.B16
@@ -12926,7 +12938,7 @@ rows0:
 	FMOVQ F2, 336(R6)
 	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
 	FMOVQ F0, 400(R6)
-	FMOVQ 464(R5), F0
+	FMOVQ 464(R20), F0
 	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
 	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
 	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
@@ -12937,7 +12949,7 @@ rows0:
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 288(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 32(R5), F4
+	FMOVQ 32(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 32(R6)
 	VMOV V2.B16, V1.B16
@@ -12974,7 +12986,7 @@ rows0:
 	FMOVQ F2, 352(R6)
 	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
 	FMOVQ F0, 416(R6)
-	FMOVQ 480(R5), F0
+	FMOVQ 480(R20), F0
 	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
 	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
 	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
@@ -12985,7 +12997,7 @@ rows0:
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 304(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 48(R5), F4
+	FMOVQ 48(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 48(R6)
 	VMOV V2.B16, V1.B16
@@ -13022,7 +13034,7 @@ rows0:
 	FMOVQ F2, 368(R6)
 	WORD $0x4f985020 // fmls v0.4s, v1.4s, v24.s[0]
 	FMOVQ F0, 432(R6)
-	FMOVQ 496(R5), F0
+	FMOVQ 496(R20), F0
 	WORD $0x4f9f10c0 // fmla v0.4s, v6.4s, v31.s[0]
 	WORD $0x4f9f50e0 // fmls v0.4s, v7.4s, v31.s[0]
 	WORD $0x4ea4d400 // fsub v0.4s, v0.4s, v4.4s
@@ -13055,13 +13067,21 @@ across1:
 	VDUP R26, V24.S4
 
 rows1:
-	FMOVQ 384(R5), F0
+	MOVD transformArgs_zeros(R0), R19
+	MOVD transformArgs_left(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R19, R19
+	MOVD transformArgs_zeros(R0), R20
+	MOVD transformArgs_right(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R20, R20
+	FMOVQ 384(R20), F0
 	FMOVQ 128(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 256(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 0(R5), F4
+	FMOVQ 0(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 0(R6)
 	VMOV V2.B16, V1.B16
@@ -13097,13 +13117,13 @@ rows1:
 	FMOVQ F1, 320(R6)
 	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
 	FMOVQ F0, 384(R6)
-	FMOVQ 400(R5), F0
+	FMOVQ 400(R20), F0
 	FMOVQ 144(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 272(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 16(R5), F4
+	FMOVQ 16(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 16(R6)
 	VMOV V2.B16, V1.B16
@@ -13139,13 +13159,13 @@ rows1:
 	FMOVQ F1, 336(R6)
 	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
 	FMOVQ F0, 400(R6)
-	FMOVQ 416(R5), F0
+	FMOVQ 416(R20), F0
 	FMOVQ 160(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 288(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 32(R5), F4
+	FMOVQ 32(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 32(R6)
 	VMOV V2.B16, V1.B16
@@ -13181,13 +13201,13 @@ rows1:
 	FMOVQ F1, 352(R6)
 	WORD $0x4f9850e0 // fmls v0.4s, v7.4s, v24.s[0]
 	FMOVQ F0, 416(R6)
-	FMOVQ 432(R5), F0
+	FMOVQ 432(R20), F0
 	FMOVQ 176(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f1041 // fmla v1.4s, v2.4s, v31.s[0]
 	FMOVQ 304(R5), F3
 	WORD $0x4f9f5061 // fmls v1.4s, v3.4s, v31.s[0]
-	FMOVQ 48(R5), F4
+	FMOVQ 48(R19), F4
 	WORD $0x4ea4d421 // fsub v1.4s, v1.4s, v4.4s
 	FMOVQ F1, 48(R6)
 	VMOV V2.B16, V1.B16
@@ -13249,13 +13269,21 @@ across2:
 	VDUP R26, V25.S4
 
 rows2:
+	MOVD transformArgs_zeros(R0), R19
+	MOVD transformArgs_left(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R19, R19
+	MOVD transformArgs_zeros(R0), R20
+	MOVD transformArgs_right(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R20, R20
 	FMOVQ 64(R5), F0
 	FMOVQ 192(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
-	FMOVQ 320(R5), F3
+	FMOVQ 320(R20), F3
 	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
-	FMOVQ 0(R5), F4
+	FMOVQ 0(R19), F4
 	FMOVQ 128(R5), F6
 	VMOV V4.B16, V5.B16
 	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
@@ -13289,9 +13317,9 @@ rows2:
 	FMOVQ 208(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
-	FMOVQ 336(R5), F3
+	FMOVQ 336(R20), F3
 	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
-	FMOVQ 16(R5), F4
+	FMOVQ 16(R19), F4
 	FMOVQ 144(R5), F6
 	VMOV V4.B16, V5.B16
 	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
@@ -13325,9 +13353,9 @@ rows2:
 	FMOVQ 224(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
-	FMOVQ 352(R5), F3
+	FMOVQ 352(R20), F3
 	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
-	FMOVQ 32(R5), F4
+	FMOVQ 32(R19), F4
 	FMOVQ 160(R5), F6
 	VMOV V4.B16, V5.B16
 	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
@@ -13361,9 +13389,9 @@ rows2:
 	FMOVQ 240(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9f5041 // fmls v1.4s, v2.4s, v31.s[0]
-	FMOVQ 368(R5), F3
+	FMOVQ 368(R20), F3
 	WORD $0x4e23d421 // fadd v1.4s, v1.4s, v3.4s
-	FMOVQ 48(R5), F4
+	FMOVQ 48(R19), F4
 	FMOVQ 176(R5), F6
 	VMOV V4.B16, V5.B16
 	WORD $0x4f9f50c5 // fmls v5.4s, v6.4s, v31.s[0]
@@ -13411,11 +13439,19 @@ across3:
 	VDUP R26, V29.S4
 
 rows3:
+	MOVD transformArgs_zeros(R0), R19
+	MOVD transformArgs_left(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R19, R19
+	MOVD transformArgs_zeros(R0), R20
+	MOVD transformArgs_right(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R20, R20
 	FMOVQ 256(R5), F0
 	FMOVQ 128(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
-	FMOVQ 0(R5), F3
+	FMOVQ 0(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 0(R6)
 	VMOV V0.B16, V1.B16
@@ -13435,7 +13471,7 @@ rows3:
 	FMOVQ F2, 192(R6)
 	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
 	FMOVQ F0, 256(R6)
-	FMOVQ 320(R5), F0
+	FMOVQ 320(R20), F0
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
 	FMOVQ F0, 320(R6)
@@ -13443,7 +13479,7 @@ rows3:
 	FMOVQ 144(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
-	FMOVQ 16(R5), F3
+	FMOVQ 16(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 16(R6)
 	VMOV V0.B16, V1.B16
@@ -13463,7 +13499,7 @@ rows3:
 	FMOVQ F2, 208(R6)
 	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
 	FMOVQ F0, 272(R6)
-	FMOVQ 336(R5), F0
+	FMOVQ 336(R20), F0
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
 	FMOVQ F0, 336(R6)
@@ -13471,7 +13507,7 @@ rows3:
 	FMOVQ 160(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
-	FMOVQ 32(R5), F3
+	FMOVQ 32(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 32(R6)
 	VMOV V0.B16, V1.B16
@@ -13491,7 +13527,7 @@ rows3:
 	FMOVQ F2, 224(R6)
 	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
 	FMOVQ F0, 288(R6)
-	FMOVQ 352(R5), F0
+	FMOVQ 352(R20), F0
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
 	FMOVQ F0, 352(R6)
@@ -13499,7 +13535,7 @@ rows3:
 	FMOVQ 176(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9e5041 // fmls v1.4s, v2.4s, v30.s[0]
-	FMOVQ 48(R5), F3
+	FMOVQ 48(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 48(R6)
 	VMOV V0.B16, V1.B16
@@ -13519,7 +13555,7 @@ rows3:
 	FMOVQ F2, 240(R6)
 	WORD $0x4f9d5020 // fmls v0.4s, v1.4s, v29.s[0]
 	FMOVQ F0, 304(R6)
-	FMOVQ 368(R5), F0
+	FMOVQ 368(R20), F0
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	WORD $0x4f9f10a0 // fmla v0.4s, v5.4s, v31.s[0]
 	FMOVQ F0, 368(R6)
@@ -13541,11 +13577,19 @@ across4:
 	VDUP R26, V29.S4
 
 rows4:
-	FMOVQ 256(R5), F0
+	MOVD transformArgs_zeros(R0), R19
+	MOVD transformArgs_left(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R19, R19
+	MOVD transformArgs_zeros(R0), R20
+	MOVD transformArgs_right(R0), R16
+	CMP $0, R16
+	CSEL EQ, R5, R20, R20
+	FMOVQ 256(R20), F0
 	FMOVQ 128(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
-	FMOVQ 0(R5), F3
+	FMOVQ 0(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 0(R6)
 	VMOV V0.B16, V1.B16
@@ -13565,11 +13609,11 @@ rows4:
 	FMOVQ F1, 192(R6)
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	FMOVQ F0, 256(R6)
-	FMOVQ 272(R5), F0
+	FMOVQ 272(R20), F0
 	FMOVQ 144(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
-	FMOVQ 16(R5), F3
+	FMOVQ 16(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 16(R6)
 	VMOV V0.B16, V1.B16
@@ -13589,11 +13633,11 @@ rows4:
 	FMOVQ F1, 208(R6)
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	FMOVQ F0, 272(R6)
-	FMOVQ 288(R5), F0
+	FMOVQ 288(R20), F0
 	FMOVQ 160(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
-	FMOVQ 32(R5), F3
+	FMOVQ 32(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 32(R6)
 	VMOV V0.B16, V1.B16
@@ -13613,11 +13657,11 @@ rows4:
 	FMOVQ F1, 224(R6)
 	WORD $0x4f9e5060 // fmls v0.4s, v3.4s, v30.s[0]
 	FMOVQ F0, 288(R6)
-	FMOVQ 304(R5), F0
+	FMOVQ 304(R20), F0
 	FMOVQ 176(R5), F2
 	VMOV V0.B16, V1.B16
 	WORD $0x4f9d5041 // fmls v1.4s, v2.4s, v29.s[0]
-	FMOVQ 48(R5), F3
+	FMOVQ 48(R19), F3
 	WORD $0x4f9f1061 // fmla v1.4s, v3.4s, v31.s[0]
 	FMOVQ F1, 48(R6)
 	VMOV V0.B16, V1.B16
@@ -14530,6 +14574,8 @@ tile:
 	MOVD R1, R5
 	MOVD R3, R7
 	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_top(R0), R16
+	ADD R16<<9, R6
 	MOVD transformArgs_rows(R0), R8
 	MOVD transformArgs_across(R0), R16
 	CMP $1, R16
@@ -15867,6 +15913,8 @@ tile:
 	MOVD R1, R5
 	MOVD R3, R7
 	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_top(R0), R16
+	ADD R16<<9, R6
 	MOVD transformArgs_rows(R0), R8
 	MOVD transformArgs_across(R0), R16
 	CMP $1, R16
@@ -17858,6 +17906,8 @@ columnsDone:
 	MOVD R1, R5
 	MOVD R3, R7
 	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_top(R0), R16
+	ADD R16<<9, R6
 	MOVD transformArgs_rows(R0), R8
 	MOVD transformArgs_across(R0), R16
 	CMP $1, R16
@@ -19215,6 +19265,8 @@ columnsDone:
 	MOVD R1, R5
 	MOVD R3, R7
 	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_top(R0), R16
+	ADD R16<<9, R6
 	MOVD transformArgs_rows(R0), R8
 	MOVD transformArgs_across(R0), R16
 	CMP $1, R16
@@ -20690,6 +20742,8 @@ columnsDone:
 	MOVD R1, R5
 	MOVD R3, R7
 	MOVD transformArgs_half(R0), R6
+	MOVD transformArgs_top(R0), R16
+	ADD R16<<9, R6
 	MOVD transformArgs_rows(R0), R8
 	MOVD transformArgs_across(R0), R16
 	CMP $1, R16

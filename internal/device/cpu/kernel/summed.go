@@ -80,7 +80,9 @@ func (s *SummedSpec) Products() int64 {
 // Each block of pixels, or of tiles, is one chain of fused multiply-adds from 0 in the order
 // of pixels and lanes; blocks are added in their order, and dst last.
 func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
-	s.check(len(dst), len(dy), len(x))
+	checkLen("gradient of weights", len(dst), s.Cout*s.Cin*len(s.Taps))
+	checkLen("convolution input", len(x), s.xLen)
+	checkLen("gradient of a convolution", len(dy), s.dyLen)
 	checkLen("scratch", len(scratch), s.ScratchLen())
 	if s.Winograd {
 		s.winograd.gradient(dst, dy, x, scratch)
@@ -105,12 +107,6 @@ func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
 	for g := range s.groups {
 		s.addGroup(dst, sums[g*s.sumsLen():], rows, g)
 	}
-}
-
-func (s *SummedSpec) check(dst, dy, x int) {
-	checkLen("gradient of weights", dst, s.Cout*s.Cin*len(s.Taps))
-	checkLen("convolution input", x, s.xLen)
-	checkLen("gradient of a convolution", dy, s.dyLen)
 }
 
 // cut parts a slice after n elements.

@@ -50,10 +50,10 @@ func (c summedCase) run(t *testing.T, seed uint64, value func(*rand.Rand) float3
 	copy(after, before)
 	defer checkResult(t)
 	if c.tiled {
-		g := NewTiledGradient(s)
+		g := NewTiledGradient(c.cin, c.cout, c.rows, c.cols)
 		scratch, checkScratch := fenced(g.ScratchLen())
 		bias := make([]float32, c.cout)
-		g.Run(after, bias, dy.data, x.data, scratch)
+		g.Run(after, bias, dy.view(), x.taps(c.madeUp()), scratch)
 		checkScratch(t)
 		return dy, x, before, append(slices.Clip(after), bias...)
 	}

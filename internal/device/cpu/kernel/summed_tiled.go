@@ -8,12 +8,12 @@ import "github.com/dploda/dploda/internal/device/cpu/kernel/toomcook"
 //	Gᵀ[ Σ_tiles Σ_lanes (A y Aᵀ) ⊙ (Bᵀ d B) ]G.
 type TiledGradient struct {
 	*Tiling
-	spec *SummedSpec
+	spec *SummedSpec // for the channels
 }
 
-// NewTiledGradient takes the spec of the direct way.
-func NewTiledGradient(s *SummedSpec) TiledGradient {
-	return TiledGradient{NewTiling(s.Rows, s.Cols, s.Cin*s.Cout), s}
+// NewTiledGradient takes at least 16 output channels.
+func NewTiledGradient(cin, cout, rows, cols int) TiledGradient {
+	return TiledGradient{NewTiling(rows, cols, cin*cout), NewSummedSpec(SummedGeometry{Cin: cin, Cout: cout, Taps: make([]int32, 9), Rows: rows, Cols: cols})}
 }
 
 // TiledGradientPays is [TilingPays] for a gradient of weights, of which each pair of channels is
@@ -43,9 +43,12 @@ func (g TiledGradient) ScratchLen() int {
 }
 
 // Run adds to dst as [SummedGradient] does and, unless it is nil, the sums of dy's channels to bias.
-func (g TiledGradient) Run(dst, bias, dy, x, scratch []float32) {
+func (g TiledGradient) Run(dst, bias []float32, dy View, x TiledInput, scratch []float32) {
 	s := g.spec
-	s.check(len(dst), len(dy), len(x))
+	x.Channels = s.Cin
+	g.check(x)
+	dy.check("gradient of a convolution", Extent{s.Cout, s.Rows, s.Cols})
+	checkLen("gradient of weights", len(dst), s.Cout*s.Cin*len(s.Taps))
 	checkLen("scratch", len(scratch), g.ScratchLen())
 	xStep, dyStep, sumStep := g.xStep(), g.dyStep(), g.sumStep()
 	half, rest := cut(scratch, halfLen)
@@ -63,8 +66,7 @@ func (g TiledGradient) Run(dst, bias, dy, x, scratch []float32) {
 	eachPart(len(g.tiles), gradientTiles, func(start, size int) {
 		block := g.tiles[start:][:size]
 		for i, tile := range block {
-			plane := tile.in(View{Data: x[s.XBase:], Chan: s.XChan, Row: s.XRow})
-			g.between(tile, plane, inputs[i*s.Cin*Lanes:], xStep, s.Cin, half).run(transformInput)
+			g.transform(tile, x, inputs[i*s.Cin*Lanes:], xStep, half)
 			for group := range s.groups {
 				at := gradients[(group*size+i)*square:]
 				g.between(tile, g.transpose(transposed, dy, tile, group), at, dyStep, Lanes, half).run(transformOutputGradient)
@@ -73,8 +75,8 @@ func (g TiledGradient) Run(dst, bias, dy, x, scratch []float32) {
 		}
 		var lines ahead
 		for _, tile := range g.tiles[start+size : min(start+size+gradientTiles, len(g.tiles))] {
-			lines.add(tile.in(View{Data: x[s.XBase:], Chan: s.XChan, Row: s.XRow}), s.Cin, tile.down.Pixels+2)
-			lines.add(tile.in(View{Data: dy[s.DYBase:], Chan: s.DYChan, Row: s.DYRow}), s.Cout, tile.down.Pixels)
+			g.expect(&lines, tile, x)
+			lines.add(tile.in(dy), s.Cout, tile.down.Pixels)
 		}
 		product.dyGroup = 4 * size * square
 		g.eachPosition(block, func(p, first, n int) {
@@ -95,14 +97,13 @@ func (g TiledGradient) Run(dst, bias, dy, x, scratch []float32) {
 
 // transpose returns a tile of a group of dy, in dst, with the examples for channels and the
 // channels for lanes.
-func (g TiledGradient) transpose(dst, dy []float32, tile tiled, group int) View {
-	s := g.spec
-	from := tile.in(View{Data: dy[s.DYBase+s.firstChannel(group)*s.DYChan:], Row: s.DYRow})
+func (g TiledGradient) transpose(dst []float32, dy View, tile tiled, group int) View {
+	from := tile.in(dy.from(g.spec.firstChannel(group)))
 	to := View{Data: dst, Chan: exampleLen, Row: mostTile * Lanes}
 	for r := range tile.down.Pixels {
 		transposeArgs{
 			dst: &dst[r*to.Row], dstRow: 4 * to.Chan, dstStep: 4 * Lanes, n: tile.across.Pixels,
-			src: &from.Data[r*from.Row], srcRow: 4 * s.DYChan, srcStep: 4 * Lanes,
+			src: &from.Data[r*from.Row], srcRow: 4 * dy.Chan, srcStep: 4 * Lanes,
 		}.run()
 	}
 	return to

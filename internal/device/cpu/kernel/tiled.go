@@ -12,12 +12,6 @@ type TiledConv struct {
 	Cin, Cout int // of all values
 }
 
-// TiledInput is some channels, viewed from the first tap of pixel (0, 0) on.
-type TiledInput struct {
-	View
-	Channels int
-}
-
 // TiledResult is some channels of the result, and what is added to them if it has data: a number
 // for each channel, a pixel for each channel, and a whole value, which may be the result itself.
 type TiledResult struct {
@@ -81,12 +75,12 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 			}
 		}
 		for _, tile := range later[:min(tiledBlock, len(later))] {
-			lines.add(tile.in(inputs[0].View), inputs[0].Channels, tile.down.Pixels+2)
+			c.expect(&lines, tile, inputs[0])
 		}
 		for i, tile := range block {
 			at := in[i*tileLen:]
 			for _, x := range inputs {
-				c.between(tile, tile.in(x.View), at, step, x.Channels, half).run(transformInput)
+				c.transform(tile, x, at, step, half)
 				at = at[x.Channels*Lanes:]
 			}
 		}
@@ -145,7 +139,7 @@ func (c TiledConv) check(results []TiledResult, inputs []TiledInput, w, scratch 
 	checkLen("scratch", scratch, c.ScratchLen())
 	cin, cout := 0, 0
 	for _, x := range inputs {
-		x.check("convolution input", Extent{x.Channels, c.rows + 2, c.cols + 2})
+		c.Tiling.check(x)
 		cin += x.Channels
 	}
 	for _, y := range results {

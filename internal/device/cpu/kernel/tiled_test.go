@@ -20,8 +20,23 @@ func tiledCases() (cases []convCase) {
 	return append(cases, convCase{cin: longestChain + 3, cout: 1, kernel: 3, stride: 1, rows: 3, cols: 3})
 }
 
-// taps views a buffer with a halo of one pixel from its first tap on.
-func (b buffer) taps() View { return View{Data: b.data, Chan: b.chanStride(), Row: b.rowStride()} }
+// taps is a buffer with a halo of one pixel as an input. The sides whose bits are set in madeUp are
+// left to the transforms, and hold NaN.
+func (b buffer) taps(madeUp int) TiledInput {
+	x := TiledInput{Channels: b.e.C, Border: Border{madeUp & 1, madeUp >> 1 & 1, madeUp >> 2 & 1, madeUp >> 3 & 1}}
+	data := slices.Clone(b.data)
+	for i := range data {
+		row, col := i%b.chanStride()/b.rowStride(), i%b.chanStride()%b.rowStride()/Lanes
+		if row < x.Top || col < x.Left || row > b.e.H+1-x.Bottom || col > b.e.W+1-x.Right {
+			data[i] = float32(math.NaN())
+		}
+	}
+	x.View = View{Data: data[x.Top*b.rowStride()+x.Left*Lanes:], Chan: b.chanStride(), Row: b.rowStride()}
+	return x
+}
+
+// madeUp varies from case to case.
+func (c convCase) madeUp() int { return 15 &^ (c.rows * c.cout % 16 & c.cin) }
 
 // tiled computes a case from buffers made for Conv.
 func (c convCase) tiled(t *testing.T, dst, x buffer, w, bias []float32, backward bool) {
@@ -34,7 +49,7 @@ func (c convCase) tiled(t *testing.T, dst, x buffer, w, bias []float32, backward
 	if c.accumulate {
 		y.Addend = y.View
 	}
-	conv.Run([]TiledResult{y}, []TiledInput{{x.taps(), c.cin}}, packed, scratch)
+	conv.Run([]TiledResult{y}, []TiledInput{x.taps(c.madeUp())}, packed, scratch)
 	checkPacked(t)
 	checkScratch(t)
 }
@@ -132,19 +147,20 @@ func TestTiledMisusePanics(t *testing.T) {
 	conv := TiledConv{NewTiling(4, 4, 6), 2, 3}
 	packed, scratch := make([]float32, conv.PackedLen()), make([]float32, conv.ScratchLen())
 	short := View{Data: dst.data[:Lanes], Chan: dst.chanStride(), Row: dst.rowStride()}
-	run := func(y TiledResult, x View, packed, scratch []float32) func() {
-		return func() { conv.Run([]TiledResult{y}, []TiledInput{{x, 2}}, packed, scratch) }
+	run := func(y TiledResult, x TiledInput, packed, scratch []float32) func() {
+		return func() { conv.Run([]TiledResult{y}, []TiledInput{x}, packed, scratch) }
 	}
 	good := TiledResult{View: dst.view(), Channels: 3}
 	for name, f := range map[string]func(){
-		"short x":        run(good, x.view(), packed, scratch),
-		"short w":        run(good, x.taps(), packed[1:], scratch),
-		"short scratch":  run(good, x.taps(), packed, scratch[1:]),
-		"short dst":      run(TiledResult{View: short, Channels: 3}, x.taps(), packed, scratch),
-		"few channels":   run(TiledResult{View: dst.view(), Channels: 2}, x.taps(), packed, scratch),
-		"short bias":     run(TiledResult{View: dst.view(), Channels: 3, Bias: bias[1:]}, x.taps(), packed, scratch),
-		"short vector":   run(TiledResult{View: dst.view(), Channels: 3, Vector: short}, x.taps(), packed, scratch),
-		"short addend":   run(TiledResult{View: dst.view(), Channels: 3, Addend: short}, x.taps(), packed, scratch),
+		"short x":        run(good, TiledInput{View: x.view(), Channels: 2}, packed, scratch),
+		"wide border":    run(good, TiledInput{x.view(), 2, Border{2, 2, 2, 2}}, packed, scratch),
+		"short w":        run(good, x.taps(0), packed[1:], scratch),
+		"short scratch":  run(good, x.taps(0), packed, scratch[1:]),
+		"short dst":      run(TiledResult{View: short, Channels: 3}, x.taps(0), packed, scratch),
+		"few channels":   run(TiledResult{View: dst.view(), Channels: 2}, x.taps(0), packed, scratch),
+		"short bias":     run(TiledResult{View: dst.view(), Channels: 3, Bias: bias[1:]}, x.taps(0), packed, scratch),
+		"short vector":   run(TiledResult{View: dst.view(), Channels: 3, Vector: short}, x.taps(0), packed, scratch),
+		"short addend":   run(TiledResult{View: dst.view(), Channels: 3, Addend: short}, x.taps(0), packed, scratch),
 		"narrow plane":   func() { NewTiling(2, 9, 6) },
 		"few weights":    func() { conv.Pack(packed, w[1:], TiledPart{Cout: 3, Cin: 2}) },
 		"part beyond":    func() { conv.Pack(packed, w, TiledPart{Row: 1, Cout: 3, Cin: 2}) },

@@ -143,3 +143,43 @@ func (tile tiled) in(v View) View {
 	}
 	return v
 }
+
+// Border is the padding of a convolution's input that is not in memory: 0 or 1 pixels on each side.
+type Border struct{ Top, Left, Bottom, Right int }
+
+// TiledInput is some channels, viewed from the first tap of pixel (0, 0) that is in memory.
+type TiledInput struct {
+	View
+	Channels int
+	Border
+}
+
+func (t *Tiling) check(x TiledInput) {
+	if min(x.Top, x.Left, x.Bottom, x.Right) < 0 || max(x.Top, x.Left, x.Bottom, x.Right) > 1 {
+		panic(fmt.Sprintf("kernel: tiles take no border %+v", x.Border))
+	}
+	x.check("convolution input", Extent{x.Channels, t.rows + 2 - x.Top - x.Bottom, t.cols + 2 - x.Left - x.Right})
+}
+
+// taps returns those of a tile that are in memory, and its part of the border.
+func (t *Tiling) taps(tile tiled, x TiledInput) TiledInput {
+	along := func(s side, n int, before, after *int) int {
+		start := max(0, s.start-*before)
+		*before, *after = choose(s.start == 0, *before, 0), choose(s.start+s.Pixels == n, *after, 0)
+		return start
+	}
+	x.Data = x.Data[along(tile.down, t.rows, &x.Top, &x.Bottom)*x.Row+along(tile.across, t.cols, &x.Left, &x.Right)*Lanes:]
+	return x
+}
+
+// transform takes a tile of an input to its positions.
+func (t *Tiling) transform(tile tiled, x TiledInput, positions []float32, step int, half []float32) {
+	x = t.taps(tile, x)
+	t.between(tile, x.View, positions, step, x.Channels, half).input(x.Border)
+}
+
+// expect adds a tile of an input to what is asked for.
+func (t *Tiling) expect(lines *ahead, tile tiled, x TiledInput) {
+	x = t.taps(tile, x)
+	lines.add(x.View, x.Channels, tile.down.Positions()-x.Top-x.Bottom)
+}

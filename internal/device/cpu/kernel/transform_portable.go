@@ -1,6 +1,10 @@
 package kernel
 
-import "github.com/dploda/dploda/internal/device/cpu/kernel/toomcook"
+import (
+	"unsafe"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel/toomcook"
+)
 
 // vectors are some pixels, so many floats apart.
 type vectors struct {
@@ -9,11 +13,16 @@ type vectors struct {
 }
 
 func transformPortable(op transformOp, a *transformArgs) {
-	const halfRow = toomcook.MostPoints * Lanes
 	t := op.transform()
 	rows := func(n int) {
 		for i := range a.rows {
-			from, to := vectors{offset(a.plane, (n*a.planeStep+i*a.planeRow)/4), Lanes}, vectors{offset(a.half, i*halfRow), Lanes}
+			from, to := vectors{offset(a.plane, (n*a.planeStep+i*a.planeRow)/4), Lanes}, vectors{offset(a.half, (a.top+i)*halfRow), Lanes}
+			if op == transformInput {
+				var row [halfRow]float32
+				copy(row[a.left*Lanes:], unsafe.Slice(from.first, (a.columns-a.left-a.right)*Lanes))
+				interpret(&programs[t][a.across], to, vectors{&row[0], Lanes}, nil)
+				continue
+			}
 			if t.Back() {
 				from, to = to, from
 			}

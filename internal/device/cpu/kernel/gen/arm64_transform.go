@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"math/bits"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel/toomcook"
@@ -17,6 +19,10 @@ func (t *arm64) transform(k tileKernel) {
 	}
 	for j := 2; j < toomcook.MostPoints; j++ {
 		t.p("ADD R9, R%d, R%d", positionSteps+j-1, positionSteps+j)
+	}
+	if k.transform == toomcook.Input {
+		t.field("transformArgs", "left", "R16")
+		t.p("SUB R16<<6, R1")
 	}
 	t.label("tile")
 	if k.transform.Back() {
@@ -42,13 +48,20 @@ func (t *arm64) advance(field, pointer string) {
 func (t *arm64) transformRows(k tileKernel) {
 	t.p("MOVD R1, R5")
 	t.p("MOVD R3, R7")
+	t.field("transformArgs", "half", "R6")
+	t.field("transformArgs", "top", "R16")
+	t.p("ADD R16<<%d, R6", bits.TrailingZeros(halfRow))
 	from, to := "R5", "R6"
 	if k.transform.Back() {
 		from, to = to, from
 	}
 	t.pass(k, "rows", "across", func(p toomcook.Program) {
+		var border map[int]string
+		if k.transform == toomcook.Input {
+			border = t.bordered(p.Inputs)
+		}
 		for part := 0; part < 64; part += 16 {
-			t.program(p, func(r, i int) { t.load(from, 64*i+part, r) }, func(r, i int) {
+			t.program(p, func(r, i int) { t.load(cmp.Or(border[i], from), 64*i+part, r) }, func(r, i int) {
 				if k.add {
 					old := registersOf(p)
 					t.load("R7", 64*i+part, old)
@@ -63,9 +76,21 @@ func (t *arm64) transformRows(k tileKernel) {
 	})
 }
 
+// bordered returns what addresses the first and the last of a row's n pixels: it, or zeros.
+func (t *arm64) bordered(n int) map[int]string {
+	for _, side := range [][2]string{{"left", "R19"}, {"right", "R20"}} {
+		t.field("transformArgs", "zeros", side[1])
+		t.field("transformArgs", side[0], "R16")
+		t.p("CMP $0, R16")
+		t.p("CSEL EQ, R5, %s, %[1]s", side[1])
+	}
+	return map[int]string{0: "R19", n - 1: "R20"}
+}
+
 func (t *arm64) transformColumns(k tileKernel) {
 	const quarter = 17 // the register that addresses one of the positions
 	t.p("MOVD R2, R5")
+	t.field("transformArgs", "half", "R6")
 	t.pass(k, "columns", "down", func(p toomcook.Program) {
 		for part := 0; part < 64; part += 16 {
 			t.p("ADD $%d, R5, R%d", part, quarter)
@@ -83,7 +108,6 @@ func (t *arm64) transformColumns(k tileKernel) {
 // pass writes a loop over the rows or columns for each cut, and the jumps to that of a field. The
 // factors stay in the last registers.
 func (t *arm64) pass(k tileKernel, lines, cut string, line func(toomcook.Program)) {
-	t.field("transformArgs", "half", "R6")
 	t.field("transformArgs", lines, "R8")
 	t.field("transformArgs", cut, "R16")
 	for i := 1; i < len(toomcook.Cuts); i++ {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -16,6 +17,10 @@ func (t *target) transform(k tileKernel) {
 	t.begin("transform", "transform"+k.name, "transform"+k.name, "transformArgs")
 	for _, f := range [][2]string{{"plane", "R8"}, {"positions", "R9"}, {"addend", "R10"}, {"n", "R11"}, {"positionRow", "BX"}} {
 		t.p("MOVQ transformArgs_%s(DI), %s", f[0], f[1])
+	}
+	if k.transform == toomcook.Input {
+		t.p("IMUL3Q $64, transformArgs_left(DI), AX")
+		t.p("SUBQ AX, R8")
 	}
 	t.winogradSteps()
 	t.p("LEAQ (SI)(BX*4), R15")
@@ -42,6 +47,8 @@ const tilesAhead = 2
 func (t *target) transformRows(k tileKernel) {
 	t.p("MOVQ R8, AX")
 	t.p("MOVQ R10, R13")
+	t.p("IMUL3Q $%d, transformArgs_top(DI), DX", halfRow)
+	t.p("ADDQ transformArgs_half(DI), DX")
 	plane := func(i, part int) string { return fmt.Sprintf("%d(AX)", 64*i+part) }
 	half := func(i, part int) string { return fmt.Sprintf("%d(DX)", 64*i+part) }
 	fetch := func(pointer, step string, n int) {
@@ -61,6 +68,9 @@ func (t *target) transformRows(k tileKernel) {
 		if k.add {
 			fetch("R13", "addend", pixels)
 		}
+		if k.transform == toomcook.Input {
+			from = t.bordered(pixels)
+		}
 		t.program(p, factors, from, to, k.add)
 		if k.add {
 			t.p("ADDQ transformArgs_addendRow(DI), R13")
@@ -70,8 +80,20 @@ func (t *target) transformRows(k tileKernel) {
 	})
 }
 
+// bordered addresses a row of n pixels whose first and last may stand for zeros: by R12 and R13.
+func (t *target) bordered(n int) func(i, part int) string {
+	pointers := map[int]string{0: "R12", n - 1: "R13"}
+	for _, side := range [][2]string{{"left", "R12"}, {"right", "R13"}} {
+		t.p("MOVQ AX, %s", side[1])
+		t.p("CMPQ transformArgs_%s(DI), $0", side[0])
+		t.p("CMOVQNE transformArgs_zeros(DI), %s", side[1])
+	}
+	return func(i, part int) string { return fmt.Sprintf("%d(%s)", 64*i+part, cmp.Or(pointers[i], "AX")) }
+}
+
 func (t *target) transformColumns(k tileKernel) {
 	t.p("MOVQ R9, AX")
+	t.p("MOVQ transformArgs_half(DI), DX")
 	positions := func(i, part int) string {
 		return fmt.Sprintf("%d(AX)%s", part, []string{"", "(BX*1)", "(BX*2)", "(SI*1)", "(BX*4)", "(R14*1)", "(SI*2)", "(R15*1)"}[i])
 	}
@@ -93,7 +115,6 @@ func (t *target) transformColumns(k tileKernel) {
 // pass writes a loop over the rows or columns for each cut, and the jumps to that of a field. As
 // many factors as fit stay in the last registers.
 func (t *target) pass(k tileKernel, lines, cut string, line func(p toomcook.Program, factors []float32)) {
-	t.p("MOVQ transformArgs_half(DI), DX")
 	t.p("MOVQ transformArgs_%s(DI), CX", lines)
 	t.p("MOVQ transformArgs_%s(DI), R12", cut)
 	for i := 1; i < len(toomcook.Cuts); i++ {
