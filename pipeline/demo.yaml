@@ -23,7 +23,7 @@ adapter:
   targets: [conv]
 finetune:
   batch: 512
-  steps: 85
+  steps: 72
   copies: 1
   clip: 1e-3
   optimizer: adam

@@ -46,19 +46,24 @@ func TestDemoIsARealTask(t *testing.T) {
 }
 
 func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
-	for steps, kept := range map[int]bool{12: true, 7: false} {
+	for _, c := range []struct {
+		trained, sampled int
+		kept             bool
+	}{{85, 12, true}, {85, 6, true}, {85, 7, false}, {80, 6, false}} {
 		begun, err := DemoSpec()
 		if err != nil {
 			t.Fatal(err)
 		}
-		begun.Sample.Steps = steps
-		begun.Evaluate.Epochs, begun.Evaluate.Batch, begun.Evaluate.LearningRate = 9, 64, 1e-3
+		begun.Finetune.Steps, begun.Sample.Steps = c.trained, c.sampled
+		if c.sampled == 12 {
+			begun.Evaluate.Epochs, begun.Evaluate.Batch, begun.Evaluate.LearningRate = 9, 64, 1e-3
+		}
 		folder := t.TempDir()
 		if err := os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if spec, err := DemoSpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != kept {
-			t.Errorf("a demo begun with %d steps: error %v, or kept is not %t", steps, err, kept)
+		if spec, err := DemoSpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != c.kept {
+			t.Errorf("a demo begun with %d and %d steps: error %v, or kept is not %t", c.trained, c.sampled, err, c.kept)
 		}
 	}
 }

@@ -78,7 +78,7 @@ func mostInPart(size int) int { return wire.MaxWork / size }
 
 // partsEach is how many parts each worker draws at least, so that all end at
 // about the same time.
-const partsEach = 4
+const partsEach = 8
 
 // partOf is how many of n images a part has: whole groups of lanes for each of
 // a worker's threads.

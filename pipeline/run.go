@@ -75,18 +75,24 @@ func DemoSpec() (*config.RunSpec, error) {
 	return config.ParseRun("demo.yaml", demoConfig, os.LookupEnv)
 }
 
-// DemoSpecIn is the demo's config for a run folder. One that was begun when the demo sampled and
-// judged at greater length keeps those settings, and so stays the same run.
+// DemoSpecIn is the demo's config for a run folder. One that was begun when the demo trained,
+// sampled or judged at greater length keeps those settings, and so stays the same run.
 func DemoSpecIn(folder string) (*config.RunSpec, error) {
 	spec, err := DemoSpec()
 	if err != nil {
 		return nil, err
 	}
-	earlier := *spec
-	earlier.Sample.Steps = 12
-	earlier.Evaluate.Epochs, earlier.Evaluate.Batch, earlier.Evaluate.LearningRate = 9, 64, 1e-3
-	if begun, err := config.LoadRun(filepath.Join(folder, "config.yaml")); err == nil && begun.Hash() == earlier.Hash() {
-		return &earlier, nil
+	longer := *spec
+	longer.Finetune.Steps = 85
+	first := longer
+	first.Sample.Steps = 12
+	first.Evaluate.Epochs, first.Evaluate.Batch, first.Evaluate.LearningRate = 9, 64, 1e-3
+	if begun, err := config.LoadRun(filepath.Join(folder, "config.yaml")); err == nil {
+		for _, earlier := range []*config.RunSpec{&longer, &first} {
+			if begun.Hash() == earlier.Hash() {
+				return earlier, nil
+			}
+		}
 	}
 	return spec, nil
 }
