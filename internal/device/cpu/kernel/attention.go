@@ -3,7 +3,8 @@ package kernel
 // Attention computes one head example by example, with 16 pixels in the lanes of a register.
 // The scores of one example fit the second-level cache, where those of 16 do not, and a
 // product of matrices loads less than one of lanes. Every sum has the order that
-// [LaneProduct], [Softmax] and [SoftmaxBackward] give it, and so their bits.
+// [LaneProduct], [Softmax] and [SoftmaxBackward] give it, and so their bits, but for that of dk
+// and dv in one value.
 //
 // Its views must have no halo, and begin at the head's first channel.
 type Attention struct {

@@ -1,8 +1,6 @@
 package kernel
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // A TiledConv is a 3x3 convolution of stride 1 by the transforms of a [Tiling]. Its input channels
 // may lie in several values, and so may its results: a layer and its adapter share the transforms
@@ -56,8 +54,7 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 	// A position's results take the place of the inputs of the one before, which are in the
 	// first-level cache and no longer needed.
 	in := out[step:]
-	tileLen, matrixLen, rows := c.tileLen(), c.matrixLen(), cutRows(c.Cout)
-	chain := c.chain()
+	tileLen, matrixLen, chain, rows := c.tileLen(), c.matrixLen(), c.chain(), cutRows(c.Cout)
 	product := summedArgs{
 		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyRun: 4 * square, dyGroup: 4 * tileLen,
 		xRow: 4 * c.rowLen(), xRun: 4 * Lanes,
@@ -68,12 +65,7 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 		if start == 0 {
 			lines.addAll(w[matrixLen:c.PackedLen()])
 		}
-		for _, tile := range block {
-			for _, y := range results {
-				lines.add(tile.in(y.View), y.Channels, tile.down.Pixels)
-				lines.add(tile.in(y.Addend), y.Channels, tile.down.Pixels)
-			}
-		}
+		expectResults(&lines, block, results)
 		for _, tile := range later[:min(tiledBlock, len(later))] {
 			c.expect(&lines, tile, inputs[0])
 		}
@@ -99,6 +91,16 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 				c.finish(&results[j], tile, out[i*tileLen+at:], step, offsets[at:], half)
 				at += results[j].Channels * Lanes
 			}
+		}
+	}
+}
+
+// expectResults adds what a block is written to, and what is added to it, to what is asked for.
+func expectResults(lines *ahead, block []tiled, results []TiledResult) {
+	for _, tile := range block {
+		for _, y := range results {
+			lines.add(tile.in(y.View), y.Channels, tile.down.Pixels)
+			lines.add(tile.in(y.Addend), y.Channels, tile.down.Pixels)
 		}
 	}
 }
