@@ -55,10 +55,10 @@ func undisturbed(t *testing.T) model {
 }
 
 // trained is what a config makes on one machine in test mode.
-func trained(t *testing.T, config string) model {
+func trained(t *testing.T, config string, flags ...string) model {
 	t.Helper()
 	out := t.TempDir()
-	if code, _, stderr := run(t, "run", config, "--out", out, "--test-seed", "1"); code != 0 {
+	if code, _, stderr := run(t, append([]string{"run", config, "--out", out, "--test-seed", "1"}, flags...)...); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	share := func(name string) string { return string(read(t, out, "share", name)) }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
@@ -40,7 +39,7 @@ func writeBaseCheck(b *pretrained.Base, folder string) error {
 	if b.Autoencoder != nil {
 		images, err := sampled(&Generator{
 			Base: b, Classes: make([]string, max(1, b.PublicClasses())), Settings: config.Sample{Sampler: "ddim", Steps: checkSteps},
-			Key: draws.SeedKey(1, "check"), Threads: 1, Device: choice.Current(),
+			Key: draws.SeedKey(1, "check"), Threads: 1, Device: deviceFor(nil),
 		})
 		if err != nil {
 			return err
@@ -57,7 +56,7 @@ func (m *sharedModel) writeCheck(folder string) error {
 	if err := c.predict(m.base, m.adapter); err != nil {
 		return err
 	}
-	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance}}, choice.Current(), 1)
+	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance}}, deviceFor(m.adapter), 1)
 	if err != nil {
 		return err
 	}
@@ -138,7 +137,7 @@ func (c *checkBatch) predict(b *pretrained.Base, a *adapter.Adapter) error {
 	if err != nil {
 		return err
 	}
-	exe, err := choice.Current().Compile(list)
+	exe, err := deviceFor(a).Compile(list)
 	if err != nil {
 		return err
 	}
