@@ -64,7 +64,7 @@ func TestBF16Conformance(t *testing.T) {
 	for _, dev := range bfloat16Devices() {
 		t.Run(dev.Kind(), func(t *testing.T) {
 			conformance.Check(t, dev, conformance.Case{Name: "wide", Build: wideNet}, conformance.BFloat16Products)
-			if full {
+			if full && dev.rewrites { // the golden bits hold the earlier kinds to what has passed
 				conformance.RunWithin(t, dev, conformance.BFloat16Products)
 			}
 		})
