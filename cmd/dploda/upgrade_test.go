@@ -98,7 +98,7 @@ func TestUpgradeWhileAJobRuns(t *testing.T) {
 	if now := s.now(j); now.State.Ended() {
 		t.Fatalf("the job is %s before all were replaced", now.State)
 	}
-	s.released(j, 250) // on a slow machine the end is minutes away
+	s.released(j, 250)                                                      // on a slow machine the end is minutes away
 	got, want := s.complete(j), trained(t, config, "--device", "cpu-f32-2") // which the job began on
 	// Not the curve: the first release keeps none in its checkpoints, so a coordinator that
 	// was away while that release led lacks those steps.
