@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -20,18 +21,6 @@ type member struct {
 	name    string
 	conn    *bus.Conn
 	mailbox *ringallreduce.Mailbox
-	server  *bus.Local
-}
-
-// coordinator connects the coordinator of these workers' bus.
-func coordinator(t *testing.T, ms []member) *bus.Conn {
-	t.Helper()
-	c, err := ms[0].server.Connect("coordinator")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(c.Close)
-	return c
 }
 
 func members(t testing.TB, n int, tcp bool) []member {
@@ -68,7 +57,7 @@ func members(t testing.TB, n int, tcp bool) []member {
 		if err := conn.Flush(); err != nil {
 			t.Fatal(err)
 		}
-		ms = append(ms, member{name, conn, mailbox, server})
+		ms = append(ms, member{name, conn, mailbox})
 	}
 	return ms
 }
@@ -159,35 +148,43 @@ func TestNoAllocationForAChunkOverNATS(t *testing.T) {
 	ms := members(t, 2, false)
 	chunk := make([]byte, wire.HeaderSize+wire.ChunkSize)
 	from, to := ms[0].mailbox.Link("w1", "w1", 1, 0), ms[1].mailbox.Link("w0", "w0", 1, 0)
-	plain, err := ms[1].conn.SubscribeSync(wire.Subjects{Run: "ring"}.Down("w1", "x"))
-	if err != nil {
-		t.Fatal(err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	ours := leastAllocations(t, func() error {
+		if err := from.Send(chunk); err != nil {
+			return err
+		}
+		_, err := to.Receive(ctx)
+		return err
+	})
+	// The same connections and subject: what the server allocates depends on them.
+	subject := wire.Subjects{Run: "ring"}.Ring("w0", "w1", 1, 0)
+	theirs := leastAllocations(t, func() error {
+		if err := ms[0].conn.Publish(subject, chunk); err != nil {
+			return err
+		}
+		_, err := ms[1].mailbox.Subscription().NextMsgWithContext(ctx)
+		return err
+	})
+	if ours > theirs {
+		t.Errorf("a chunk allocates %v objects, through the client and server alone %v", ours, theirs)
 	}
-	if err := errors.Join(plain.SetPendingLimits(-1, -1), ms[1].conn.Flush()); err != nil {
-		t.Fatal(err)
-	}
-	boss := coordinator(t, ms)
-	// How much the client reads at once depends on the machine's load: the two are
-	// measured in turn, and the median of their differences counts.
-	var more []float64
-	for range 7 {
-		objects, size := ringallreduce.Allocations(t, func() error { return from.Send(chunk) }, to.Receive)
-		theirs, theirSize := ringallreduce.Allocations(t, func() error {
-			return boss.Publish((wire.Subjects{Run: "ring"}).Down("w1", "x"), chunk)
-		}, func(ctx context.Context) ([]byte, error) {
-			m, err := plain.NextMsgWithContext(ctx)
-			if err != nil {
-				return nil, err
+}
+
+// leastAllocations returns the fewest objects that the process allocates during one of many
+// calls. The server's timers, and pools that a collection or the race detector has emptied,
+// add to some calls; what the code allocates is in all.
+func leastAllocations(t *testing.T, call func() error) float64 {
+	t.Helper()
+	least := math.Inf(1)
+	for range 100 {
+		least = min(least, testing.AllocsPerRun(1, func() {
+			if err := call(); err != nil {
+				t.Fatal(err)
 			}
-			return m.Data, nil
-		})
-		t.Logf("a chunk over NATS: %.2f objects, %.0f bytes; the client and server alone: %.2f, %.0f", objects, size, theirs, theirSize)
-		more = append(more, objects-theirs)
+		}))
 	}
-	slices.Sort(more)
-	if median := more[len(more)/2]; median > 0.7 {
-		t.Errorf("a chunk allocates %.2f objects more than the client library alone", median)
-	}
+	return least
 }
 
 func TestALostConnectionEndsTheRing(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net"
 	"runtime"
 	"slices"
@@ -368,11 +369,9 @@ func TestASilentNeighbourIsFound(t *testing.T) {
 	}
 }
 
-// Allocations is for the tests over NATS.
-var Allocations = allocations
-
 // allocations returns what a chunk allocates, in objects and bytes, when sender
-// and receiver have run for a while.
+// and receiver have run for a while. The burst with the least counts: the rest of the
+// process can only add.
 func allocations(t *testing.T, send func() error, receive func(context.Context) ([]byte, error)) (objects, size float64) {
 	t.Helper()
 	const burst, bursts = 64, 8
@@ -407,14 +406,16 @@ func allocations(t *testing.T, send func() error, receive func(context.Context) 
 			t.Fatal(err)
 		}
 	}
-	round()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
+	objects, size = math.Inf(1), math.Inf(1)
 	for range bursts {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
 		round()
+		runtime.ReadMemStats(&after)
+		objects = min(objects, float64(after.Mallocs-before.Mallocs)/burst)
+		size = min(size, float64(after.TotalAlloc-before.TotalAlloc)/burst)
 	}
-	runtime.ReadMemStats(&after)
-	return float64(after.Mallocs-before.Mallocs) / (burst * bursts), float64(after.TotalAlloc-before.TotalAlloc) / (burst * bursts)
+	return objects, size
 }
 
 // FuzzReadFrame: whatever the bytes, a frame is within its bounds and is what
