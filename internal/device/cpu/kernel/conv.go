@@ -98,6 +98,9 @@ func (s *ConvSpec) chooseBlocking(x, taps []int32, cin int) {
 	const firstLevel = 20 << 10 // bytes; the rest of 32 KiB is for weights and sums
 	s.whole = blocking{pixels: max(12, 16384/max(1, len(s.k))*3), k: max(1, len(s.k))}
 	s.halves = s.whole
+	if s.cout < narrowOutputs && len(taps) == 1 {
+		s.halves = blocking{pixels: 192, k: 8} // bound by memory, which serves few long runs best
+	}
 	if s.cout < narrowOutputs || len(s.k) == 0 {
 		return
 	}
