@@ -9,13 +9,14 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/worker"
 )
 
 // Attacks are what `dploda audit` attacks: every mechanism of every registered phase, through a
 // run's own task and learner, on images drawn as the demo's.
 func Attacks() (attacks []audit.Attack, _ error) {
-	for _, method := range methods {
+	for _, method := range runplan.Methods {
 		r, err := auditedRun(method, 1000, 2)
 		if err != nil {
 			return nil, err

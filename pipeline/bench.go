@@ -1,22 +1,18 @@
 package pipeline
 
 import (
-	"context"
 	"fmt"
-	"iter"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/evaluate"
-	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/pretraining"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // What the benchmarks' works are like. Batches are whole groups of lanes for
@@ -30,12 +26,11 @@ const (
 	sampleImages    = 32
 	sampleSteps     = 10 // of DPM-Solver++(2M), without guidance
 	classifierBatch = 64
-	workDataImages  = 4096
 )
 
 // filled is so many images, or as many as fill two groups of a device that has more lanes.
 func filled(images int, dev device.Device) int {
-	return min(max(images, 2*dev.Lanes()), workDataImages)
+	return min(max(images, 2*dev.Lanes()), forecast.WorkDataImages)
 }
 
 // benchNet is a network that the benchmarks train and sample.
@@ -97,34 +92,7 @@ func (n benchNet) spec() *config.PretrainSpec {
 
 // base is the net with random weights.
 func (n benchNet) base() (*pretrained.Base, error) {
-	return pretraining.Untrained(n.spec(), "", workData(n.image, workClassNames()), draws.New(draws.SeedKey(1, "bench")))
-}
-
-// randomImages are public: uniform noise from a fixed key, of the classes in turn.
-func randomImages(image device.Shape, classes []string, n int) dataset.Dataset {
-	s := draws.New(draws.SeedKey(0, "probe images")).Stream(0, 0, draws.Noise)
-	pixels, labels := make([]uint8, n*image.Len()), make([]uint16, n)
-	for i := range pixels {
-		pixels[i] = uint8(s.Intn(256))
-	}
-	for i := range labels {
-		labels[i] = uint16(i % len(classes))
-	}
-	m, err := dataset.NewMemory(image.C, image.H, image.W, classes, pixels, labels)
-	if err != nil {
-		panic(err) // the shapes above are right
-	}
-	return m
-}
-
-// workData are workDataImages random images, of which large ones repeat.
-func workData(image device.Shape, classes []string) dataset.Dataset {
-	const mostBytes = 1 << 24
-	n, ids := min(workDataImages, max(1, mostBytes/image.Len())), make([]int, workDataImages)
-	for i := range ids {
-		ids[i] = i % n
-	}
-	return evaluate.Subset{Dataset: randomImages(image, classes, n), IDs: ids}
+	return pretraining.Untrained(n.spec(), "", forecast.WorkData(n.image, workClassNames()), draws.New(draws.SeedKey(1, "bench")))
 }
 
 func workClassNames() []string {
@@ -170,13 +138,13 @@ var MemoryNets = []string{"unet32@28", "demo"}
 // each: copies take no memory.
 func MemoryWork(net string, images int) (bench.Work, error) {
 	for _, n := range benchNets() {
-		if n.name == net && images >= 1 && images <= workDataImages {
+		if n.name == net && images >= 1 && images <= forecast.WorkDataImages {
 			return bench.Work{Kind: "finetune", Net: net, New: func(dev device.Device, threads int) (*bench.Step, error) {
 				return newFinetuneStep(n, dev, threads, images, 1)
 			}}, nil
 		}
 	}
-	return bench.Work{}, fmt.Errorf("no network %q with 1 to %d images", net, workDataImages)
+	return bench.Work{}, fmt.Errorf("no network %q with 1 to %d images", net, forecast.WorkDataImages)
 }
 
 // config is the network as config.json has it.
@@ -186,7 +154,7 @@ func (n benchNet) config() (any, error) {
 }
 
 // benchRun is a run on a net, as a config would resolve to.
-func benchRun(n benchNet, copies int) (*resolved, error) {
+func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 	b, err := n.base()
 	if err != nil {
 		return nil, err
@@ -199,11 +167,11 @@ func benchRun(n benchNet, copies int) (*resolved, error) {
 	spec.Adapter.Rank, spec.Adapter.Alpha = finetuneRank, finetuneRank
 	spec.Finetune.Copies, spec.Finetune.TimeRange = copies, []float64{0, 1}
 	spec.Sample.Steps = sampleSteps
-	r, err := fitTo(spec, b)
+	r, err := runplan.New(spec, b)
 	if err != nil {
 		return nil, err
 	}
-	r.mechanisms[r.early], err = dpsgd.Mechanism(r.training().Phase, spec, r.dim(), 1)
+	r.Mechanisms[r.TrainerIndex], err = dpsgd.Mechanism(r.Training().Phase, spec, r.Dim(), 1)
 	return r, err
 }
 
@@ -218,29 +186,14 @@ func newFinetuneStep(n benchNet, dev device.Device, threads, images, copies int)
 	if err != nil {
 		return nil, err
 	}
-	return r.finetuneStep(workData(n.image, workClassNames()), dev, threads, images)
-}
-
-// finetuneStep is a worker's part of a step on the first images of data.
-func (r *resolved) finetuneStep(data dataset.Dataset, dev device.Device, threads, images int) (*bench.Step, error) {
-	t, learner, err := r.startTraining(r.publicWorker(data, dev, threads))
-	if err != nil {
-		return nil, err
-	}
-	state, sum := learner.Parameters(), phase.Step(t, r.training(), images)
-	return &bench.Step{Images: images, HostBytes: r.hostBytes(threads), Run: func(ctx context.Context) error {
-		if err := t.SetParameters(state); err != nil {
-			return err
-		}
-		return sum.Run(ctx)
-	}}, nil
+	return forecast.FinetuneStep(r, forecast.WorkData(n.image, workClassNames()), dev, threads, images)
 }
 
 // pretrainWork is one step of a pre-training.
 func pretrainWork(n benchNet, dev device.Device, threads int) (*bench.Step, error) {
 	spec := n.spec()
 	spec.Train.Batch = filled(pretrainImages, dev)
-	return pretraining.Step(spec, workData(n.image, workClassNames()), dev, threads)
+	return pretraining.Step(spec, forecast.WorkData(n.image, workClassNames()), dev, threads)
 }
 
 // sampleWork draws some images with adapters throughout.
@@ -249,52 +202,15 @@ func sampleWork(n benchNet, dev device.Device, threads int) (*bench.Step, error)
 	if err != nil {
 		return nil, err
 	}
-	g := r.baseGenerator(dev, r.Classes, draws.Key{}, threads)
-	if g.Adapter, err = r.generative.Start(); err != nil {
-		return nil, err
-	}
-	return drawStep(g, filled(sampleImages, dev))
-}
-
-// drawStep draws n images, or latents, and forgets them.
-func drawStep(g *sampling.Generator, n int) (*bench.Step, error) {
-	d, err := g.Compile()
+	g, err := r.Untrained(dev, threads)
 	if err != nil {
 		return nil, err
 	}
-	d.Sampler.Decoder = undecoded{}
-	return &bench.Step{Images: n, Run: func(ctx context.Context) error {
-		return d.Draw(ctx, sampling.UpTo(n), func(int, []uint8) error { return nil })
-	}}, nil
+	return forecast.SampleStep(g, filled(sampleImages, dev))
 }
 
 func classifierWork(image device.Shape, dev device.Device, threads int) (*bench.Step, error) {
 	c := classifier.DefaultConfig(workClasses, threads)
 	c.Batch = classifierBatch
-	return classifierStep(workData(image, workClassNames()), dev, c)
-}
-
-// classifierStep is one step of a classifier's training, which is taken apart at
-// its own report of each step.
-func classifierStep(data dataset.Dataset, dev device.Device, c classifier.Config) (*bench.Step, error) {
-	c.Epochs = 1 << 14
-	next, stop := iter.Pull(func(yield func(error) bool) {
-		ctx, cancel := context.WithCancel(context.Background())
-		defer cancel()
-		c.Observe = func(int, int) {
-			if ctx.Err() == nil && !yield(nil) {
-				cancel()
-			}
-		}
-		if _, err := classifier.Train(ctx, dev, data, c); ctx.Err() == nil {
-			yield(err)
-		}
-	})
-	return &bench.Step{Images: c.Batch, Close: stop, Run: func(ctx context.Context) error {
-		err, ok := next()
-		if !ok {
-			return fmt.Errorf("the classifier's training has ended")
-		}
-		return err
-	}}, nil
+	return forecast.ClassifierStep(forecast.WorkData(image, workClassNames()), dev, c)
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -173,25 +175,24 @@ func TestADraftDistilsWhereItCan(t *testing.T) {
 	}{{spec.Base, 30_000, true}, {spec.Base, 3_000, false}, {tinyBase(t, true), 30_000, false}} {
 		base, err := pretrained.Load(c.base)
 		must(t, err)
-		d := &draft{base: base, nominal: c.nominal, found: &dataset.Found{Classes: []string{"a", "b", "c"}}}
-		d.Epsilon, d.Delta = 1, 1e-5
-		chosen := draftedPhases(t, d)
+		chosen := &config.RunSpec{Data: config.Data{NominalSize: c.nominal}, Privacy: config.Privacy{Epsilon: 1, Delta: 1e-5}}
+		sections := "data: {kind: drawn-private, public: true}\n"
+		for _, m := range runplan.Methods {
+			if m.Draft != nil {
+				section, err := m.Draft(&phase.Run{Spec: chosen, Base: base, Classes: []string{"a", "b", "c"}})
+				must(t, err)
+				sections += section
+			}
+		}
+		chosen, err = config.ParseRun("run.yaml", []byte(sections), nil)
+		must(t, err)
 		if chosen.Distill != nil != c.want {
 			t.Fatalf("%d images, %s: %+v", c.nominal, c.base, chosen.Distill)
 		}
 		if c.want {
-			spec.Data.NominalSize, spec.Privacy.Epsilon, spec.Teacher.Epsilon, spec.Distill.Epsilon = c.nominal, d.Epsilon, chosen.Teacher.Epsilon, chosen.Distill.Epsilon
-			_, err := resolve(spec)
+			spec.Data.NominalSize, spec.Privacy.Epsilon, spec.Teacher.Epsilon, spec.Distill.Epsilon = c.nominal, 1, chosen.Teacher.Epsilon, chosen.Distill.Epsilon
+			_, err := runplan.Resolve(spec)
 			must(t, err)
 		}
 	}
-}
-
-// draftedPhases is a config with the sections that a draft's phases write.
-func draftedPhases(t *testing.T, d *draft) *config.RunSpec {
-	s, err := d.chooseSettings()
-	must(t, err)
-	spec, err := config.ParseRun("run.yaml", []byte("data: {kind: drawn-private, public: true}\n"+s.phases), nil)
-	must(t, err)
-	return spec
 }

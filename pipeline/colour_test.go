@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -26,7 +27,7 @@ func TestPrototypesOfColourImages(t *testing.T) {
 	run := tinyRun(t)
 	var err error
 	run.Spec.Base = folder
-	run.resolved, err = resolve(run.Spec)
+	run.Plan, err = runplan.Resolve(run.Spec)
 	must(t, err)
 	run.train = channeledImages(t, 3, 60, 2)
 	run.folder, err = rundir.Open(filepath.Join(t.TempDir(), "run"), "hash", nil)

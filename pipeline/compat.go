@@ -1,8 +1,5 @@
 package pipeline
 
-// The exported names and JSON fields that speak of single phases. They stay for the programs that
-// use them; a new phase needs none.
-
 import (
 	"errors"
 
@@ -17,6 +14,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase/score"
 	"github.com/dploda/dploda/pipeline/internal/phase/teacher"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 // What single phases cost and give, whatever the run's ε.
@@ -40,23 +38,9 @@ func (f *Forecast) setDetails(name string, details any) {
 	}
 }
 
-func (r *Rates) setWork(work map[string]float64) {
-	r.work, r.Prototypes, r.Encoder, r.Teacher, r.Distill = work, work["prototypes"], work["encoder"], work["teacher"], work["distill"]
-}
-
-func (h *Hours) setPhases(hours map[string]float64) {
-	h.Prototypes, h.Teacher, h.Distill = hours["prototypes"], hours["teacher"], hours["distill"]
-}
-
-func (w *workload) setPhases(phases []phase.Phase) {
-	if p, ok := phase.Find[*prototypes.Phase](phases); ok {
-		w.Prototypes = p.Forecast().Work[0].Images
-	}
-}
-
-// other is the run without its prototypes or, where the base could take some and the config has
+// otherPlan is the run without its prototypes or, where the base could take some and the config has
 // none, with those of the default section; nil where neither is. It gives ForecastRow.OtherSigma.
-func (r *resolved) other() *resolved {
+func otherPlan(r *runplan.Plan) *runplan.Plan {
 	if !r.Base.PrototypeChannel() {
 		return nil
 	}
@@ -65,7 +49,7 @@ func (r *resolved) other() *resolved {
 		spec.Prototypes = config.DefaultPrototypes()
 		spec.Prototypes.Size = r.Base.Config.SampleHeight
 	}
-	if other, err := fitTo(&spec, r.Base); err == nil {
+	if other, err := runplan.New(&spec, r.Base); err == nil {
 		return other
 	}
 	return nil

@@ -1,8 +1,5 @@
 package pipeline
 
-// The conformance suite of phases, second part: whole runs. Each registered method has the
-// sections of one in its testdata/conformance.yaml, for 300 images of 8x8 pixels in 3 classes.
-
 import (
 	"bytes"
 	"errors"
@@ -20,12 +17,14 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/statedir"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -47,7 +46,7 @@ workers: {count: 1, threads: 1}
 			spec.Base, spec.Sample.Images, spec.Sample.Steps = withBase.Base, 30, 1
 			spec.Evaluate.Epochs, spec.Evaluate.Baselines = 1, false
 		}
-		r, err := fit(spec, spec.Base)
+		r, err := runplan.Load(spec, spec.Base)
 		must(t, err)
 		i := slices.IndexFunc(r.Phases, func(p phase.Phase) bool { return packageOf(p) == s.name })
 		if i < 0 {
@@ -219,12 +218,12 @@ func TestPhasesCostWhatTheyDeclare(t *testing.T) {
 	t.Parallel()
 	eachExample(t, func(t *testing.T, spec *config.RunSpec, own phase.Info) {
 		for _, spec.Privacy.Adjacency = range []string{config.AddRemove, config.ReplaceOne} {
-			r, err := resolve(spec)
+			r, err := runplan.Resolve(spec)
 			must(t, err)
-			if all, err := r.Epsilon(r.mechanisms...); err != nil || all > spec.Privacy.Epsilon {
+			if all, err := r.Epsilon(r.Mechanisms...); err != nil || all > spec.Privacy.Epsilon {
 				t.Errorf("%s: the run costs ε %v (%v)", spec.Privacy.Adjacency, all, err)
 			}
-			for p, m := range r.releases() {
+			for p, m := range r.Releases() {
 				i, nominal := p.About(), spec.Nominal()
 				if i.HeldOut {
 					nominal = spec.NominalHeldOut()
@@ -232,7 +231,7 @@ func TestPhasesCostWhatTheyDeclare(t *testing.T) {
 				if m.Nominal() != int64(nominal) {
 					t.Errorf("%s is sized for %d units, not %d", m.Phase, m.Nominal(), nominal)
 				}
-				if p == r.trainer {
+				if p == r.Trainer {
 					continue
 				}
 				if alone, err := r.Epsilon(i.Mechanisms...); err != nil || alone > i.Epsilon || alone < 0.95*i.Epsilon {
@@ -254,12 +253,12 @@ func TestPhasesHandOutNoPrivateImage(t *testing.T) {
 		}
 		tried++
 		state := registered(t, 20, 1e-5)
-		_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "other", Epsilon: 20, Delta: 1e-5, Unit: unitImage, Adjacency: config.AddRemove})
+		_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "other", Epsilon: 20, Delta: 1e-5, Unit: ledger.UnitImage.String(), Adjacency: config.AddRemove})
 		must(t, err)
 		admit := func(spec *config.RunSpec, images dataset.Dataset) error {
-			resolved, err := resolve(spec)
+			resolved, err := runplan.Resolve(spec)
 			must(t, err)
-			r := &run{resolved: resolved, opts: RunOptions{State: state}, dev: choice.Current(), log: slog.New(slog.DiscardHandler), train: images, units: dataset.EachImage(images.Len())}
+			r := &run{Plan: resolved, opts: RunOptions{State: state}, dev: choice.Current(), log: slog.New(slog.DiscardHandler), train: images, units: dataset.EachImage(images.Len())}
 			r.folder, err = rundir.Open(t.TempDir(), spec.Hash(), nil)
 			must(t, errors.Join(err, r.identify()))
 			defer r.folder.Close()

@@ -1,8 +1,5 @@
 package pipeline
 
-// The conformance suite of phases, first part: tasks and learners. It takes every method of the
-// registry, as its Audit makes it. conformance_run_test.go has whole runs.
-
 import (
 	"bytes"
 	"crypto/sha256"
@@ -23,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -49,7 +47,7 @@ func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem()
 
 // eachMethod runs a subtest for every registered method.
 func eachMethod(t *testing.T, test func(*testing.T, *specimen)) {
-	for _, method := range methods {
+	for _, method := range runplan.Methods {
 		r, err := auditedRun(method, specimenImages, specimenSteps)
 		must(t, err)
 		last := r.Phases[len(r.Phases)-1]

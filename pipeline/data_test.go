@@ -136,7 +136,7 @@ func TestWorkersNumberTheCoordinatorsImages(t *testing.T) {
 	if _, err := new(WorkerTasks).New(job); err != nil {
 		t.Fatal(err)
 	}
-	admitted := &r.mechanisms[len(r.mechanisms)-1]
+	admitted := &r.Mechanisms[len(r.Mechanisms)-1]
 	admitted.Delta *= 2 // as if this processor had found another one
 	other, err := r.job()
 	if err != nil {

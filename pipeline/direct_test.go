@@ -14,13 +14,16 @@ import (
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -79,7 +82,7 @@ func TestDirectRun(t *testing.T) {
 // registered is a state folder with the data domain tiny.
 func registered(t *testing.T, epsilon, delta float64) string {
 	state := t.TempDir()
-	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: epsilon, Delta: delta, Unit: unitImage, Adjacency: config.AddRemove})
+	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: epsilon, Delta: delta, Unit: ledger.UnitImage.String(), Adjacency: config.AddRemove})
 	must(t, err)
 	return state
 }
@@ -139,8 +142,8 @@ func TestNeighboursHaveNeighbouringParts(t *testing.T) {
 		for i := from; i < all.Len(); i++ {
 			d.IDs = append(d.IDs, i)
 		}
-		r := &resolved{Run: phase.Run{Spec: &config.RunSpec{Seed: seed, DataShare: share, Score: config.DefaultScore()}}}
-		training, heldOut := r.divide(d, dataset.EachImage(d.Len()))
+		r := &runplan.Plan{Run: phase.Run{Spec: &config.RunSpec{Seed: seed, DataShare: share, Score: config.DefaultScore()}}}
+		training, heldOut := r.Split(d, dataset.EachImage(d.Len()))
 		for k, units := range []*dataset.Units{training, heldOut} {
 			for u := range units.Len() {
 				if i := d.IDs[units.Images(u)[0]]; i > 0 {
@@ -165,11 +168,11 @@ func TestNeighboursHaveNeighbouringParts(t *testing.T) {
 
 // TestStepsReadTheirOwnPartAlone: a worker's tasks number the parts, not all units.
 func TestStepsReadTheirOwnPartAlone(t *testing.T) {
-	r, err := resolve(directSpec(t))
+	r, err := runplan.Resolve(directSpec(t))
 	must(t, err)
 	data := barred(t, 300, 1)
-	training, heldOut := r.divide(data, dataset.EachImage(300))
-	tasks, err := (&taskFactory{resolved: r, data: data, units: dataset.EachImage(300), dev: choice.Current(), threads: 1}).tasks()
+	training, heldOut := r.Split(data, dataset.EachImage(300))
+	tasks, err := (&taskFactory{Plan: r, data: data, units: dataset.EachImage(300), dev: choice.Current(), threads: 1}).tasks()
 	must(t, err)
 	if got, want := fmt.Sprint(tasks[phaseDirect].(*dpsgd.Task).Units, tasks[phaseScore].(*task.Score).Units), fmt.Sprint(training, heldOut); got != want {
 		t.Errorf("the tasks have the units %s, want %s", got, want)
@@ -228,7 +231,7 @@ func TestPlanOfADirectClassifier(t *testing.T) {
 	f, err := PlanAhead(t.Context(), directSpec(t), ForecastOptions{Epsilons: []float64{2, 8}, Measure: 40 * time.Millisecond})
 	must(t, err)
 	text := f.Text()
-	if h := f.Rows[1].Hours; f.Nominal != 180 || h.Total != h.Finetune || !(h.Total > 0) || strings.Contains(text, considerDirect) ||
+	if h := f.Rows[1].Hours; f.Nominal != 180 || h.Total != h.Finetune || !(h.Total > 0) || strings.Contains(text, forecast.ConsiderDirect) ||
 		!strings.Contains(text, "ε 2: IMPOSSIBLE") || !strings.Contains(text, "lower score.epsilon") || !strings.Contains(text, "count on 120 held-out images") {
 		t.Error(text)
 	}
@@ -237,7 +240,7 @@ func TestPlanOfADirectClassifier(t *testing.T) {
 	}
 	f.Direct = false
 	draft := &Draft{Spec: directSpec(t), Forecast: f}
-	if !strings.Contains(f.Text(), considerDirect) || !strings.Contains(draft.Next("run.yaml"), considerDirect) {
+	if !strings.Contains(f.Text(), forecast.ConsiderDirect) || !strings.Contains(draft.Next("run.yaml"), forecast.ConsiderDirect) {
 		t.Error("who plans images is not told of the direct classifier")
 	}
 }

@@ -7,27 +7,11 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
-
-// ledgerUnit is the ledger's word for what the run protects.
-func (r *resolved) ledgerUnit() ledger.Unit {
-	if r.Spec.Data.Grouped() {
-		return ledger.UnitGroup
-	}
-	return ledger.UnitImage
-}
-
-// ledgerAdjacency is the ledger's word for which data sets the run's ε compares.
-func (r *resolved) ledgerAdjacency() ledger.Adjacency {
-	if r.Spec.Privacy.Adjacency == config.ReplaceOne {
-		return ledger.ReplaceOne
-	}
-	return ledger.AddRemove
-}
 
 // DomainPreview says, before anything private is read, whether a run would be
 // admitted to its data domain.
@@ -39,7 +23,7 @@ type DomainPreview struct {
 }
 
 // previewDomain asks a copy of the site's ledger.
-func (r *resolved) previewDomain(state string) (*DomainPreview, error) {
+func previewDomain(r *runplan.Plan, state string) (*DomainPreview, error) {
 	p := &DomainPreview{Name: r.Spec.Privacy.Domain}
 	if r.Spec.Data.Public {
 		return nil, nil
@@ -47,7 +31,7 @@ func (r *resolved) previewDomain(state string) (*DomainPreview, error) {
 	if dir, err := statedir.Dir(state); err == nil {
 		state = dir
 	}
-	notRegistered := fmt.Sprintf("not registered yet; register it with '%s --state %s'", r.ledgerUnit().Registration(p.Name), terminal.Quote(state))
+	notRegistered := fmt.Sprintf("not registered yet; register it with '%s --state %s'", r.LedgerUnit().Registration(p.Name), terminal.Quote(state))
 	events, err := statedir.ReadLedger(state)
 	if errors.Is(err, fs.ErrNotExist) {
 		p.Verdict = notRegistered
@@ -69,7 +53,7 @@ func (r *resolved) previewDomain(state string) (*DomainPreview, error) {
 	if p.Facts, err = privacy.DescribeDomain(m.View(), d); err != nil {
 		return nil, err
 	}
-	if err := domain.SuitsUnits(d, r.ledgerAdjacency(), int64(r.Spec.Data.NominalSize)); err != nil {
+	if err := domain.SuitsUnits(d, r.LedgerAdjacency(), int64(r.Spec.Data.NominalSize)); err != nil {
 		p.Verdict = "this run would be refused: " + err.Error()
 		return p, nil
 	}
@@ -78,7 +62,7 @@ func (r *resolved) previewDomain(state string) (*DomainPreview, error) {
 		return nil, err
 	}
 	// A run id and a version that no ledger has: they are random.
-	a := ledger.Admit{Run: ledger.RunID{1}, Domain: p.Name, Version: ledger.VersionID{1}, Unit: r.ledgerUnit(), Budget: b, Phases: r.mechanisms}
+	a := ledger.Admit{Run: ledger.RunID{1}, Domain: p.Name, Version: ledger.VersionID{1}, Unit: r.LedgerUnit(), Budget: b, Phases: r.Mechanisms}
 	if err := domain.Try(m, ledger.Attach{Prev: m.Head(), Domain: p.Name, Version: a.Version}); err != nil {
 		return nil, err
 	}

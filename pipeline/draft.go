@@ -1,47 +1,15 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"math"
-	"path/filepath"
-	"strings"
-	"unicode"
-
-	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
-	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/draft"
 )
 
-// DraftOptions are what `dploda init` is told besides the folder.
-type DraftOptions struct {
-	Name    string  // of run and data domain; "": the folder's
-	Base    string  // "": pretrained.General
-	Size    int     // of the images' longer side, on a base that takes several; 0: the base's
-	Epsilon float64 // of the run
-	Delta   float64 // 0: chosen from the nominal size
-	Public  bool    // the images may be seen by anybody
-	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
-	BaseName string
-	// Nominal is how many images there are, in a number that anybody may know. Only of
-	// public images it may be 0: the number found.
-	Nominal int
-	// Known is what is known of an image folder; nil: nothing.
-	Known *dataset.Known
-	// UnitFolder is data.unit_folder; Nominal counts units then.
-	UnitFolder int
-	UnitTag    string // data.unit_tag, likewise
-	// Beside is the folder in which the config will lie. In it, folders that were named from here
-	// are named from there, so that they can be moved together. "": all by their whole paths.
-	Beside string
-}
+// DraftOptions are what `dploda init` is told besides the folder; package draft documents them.
+type DraftOptions draft.Options
 
 // Draft is a config for a folder of images, made without a question.
 type Draft struct {
@@ -53,181 +21,24 @@ type Draft struct {
 	// Forecast is for the config's own ε, not measured.
 	Forecast *Forecast
 
-	image [3]int // of the run
-}
-
-// draft is one under way.
-type draft struct {
-	DraftOptions
-	found *dataset.Found
-	units int    // 0: each image is one
-	dir   string // as it was given; "": found.Folder
-	base  *pretrained.Base
-	// folder and source are the images and the base as the config names them.
-	folder, source string
-	image          []int // the config's key; nil: the base's own shape
-	// nominal is public; all settings follow from it and never from the counts.
-	nominal int
-	// size stands for those of all images; uniform says that nearly all have it.
-	size      dataset.Size
-	uniform   bool
-	transform config.Transform
-	fitting   []string // how the images come to the base's shape
-	settings  settings
+	draft *draft.Draft
 }
 
 // NewDraft surveys a folder and writes a config for it.
 func NewDraft(ctx context.Context, dir string, o DraftOptions) (*Draft, error) {
-	if !(o.Epsilon > 0 && o.Epsilon <= 1000) {
-		return nil, terminal.Usage(fmt.Errorf("--epsilon must be more than 0 and at most 1000, not %v", o.Epsilon))
-	}
-	if o.Nominal == 0 && !o.Public {
-		// A count would tell, however it is rounded, of the one image that changes it.
-		return nil, terminal.Usage(errors.New("say with --nominal-size about how many images there are, in a number that anybody may know, such as 5000: it will be public, so it is not counted; or declare the images --public"))
-	}
-	d, err := survey(dir, o)
+	d, err := draft.New(ctx, dir, draft.Options(o))
 	if err != nil {
 		return nil, err
 	}
-	if err := d.choose(); err != nil {
-		return nil, err
-	}
-	if err := d.ask(); err != nil {
-		return nil, err
-	}
-	spec, err := d.parse()
-	if err != nil {
-		return nil, err
-	}
-	r, err := fit(spec, spec.Base)
-	if err != nil {
-		return nil, err
-	}
-	if err := d.fitToNoise(ctx, r); err != nil {
-		return nil, err
-	}
-	out := &Draft{image: d.base.Traits.Image, Found: d.found, Problems: append(d.problems(), d.baseProblems()...)}
-	if out.Spec, err = d.parse(); err != nil {
-		return nil, err
-	}
-	out.Content = d.text()
-	out.Forecast, err = PlanAhead(ctx, out.Spec, ForecastOptions{Epsilons: []float64{o.Epsilon}})
-	return out, err
+	f, err := PlanAhead(ctx, d.Spec, ForecastOptions{Epsilons: []float64{o.Epsilon}})
+	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, draft: d}, err
 }
 
-// fromConfig is how a config in a folder names a path that was given here.
-func fromConfig(path, folder string) (string, error) {
-	if pretrained.IsBuiltin(path) {
-		return path, nil
-	}
-	whole, err := disk.Abs(path)
-	if err != nil || filepath.IsAbs(path) || folder == "" {
-		return whole, err
-	}
-	if folder, err = disk.Abs(folder); err != nil {
-		return "", err
-	}
-	// .. leads to the folder above the one that a link leads to.
-	if folder, err = filepath.EvalSymlinks(folder); err != nil {
-		return "", err
-	}
-	there, err := filepath.EvalSymlinks(filepath.Dir(whole))
-	if err != nil {
-		return "", err
-	}
-	short, err := filepath.Rel(folder, filepath.Join(there, filepath.Base(whole)))
-	if err != nil || strings.Trim(short, "./") == "" { // wherever it is read, there is a .
-		return whole, nil
-	}
-	return short, nil
-}
+// Owner is what only the owner of private images may read: it goes to the terminal.
+func (d *Draft) Owner() string { return d.draft.Owner() }
 
-// choose decides everything but what fitToNoise does.
-func (d *draft) choose() (err error) {
-	if d.found.Images == 0 {
-		why := "its files hold none"
-		if len(d.found.Unreadable) > 0 {
-			why = d.found.Unreadable[0].File + " " + d.found.Unreadable[0].Reason
-		}
-		return terminal.Usage(fmt.Errorf("%s has no image that can be read: %s", d.found.Folder, why))
-	}
-	if d.nominal = d.Nominal; d.nominal == 0 {
-		d.nominal, _ = d.counted() // which is public
-	}
-	if d.Delta == 0 {
-		d.Delta = deltaFor(d.nominal)
-	}
-	if d.Delta*float64(d.nominal) >= 1 {
-		return terminal.Usage(fmt.Errorf("--delta must be less than one over the number of images, not %v; 1e-5 or less is usual", d.Delta))
-	}
-	if d.Name == "" {
-		d.Name = nameOf(d.found.Folder)
-	}
-	if !config.ValidName(d.Name) {
-		return terminal.Usage(fmt.Errorf("--name must be 1 to 64 letters, digits, dots, dashes and underscores, not %q", d.Name))
-	}
-	if !d.Public && strings.HasPrefix(d.Name, ledger.PublicPrefix) {
-		return terminal.Usage(fmt.Errorf("--name must not begin with %s, unlike %q: it names the data domain, too, and the images are not declared --public", ledger.PublicPrefix, d.Name))
-	}
-	d.size, d.uniform = typicalSize(d.found.Sizes)
-	if d.base, err = pretrained.Load(cmp.Or(d.Base, pretrained.General)); err != nil {
-		return terminal.Usage(err)
-	}
-	if d.source, err = fromConfig(d.base.Source, d.Beside); err != nil {
-		return err
-	}
-	d.source = cmp.Or(d.BaseName, d.source)
-	if d.folder, err = fromConfig(cmp.Or(d.dir, d.found.Folder), d.Beside); err != nil {
-		return err
-	}
-	if err := d.fitImages(); err != nil {
-		return terminal.Usage(err)
-	}
-	d.settings, err = d.chooseSettings()
-	return err
-}
-
-// parse reads the draft's own text back.
-func (d *draft) parse() (*config.RunSpec, error) {
-	text := d.text()
-	if len(text) > config.MaxFile {
-		return nil, terminal.Usage(fmt.Errorf("the names of the %s in %s do not fit into a config file of %d bytes; join classes", countOf(len(d.found.Classes), "class", "classes"), d.found.Folder, config.MaxFile))
-	}
-	spec, err := config.ParseRun("run.yaml", text, nil)
-	if err != nil {
-		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, err))
-	}
-	spec.Base, spec.Data.Beside = d.base.Source, d.Beside // to be found from here
-	return spec, nil
-}
-
-// deltaFor is a power of ten of at most 1e-5 and half of 1/n.
-func deltaFor(n int) float64 {
-	exponent := 5
-	for 2*float64(n) > math.Pow10(exponent) {
-		exponent++
-	}
-	return math.Pow10(-exponent)
-}
-
-// nameOf makes a name of a folder's: letters and digits of ASCII, without their accents,
-// and dashes for the rest. A domain that is registered must not begin with PublicPrefix.
-func nameOf(folder string) string {
-	var b strings.Builder
-	for _, c := range norm.NFD.String(strings.ToLower(filepath.Base(folder))) {
-		if unicode.Is(unicode.Mn, c) {
-			continue
-		}
-		if c < unicode.MaxASCII && (unicode.IsLetter(c) || unicode.IsDigit(c)) {
-			b.WriteRune(c)
-		} else if s := b.String(); s != "" && !strings.HasSuffix(s, "-") {
-			b.WriteByte('-')
-		}
-	}
-	name := b.String()
-	for strings.HasPrefix(name, ledger.PublicPrefix) {
-		name = strings.TrimPrefix(name, ledger.PublicPrefix)
-	}
-	name = strings.Trim(name[:min(len(name), 64)], "-")
-	return cmp.Or(name, "images")
+// Next is what to type after the config was written to path.
+func (d *Draft) Next(path string) string {
+	row := d.Forecast.Rows[0]
+	return d.draft.Next(path, label(row)+row.Advice)
 }

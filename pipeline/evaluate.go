@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/watch"
 	"github.com/dploda/dploda/worker"
@@ -61,7 +62,7 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 	}
 	r.obs.Stage("train classifiers")
 	total := 0
-	for _, images := range r.workload().Classifiers {
+	for _, images := range forecast.WorkloadOf(r.Plan).Classifiers {
 		total += int(images) / r.Spec.Evaluate.Batch
 	}
 	done, left, results := 0, len(bodies), make([]evaluate.Result, len(bodies))

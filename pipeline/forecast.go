@@ -1,19 +1,26 @@
 package pipeline
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"math"
-	"slices"
-	"sort"
+	"strconv"
+	"strings"
 	"time"
 
-	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/dp/domain"
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
+)
+
+// The parts of a Forecast, which package forecast documents.
+type (
+	Noise           forecast.Noise
+	Rates           forecast.Rates
+	Hours           forecast.Hours
+	ForecastLatents forecast.Latents
+	workload        forecast.Workload
+	verdict         string
 )
 
 // ForecastOptions are what a forecast is asked for besides the config.
@@ -80,31 +87,6 @@ type ForecastRow struct {
 	Advice      string  `json:"advice"`
 }
 
-// Noise is the noise's norm over the largest norm that the signal can have. With
-// noise multiplier σ, d trained parameters and expected batch B, a step releases
-//
-//	Σ clip(g_i) + N(0, (σC)² I_d),  ‖Σ clip(g_i)‖ ≤ B·C,  E‖noise‖ ≈ σ·C·√d.
-//
-// It is the same in a coordinate: noise of σC/B in the mean, where a clipped gradient
-// that is spread evenly has C/√d.
-type Noise struct {
-	Step float64 `json:"step"` // σ√d/B
-	// Momentum is Step after the optimizer's first moment: times √((1−β₁)/(1+β₁)).
-	Momentum float64 `json:"momentum"`
-	// Run is that of the sum of all T steps: Step/√T.
-	Run float64 `json:"run"`
-	// Least is the least that Run can be with this ε, N and d, that of one step on
-	// all N: no choice of batch and steps helps beyond it.
-	Least float64 `json:"least"`
-}
-
-// noiseOf is a mechanism's; momentum is β₁.
-func noiseOf(m plan.Mechanism, momentum float64) Noise {
-	batch := m.Divisor
-	step := float64(m.SigmaInt) * m.GridUnit() / m.ClipNorm * math.Sqrt(float64(m.GradientDim())) / batch
-	return Noise{Step: step, Momentum: step * math.Sqrt((1-momentum)/(1+momentum)), Run: step / math.Sqrt(float64(m.Steps))}
-}
-
 // PlanAhead forecasts a config at several ε. It opens no private file.
 func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*Forecast, error) {
 	for _, e := range o.Epsilons {
@@ -114,14 +96,14 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 			return nil, terminal.Usage(err)
 		}
 	}
-	r, err := fit(spec, spec.Base)
+	r, err := runplan.Load(spec, spec.Base)
 	if err != nil {
 		return nil, err
 	}
 	f := &Forecast{
-		Name: spec.Name, Base: r.Base.Source, Direct: r.generative == nil, Trained: r.dim(), Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.unit(),
+		Name: spec.Name, Base: r.Base.Source, Direct: r.Generative == nil, Trained: r.Dim(), Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.LedgerUnit().String(),
 		Nominal: spec.Nominal(), Batch: spec.Finetune.Batch, Copies: spec.Finetune.Copies,
-		PrototypeChannel: r.Base.PrototypeChannel(), Phases: map[string]any{}, Work: r.workload(), Notes: append([]string{}, r.phaseNotes()...), classes: len(r.Classes),
+		PrototypeChannel: r.Base.PrototypeChannel(), Phases: map[string]any{}, Work: workload(forecast.WorkloadOf(r)), Notes: append([]string{}, r.Notes()...), classes: len(r.Classes),
 	}
 	for _, p := range r.Phases {
 		own := p.Forecast()
@@ -129,21 +111,23 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 			f.summaries += own.Summary + "\n"
 		}
 	}
-	if f.Latents, err = r.forecastLatents(); err != nil {
+	latents, err := forecast.LatentsOf(r)
+	if err != nil {
 		return nil, err
 	}
-	held, heldErr := r.at(spec.Privacy.Epsilon)
+	f.Latents = (*ForecastLatents)(latents)
+	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)
 	if heldErr == nil {
-		f.HeldSigma = held.training().NoiseMultiplier()
+		f.HeldSigma = held.Training().NoiseMultiplier()
 	}
-	var some *resolved // of any ε that can be had: the noise changes neither time nor memory
+	var some *runplan.Plan // of any ε that can be had: the noise changes neither time nor memory
 	for _, e := range o.Epsilons {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
 		own, err := held, heldErr
 		if e != spec.Privacy.Epsilon {
-			own, err = r.at(e)
+			own, err = r.AtEpsilon(e)
 		}
 		if err != nil {
 			f.Rows = append(f.Rows, f.impossible(e, err))
@@ -165,110 +149,75 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 }
 
 // cost enters the memory, the rates and what follows from them.
-func (f *Forecast) cost(ctx context.Context, r *resolved, o ForecastOptions) error {
-	memory, err := r.workerMemory()
+func (f *Forecast) cost(ctx context.Context, r *runplan.Plan, o ForecastOptions) error {
+	memory, err := forecast.Memory(r, (*forecast.Latents)(f.Latents))
 	if err != nil {
 		return err
 	}
 	if o.Measure > 0 {
-		if f.Rates, err = r.measure(ctx, o.Measure); err != nil {
+		rates, err := forecast.Measure(ctx, r, o.Measure)
+		if err != nil {
 			return fmt.Errorf("measure this machine: %w", err)
 		}
-		f.hours, f.Alone = r.here(f.Rates), r.here(f.Rates.alone)
-		if o.Cluster != nil {
-			f.Cluster, f.cluster = o.Cluster.String(), o.Cluster.hours(r, f.Rates.alone)
+		f.Rates, f.hours, f.Alone = (*Rates)(rates), (*Hours)(forecast.Local(r, rates)), (*Hours)(forecast.Local(r, rates.Alone()))
+		if c := o.Cluster; c != nil {
+			f.Cluster, f.cluster = c.String(), (*Hours)(forecast.OnCluster(r, rates.Alone(), c.Machines, c.Threads))
 		}
 	}
 	for i := range f.Rows {
 		if row := &f.Rows[i]; row.Problem == "" {
 			row.Hours, row.Cluster = f.hours, f.cluster
-			row.MemoryBytes = r.allMemory(memory(streams(r.Spec.Workers)), f.Latents)
+			row.MemoryBytes = memory
 		}
 	}
 	return nil
 }
 
-// at is a run that fit made, with another ε and its noise calibrated.
-func (r *resolved) at(epsilon float64) (*resolved, error) {
-	spec := *r.Spec
-	spec.Privacy.Epsilon = epsilon
-	base := r.Base
-	if !spec.HasBase() {
-		base = nil // r has a stand-in
-	}
-	own, err := fitTo(&spec, base) // a phase may take a share of ε
-	if err != nil {
-		return nil, err
-	}
-	return own, own.calibrate()
-}
-
 // row is the forecast of a run, calibrated to its ε.
-func (f *Forecast) row(r *resolved, o ForecastOptions) (ForecastRow, error) {
-	m := r.training()
+func (f *Forecast) row(r *runplan.Plan, o ForecastOptions) (ForecastRow, error) {
+	m := r.Training()
 	row := ForecastRow{
 		Epsilon: r.Spec.Privacy.Epsilon, Sigma: m.NoiseMultiplier(), Steps: m.Steps, SampleRate: m.SampleRate(),
-		Noise: noiseOf(m, r.Spec.Finetune.Beta1),
 	}
-	once, err := account.Calibrate(row.Epsilon, r.Spec.Privacy.Delta, 1, 1, domain.Granted(r.beside()), r.Adjacency())
-	if err != nil {
+	noise := forecast.NoiseOf(m, r.Spec.Finetune.Beta1)
+	var err error
+	if noise.Least, err = forecast.MinNoise(r); err != nil {
 		return row, err
 	}
-	row.Noise.Least = once * math.Sqrt(float64(r.dim())) / float64(r.Spec.Nominal())
+	judged, advice := forecast.Judge(r, noise)
+	row.Noise, row.Verdict, row.Advice = Noise(noise), verdict(judged), advice
 	if f.HeldSigma > 0 {
-		if row.StepsAtHeld, err = r.stepsAt(f.HeldSigma); err != nil {
+		if row.StepsAtHeld, err = forecast.StepsAt(r, f.HeldSigma); err != nil {
 			return row, err
 		}
 	}
-	if other := r.other(); other != nil {
-		if with, err := other.at(row.Epsilon); err == nil {
-			row.OtherSigma = with.training().NoiseMultiplier()
+	if other := otherPlan(r); other != nil {
+		if with, err := other.AtEpsilon(row.Epsilon); err == nil {
+			row.OtherSigma = with.Training().NoiseMultiplier()
 		}
 	}
-	preview, err := r.previewDomain(o.State)
+	preview, err := previewDomain(r, o.State)
 	if err != nil {
 		return row, err
 	}
 	if preview != nil {
 		row.Domain = fmt.Sprintf("data domain %s: %s", preview.Name, preview.Verdict)
 	}
-	if row.Verdict, row.Advice = f.judge(row); r.classSignal() > 0 {
-		row.Verdict, row.Advice = f.judgeClasses(r.classSignal(), row.Epsilon)
-	}
 	return row, nil
 }
 
-// classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
-func (r *resolved) classSignal() (signal float64) {
-	for _, p := range r.Phases {
-		signal = max(signal, p.Forecast().ClassSignal)
+// Cluster is machines that a run could have: one worker on each.
+type Cluster struct{ Machines, Threads int }
+
+// ParseCluster reads "4x16": four machines of sixteen threads each.
+func ParseCluster(text string) (Cluster, error) {
+	left, right, ok := strings.Cut(text, "x")
+	m, err1 := strconv.Atoi(left)
+	t, err2 := strconv.Atoi(right)
+	if !ok || err1 != nil || err2 != nil || m < 1 || t < 1 || m > 1024 || t > 1024 {
+		return Cluster{}, fmt.Errorf("--cluster is %q; it takes machines x threads, each 1 to 1024, for example 4x16", text)
 	}
-	return signal
+	return Cluster{m, t}, nil
 }
 
-// mostSteps bounds the search for the steps that fit.
-const mostSteps = 1_000_000
-
-// stepsAt is how many steps with the noise multiplier sigma fit into the budget
-// beside the other phases, reserves included.
-func (r *resolved) stepsAt(sigma float64) (int, error) {
-	m := r.training()
-	meter, err := account.NewMeter(r.Spec.Privacy.Delta, r.Adjacency())
-	if err != nil {
-		return 0, err
-	}
-	fixed := domain.Granted(r.beside())
-	exceeds := func(steps int) bool {
-		g, failed := meter.Epsilon(append(slices.Clone(fixed), account.Event{
-			SampleRate: m.SampleRate(), NoiseMultiplier: sigma, Steps: steps + plan.DefaultReserve(steps),
-		}))
-		err = cmp.Or(err, failed)
-		return err != nil || g.Epsilon > r.Spec.Privacy.Epsilon
-	}
-	lo, hi := 0, 1
-	for ; hi <= mostSteps && !exceeds(hi); hi *= 2 { // many steps take long to account
-		lo = hi
-	}
-	lo += sort.Search(hi-lo-1, func(i int) bool { return exceeds(lo + 1 + i) })
-	return min(lo, mostSteps), err
-}
+func (c Cluster) String() string { return fmt.Sprintf("%dx%d", c.Machines, c.Threads) }

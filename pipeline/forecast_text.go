@@ -4,112 +4,39 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strings"
 	"text/tabwriter"
-	"time"
 
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
-
-// verdict is what a forecast thinks of an ε.
-type verdict string
-
-const (
-	verdictGood       verdict = "good"
-	verdictWeak       verdict = "weak"
-	verdictNoisy      verdict = "noise exceeds signal"
-	verdictImpossible verdict = "impossible"
-)
-
-// The thresholds of Noise, from runs with known accuracy: docs/planning.md.
-const (
-	goodStep, mostStep = 0.5, 1.0
-	goodRun, mostRun   = 0.03, 0.1
-)
-
-// judge compares the noise with the signal, and says in a sentence what to do:
-// first what no setting can mend, then what the batch can.
-func (f *Forecast) judge(row ForecastRow) (verdict, string) {
-	n := row.Noise
-	surer := "take a larger finetune.batch and fewer finetune.steps"
-	if 2*f.Batch > f.Nominal { // the batch is as large as it can be
-		surer = "take fewer finetune.steps"
-	}
-	nearer := fmt.Sprintf("a larger finetune.batch or more finetune.steps come nearer to the best, %.2g", n.Least)
-	switch {
-	case n.Least > mostRun:
-		return verdictNoisy, fmt.Sprintf("%s are too few for ε %g, whatever batch and steps are: the noise exceeds what they can teach; it takes about %s, or a larger ε",
-			f.units(f.Nominal), row.Epsilon, grouped(f.needed(n)))
-	case n.Step > mostStep:
-		return verdictNoisy, fmt.Sprintf("the noise of a step exceeds the largest signal that a batch of %d can have; %s", f.Batch, surer)
-	case n.Run > mostRun:
-		return verdictNoisy, "the noise over the run exceeds what the images can teach; " + nearer
-	case n.Least > goodRun && f.Direct:
-		return verdictWeak, fmt.Sprintf("the noise will cost accuracy: for it to be small ε %g takes about %s, whatever batch and steps are", row.Epsilon, f.units(f.needed(n)))
-	case n.Least > goodRun:
-		return verdictWeak, fmt.Sprintf("expect coarse images: for good ones ε %g takes about %s, whatever batch and steps are", row.Epsilon, f.units(f.needed(n)))
-	case n.Step > goodStep:
-		return verdictWeak, "the noise of a step is more than half of the largest signal; " + surer
-	case n.Run > goodRun:
-		return verdictWeak, "the same ε can teach more: " + nearer
-	}
-	return verdictGood, "the noise is small beside the signal" + unknowable
-}
-
-// unknowable ends a verdict that could be taken for a promise.
-const unknowable = "; whether the base suits your images cannot be known before the run"
-
-// The thresholds of phase.Forecast.ClassSignal, from runs with known accuracy: docs/planning.md.
-const minSignal, goodSignal = 30, 200
-
-// judgeClasses is judge where a mixture gives the images their classes. DP-SGD then only refines
-// them, and gains even under much noise.
-func (f *Forecast) judgeClasses(signal, epsilon float64) (verdict, string) {
-	needed := func(least float64) string { return f.units(roundUp(float64(f.Nominal) * least / signal)) }
-	switch {
-	case signal < minSignal:
-		return verdictNoisy, fmt.Sprintf("%s are too few for ε %g: the noise will hide most of what tells their classes apart; it takes about %s, fewer classes, or a larger ε",
-			f.units(f.Nominal), epsilon, needed(minSignal))
-	case signal < goodSignal:
-		return verdictWeak, fmt.Sprintf("expect coarse images that teach a classifier less: for the noise to be small ε %g takes about %s", epsilon, needed(goodSignal))
-	}
-	return verdictGood, "the noise is small beside what an average class has in common" + unknowable
-}
-
-// needed is how many units would make Noise.Least good, in two digits.
-func (f *Forecast) needed(n Noise) int { return roundUp(float64(f.Nominal) * n.Least / goodRun) }
-
-// roundUp keeps two digits.
-func roundUp(x float64) int {
-	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
-	return int(math.Ceil(x/unit) * unit)
-}
 
 // impossible is the row of an ε that no noise reaches.
 func (f *Forecast) impossible(epsilon float64, err error) ForecastRow {
-	row := ForecastRow{Epsilon: epsilon, Verdict: verdictImpossible, Problem: err.Error(), Advice: "choose a larger ε, or fewer finetune.steps"}
-	var noRoom *noRoomError
+	row := ForecastRow{Epsilon: epsilon, Verdict: forecast.Impossible, Problem: err.Error(), Advice: "choose a larger ε, or fewer finetune.steps"}
+	var noRoom *runplan.NoRoomError
 	if errors.As(err, &noRoom) {
-		row.Problem, row.Advice = noRoom.problem, noRoom.remedy
+		row.Problem, row.Advice = noRoom.Problem, noRoom.Remedy
 	}
 	return row
 }
 
 // note says what holds for all rows.
-func (f *Forecast) note(r *resolved, o ForecastOptions) {
+func (f *Forecast) note(r *runplan.Plan, o ForecastOptions) {
 	say := func(format string, args ...any) { f.Notes = append(f.Notes, fmt.Sprintf(format, args...)) }
-	if perClass := f.Nominal / len(r.Classes); perClass < fewPerClass && !f.Direct {
+	if perClass := f.Nominal / len(r.Classes); perClass < forecast.MinPerClass && !f.Direct {
 		say("%d classes of about %d %s each: few for images of each class to look right; join classes if you can", len(r.Classes), perClass, f.counted())
 	}
 	if f.Rates != nil && f.Rates.Busy < 0.85 {
-		say("other programs took %.0f %% of the processors while this machine was measured; without them the run would take about %s here", 100*(1-f.Rates.Busy), hoursText(f.Alone.Total))
+		say("other programs took %.0f %% of the processors while this machine was measured; without them the run would take about %s here", 100*(1-f.Rates.Busy), forecast.FormatHours(f.Alone.Total))
 	}
 	if f.cluster != nil {
 		c := o.Cluster
 		text := fmt.Sprintf("the time on %s is an estimate: each thread is taken to be as fast as one of the %d measured here beside one another, without other programs; a thread takes groups of %d",
-			c, f.Rates.FinetuneThreads, r.group())
+			c, f.Rates.FinetuneThreads, r.MicroBatch())
 		if c.Machines > 1 {
 			text += fmt.Sprintf("; the network is taken to be 1 Gbit/s, for %s a step and machine; one machine samples and evaluates", terminal.Bytes(8*int64(f.Trained)))
 		}
@@ -117,33 +44,14 @@ func (f *Forecast) note(r *resolved, o ForecastOptions) {
 	}
 }
 
-// fewPerClass is how many images a class should have at least.
-const fewPerClass = 100
-
 // units is a number of what is protected.
-func (f *Forecast) units(n int) string { return grouped(n) + " " + f.counted() }
+func (f *Forecast) units(n int) string { return terminal.Grouped(n) + " " + f.counted() }
 
 func (f *Forecast) counted() string {
-	if f.Unit == unitGroup {
+	if f.Unit == ledger.UnitGroup.String() {
 		return "units"
 	}
 	return "images"
-}
-
-// hoursText is a duration in the unit that people would use.
-func hoursText(hours float64) string {
-	d := time.Duration(hours * float64(time.Hour))
-	switch {
-	case hours > 1e5:
-		return "over 10 years"
-	case d < 2*time.Minute:
-		return fmt.Sprintf("%.0f s", d.Seconds())
-	case d < time.Hour:
-		return fmt.Sprintf("%.0f min", d.Minutes())
-	case hours < 100:
-		return fmt.Sprintf("%.1f h", hours)
-	}
-	return fmt.Sprintf("%.0f days", hours/24)
 }
 
 // Text is the forecast for people.
@@ -154,9 +62,9 @@ func (f *Forecast) Text() string {
 		what = "a direct classifier"
 	}
 	fmt.Fprintf(&b, "%s: %s, %s trained parameters; nominal %s, batch %d of %s; δ %g, %s\n",
-		f.Name, what, grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
+		f.Name, what, terminal.Grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
 	if f.Latents != nil {
-		b.WriteString(f.Latents.text(f.Unit) + "\n")
+		b.WriteString((*forecast.Latents)(f.Latents).Text(f.Unit) + "\n")
 	}
 	b.WriteString(f.summaries + "\n")
 	f.table(&b)
@@ -177,20 +85,17 @@ func (f *Forecast) Text() string {
 		fmt.Fprintf(&b, "note: %s\n", n)
 	}
 	if !f.Direct && f.classes > 1 {
-		fmt.Fprintf(&b, "\n%s\n", considerDirect)
+		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
 	}
 	return b.String()
 }
-
-// considerDirect is for whoever is about to make images.
-const considerDirect = "If a classifier is all you need, train it directly (the section direct, docs/compare.md): that takes a fraction of the time and is usually more accurate. 'dploda compare' measures both on your images."
 
 // label marks what a reader must not miss.
 func label(r ForecastRow) string {
 	switch {
 	case r.Problem != "":
 		return "IMPOSSIBLE: " + r.Problem + "; "
-	case r.Verdict == verdictNoisy:
+	case r.Verdict == forecast.Noisy:
 		return "WARNING: "
 	}
 	return string(r.Verdict) + ": "
@@ -237,14 +142,14 @@ func (f *Forecast) cells(r ForecastRow, n int) []string {
 		}
 		return cells
 	}
-	cells = append(cells, fmt.Sprintf("%.4g", r.Sigma), grouped(r.Steps), fmt.Sprintf("%.3g", r.SampleRate),
+	cells = append(cells, fmt.Sprintf("%.4g", r.Sigma), terminal.Grouped(r.Steps), fmt.Sprintf("%.3g", r.SampleRate),
 		fmt.Sprintf("%.2f", r.Noise.Step), fmt.Sprintf("%.3f", r.Noise.Momentum), fmt.Sprintf("%.4f", r.Noise.Run), fmt.Sprintf("%.4f", r.Noise.Least))
 	if f.HeldSigma > 0 {
 		more := ""
-		if r.StepsAtHeld >= mostSteps {
+		if r.StepsAtHeld >= forecast.MaxSteps {
 			more = "over "
 		}
-		cells = append(cells, more+grouped(r.StepsAtHeld))
+		cells = append(cells, more+terminal.Grouped(r.StepsAtHeld))
 	}
 	if f.PrototypeChannel {
 		cell := "-"
@@ -254,10 +159,10 @@ func (f *Forecast) cells(r ForecastRow, n int) []string {
 		cells = append(cells, cell)
 	}
 	if f.hours != nil {
-		cells = append(cells, hoursText(f.hours.Total))
+		cells = append(cells, forecast.FormatHours(f.hours.Total))
 	}
 	if f.cluster != nil {
-		cells = append(cells, hoursText(f.cluster.Total))
+		cells = append(cells, forecast.FormatHours(f.cluster.Total))
 	}
 	return append(cells, terminal.Bytes(r.MemoryBytes))
 }
@@ -301,10 +206,8 @@ func (f *Forecast) timing(b *strings.Builder) {
 func (f *Forecast) parts(b *strings.Builder, where string, h *Hours) {
 	fmt.Fprintf(b, "%s: ", where)
 	if f.Latents != nil {
-		fmt.Fprintf(b, "latents %s, ", hoursText(h.Latents))
+		fmt.Fprintf(b, "latents %s, ", forecast.FormatHours(h.Latents))
 	}
-	b.WriteString(h.phases)
-	fmt.Fprintf(b, "fine-tuning %s, sampling %s, evaluation %s\n", hoursText(h.Finetune), hoursText(h.Sample), hoursText(h.Evaluate))
+	b.WriteString((*forecast.Hours)(h).Phases())
+	fmt.Fprintf(b, "fine-tuning %s, sampling %s, evaluation %s\n", forecast.FormatHours(h.Finetune), forecast.FormatHours(h.Sample), forecast.FormatHours(h.Evaluate))
 }
-
-var grouped = terminal.Grouped

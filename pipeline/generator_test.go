@@ -18,7 +18,7 @@ import (
 // trained is an adapter away from its start and prototypes that differ.
 func trained(t testing.TB, r *run) *model {
 	t.Helper()
-	a, err := r.generative.Start()
+	a, err := r.Generative.Start()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,16 +49,16 @@ func trained(t testing.TB, r *run) *model {
 // saveModel writes such a model as the run's learners would.
 func (r *run) saveModel(m *model) error {
 	r.Spec.Finetune.EMA = 0 // the average is the last weights
-	mechanisms, learners, err := r.learners(false, phase.Coordinator{})
+	mechanisms, learners, err := r.Learners(false, phase.Coordinator{})
 	if err != nil {
 		return err
 	}
 	if l, ok := phase.Find[*prototypes.Learner](learners); ok {
 		l.Centers = m.Centers
 	}
-	descent := learners[r.early].(*dpsgd.Learner)
+	descent := learners[r.TrainerIndex].(*dpsgd.Learner)
 	descent.Weights = m.Adapter.Flat()
-	if err := descent.Apply(0, make([]int32, mechanisms[r.early].Dim)); err != nil { // moves no weight
+	if err := descent.Apply(0, make([]int32, mechanisms[r.TrainerIndex].Dim)); err != nil { // moves no weight
 		return err
 	}
 	return r.save(learners)
@@ -111,7 +111,7 @@ func TestAdaptersAreOffOutsideTheirTimes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if d.Denoiser.Base == nil || d.Denoiser.Times != r.generative.Times() {
+	if d.Denoiser.Base == nil || d.Denoiser.Times != r.Generative.Times() {
 		t.Error("time_range [0.2, 0.8] samples with adapters at all times")
 	}
 	r = tinyRun(t, "time_range: [0.2, 0.8]", "time_range: [0, 1]", "batch: 16", everyone)
@@ -127,7 +127,7 @@ func TestTrainedWeightsAreOffOutsideTheirTimes(t *testing.T) {
 		r := tinyRun(t, append([]string{"batch: 16", everyone}, changes...)...)
 		r.Spec.Sample.Steps = 2 // at timesteps 999 and 499
 		draw := func(times diffusion.Range, change float32) []uint8 {
-			a, err := r.generative.Start()
+			a, err := r.Generative.Start()
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/tags"
 	"github.com/dploda/dploda/internal/terminal"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/statedir"
@@ -54,35 +53,12 @@ func KeptIn(folder string) dataset.Kept {
 	return dataset.Kept{Folder: filepath.Join(folder, "images"), Room: checkpoint.Room}
 }
 
-// divide returns the units that the run trains on, and those that it holds out (nil without a
-// score). A unit's place follows from its own images and the config, so that the keys may be
-// public. The accountant gets nothing for a share: every step samples the same one, and who is
-// in it is no secret.
-//
-// The held-out units are the same for every seed, so that no run trains on what another is
-// scored on; the shares of one seed lie within one another.
-func (r *resolved) divide(data dataset.Dataset, all *dataset.Units) (training, heldOut *dataset.Units) {
-	training = all
-	if s := r.Spec.Score; s != nil {
-		key := draws.SeedKey(0, "held-out units")
-		coins := dataset.Coins(key[:], data, all)
-		heldOut = all.Select(func(u int) bool { return coins[u] < s.HeldOut })
-		training = all.Select(func(u int) bool { return coins[u] >= s.HeldOut })
-	}
-	if r.Spec.Partial() {
-		key := draws.SeedKey(r.Spec.Seed, "share of the units")
-		coins := dataset.Coins(key[:], data, training)
-		training = training.Select(func(u int) bool { return coins[u] < r.Spec.DataShare })
-	}
-	return training, heldOut
-}
-
 // checkUnits refuses more units than the steps have room for.
 func (r *run) checkUnits() error {
-	training, heldOut := r.divide(r.train, r.units)
-	for p, m := range r.releases() {
+	training, heldOut := r.Split(r.train, r.units)
+	for p, m := range r.Releases() {
 		if held := p.About().HeldOut; held && heldOut.Len() > m.MostExamples() || !held && training.Len() > m.MostExamples() {
-			return fmt.Errorf("there are more than %d times as many %ss as data.nominal_size declares, and the run might stop at any step: declare about how many there are", plan.SlackNominal, r.ledgerUnit())
+			return fmt.Errorf("there are more than %d times as many %ss as data.nominal_size declares, and the run might stop at any step: declare about how many there are", plan.SlackNominal, r.LedgerUnit())
 		}
 	}
 	return nil
@@ -99,7 +75,7 @@ func (r *run) openImages() (err error) {
 func (r *run) checkShape(name string, d dataset.Dataset) error {
 	c, h, w := d.Shape()
 	if i := r.Base.Traits.Image; i != [3]int{c, h, w} {
-		if r.generative == nil {
+		if r.Generative == nil {
 			return fmt.Errorf("the %s are %s of %dx%d (height x width), but direct.image is [%d, %d, %d]: say their shape there, or bring them to it with data.transform", name, terminal.Count(c, "channel"), h, w, i[0], i[1], i[2])
 		}
 		return fmt.Errorf("the %s are %s of %dx%d (height x width), but base %s was made for %d of %dx%d: bring them there with data.transform, or take another base", name, terminal.Count(c, "channel"), h, w, r.Base.Source, i[0], i[1], i[2])
@@ -129,7 +105,7 @@ func (r *run) tags(key []byte) ([]tags.Tag, error) {
 // likenesses are the tags by which other domains know the images, and the public ones that may be
 // handed out.
 func (r *run) likenesses(key []byte) ([]tags.Tag, error) {
-	return dataset.Likenesses(key, append(r.read(), r.handedOut()...)...)
+	return dataset.Likenesses(key, append(r.read(), r.PublicImages()...)...)
 }
 
 func (r *run) read() []dataset.Dataset {
@@ -169,28 +145,18 @@ func (r *run) tellOfDelta() {
 		return
 	}
 	warning := fmt.Sprintf("WARNING: there are so many more %ss than data.nominal_size declares that privacy.delta, %g, allows one of them to be published: "+
-		"choose one well below one over their number", r.ledgerUnit(), r.Spec.Privacy.Delta)
+		"choose one well below one over their number", r.LedgerUnit(), r.Spec.Privacy.Delta)
 	r.opts.Owner(warning)
-}
-
-// handedOut are the public images that phases may put among the run's.
-func (r *resolved) handedOut() (sets []dataset.Dataset) {
-	for _, p := range r.Phases {
-		if public := p.About().Public; public != nil {
-			sets = append(sets, public)
-		}
-	}
-	return sets
 }
 
 // checkHandedOut compares them with the run's own images, as stored and as scaled, and with the
 // site's. A cluster's ledger compares them with other domains' when it admits the run
 // (likenesses). The error says neither which nor how many.
 func (r *run) checkHandedOut() error {
-	if r.handedOut() == nil {
+	if r.PublicImages() == nil {
 		return nil
 	}
-	public := func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, r.handedOut()...) }
+	public := func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, r.PublicImages()...) }
 	key := []byte(rand.Text())
 	ours, err := dataset.Tags(key, r.train, evaluate.Plain{Dataset: r.train})
 	if err != nil {

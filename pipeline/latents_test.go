@@ -28,6 +28,7 @@ import (
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/inspect"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/pretraining"
 	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/statedir"
@@ -102,7 +103,7 @@ func TestARunOnLatents(t *testing.T) {
 		}
 	}
 
-	latents, err := encoding{resolved: &resolved{Run: phase.Run{Base: base}}, dev: choice.Current(), threads: 1}.latents(t.Context(), images)
+	latents, err := encoding{Plan: &runplan.Plan{Run: phase.Run{Base: base}}, dev: choice.Current(), threads: 1}.latents(t.Context(), images)
 	must(t, err)
 	var secret []byte
 	for _, v := range latents.Values[7][40:44] {
@@ -131,7 +132,7 @@ func (otherKind) Kind() string { return "another" }
 // its integers are the same whether it has computed them or found them.
 func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 	spec, opts, images := latentRun(t)
-	r, err := resolve(spec)
+	r, err := runplan.Resolve(spec)
 	must(t, err)
 	var computed int
 	e := encoding{r, choice.Current(), 1, KeptIn(opts.State), opts.Data, func(done, _ int) { computed = done }}
@@ -143,9 +144,9 @@ func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 		if computed != want {
 			t.Errorf("%d latents were computed, not %d", computed, want)
 		}
-		tasks, err := (&taskFactory{resolved: e.resolved, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: choice.Current(), threads: 1}).tasks()
+		tasks, err := (&taskFactory{Plan: e.Plan, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: choice.Current(), threads: 1}).tasks()
 		must(t, err)
-		for _, m := range r.mechanisms {
+		for _, m := range r.Mechanisms {
 			sum := make([]int32, m.Dim+1)
 			must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{3, 17}, sum))
 			sums = append(sums, sum)
@@ -160,11 +161,11 @@ func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 	other.dev = otherKind{e.dev}
 	sums(other, images.Len())
 	other = e
-	other.resolved, err = resolveAt(spec, latentBase(t, 0.5))
+	other.Plan, err = runplan.ResolveAt(spec, latentBase(t, 0.5))
 	must(t, err)
 	for phase, sum := range sums(other, images.Len()) {
 		if slices.Equal(sum, fresh[phase]) {
-			t.Errorf("%s does not depend on the latents", r.mechanisms[phase].Phase)
+			t.Errorf("%s does not depend on the latents", r.Mechanisms[phase].Phase)
 		}
 	}
 	kept, _ := filepath.Glob(filepath.Join(e.kept.Folder, "*"))
@@ -176,14 +177,14 @@ func TestKeptLatentsNameWhatMadeThem(t *testing.T) {
 // TestALatentThatIsNoNumberAddsNothing, in silence: an error would tell of its image.
 func TestALatentThatIsNoNumberAddsNothing(t *testing.T) {
 	spec, _, images := latentRun(t)
-	r, err := resolve(spec)
+	r, err := runplan.Resolve(spec)
 	must(t, err)
-	latents := r.blankLatents(images.Len())
+	latents := r.BlankLatents(images.Len())
 	latents.Values[1] = slices.Clone(latents.Values[0])
 	latents.Values[1][5] = float32(math.NaN())
-	tasks, err := (&taskFactory{resolved: r, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: choice.Current(), threads: 1}).tasks()
+	tasks, err := (&taskFactory{Plan: r, data: images, latents: latents, units: dataset.EachImage(images.Len()), dev: choice.Current(), threads: 1}).tasks()
 	must(t, err)
-	for _, m := range r.mechanisms {
+	for _, m := range r.Mechanisms {
 		with, without := make([]int32, m.Dim+1), make([]int32, m.Dim+1)
 		must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{0, 1, 2}, with))
 		must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{1}, []uint32{0, 2}, without))
@@ -230,7 +231,7 @@ func TestAWorkerEncodesOnlyWhileThatIsOfUse(t *testing.T) {
 	spec, opts, _ := latentRun(t)
 	r := &run{opts: opts}
 	var err error
-	r.resolved, err = resolve(spec)
+	r.Plan, err = runplan.Resolve(spec)
 	must(t, err)
 	r.folder, err = rundir.Open(opts.Out, spec.Hash(), spec.Resolved())
 	must(t, err)

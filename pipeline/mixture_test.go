@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/mixture"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
@@ -86,9 +87,9 @@ func TestAMixtureOfMillionsTakesASample(t *testing.T) {
 	t.Parallel()
 	spec, _ := fromMixture(t, 1)
 	spec.Data.NominalSize, spec.Privacy.Delta = 5_000_000, 1e-7
-	r, err := fit(spec, spec.Base)
+	r, err := runplan.Load(spec, spec.Base)
 	must(t, err)
-	m := r.mechanisms[0]
+	m := r.Mechanisms[0]
 	alone, err := r.Epsilon(m)
 	if share := spec.Mixture.Share * spec.Privacy.Epsilon; err != nil || m.SampleRate() > 0.0201 || alone > share || alone < 0.95*share {
 		t.Errorf("q is %v and ε %v of %v (%v)", m.SampleRate(), alone, share, err)

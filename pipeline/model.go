@@ -22,7 +22,7 @@ type model struct {
 
 // generator samples from the base with an adapter alone.
 func (r *run) generator(a *adapter.Adapter) *sampling.Generator {
-	g := r.baseGenerator(r.dev, r.train.Classes(), sampling.Key(r.drawID(), nil), runtime.NumCPU())
+	g := r.BaseGenerator(r.dev, r.train.Classes(), sampling.Key(r.drawID(), nil), runtime.NumCPU())
 	g.Adapter = a
 	return g
 }
@@ -57,7 +57,7 @@ func (r *run) ablated(m *model, untrained bool, files ...string) (_ *model, err 
 	part := &model{r.generator(m.Adapter), m.recipe, maps.Clone(m.files)}
 	maps.DeleteFunc(part.files, func(name string, _ []byte) bool { return !slices.Contains(files, name) })
 	if untrained {
-		if part.Adapter, err = r.generative.Start(); err != nil {
+		if part.Adapter, err = r.Generative.Start(); err != nil {
 			return nil, err
 		}
 	}
@@ -66,10 +66,10 @@ func (r *run) ablated(m *model, untrained bool, files ...string) (_ *model, err 
 
 // recipe says how the run samples, before the phases have added to it; nil where it does not.
 func (r *run) recipe() *results.Recipe {
-	if r.generative == nil {
+	if r.Generative == nil {
 		return nil
 	}
-	times := r.generative.Times()
+	times := r.Generative.Times()
 	return &results.Recipe{
 		Format: results.RecipeFormat, Name: r.Spec.Name, RunID: ledger.RunID(r.drawID()).String(), Public: r.Spec.Data.Public, Classes: r.train.Classes(),
 		TimeRange: [2]int{times.From, times.To}, Sample: r.Spec.Sample, Autoencoder: r.Base.Traits.Autoencoder, Image: r.Spec.Image,

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 // BenchmarkNoiseOfAStep reports what exact noise for half a million coordinates
@@ -18,11 +19,11 @@ func BenchmarkNoiseOfAStep(b *testing.B) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	r, err := resolve(spec)
+	r, err := runplan.Resolve(spec)
 	if err != nil {
 		b.Fatal(err)
 	}
-	g, learner, err := r.startTraining(r.publicWorker(drawn.Shapes(1, spec.Finetune.Batch), choice.Current(), 1))
+	g, learner, err := r.StartTraining(r.PublicWorker(drawn.Shapes(1, spec.Finetune.Batch), choice.Current(), 1))
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -33,8 +34,8 @@ func BenchmarkNoiseOfAStep(b *testing.B) {
 	for i := range ids {
 		ids[i] = uint32(i)
 	}
-	sum := make([]int32, r.training().Dim+1)
-	m := r.training()
+	sum := make([]int32, r.Training().Dim+1)
+	m := r.Training()
 	m.Dim = 500_000
 	var step, draw time.Duration
 	for b.Loop() {

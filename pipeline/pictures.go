@@ -1,7 +1,6 @@
 package pipeline
 
 import (
-	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -128,7 +127,7 @@ func (r *run) drawConfusion(report *results.Report) error {
 
 // drawCurve gives the report its curve and writes share/curve.png, if the run released its losses.
 func (r *run) drawCurve(report *results.Report) error {
-	steps, losses, smoothed, err := metrics.Losses(r.folder.Path("metrics.jsonl"), r.training().Phase)
+	steps, losses, smoothed, err := metrics.Losses(r.folder.Path("metrics.jsonl"), r.Training().Phase)
 	if err != nil || len(steps) < 2 {
 		return err
 	}

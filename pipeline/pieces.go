@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/teacher"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
@@ -78,14 +79,14 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampling.Generator, err e
 	if err := json.Unmarshal(state, &from); err != nil {
 		return nil, fmt.Errorf("the sampling's parameters are damaged: %w", err)
 	}
-	if len(from.Key) != len(draws.Key{}) || f.generative == nil {
+	if len(from.Key) != len(draws.Key{}) || f.Generative == nil {
 		return nil, errors.New("the sampling's parameters are not this run's")
 	}
-	g = f.baseGenerator(f.dev, f.data.Classes(), draws.Key(from.Key), f.threads)
+	g = f.BaseGenerator(f.dev, f.data.Classes(), draws.Key(from.Key), f.threads)
 	if from.Public {
-		return f.withPublicClasses(g), nil
+		return f.WithPublicClasses(g), nil
 	}
-	if g.Adapter, err = f.generative.Start(); err != nil {
+	if g.Adapter, err = f.Generative.Start(); err != nil {
 		return nil, err
 	}
 	weights, files := g.Adapter.Flat(), map[string][]byte{}
@@ -165,7 +166,7 @@ const partsEach = 8
 // a worker's threads.
 func (r *run) partOf(n, size int) int {
 	w, lanes := r.Spec.Workers, r.workerLanes()
-	groups := lanes * threads(w)
+	groups := lanes * runplan.Threads(w)
 	part := (n/(partsEach*max(1, w.Count)) + groups - 1) / groups * groups
 	most := mostInPart(size)
 	if most > lanes {

@@ -14,7 +14,7 @@ import (
 func tinyFactory(t *testing.T, r *run) *taskFactory {
 	t.Helper()
 	return &taskFactory{
-		resolved: r.resolved, data: r.train, units: dataset.EachImage(r.train.Len()), dev: r.dev, threads: 1,
+		Plan: r.Plan, data: r.train, units: dataset.EachImage(r.train.Len()), dev: r.dev, threads: 1,
 		openTest: func() (dataset.Dataset, error) { return tinyImages(t, 12, 3), nil },
 	}
 }
@@ -109,7 +109,7 @@ func TestPrivateImagesAreNotJudged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	task := &evaluate.Task{Run: &r.Run, Worker: *r.publicWorker(r.train, r.dev, 1)}
+	task := &evaluate.Task{Run: &r.Run, Worker: *r.PublicWorker(r.train, r.dev, 1)}
 	decoded, err := evaluate.DecodeSets(sets)
 	must(t, err)
 	if err := task.SetParameters(sets); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -19,14 +20,14 @@ func TestPlainRunOnABaseWithAPrototypeChannel(t *testing.T) {
 		t.Fatal(err)
 	}
 	spec.Prototypes = nil
-	resolved, err := resolve(spec)
+	resolved, err := runplan.Resolve(spec)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !resolved.Base.PrototypeChannel() || len(resolved.mechanisms) != 1 {
-		t.Fatalf("the demo's base has a prototype channel: %v; mechanisms: %d, want 1", resolved.Base.PrototypeChannel(), len(resolved.mechanisms))
+	if !resolved.Base.PrototypeChannel() || len(resolved.Mechanisms) != 1 {
+		t.Fatalf("the demo's base has a prototype channel: %v; mechanisms: %d, want 1", resolved.Base.PrototypeChannel(), len(resolved.Mechanisms))
 	}
-	r := &run{resolved: resolved, obs: watch.Quiet{}, dev: choice.Current()}
+	r := &run{Plan: resolved, obs: watch.Quiet{}, dev: choice.Current()}
 	if err := r.probe(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -52,11 +53,11 @@ func TestProbePassesEverySoundSetting(t *testing.T) {
 				t.Fatal(err)
 			}
 			change(spec)
-			resolved, err := resolve(spec)
+			resolved, err := runplan.Resolve(spec)
 			if err != nil {
 				t.Fatal(err)
 			}
-			r := &run{resolved: resolved, obs: watch.Quiet{}, dev: choice.Current()}
+			r := &run{Plan: resolved, obs: watch.Quiet{}, dev: choice.Current()}
 			if err := r.probe(context.Background()); err != nil {
 				t.Error(err)
 			}

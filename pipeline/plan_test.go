@@ -17,6 +17,8 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -33,7 +35,7 @@ func TestResolveSpendsTheBudgetAndNoMore(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			spec := tinySpec(t, changes...)
-			r, err := resolve(spec)
+			r, err := runplan.Resolve(spec)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -41,15 +43,15 @@ func TestResolveSpendsTheBudgetAndNoMore(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			g, err := account.Epsilon(domain.Granted(r.mechanisms), b.Delta(), account.AddRemove)
+			g, err := account.Epsilon(domain.Granted(r.Mechanisms), b.Delta(), account.AddRemove)
 			if err != nil || g.Epsilon > b.Epsilon() || g.Epsilon < 0.999*b.Epsilon() {
 				t.Errorf("granted ε is %v of %v (error %v)", g.Epsilon, b.Epsilon(), err)
 			}
-			f := r.training()
+			f := r.Training()
 			if f.Reserve != plan.DefaultReserve(spec.Finetune.Steps) || f.Divisor != float64(spec.Finetune.Batch) {
 				t.Errorf("reserve %d and divisor %v are not the plan's", f.Reserve, f.Divisor)
 			}
-			for _, m := range r.mechanisms {
+			for _, m := range r.Mechanisms {
 				without := m
 				without.Reserve = 0
 				if one := domain.Granted([]plan.Mechanism{m})[0]; one.Steps != m.Steps+m.Reserve || m.Reserve == 0 {
@@ -81,7 +83,7 @@ func TestResolveRefuses(t *testing.T) {
 	} {
 		spec := tinySpec(t)
 		tc.change(spec)
-		if _, err := resolve(spec); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if _, err := runplan.Resolve(spec); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%s: error %v should say %q", name, err, tc.want)
 		}
 	}
@@ -91,15 +93,15 @@ func TestResolveRefuses(t *testing.T) {
 func TestSpentIsWhatWasCharged(t *testing.T) {
 	r := tinyRun(t)
 	view := ledger.RunView{Phases: []ledger.PhaseView{
-		{Mechanism: r.mechanisms[0], Charges: 3, Commits: 2}, {Mechanism: r.mechanisms[1]},
+		{Mechanism: r.Mechanisms[0], Charges: 3, Commits: 2}, {Mechanism: r.Mechanisms[1]},
 	}}
 	got := domain.Spent(view)
-	m := r.mechanisms[0]
+	m := r.Mechanisms[0]
 	if want := (account.Event{SampleRate: 1, NoiseMultiplier: m.NoiseMultiplier(), Steps: 3}); len(got) != 1 || got[0] != want {
 		t.Errorf("spent %+v, want %+v: charges count, commits do not", got, want)
 	}
 	view.Phases[1].Charges = 1
-	if got := domain.Spent(view); len(got) != 2 || got[1].Steps != 1 || got[1].SampleRate != r.mechanisms[1].SampleRate() {
+	if got := domain.Spent(view); len(got) != 2 || got[1].Steps != 1 || got[1].SampleRate != r.Mechanisms[1].SampleRate() {
 		t.Errorf("spent %+v after a charge of the second phase", got)
 	}
 	if got := domain.Spent(ledger.RunView{}); len(got) != 0 {
@@ -116,15 +118,15 @@ func TestWorkersChangeNoMechanism(t *testing.T) {
 	} {
 		spec := tinySpec(t)
 		spec.Workers = w
-		r, err := resolve(spec)
+		r, err := runplan.Resolve(spec)
 		if err != nil {
 			t.Fatal(err)
 		}
 		if want == nil {
-			want = r.mechanisms
+			want = r.Mechanisms
 		}
-		if !slices.Equal(r.mechanisms, want) {
-			t.Errorf("workers %+v: mechanisms %+v instead of %+v", w, r.mechanisms, want)
+		if !slices.Equal(r.Mechanisms, want) {
+			t.Errorf("workers %+v: mechanisms %+v instead of %+v", w, r.Mechanisms, want)
 		}
 	}
 }
@@ -137,12 +139,12 @@ func TestReplaceOneNeedsMoreNoise(t *testing.T) {
 	for _, adjacency := range []string{config.AddRemove, config.ReplaceOne} {
 		spec := tinySpec(t, "prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", "")
 		spec.Privacy.Adjacency = adjacency
-		r, err := resolve(spec)
+		r, err := runplan.Resolve(spec)
 		if err != nil {
 			t.Fatal(err)
 		}
-		noise[adjacency] = r.training().NoiseMultiplier()
-		g, err := account.Epsilon(domain.Granted(r.mechanisms), spec.Privacy.Delta, r.Adjacency())
+		noise[adjacency] = r.Training().NoiseMultiplier()
+		g, err := account.Epsilon(domain.Granted(r.Mechanisms), spec.Privacy.Delta, r.Adjacency())
 		if err != nil || g.Epsilon > spec.Privacy.Epsilon || g.Epsilon < 0.999*spec.Privacy.Epsilon || g.Adjacency.String() != r.Adjacency().String() {
 			t.Errorf("%s: ε %v of %v (%v)", adjacency, g.Epsilon, spec.Privacy.Epsilon, err)
 		}
@@ -159,14 +161,14 @@ func TestReplaceOneNeedsMoreNoise(t *testing.T) {
 // TestClassifiersThatCannotBeAreRefused before the first step, not after the last.
 func TestClassifiersThatCannotBeAreRefused(t *testing.T) {
 	one := []string{"class_names: [a, b, c]", "class_names: [a]", "prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}\n", "", "batch: 16", everyone}
-	_, err := resolve(tinySpec(t, one...))
+	_, err := runplan.Resolve(tinySpec(t, one...))
 	if want := "evaluate.classifiers: a classifier needs at least two classes, not 1; an empty list trains none"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if _, err := resolve(tinySpec(t, append(one, "evaluate: {epochs: 1}", "evaluate: {classifiers: []}")...)); err != nil {
+	if _, err := runplan.Resolve(tinySpec(t, append(one, "evaluate: {epochs: 1}", "evaluate: {classifiers: []}")...)); err != nil {
 		t.Errorf("without classifiers: %v", err)
 	}
-	if _, err := resolve(tinySpec(t, "evaluate: {epochs: 1}", "evaluate: {classifiers: [cnn, wrn-16-4]}", "batch: 16", everyone)); err != nil {
+	if _, err := runplan.Resolve(tinySpec(t, "evaluate: {epochs: 1}", "evaluate: {classifiers: [cnn, wrn-16-4]}", "batch: 16", everyone)); err != nil {
 		t.Errorf("with both: %v", err)
 	}
 }
@@ -176,12 +178,12 @@ func TestClassifiersThatCannotBeAreRefused(t *testing.T) {
 func TestTheMostImagesFitAnArchive(t *testing.T) {
 	t.Parallel()
 	const n = 200
-	r, err := resolve(tinySpec(t))
+	r, err := runplan.Resolve(tinySpec(t))
 	must(t, err)
 	i := r.Base.Traits.Image
 	most := 0
 	for most = 1; ; most += most/100 + 1 {
-		if r.Spec.Sample.Images = most; r.checkImages(true) != nil {
+		if r.Spec.Sample.Images = most; r.CheckImages(true) != nil {
 			break
 		}
 	}
@@ -204,12 +206,12 @@ func TestTheMostImagesFitAnArchive(t *testing.T) {
 // TestNoImagesAreDrawnWithoutRoom: hours of drawing ended at a full disk, and began again on the
 // next coordinator's.
 func TestNoImagesAreDrawnWithoutRoom(t *testing.T) {
-	resolved, err := resolve(tinySpec(t))
+	resolved, err := runplan.Resolve(tinySpec(t))
 	must(t, err)
 	f, err := rundir.New(filepath.Join(t.TempDir(), "run"))
 	must(t, err)
 	defer f.Close()
-	r := &run{resolved: resolved, folder: f}
+	r := &run{Plan: resolved, folder: f}
 	must(t, r.checkDisk())
 	r.Spec.Sample.Images = 1 << 40
 	if err := r.sampleStage(t.Context(), nil); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "make room") {
@@ -222,7 +224,7 @@ func TestOddClassNamesAreToldOf(t *testing.T) {
 	r := tinyRun(t)
 	for name, told := range map[string]bool{"benign": false, "Anna’s": false, "“benign”": true, "benign,": true} {
 		r.Spec.Data.ClassNames = []string{"a", name}
-		found := slices.ContainsFunc(r.cautions(), func(c string) bool { return strings.HasPrefix(c, "WARNING: "+name+" is the name") })
+		found := slices.ContainsFunc(forecast.Cautions(r.Plan), func(c string) bool { return strings.HasPrefix(c, "WARNING: "+name+" is the name") })
 		if found != told {
 			t.Errorf("%s: told of %v", name, found)
 		}

@@ -132,7 +132,7 @@ func (r *run) endPhases(c *coordinator.Coordinator, stage string) error {
 	if err := r.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	if stage == stageScore || !r.holdsOut() { // the last one
+	if stage == stageScore || !r.HoldsOut() { // the last one
 		c.ResultsKept()
 		r.closeCoordinator()
 	}
@@ -141,11 +141,11 @@ func (r *run) endPhases(c *coordinator.Coordinator, stage string) error {
 
 // coordinated couples a stage's mechanisms with their learners and units.
 func (r *run) coordinated(classifier []byte) (phases []coordinator.Phase, _ []phase.Learner, _ error) {
-	units, heldOut := r.divide(r.train, r.units)
+	units, heldOut := r.Split(r.train, r.units)
 	if classifier != nil {
 		units = heldOut
 	}
-	mechanisms, learners, err := r.learners(classifier != nil, phase.Coordinator{TestMode: r.opts.TestSeed != nil, Classifier: classifier})
+	mechanisms, learners, err := r.Learners(classifier != nil, phase.Coordinator{TestMode: r.opts.TestSeed != nil, Classifier: classifier})
 	for i, m := range mechanisms {
 		phases = append(phases, coordinator.Phase{Mechanism: m, Examples: units.Len(), Learner: learners[i]})
 		if r.opts.intercept != nil {
@@ -179,8 +179,8 @@ func (r *run) openCoordinator(ctx context.Context, f func(term uint64) (fleet.Fl
 	c, err := coordinator.Open(ctx, coordinator.Options{
 		StateDir: state, Site: site, Resume: r.folder.Done(rundir.MarkAdmitted), Keep: r.keepIdentity, Fleet: f, Arithmetic: r.arithmetic(), Kinds: r.kindSpeeds(), Retake: r.retake, TestSeed: r.opts.TestSeed,
 		Run: coordinator.RunIdentity{
-			ID: ledger.RunID(r.identity.RunID), Domain: r.Spec.Privacy.Domain, Public: r.Spec.Data.Public, Unit: r.ledgerUnit(), Adjacency: r.ledgerAdjacency(),
-			Spec: ledger.Hash(hash), Budget: b, Phases: r.mechanisms, Declared: int64(r.Spec.Data.NominalSize),
+			ID: ledger.RunID(r.identity.RunID), Domain: r.Spec.Privacy.Domain, Public: r.Spec.Data.Public, Unit: r.LedgerUnit(), Adjacency: r.LedgerAdjacency(),
+			Spec: ledger.Hash(hash), Budget: b, Phases: r.Mechanisms, Declared: int64(r.Spec.Data.NominalSize),
 			Tags: r.tags, Likenesses: r.likenesses,
 		},
 		Logger: r.log, MinWorkers: r.Spec.Workers.Min, CheckpointEvery: r.Spec.CheckpointEvery,
@@ -249,7 +249,7 @@ const (
 
 // heldOutStages take the phases that test the run's classifier on held-out units, if there are any.
 func (r *run) heldOutStages(ctx context.Context, m *model) error {
-	if !r.holdsOut() {
+	if !r.HoldsOut() {
 		return nil
 	}
 	if m != nil {

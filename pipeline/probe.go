@@ -7,24 +7,22 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
-	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 // Preflight returns the refusal, if any, that Run would give because of the training images. It
 // makes no run folder and charges nothing. The error tells of private images: it is for their owner.
 func Preflight(ctx context.Context, spec *config.RunSpec, opts RunOptions) error {
-	resolved, err := resolveAt(spec, cmp.Or(opts.Base, spec.Base))
+	resolved, err := runplan.ResolveAt(spec, cmp.Or(opts.Base, spec.Base))
 	if err != nil {
 		return err
 	}
-	r := &run{resolved: resolved, opts: opts, dev: choice.Current()}
+	r := &run{Plan: resolved, opts: opts, dev: choice.Current()}
 	if err := r.openImages(); err != nil {
 		return err
 	}
@@ -46,16 +44,16 @@ const probeExamples = 16
 // the steps before. It takes the memory of a worker of this process, so that a device
 // without room for one refuses the run before the ledger knows it.
 func (r *run) probe(ctx context.Context) error {
-	images := randomImages(r.Base.Codec().Image, r.Classes, probeExamples)
-	w := r.publicWorker(images, r.dev, 1)
+	images := runplan.RandomImages(r.Base.Codec().Image, r.Classes, probeExamples)
+	w := r.PublicWorker(images, r.dev, 1)
 	var err error
 	if w.Latents, err = r.tryAutoencoder(ctx, images); err != nil {
 		return err
 	}
 	if r.opts.Replica == nil {
-		w.Threads = threads(r.Spec.Workers)
+		w.Threads = runplan.Threads(r.Spec.Workers)
 	}
-	gradient, learner, err := r.startTraining(w)
+	gradient, learner, err := r.StartTraining(w)
 	if err != nil {
 		return err
 	}
@@ -64,7 +62,7 @@ func (r *run) probe(ctx context.Context) error {
 		ids[i] = uint32(i)
 	}
 	step := func(n uint64, weights []float32) ([]int32, error) {
-		sum := make([]int32, r.training().Dim+1)
+		sum := make([]int32, r.Training().Dim+1)
 		learner.Weights = weights
 		if err := gradient.SetParameters(learner.Parameters()); err != nil {
 			return nil, err
@@ -88,21 +86,11 @@ func (r *run) probe(ctx context.Context) error {
 	if !slices.Equal(again, first) {
 		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not reproducible; nothing private was touched", r.dev.Kind())
 	}
-	list, err := r.trainer.List()
+	list, err := r.Trainer.List()
 	if err != nil {
 		return err
 	}
 	return checkProbe(list, first, second, r.dev)
-}
-
-// startTraining is the task and the learner of DP-SGD before any private step.
-func (r *resolved) startTraining(w *phase.Worker) (worker.Task, *dpsgd.Learner, error) {
-	_, learners, err := r.learners(false, phase.Coordinator{})
-	if err != nil {
-		return nil, nil, err
-	}
-	t, err := r.trainer.Task(r.training(), w)
-	return t, learners[r.early].(*dpsgd.Learner), err
 }
 
 // probeStep is how far the probe moves each weight, whatever optimizer and
@@ -139,10 +127,10 @@ func checkProbe(list *device.OpList, first, second []int32, dev device.Device) e
 // checkPhases refuses, before the ledger knows the run, what a phase cannot do on this machine,
 // and public images that are not public.
 func (r *run) checkPhases(ctx context.Context) error {
-	images := randomImages(r.Base.Codec().Image, r.Classes, probeExamples)
+	images := runplan.RandomImages(r.Base.Codec().Image, r.Classes, probeExamples)
 	for _, p := range r.Phases {
 		if c, ok := p.(phase.Checker); ok {
-			if err := c.Check(ctx, r.publicWorker(images, r.dev, 1)); err != nil {
+			if err := c.Check(ctx, r.PublicWorker(images, r.dev, 1)); err != nil {
 				return err
 			}
 		}
@@ -151,9 +139,4 @@ func (r *run) checkPhases(ctx context.Context) error {
 		return fmt.Errorf("the public images of base %s: %w", r.Base.Source, err)
 	}
 	return nil
-}
-
-// publicWorker computes on made-up images; their latents are blank.
-func (r *resolved) publicWorker(images dataset.Dataset, dev device.Device, threads int) *phase.Worker {
-	return &phase.Worker{Data: images, Latents: r.blankLatents(images.Len()), Units: dataset.EachImage(images.Len()), Device: dev, Threads: threads}
 }

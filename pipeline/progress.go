@@ -55,7 +55,7 @@ func (w *watcher) observe(p coordinator.Progress) {
 		progress.Epsilon, progress.Budget = *epsilon, w.Spec.Privacy.Epsilon
 	}
 	line := metrics.Line{Phase: p.Phase, PhaseStep: p.Step, Charges: p.Charges, Epsilon: epsilon, Workers: p.Workers}
-	if p.Phase == w.training().Phase {
+	if p.Phase == w.Training().Phase {
 		line.Stats = w.learner.Stats()
 		progress.Loss = line.LossSmoothed
 		w.meter.Advance(&progress, w.Spec.Finetune.Batch)
@@ -137,7 +137,7 @@ func (w *watcher) record(phase string, committed int) {
 		return
 	}
 	var before uint64 // steps of the earlier phases
-	for i, m := range w.mechanisms {
+	for i, m := range w.Mechanisms {
 		steps := view.Phases[i].Commits
 		if m.Phase == phase {
 			steps = min(steps, committed)
@@ -156,7 +156,7 @@ func (w *watcher) record(phase string, committed int) {
 					continue
 				}
 			}
-			if stats := w.learner.StatsAt(step); i == w.early && stats != nil {
+			if stats := w.learner.StatsAt(step); i == w.TrainerIndex && stats != nil {
 				line.Stats = *stats
 			}
 			err := w.metrics.Append(before+uint64(step), line) // for want of room: it keeps the line, and Close tells
@@ -173,8 +173,8 @@ func (w *watcher) record(phase string, committed int) {
 // missed is the line of a step that this process did not observe, as far as ledger and history
 // tell; false if they tell nothing of it.
 func (w *watcher) missed(view ledger.RunView, phase, step, charges int) (line metrics.Line, ok bool) {
-	line.Phase, line.PhaseStep, line.Charges = w.mechanisms[phase].Phase, step, charges
-	if phase == w.early && w.learner.StatsAt(step) == nil {
+	line.Phase, line.PhaseStep, line.Charges = w.Mechanisms[phase].Phase, step, charges
+	if phase == w.TrainerIndex && w.learner.StatsAt(step) == nil {
 		return line, false // taken by an earlier version
 	}
 	then := view

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/statedir"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -114,7 +115,7 @@ func TestAMovedRunGoesOn(t *testing.T) {
 // so, and not that the base has changed.
 func TestOverlookedScheduler(t *testing.T) {
 	base := &pretrained.Base{Hash: "one", Source: "unet", Traits: pretrained.Traits{}.WithoutScheduler()}
-	r := &run{resolved: &resolved{Run: phase.Run{Base: base}}}
+	r := &run{Plan: &runplan.Plan{Run: phase.Run{Base: base}}}
 	r.identity.Base = wholeBase(base)
 	must(t, r.sameBase())
 	base.Traits.Prediction = diffusion.Velocity

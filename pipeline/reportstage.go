@@ -45,7 +45,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	}
 	done()
 	report.Seconds = r.sharedSeconds()
-	countReleased(report, view, ledger.RunID(r.identity.RunID), r.training().Phase)
+	countReleased(report, view, ledger.RunID(r.identity.RunID), r.Training().Phase)
 	r.finishRates(report)
 	content, err := report.JSON()
 	if err != nil {
@@ -73,7 +73,7 @@ func (r *run) newReport() *results.Report {
 	return &results.Report{
 		Name: r.Spec.Name, TestMode: r.opts.TestSeed != nil,
 		EpsilonBudget: r.Spec.Privacy.Epsilon, Delta: r.Spec.Privacy.Delta,
-		Workers: r.Spec.Workers.Count, Steps: r.training().Steps, Parameters: r.dim(),
+		Workers: r.Spec.Workers.Count, Steps: r.Training().Steps, Parameters: r.Dim(),
 		SyntheticImages: r.Spec.Sample.Images, Device: choice.For(r.dev.Kind()).String(), Version: buildinfo.Version,
 		BaselineImages: r.BaselineImages(), Classifiers: []*results.Classifier{},
 		Base: r.Base.Traits.PublicData, BaseHash: r.Base.Hash, Settings: string(r.Spec.Shareable()),
@@ -90,7 +90,7 @@ func (r *run) sharedSeconds() map[string]float64 {
 		return seconds
 	}
 	delete(seconds, rundir.StageReport) // it holds the images against those that were admitted
-	for _, m := range r.mechanisms {
+	for _, m := range r.Mechanisms {
 		delete(seconds, m.Phase)
 	}
 	return seconds
@@ -113,7 +113,7 @@ func countReleased(rep *results.Report, view ledger.View, id ledger.RunID, train
 
 // finishRates turns the timings into rates: nominal images over wall time.
 func (r *run) finishRates(rep *results.Report) {
-	if s := rep.Seconds[r.training().Phase]; s > 0 {
+	if s := rep.Seconds[r.Training().Phase]; s > 0 {
 		rep.ImagesPerSecond = float64(r.Spec.Finetune.Batch*r.Spec.Finetune.Steps) / s
 	}
 	if s := rep.Seconds[rundir.StageSample]; s > 0 {
@@ -126,7 +126,7 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	if err := r.reportPhases(ctx, m, view, report); err != nil || m == nil {
 		return err
 	}
-	if r.holdsOut() {
+	if r.HoldsOut() {
 		report.Classifiers = []*results.Classifier{{}}
 		if err := r.folder.ReadJSON(trainedFile, report.Classifiers[0]); err != nil {
 			return err
@@ -239,7 +239,7 @@ func (r *run) reportPhases(ctx context.Context, m *model, view ledger.View, repo
 		if m != nil {
 			o.Generator = m.Generator
 		}
-		if r.opts.TestSeed == nil && p != r.trainer {
+		if r.opts.TestSeed == nil && p != r.Trainer {
 			alone := slices.DeleteFunc(slices.Clone(run.Phases), func(v ledger.PhaseView) bool {
 				return !slices.ContainsFunc(p.About().Mechanisms, func(m plan.Mechanism) bool { return m.Phase == v.Mechanism.Phase })
 			})

@@ -37,8 +37,8 @@ func TestTimesOfPrivateStepsAreNotShared(t *testing.T) {
 	} {
 		r := tinyRun(t)
 		r.Spec.Data.Public = tc.public
-		r.mechanisms = append(r.mechanisms[:1:1], r.training())
-		r.mechanisms[0].Steps, r.mechanisms[1].Steps = tc.steps, tc.steps
+		r.Mechanisms = append(r.Mechanisms[:1:1], r.Training())
+		r.Mechanisms[0].Steps, r.Mechanisms[1].Steps = tc.steps, tc.steps
 		r.timings = &rundir.Timings{Seconds: map[string]float64{rundir.StageSample: 1, phaseFinetune: 2, phasePrototypes: 3, rundir.StageReport: 4}}
 		got := r.sharedSeconds()
 		for _, stage := range tc.want {

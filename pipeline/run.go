@@ -1,8 +1,7 @@
 // Package pipeline carries a run out, from its config to what may be shared: the private
-// stages, sampling, evaluation and the report. It also says beforehand what a run would cost
-// and give, and drafts a config for a folder of images. Which files belong together:
-// docs/architecture.md. It takes parsed configs and is the command's own: other programs run
-// dploda.
+// stages, sampling, evaluation and the report. It is also the entry to `init` and `plan`, whose
+// results it declares; docs/architecture.md has the map. It takes parsed configs and is the
+// command's own: other programs run dploda.
 package pipeline
 
 import (
@@ -31,6 +30,8 @@ import (
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/statedir"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -100,7 +101,7 @@ func DemoSpecIn(folder string) (*config.RunSpec, error) {
 
 // run is one run under way.
 type run struct {
-	*resolved
+	*runplan.Plan
 	opts     RunOptions
 	folder   *rundir.Folder
 	obs      watch.Observer
@@ -129,11 +130,11 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	if opts.TestSeed != nil && !spec.Data.Public {
 		return nil, fmt.Errorf("--test-seed makes the noise predictable, so it needs data.public: true, which says that the images are no secret")
 	}
-	resolved, err := resolveAt(spec, cmp.Or(opts.Base, spec.Base))
+	resolved, err := runplan.ResolveAt(spec, cmp.Or(opts.Base, spec.Base))
 	if err != nil {
 		return nil, err
 	}
-	if err := resolved.checkImages(opts.Replica != nil); err != nil {
+	if err := resolved.CheckImages(opts.Replica != nil); err != nil {
 		return nil, err
 	}
 	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), placed(spec, opts).Resolved())
@@ -141,7 +142,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 		return nil, err
 	}
 	defer folder.Close()
-	r := &run{resolved: resolved, opts: opts, folder: folder, obs: obs, dev: choice.Current()}
+	r := &run{Plan: resolved, opts: opts, folder: folder, obs: obs, dev: choice.Current()}
 	if folder.Done(rundir.StageReport) {
 		report, err := r.loadReport()
 		if err == nil {
@@ -207,7 +208,7 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 		r.opts.Spent(view)
 	}
 	var model *model // nil where the run makes no images
-	if r.generative != nil {
+	if r.Generative != nil {
 		if model, err = r.loadModel(); err != nil {
 			return nil, err
 		}
@@ -298,7 +299,7 @@ func (r *run) prepare(ctx context.Context) error {
 		if err := r.checkPhases(ctx); err != nil {
 			return err
 		}
-		for _, n := range r.cautions() {
+		for _, n := range forecast.Cautions(r.Plan) {
 			r.obs.Note(n)
 		}
 	}

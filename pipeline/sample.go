@@ -3,100 +3,28 @@ package pipeline
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/images"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/terminal"
-	"github.com/dploda/dploda/internal/wire"
-	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/crew"
-	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
-// baseGenerator samples these classes with the config's settings. It has no adapter and no
-// prototypes yet.
-func (r *resolved) baseGenerator(dev device.Device, classes []string, key draws.Key, threads int) *sampling.Generator {
-	return &sampling.Generator{Base: r.Base, Times: r.generative.Times(), Classes: classes, Settings: r.Spec.Sample, Key: key, Threads: threads, Device: dev}
-}
-
-// leastOfClass is how many images a public class has at least, for a classifier to learn it.
-const leastOfClass = 10
-
 // publicModel samples from the base under its own public classes.
 func (r *run) publicModel() *model {
-	return &model{Generator: r.withPublicClasses(r.generator(nil))}
-}
-
-// withPublicClasses turns a generator without an adapter to the base's own classes, of which
-// there must be some: all, or as many of them as the report's images allow.
-func (r *resolved) withPublicClasses(g *sampling.Generator) *sampling.Generator {
-	if !r.Base.Traits.NoLabelRow {
-		g.Settings.Guidance = 0
-	}
-	g.Classes = make([]string, r.Base.PublicClasses())
-	for i := range g.Classes {
-		g.Classes[i] = strconv.Itoa(i)
-	}
-	if n := max(2, r.BaselineImages()/leastOfClass); n < len(g.Classes) {
-		for i := range n {
-			g.Turn = append(g.Turn, i*len(g.Classes)/n)
-		}
-	}
-	g.Times = diffusion.Range{From: 0, To: r.Base.Traits.Timesteps}
-	return g
-}
-
-// checkImages refuses before the first step more images than a run can hand over after the
-// last: to the workers that train classifiers on them, and in a cluster to the other coordinators.
-func (r *resolved) checkImages(cluster bool) error {
-	if r.generative == nil {
-		return nil // it draws none
-	}
-	i := r.Base.Traits.Image
-	pixels := i[0] * i[1] * i[2]
-	const others = 4000                                             // at most, of the report's other rows
-	most := wire.MaxParameters/(pixels+2+2*r.labelBytes()) - others // with their labels, the soft ones as text
-	if cluster {
-		most = min(most, blobs.MaxBlob/r.imageBytes())
-	}
-	if n := r.Spec.Sample.Images; n > most {
-		return fmt.Errorf("sample.images: a run can hand over at most %d images of %dx%d, not %d; 'dploda sample' makes as many more as you like from its result, at no ε", most, i[1], i[2], n)
-	}
-	return nil
-}
-
-// imageBytes is the most that a synthetic image takes in a stage's archive: its pixels, and
-// those as PNG.
-func (r *resolved) imageBytes() int {
-	const headers = 2500 // at most, of PNG and tar
-	i := r.Base.Traits.Image
-	return 2*i[0]*i[1]*i[2] + i[1] + headers + r.labelBytes()
-}
-
-// labelBytes is the size of an image's soft label.
-func (r *resolved) labelBytes() int {
-	if !slices.ContainsFunc(r.Phases, func(p phase.Phase) bool { return p.About().SoftLabels }) {
-		return 0
-	}
-	return 4 * len(r.Classes)
+	return &model{Generator: r.WithPublicClasses(r.generator(nil))}
 }
 
 // checkDisk refuses to draw images that there is no room for. They may take hours, and would be
 // drawn again, by one coordinator after the other. (In files they take about as much as in an
 // archive, and a coordinator has both.)
 func (r *run) checkDisk() error {
-	need := uint64(r.Spec.Sample.Images) * uint64(r.imageBytes())
+	need := uint64(r.Spec.Sample.Images) * uint64(r.ImageBytes())
 	if r.opts.Replica != nil {
 		need *= 2
 	}

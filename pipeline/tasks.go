@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/pretraining"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
@@ -27,7 +28,7 @@ import (
 
 // taskFactory makes the tasks of a run's phases.
 type taskFactory struct {
-	*resolved
+	*runplan.Plan
 	data    dataset.Dataset
 	latents *autoencoder.Latents // of data; nil where the network sees pixels, or has been trained
 	units   *dataset.Units
@@ -40,9 +41,9 @@ type taskFactory struct {
 // tasks are a worker's, by phase.
 func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask()}
-	training, heldOut := f.divide(f.data, f.units)
+	training, heldOut := f.Split(f.data, f.units)
 	var earlier []worker.Task
-	for p, m := range f.releases() {
+	for p, m := range f.Releases() {
 		w := &phase.Worker{Data: f.data, Latents: f.latents, Units: training, Device: f.dev, Threads: f.threads, Earlier: earlier}
 		if p.About().HeldOut {
 			w.Units = heldOut
@@ -168,17 +169,17 @@ func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, e
 			return nil, err
 		}
 	}
-	r, err := resolveAt(spec, base)
+	r, err := runplan.ResolveAt(spec, base)
 	if err != nil {
 		return nil, err
 	}
 	if wholeBase(r.Base) != j.BaseHash {
 		return nil, fmt.Errorf("base %s is not the coordinator's: copy the same folder to this machine", spec.Base)
 	}
-	if len(j.Mechanisms) != len(r.mechanisms) {
-		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.mechanisms))
+	if len(j.Mechanisms) != len(r.Mechanisms) {
+		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.Mechanisms))
 	}
-	r.mechanisms = j.Mechanisms
+	r.Mechanisms = j.Mechanisms
 	if j.Data != "" {
 		if err := inputs.Unread(j.Data); err != nil {
 			remedy := "mount or copy them, or say with --data where they are"
@@ -205,11 +206,11 @@ func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, e
 		return nil, fmt.Errorf("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
 	}
 	f := &taskFactory{
-		resolved: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
+		Plan: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
 		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },
 	}
 	if !j.Trained {
-		e := encoding{resolved: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
+		e := encoding{Plan: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
 		if f.latents, err = e.latents(ctx, data); err != nil {
 			return nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/pretraining"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -122,9 +123,9 @@ const everyone = "batch: 60"
 // tinyRun is a run as far as its stages need no folder.
 func tinyRun(t testing.TB, changes ...string) *run {
 	t.Helper()
-	r, err := resolve(tinySpec(t, changes...))
+	r, err := runplan.Resolve(tinySpec(t, changes...))
 	must(t, err)
-	return &run{resolved: r, dev: choice.Current(), train: tinyImages(t, 60, 2), obs: watch.Quiet{}}
+	return &run{Plan: r, dev: choice.Current(), train: tinyImages(t, 60, 2), obs: watch.Quiet{}}
 }
 
 // The ledger's names of phases.

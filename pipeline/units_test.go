@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
@@ -22,8 +23,8 @@ import (
 func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 	t.Parallel()
 	r := tinyRun(t, "batch: 16", "batch: 12", "nominal_size: 60", "nominal_size: 12, units: people.csv")
-	if r.unit() != unitGroup || tinyRun(t).unit() != unitImage {
-		t.Errorf("a run with a unit file protects the unit %s, one without %s", r.unit(), tinyRun(t).unit())
+	if r.LedgerUnit().String() != ledger.UnitGroup.String() || tinyRun(t).LedgerUnit().String() != ledger.UnitImage.String() {
+		t.Errorf("a run with a unit file protects the unit %s, one without %s", r.LedgerUnit().String(), tinyRun(t).LedgerUnit().String())
 	}
 	r.opts.Data = t.TempDir()
 	if err := dataset.WriteIdx(r.opts.Data, dataset.Train, r.train); err != nil {

@@ -47,14 +47,14 @@ func TestAContributionIsTheExamplesOwn(t *testing.T) {
 	for i := range ids {
 		ids[i] = uint32(i)
 	}
-	_, learners, err := r.learners(false, phase.Coordinator{})
+	_, learners, err := r.Learners(false, phase.Coordinator{})
 	must(t, err)
 	before := map[string][]int32{}
 	for _, images := range []int{60, 30} {
 		r.train, r.units = first(r.train, images), dataset.EachImage(images)
 		tasks, err := r.tasks()
 		must(t, err)
-		for i, m := range r.mechanisms {
+		for i, m := range r.Mechanisms {
 			must(t, tasks[m.Phase].SetParameters(learners[i].Parameters()))
 			sum := make([]int32, m.Dim+1)
 			must(t, tasks[m.Phase].Accumulate(t.Context(), 0, [32]byte{7}, ids, sum))

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"
@@ -70,7 +71,7 @@ func (r *run) job() ([]byte, error) {
 	}
 	spec, cores, kept := *r.Spec, r.Spec.Workers.Threads, ""
 	if r.opts.Replica == nil { // else each worker has the base in a place of its own, and cores
-		spec.Base, cores, kept = cmp.Or(r.opts.Base, spec.Base), threads(spec.Workers), r.keepsIn()
+		spec.Base, cores, kept = cmp.Or(r.opts.Base, spec.Base), runplan.Threads(spec.Workers), r.keepsIn()
 		if spec.Data.Units, err = inputs.UnitFile(spec.Data, r.opts.Data); err != nil {
 			return nil, err
 		}
@@ -80,7 +81,7 @@ func (r *run) job() ([]byte, error) {
 	return json.Marshal(crew.Job{
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
-		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.mechanisms, Contributions: task.Version, Trained: r.trained(),
+		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: task.Version, Trained: r.trained(),
 	})
 }
 
@@ -95,7 +96,7 @@ func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus
 // tasks are those of a worker in this process, on the images already in memory.
 func (r *run) tasks() (map[string]worker.Task, error) {
 	return (&taskFactory{
-		resolved: r.resolved, data: r.train, latents: r.latents, units: r.units, dev: r.dev, threads: threads(r.Spec.Workers),
+		Plan: r.Plan, data: r.train, latents: r.latents, units: r.units, dev: r.dev, threads: runplan.Threads(r.Spec.Workers),
 		openTest: func() (dataset.Dataset, error) { return r.test, nil },
 	}).tasks()
 }

@@ -114,6 +114,10 @@ var layers = map[string][]string{
 		"pipeline/privacy", "pipeline/results", "pipeline/sampling", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
+	// What is known before a run: no private image, no ledger's file, no noise.
+	"pipeline/internal/runplan":  {"pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "coordinator/blobs", "worker", "model", "dataset", "internal"},
+	"pipeline/internal/forecast": {"pipeline/internal", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/draft":    {"pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/evaluate": {"pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
 	"pipeline/internal/metrics":  {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.

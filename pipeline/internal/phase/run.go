@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/worker"
@@ -79,6 +80,9 @@ func (r *Run) Counted() string {
 	}
 	return "images"
 }
+
+// Units is a count of what the nominal size counts, for people.
+func (r *Run) Units(n int) string { return terminal.Grouped(n) + " " + r.Counted() }
 
 // Step times a task on its first n units, with the parameters that it has.
 func Step(t worker.Task, m plan.Mechanism, n int) *bench.Step {

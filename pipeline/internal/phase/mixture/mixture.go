@@ -26,7 +26,7 @@ import (
 const name = "mixture"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Audit: audited, Attack: audit.Attack{Name: name}}
+var Method = phase.Method{New: newPhase, Draft: draft, Tune: tune, Audit: audited, Attack: audit.Attack{Name: name}}
 
 type gaussians struct {
 	phase.Info
@@ -146,6 +146,36 @@ mixture:
   share: %g # of epsilon, that it would cost by itself
   noise: %g # more leaves more to the network
 `, r.Spec.Mixture.Share, r.Spec.Mixture.Noise), nil
+}
+
+// tune sets what adapters need that turn a mixture's samples into images.
+func tune(r *phase.Run, s *phase.Settings) error {
+	if r.Spec.Mixture == nil {
+		return nil
+	}
+	maxNoise := 1.0 // of a start, for a signal of 1
+	if r.Base.Codec().Replicate {
+		maxNoise = math.Sqrt(3) // it averages out over the channels
+	}
+	tables, err := r.Base.Traits.Tables()
+	if err != nil {
+		return err
+	}
+	s.TimeRange[1] = math.Ceil(100*float64(tables.TimestepOf(maxNoise)+1)/float64(tables.Timesteps())) / 100
+	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 16_000
+	s.Finetune = "\n  time_power: 1.5 # its low noise more than its high\n  beta1: 0.8"
+	s.Sample = "\n  sampler: ddpm # its fresh noise cleans up what the mixture got wrong\n  steps: 5"
+	s.Evaluate = "\n  epochs: 6\n  batch: 32\n  learning_rate: 2e-3"
+	s.FitToNoise = fitRate
+	return nil
+}
+
+// fitRate lowers the learning rate with the run's signal-to-noise ratio: Adam walks as far on noise
+// alone as on signal.
+func fitRate(s *phase.Settings, noiseMultiplier float64) {
+	const fullRate, fullSignal = 0.03, 5000
+	signal := float64(s.Batch) * math.Sqrt(float64(s.Steps)) / noiseMultiplier
+	s.Rate = phase.TwoDigitsUp(fullRate * min(1, math.Sqrt(signal/fullSignal)))
 }
 
 // audited keeps all rounds, since each stage sums another vector.

@@ -1,4 +1,4 @@
-package pipeline
+package draft
 
 import (
 	"fmt"
@@ -21,7 +21,7 @@ func TestDraftDeclaresItsReading(t *testing.T) {
 		rows += fmt.Sprintf("old/%d.png;%s;%s\n", i, []string{"cat", "dog"}[i%2], []string{"train", "test"}[i/12])
 	}
 	must(t, os.WriteFile(filepath.Join(dir, "labels.csv"), []byte(rows), 0o644))
-	d, err := NewDraft(t.Context(), dir, DraftOptions{Epsilon: 8, Nominal: unsampled})
+	d, err := New(t.Context(), dir, Options{Epsilon: 8, Nominal: unsampled})
 	must(t, err)
 	train, err := inputs.Train(d.Spec.Data, "")
 	if err != nil || train.Len() != 12 || d.Found.Images != 12 || d.Found.TestImages != 4 {

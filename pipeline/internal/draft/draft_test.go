@@ -1,4 +1,4 @@
-package pipeline
+package draft
 
 import (
 	"bytes"
@@ -22,6 +22,7 @@ import (
 	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 // writePNG writes a picture of one colour.
@@ -66,7 +67,7 @@ var oddNames = []string{
 // classes as the survey does, and brings the images to the base's shape.
 func TestDraftsLoadAndFit(t *testing.T) {
 	testtier.Need(t, "drafts a hundred configs")
-	base := tinyBase(t, true)
+	base := "builtin:demo"
 	parent := t.TempDir()
 	n := 0
 	rapid.Check(t, func(rt *rapid.T) {
@@ -85,8 +86,8 @@ func TestDraftsLoadAndFit(t *testing.T) {
 		if err != nil {
 			rt.Skip(err.Error()) // names that the survey refuses
 		}
-		d := &draft{DraftOptions: DraftOptions{Epsilon: rapid.Float64Range(0.1, 50).Draw(rt, "ε"), Public: rapid.Bool().Draw(rt, "public"), Nominal: rapid.IntRange(1, 20).Draw(rt, "nominal")}, found: found}
-		if rapid.Bool().Draw(rt, "tiny") {
+		d := &draft{Options: Options{Epsilon: rapid.Float64Range(0.1, 50).Draw(rt, "ε"), Public: rapid.Bool().Draw(rt, "public"), Nominal: rapid.IntRange(1, 20).Draw(rt, "nominal")}, found: found}
+		if rapid.Bool().Draw(rt, "another base") {
 			d.Base = base
 		}
 		if err := d.choose(); err != nil {
@@ -137,10 +138,10 @@ func TestDraftTellsNoCounts(t *testing.T) {
 		if err := dataset.WriteIdx(dir, dataset.Train, m); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := NewDraft(context.Background(), dir, DraftOptions{Epsilon: 8}); err == nil || !strings.Contains(err.Error(), "--nominal-size") {
+		if _, err := New(context.Background(), dir, Options{Epsilon: 8}); err == nil || !strings.Contains(err.Error(), "--nominal-size") {
 			t.Errorf("without a declared number: %v", err)
 		}
-		d, err := NewDraft(context.Background(), dir, DraftOptions{Epsilon: 8, Nominal: 1000})
+		d, err := New(context.Background(), dir, Options{Epsilon: 8, Nominal: 1000})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -148,10 +149,10 @@ func TestDraftTellsNoCounts(t *testing.T) {
 		if !strings.Contains(d.Owner(), fmt.Sprint(n)) {
 			t.Errorf("the owner is not told of %d images:\n%s", n, d.Owner())
 		}
-		if strings.Contains(d.Next("run.yaml"), fmt.Sprint(n)) {
-			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml"))
+		if strings.Contains(d.Next("run.yaml", ""), fmt.Sprint(n)) {
+			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml", ""))
 		}
-		if _, err := resolve(d.Spec); err != nil {
+		if _, err := runplan.Resolve(d.Spec); err != nil {
 			t.Errorf("the draft has no plan: %v", err)
 		}
 	}
@@ -161,11 +162,11 @@ func TestDraftTellsNoCounts(t *testing.T) {
 }
 
 // draftOf is a draft up to its number of steps.
-func draftOf(t *testing.T, dir string, o DraftOptions) (*draft, *config.RunSpec) {
+func draftOf(t *testing.T, dir string, o Options) (*draft, *config.RunSpec) {
 	t.Helper()
 	found, err := dataset.Survey(dir)
 	must(t, err)
-	d := &draft{DraftOptions: o, found: found}
+	d := &draft{Options: o, found: found}
 	must(t, d.choose())
 	spec, err := d.parse()
 	must(t, err)
@@ -192,7 +193,7 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 		if name == "photographs" { // the next of this size makes it the commonest
 			writePNG(t, filepath.Join(dir, "a", "wide.png"), 70, 140, false, 8)
 		}
-		o := DraftOptions{Epsilon: 8, Nominal: 5000}
+		o := Options{Epsilon: 8, Nominal: 5000}
 		without, spec := draftOf(t, dir, o)
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: the transform is %+v, want %+v", name, got, tc.want)
@@ -223,7 +224,7 @@ func TestDraftOfDeepAndTransparentImages(t *testing.T) {
 	}
 	deep, clear := image.NewGray16(image.Rect(0, 0, 28, 28)), image.NewNRGBA(image.Rect(0, 0, 28, 28))
 	deep.Set(1, 1, color.Gray16{4000})
-	o := DraftOptions{Epsilon: 8, Nominal: 5000}
+	o := Options{Epsilon: 8, Nominal: 5000}
 	writePNG(t, filepath.Join(dir, "a", "0.png"), 28, 28, false, 9)
 	writePNG(t, filepath.Join(dir, "a", "1.png"), 28, 28, false, 8)
 	write("deep.png", deep)
@@ -261,7 +262,7 @@ func TestDraftOfGreyStoredAsRGB(t *testing.T) {
 		dir := t.TempDir()
 		must(t, os.Mkdir(filepath.Join(dir, "a"), 0o755))
 		must(t, os.WriteFile(filepath.Join(dir, "a", "1.png"), b.Bytes(), 0o644))
-		d, _ := draftOf(t, dir, DraftOptions{Epsilon: 8, Nominal: unsampled, Base: "builtin:demo"})
+		d, _ := draftOf(t, dir, Options{Epsilon: 8, Nominal: unsampled, Base: "builtin:demo"})
 		if said := strings.Join(d.baseProblems(), "\n"); strings.Contains(said, "much of your images is lost") != want {
 			t.Errorf("of pixels %v it says %q", pixel, said)
 		}
@@ -274,14 +275,14 @@ func TestTheDefaultDraft(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {
 		coloured int // of 20 images
-		options  DraftOptions
+		options  Options
 		image    []int
 		score    bool
 	}{
-		"colour":         {20, DraftOptions{Nominal: 14_000}, nil, true},
-		"some in colour": {2, DraftOptions{Nominal: 14_000, Public: true}, nil, false},
-		"grey":           {0, DraftOptions{Nominal: 14_000}, []int{1, 32, 32}, true},
-		"larger and few": {20, DraftOptions{Nominal: 200, Size: 64}, []int{3, 64, 64}, false},
+		"colour":         {20, Options{Nominal: 14_000}, nil, true},
+		"some in colour": {2, Options{Nominal: 14_000, Public: true}, nil, false},
+		"grey":           {0, Options{Nominal: 14_000}, []int{1, 32, 32}, true},
+		"larger and few": {20, Options{Nominal: 200, Size: 64}, []int{3, 64, 64}, false},
 	} {
 		dir := filepath.Join(t.TempDir(), "images")
 		for i := range 20 {
@@ -311,7 +312,7 @@ func TestDraftOfOneClass(t *testing.T) {
 	for i := range 4 {
 		writePNG(t, filepath.Join(dir, "all", fmt.Sprintf("%d.png", i)), 28, 28, false, uint8(i))
 	}
-	d, err := NewDraft(t.Context(), dir, DraftOptions{Epsilon: 8, Nominal: unsampled, Name: "x"})
+	d, err := New(t.Context(), dir, Options{Epsilon: 8, Nominal: unsampled, Name: "x"})
 	must(t, err)
 	if got := d.Spec.Evaluate.Classifiers; len(got) != 0 {
 		t.Errorf("the classifiers are %q", got)
@@ -321,14 +322,14 @@ func TestDraftOfOneClass(t *testing.T) {
 // Whatever a folder is called, the name made of it is read back as it is, and a domain can be
 // registered under it.
 func TestDraftNames(t *testing.T) {
-	parent, base := t.TempDir(), tinyBase(t, false)
+	parent, base := t.TempDir(), "builtin:omniglot"
 	for folder, want := range map[string]string{
 		"public-scans": "scans", "Public scans": "scans", "public-public-": "images", "public": "public", "null": "null", "007": "007", "0x1f": "0x1f", "1e5": "1e5",
 		"public-" + strings.Repeat("x", 63) + "-y": strings.Repeat("x", 63), "кот": "images", "--a": "a",
 	} {
 		dir := filepath.Join(parent, folder)
 		writePNG(t, filepath.Join(dir, "a", "1.png"), 28, 28, false, 0)
-		_, spec := draftOf(t, dir, DraftOptions{Epsilon: 8, Nominal: 20, Base: base})
+		_, spec := draftOf(t, dir, Options{Epsilon: 8, Nominal: 20, Base: base})
 		if spec.Name != want || spec.Privacy.Domain != want {
 			t.Errorf("%s: the run is called %q and its domain %q, want %q", folder, spec.Name, spec.Privacy.Domain, want)
 		}
@@ -364,7 +365,7 @@ func TestSettingsFollowTheNominalSize(t *testing.T) {
 	}{
 		{60_000, 10, 10, 512, 8}, {60_000, 10, 1, 1024, 6}, {3000, 10, 8, 512, 1}, {300, 2, 8, 100, 0}, {1_000_000, 1000, 8, 512, 2}, {1, 1, 8, 1, 0},
 	} {
-		d := &draft{DraftOptions: DraftOptions{Epsilon: tc.epsilon, Delta: deltaFor(tc.n)}, base: base, nominal: tc.n, found: &dataset.Found{Classes: make([]string, tc.classes)}}
+		d := &draft{Options: Options{Epsilon: tc.epsilon, Delta: deltaFor(tc.n)}, base: base, nominal: tc.n, found: &dataset.Found{Classes: make([]string, tc.classes)}}
 		s, err := d.chooseSettings()
 		if err != nil {
 			t.Fatal(err)
@@ -373,8 +374,8 @@ func TestSettingsFollowTheNominalSize(t *testing.T) {
 		if p := draftedPhases(t, d).Prototypes; p != nil {
 			clusters = p.Clusters
 		}
-		if s.batch != tc.batch || clusters != tc.clusters || (clusters == 0) != strings.Contains(s.phases, "would be noise") {
-			t.Errorf("%d images of %d classes at ε %v: batch %d, phases %s", tc.n, tc.classes, tc.epsilon, s.batch, s.phases)
+		if s.Batch != tc.batch || clusters != tc.clusters || (clusters == 0) != strings.Contains(s.phases, "would be noise") {
+			t.Errorf("%d images of %d classes at ε %v: batch %d, phases %s", tc.n, tc.classes, tc.epsilon, s.Batch, s.phases)
 		}
 	}
 }
@@ -390,7 +391,7 @@ func TestALargeAdapterGetsALargerBatch(t *testing.T) {
 	}
 	for nominal, want := range map[int]int{50_000: 512, 20_000: 1024, 3000: 512} { // 3,000 are too few for any
 		found := &dataset.Found{Folder: t.TempDir(), Kind: config.KindIdx, Images: 1, Classes: classes, Sizes: []dataset.Size{{Height: 28, Width: 28, Images: 1}}, Channels: map[int]int{1: 1}}
-		d := &draft{DraftOptions: DraftOptions{Epsilon: 8, Nominal: nominal, Base: "builtin:omniglot"}, found: found}
+		d := &draft{Options: Options{Epsilon: 8, Nominal: nominal, Base: "builtin:omniglot"}, found: found}
 		if err := d.choose(); err != nil {
 			t.Fatal(err)
 		}
@@ -398,12 +399,12 @@ func TestALargeAdapterGetsALargerBatch(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, err := fit(spec, spec.Base)
+		r, err := runplan.Load(spec, spec.Base)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := d.widen(t.Context(), r); err != nil || d.settings.batch != want {
-			t.Errorf("%d images: batch %d (%v), want %d", nominal, d.settings.batch, err, want)
+		if err := d.widen(t.Context(), r); err != nil || d.settings.Batch != want {
+			t.Errorf("%d images: batch %d (%v), want %d", nominal, d.settings.Batch, err, want)
 		}
 	}
 }
@@ -426,13 +427,13 @@ func TestDraftRefuses(t *testing.T) {
 	if _, err := d.parse(); err == nil || !strings.Contains(err.Error(), "the names of the 60,000 classes in") || !strings.Contains(err.Error(), "join classes") {
 		t.Errorf("60,000 classes: %v", err)
 	}
-	if _, err := NewDraft(context.Background(), many, DraftOptions{Epsilon: 8, Nominal: 40, Name: "two words"}); err == nil || !strings.Contains(err.Error(), "--name must be") {
+	if _, err := New(context.Background(), many, Options{Epsilon: 8, Nominal: 40, Name: "two words"}); err == nil || !strings.Contains(err.Error(), "--name must be") {
 		t.Errorf("a name of two words: %v", err)
 	}
-	if _, err := NewDraft(context.Background(), many, DraftOptions{Epsilon: 8, Nominal: 40, Name: "public-x"}); err == nil || !strings.Contains(err.Error(), "--name must not begin with public-") {
+	if _, err := New(context.Background(), many, Options{Epsilon: 8, Nominal: 40, Name: "public-x"}); err == nil || !strings.Contains(err.Error(), "--name must not begin with public-") {
 		t.Errorf("a private domain called public-x: %v", err)
 	}
-	if _, err := NewDraft(context.Background(), many, DraftOptions{Epsilon: 0}); err == nil || !strings.Contains(err.Error(), "--epsilon must be") {
+	if _, err := New(context.Background(), many, Options{Epsilon: 0}); err == nil || !strings.Contains(err.Error(), "--epsilon must be") {
 		t.Errorf("ε 0: %v", err)
 	}
 }
@@ -467,7 +468,7 @@ func TestDraftsOfRealFolders(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := &draft{DraftOptions: DraftOptions{Epsilon: 8, Public: true}, found: found}
+		d := &draft{Options: Options{Epsilon: 8, Public: true}, found: found}
 		if err := d.choose(); err != nil {
 			t.Fatal(err)
 		}
@@ -513,8 +514,8 @@ func TestDraftPublishesNoNameUnasked(t *testing.T) {
 		{"folders", dataset.Known{}, `so that they are left out: "Anna Schmidt", "notes 1961-04-12". Move`},
 		{"folders", dataset.Known{Layout: dataset.Layout{Ignore: []string{"Anna Schmidt", "notes 1961-04-12"}}}, ""},
 	} {
-		o := DraftOptions{Epsilon: 8, Nominal: unsampled, Known: &c.known}
-		d, err := NewDraft(t.Context(), filepath.Join(dir, c.folder), o)
+		o := Options{Epsilon: 8, Nominal: unsampled, Known: &c.known}
+		d, err := New(t.Context(), filepath.Join(dir, c.folder), o)
 		switch {
 		case c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)):
 			t.Errorf("%s: got %v, want %s", c.folder, err, c.want)
@@ -524,7 +525,7 @@ func TestDraftPublishesNoNameUnasked(t *testing.T) {
 			t.Errorf("%s: the classes are %q", c.folder, d.Spec.Data.ClassNames)
 		}
 		o.Public = true
-		if _, err := NewDraft(t.Context(), filepath.Join(dir, c.folder), o); err != nil {
+		if _, err := New(t.Context(), filepath.Join(dir, c.folder), o); err != nil {
 			t.Errorf("%s, public: %v", c.folder, err)
 		}
 	}
@@ -534,18 +535,34 @@ func TestDraftPublishesNoNameUnasked(t *testing.T) {
 // ones need the owner's word.
 func TestDraftAsksAboutWordsInArrays(t *testing.T) {
 	t.Parallel()
-	const file = "../dataset/testdata/numpy/words.npz"
-	o := DraftOptions{Epsilon: 8, Nominal: unsampled}
-	_, err := NewDraft(t.Context(), file, o)
+	const file = "../../../dataset/testdata/numpy/words.npz"
+	o := Options{Epsilon: 8, Nominal: unsampled}
+	_, err := New(t.Context(), file, o)
 	if want := `words.npz has rare or long ones, which may tell of one person: "bee" (1 image), "fly" (2 images), "ökonom" (2 images). Name each class that may be known with --class NAME`; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	o.Known = &dataset.Known{Classes: []string{"ökonom", "fly", "bee"}}
-	d, err := NewDraft(t.Context(), file, o)
+	d, err := New(t.Context(), file, o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if !slices.Equal(d.Spec.Data.ClassNames, o.Known.Classes) || !slices.Equal(d.Found.Counts, []int{2, 2, 1}) {
 		t.Errorf("%q with %v images", d.Spec.Data.ClassNames, d.Found.Counts)
+	}
+}
+
+// draftedPhases is a config with the sections that a draft's phases write.
+func draftedPhases(t *testing.T, d *draft) *config.RunSpec {
+	s, err := d.chooseSettings()
+	must(t, err)
+	spec, err := config.ParseRun("run.yaml", []byte("data: {kind: drawn-private, public: true}\n"+s.phases), nil)
+	must(t, err)
+	return spec
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

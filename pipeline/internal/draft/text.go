@@ -1,4 +1,4 @@
-package pipeline
+package draft
 
 import (
 	_ "embed"
@@ -9,47 +9,47 @@ import (
 	"text/template"
 	"unicode"
 
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
-//go:embed draft.yaml.tmpl
-var draftTemplate string
+//go:embed run.yaml.tmpl
+var runTemplate string
 
-var draftYAML = template.Must(template.New("run.yaml").Funcs(template.FuncMap{
+var runYAML = template.Must(template.New("run.yaml").Funcs(template.FuncMap{
 	"quote": yamlQuote, "names": yamlNames, "number": func(x float64) string { return strconv.FormatFloat(x, 'g', -1, 64) },
-}).Parse(draftTemplate + dataTemplate))
+}).Parse(runTemplate + dataTemplate))
 
-// draftValues are what the template names.
-type draftValues struct {
-	Name, Kind, Folder, Source   string
-	Base                         *pretrained.Base
-	Image                        []int
-	TimeRange                    [2]float64
-	Public, Files, Mixture, Few  bool
-	Classes, Fitting             []string
-	Data                         dataValues
-	Transform                    config.Transform
-	Nominal                      int
-	Epsilon, Delta               float64
-	Phases                       string
-	Batch, Steps, Copies, Images int
-	Rate, FinalRate, EMA         float64
+// values are what the template names.
+type values struct {
+	Name, Kind, Folder, Source string
+	Base                       *pretrained.Base
+	Image                      []int
+	Public, Files, Few         bool
+	Classes, Fitting           []string
+	Data                       dataValues
+	Transform                  config.Transform
+	Nominal                    int
+	Epsilon, Delta             float64
+	Phases                     string
+	FinalRate                  float64
+	phase.Settings
 }
 
 // text is the config. It holds no count of images but the nominal size.
 func (d *draft) text() []byte {
 	s := d.settings
 	var b strings.Builder
-	err := draftYAML.Execute(&b, draftValues{
-		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, TimeRange: s.timeRange, Fitting: d.fitting,
-		Public: d.Public, Files: d.found.Kind == config.KindFolder, Mixture: s.mixture,
+	err := runYAML.Execute(&b, values{
+		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, Fitting: d.fitting,
+		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,
-		Phases: s.phases,
-		Batch:  s.batch, Steps: s.steps, Copies: s.copies, Images: s.images, Rate: s.rate, FinalRate: math.Round(s.rate*1e6) / 1e7, EMA: s.ema,
-		Few: d.nominal < fewImages,
+		Phases: s.phases, Settings: s.Settings, FinalRate: math.Round(s.Rate*1e6) / 1e7, Few: d.nominal < fewImages,
 	})
 	if err != nil {
 		panic(err) // the template fits its values
@@ -97,25 +97,17 @@ func yamlNames(names []string) string {
 	return "\n    - " + strings.Join(quoted, "\n    - ")
 }
 
-func countOf(n int, one, more string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return grouped(n) + " " + more
-}
-
-// Next is what to type after the config was written to path.
-func (d *Draft) Next(path string) string {
+// Next is what to type after the config was written to path; verdict is the forecast's.
+func (d *Draft) Next(path, verdict string) string {
 	var b strings.Builder
-	row := d.Forecast.Rows[0]
-	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, d.Spec.Base, d.Forecast.units(d.Spec.Data.NominalSize))
+	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, d.Spec.Base, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[d.image[0]], d.image[1], d.image[2])
-	fmt.Fprintf(&b, "at ε %g: %s%s\n", row.Epsilon, label(row), row.Advice)
+	fmt.Fprintf(&b, "at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
 	b.WriteString("\nRead it, then:\n\n")
 	if !d.Spec.Data.Public {
 		unit := ""
 		if d.Spec.Data.Grouped() {
-			unit = " --unit " + unitGroup
+			unit = " --unit " + ledger.UnitGroup.String()
 		}
 		fmt.Fprintf(&b, "  dploda domain register %s --epsilon %g --delta %g%s    # once: the budget of all runs on these images; this one takes all of it\n", d.Spec.Privacy.Domain, d.Spec.Privacy.Epsilon, d.Spec.Privacy.Delta, unit)
 	}
@@ -123,7 +115,7 @@ func (d *Draft) Next(path string) string {
 	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)
 	fmt.Fprintf(&b, "  dploda run %s\n", quoted)
 	if len(d.Spec.Data.ClassNames) > 1 {
-		fmt.Fprintf(&b, "\n%s\n", considerDirect)
+		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
 	}
 	return b.String()
 }

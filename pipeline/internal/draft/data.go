@@ -1,4 +1,4 @@
-package pipeline
+package draft
 
 import (
 	"cmp"
@@ -12,9 +12,10 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
 )
 
-//go:embed draft_data.yaml.tmpl
+//go:embed data.yaml.tmpl
 var dataTemplate string
 
 // dataValues are what only the section data of the template names.
@@ -48,7 +49,7 @@ func (d *draft) readOff() string {
 }
 
 // survey begins a draft with what a folder holds.
-func survey(dir string, o DraftOptions) (*draft, error) {
+func survey(dir string, o Options) (*draft, error) {
 	folder, err := disk.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -65,7 +66,7 @@ func survey(dir string, o DraftOptions) (*draft, error) {
 	if within, err := filepath.Rel(folder, found.Folder); err == nil && within != "." {
 		dir = filepath.Join(dir, within)
 	}
-	d := &draft{DraftOptions: o, found: found, dir: dir}
+	d := &draft{Options: o, found: found, dir: dir}
 	if d.Name == "" {
 		d.Name = nameOf(folder)
 	}
@@ -155,7 +156,7 @@ func (d *draft) problems() []string {
 	if n, what := d.counted(); 2*n < d.nominal || n > 2*d.nominal {
 		all = append(all, fmt.Sprintf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, what), d.nominal))
 	}
-	if least := slices.Min(d.found.Counts); least > 0 && least < fewPerClass {
+	if least := slices.Min(d.found.Counts); least > 0 && least < forecast.MinPerClass {
 		all = append(all, fmt.Sprintf("the smallest class has %s: too few for its synthetic images to look right", terminal.Count(least, "image")))
 	}
 	if d.Public && d.found.TestImages == 0 {
@@ -172,7 +173,7 @@ func (d *Draft) Owner() string {
 		whose = ", for the owner of the images alone (the config holds no count of it)"
 	}
 	fmt.Fprintf(&b, "%s%s:\n", f.Folder, whose)
-	fmt.Fprintf(&b, "  kind %s, %s in %s, %s held out\n", f.Kind, terminal.Count(f.Images, "image"), countOf(len(f.Classes), "class", "classes"), grouped(f.TestImages))
+	fmt.Fprintf(&b, "  kind %s, %s in %s, %s held out\n", f.Kind, terminal.Count(f.Images, "image"), terminal.Count(len(f.Classes), "class"), terminal.Grouped(f.TestImages))
 	for _, line := range f.Layout.Lines() {
 		fmt.Fprintf(&b, "  read as: %s\n", line)
 	}
@@ -180,14 +181,14 @@ func (d *Draft) Owner() string {
 		fmt.Fprintf(&b, "  the names of the classes, which the config makes public: %s\n", strings.Join(f.Classes, ", "))
 	}
 	for i, s := range f.Sizes {
-		if i == mostListed {
+		if i == maxListed {
 			fmt.Fprintf(&b, "  and %s more\n", terminal.Count(len(f.Sizes)-i, "size"))
 			break
 		}
 		fmt.Fprintf(&b, "  %s of %dx%d (height x width)\n", terminal.Count(s.Images, "image"), s.Height, s.Width)
 	}
 	for i, u := range f.Unreadable {
-		if i == mostListed {
+		if i == maxListed {
 			fmt.Fprintf(&b, "  and %s more\n", terminal.Count(len(f.Unreadable)-i, "file"))
 			break
 		}
@@ -199,5 +200,5 @@ func (d *Draft) Owner() string {
 	return b.String()
 }
 
-// mostListed is how many sizes and files are printed.
-const mostListed = 5
+// maxListed is how many sizes and files are printed.
+const maxListed = 5

@@ -1,4 +1,4 @@
-package pipeline
+package draft
 
 import (
 	"cmp"
@@ -38,8 +38,8 @@ func typicalSize(sizes []dataset.Size) (typical dataset.Size, uniform bool) {
 	return dataset.Size{Height: heights[len(heights)/2], Width: widths[len(widths)/2]}, false
 }
 
-// mostPadding is how many pixels a side may be too short to be padded only.
-const mostPadding = 4
+// maxPadding is how many pixels a side may be too short to be padded only.
+const maxPadding = 4
 
 // proportions, width over height, are those that images of many sizes are brought to: few,
 // so that one image more hardly ever leads to another.
@@ -82,7 +82,7 @@ func (d *draft) fitImages() (err error) {
 		}
 	}
 	rh, rw := d.size.Height, d.size.Width
-	if short := max(h-rh, w-rw); !d.uniform || rh > h || rw > w || short > mostPadding {
+	if short := max(h-rh, w-rw); !d.uniform || rh > h || rw > w || short > maxPadding {
 		ratio := float64(rw) / float64(rh)
 		if !d.uniform {
 			ratio = slices.MinFunc(proportions, func(a, b float64) int {

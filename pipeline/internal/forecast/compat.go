@@ -1,0 +1,22 @@
+package forecast
+
+import (
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
+)
+
+// The JSON fields that name single phases stay for programs that read them; a new phase needs none.
+
+func (r *Rates) setWork(work map[string]float64) {
+	r.work, r.Prototypes, r.Encoder, r.Teacher, r.Distill = work, work["prototypes"], work["encoder"], work["teacher"], work["distill"]
+}
+
+func (h *Hours) setPhases(hours map[string]float64) {
+	h.Prototypes, h.Teacher, h.Distill = hours["prototypes"], hours["teacher"], hours["distill"]
+}
+
+func (w *Workload) setPhases(phases []phase.Phase) {
+	if p, ok := phase.Find[*prototypes.Phase](phases); ok {
+		w.Prototypes = p.Forecast().Work[0].Images
+	}
+}

@@ -1,0 +1,93 @@
+package runplan
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/clusters"
+	"github.com/dploda/dploda/pipeline/internal/phase/direct"
+	"github.com/dploda/dploda/pipeline/internal/phase/finetune"
+	"github.com/dploda/dploda/pipeline/internal/phase/mixture"
+	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
+	"github.com/dploda/dploda/pipeline/internal/phase/score"
+	"github.com/dploda/dploda/pipeline/internal/phase/teacher"
+)
+
+// Methods is the registry of all that reads private images, in the order in which runs take it.
+var Methods = []phase.Method{
+	mixture.Method,
+	prototypes.Method,
+	teacher.Method,
+	clusters.Method,
+	finetune.Method,
+	direct.Method,
+	score.Method,
+}
+
+// Releases yields the mechanisms of a calibrated run, each with its phase.
+func (r *Plan) Releases() iter.Seq2[phase.Phase, plan.Mechanism] {
+	return func(yield func(phase.Phase, plan.Mechanism) bool) {
+		left := r.Mechanisms
+		for _, p := range r.Phases {
+			for range p.About().Mechanisms {
+				if !yield(p, left[0]) {
+					return
+				}
+				left = left[1:]
+			}
+		}
+	}
+}
+
+// Learners are those of the phases on the held-out units, or of all others, in their initial state.
+func (r *Plan) Learners(heldOut bool, c phase.Coordinator) (mechanisms []plan.Mechanism, _ []phase.Learner, _ error) {
+	for p, m := range r.Releases() {
+		if p.About().HeldOut == heldOut {
+			l, err := p.Learner(m, new(c))
+			if err != nil {
+				return nil, nil, err
+			}
+			mechanisms, c.Earlier = append(mechanisms, m), append(c.Earlier, l)
+		}
+	}
+	return mechanisms, c.Earlier, nil
+}
+
+// HoldsOut reports that a phase reads held-out units.
+func (r *Plan) HoldsOut() bool {
+	return slices.ContainsFunc(r.Phases, func(p phase.Phase) bool { return p.About().HeldOut })
+}
+
+// Training is the mechanism of DP-SGD, which every run has.
+func (r *Plan) Training() plan.Mechanism { return r.Mechanisms[r.TrainerIndex] }
+
+// Auxiliary are the mechanisms other than Training.
+func (r *Plan) Auxiliary() []plan.Mechanism {
+	return slices.Concat(r.Mechanisms[:r.TrainerIndex], r.Mechanisms[r.TrainerIndex+1:])
+}
+
+// Notes say what the config forgoes, and what its phases warn of.
+func (r *Plan) Notes() (notes []string) {
+	for _, m := range Methods {
+		if m.Unused != nil {
+			notes = append(notes, m.Unused(&r.Run))
+		}
+	}
+	for _, p := range r.Phases {
+		notes = append(notes, p.Forecast().Notes...)
+	}
+	return slices.DeleteFunc(notes, func(n string) bool { return n == "" })
+}
+
+// PublicImages are the public images that phases may put among the run's.
+func (r *Plan) PublicImages() (sets []dataset.Dataset) {
+	for _, p := range r.Phases {
+		if public := p.About().Public; public != nil {
+			sets = append(sets, public)
+		}
+	}
+	return sets
+}
