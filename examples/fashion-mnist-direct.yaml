@@ -1,4 +1,4 @@
-# No images, but a classifier trained on Fashion-MNIST itself by DP-SGD at ε = 10 (docs/compare.md).
+# No images, but a classifier trained on Fashion-MNIST itself by DP-SGD at ε = 10 (docs/direct.md).
 #   dploda run examples/fashion-mnist-direct.yaml --data DIR
 name: fashion-mnist-direct
 data:

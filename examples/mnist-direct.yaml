@@ -1,4 +1,4 @@
-# No images, but a classifier trained on MNIST itself by DP-SGD at ε = 10 (docs/compare.md).
+# No images, but a classifier trained on MNIST itself by DP-SGD at ε = 10 (docs/direct.md).
 #   dploda run examples/mnist-direct.yaml --data DIR
 name: mnist-direct
 data:

@@ -9,5 +9,5 @@
 // puts their loss on a lattice, spectrum.go composes lattices and finds ε, meter.go
 // chooses the lattice. RDPEpsilon, by Rényi divergences, is independent of all of
 // them and stands beside every ε as a cross-check. That the pairs dominate
-// a step is proved in docs/privacy.md, "Accounting".
+// a step is proved in docs/mechanism.md, "Accounting".
 package account

@@ -31,7 +31,7 @@ func (a Adjacency) sensitivity() float64 {
 
 // pair is the dominating pair (P, Q) of one step: one-dimensional distributions
 // whose hockey-stick divergence is at least that of the step on any adjacent
-// data sets, at every ε (docs/privacy.md, "Accounting", has the proofs). With
+// data sets, at every ε (docs/mechanism.md, "Accounting", has the proofs). With
 // φ(x) the density of N(0, σ²),
 //
 //	removing:  P = (1-q)φ(y) + qφ(y-1),  Q = φ(y)

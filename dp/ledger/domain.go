@@ -214,7 +214,7 @@ func errNoDomain(name string) error {
 	return fmt.Errorf("data domain %q is not registered; register it with 'dploda domain register %[1]s --epsilon E --delta D'", name)
 }
 
-// affords is the rule of a domain's budget. docs/privacy.md proves that it
+// affords is the rule of a domain's budget. docs/mechanism.md proves that it
 // implies the budget.
 func (d *domain) affords(r *run) error {
 	a := r.admit

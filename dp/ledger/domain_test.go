@@ -118,7 +118,7 @@ func (b books) firstCharge(domain string) (before int, charged bool) {
 	return len(b.events), false
 }
 
-// allows is the rule as docs/privacy.md has it.
+// allows is the rule as docs/mechanism.md has it.
 func (b books) allows(a Admit) bool {
 	epsilon, limit := b.budget(a.Domain)
 	before, charged := b.firstCharge(a.Domain)

@@ -63,7 +63,7 @@ func (d *draft) fitImages() (err error) {
 	d.transform.Upright = files
 	if 2*d.found.Deep > d.found.Images {
 		d.transform.Window = config.WindowMinMax
-		say("each image's smallest value becomes black and its largest white; one window for all, such as 0..4095, keeps them comparable (docs/data.md)")
+		say("each image's smallest value becomes black and its largest white; one window for all, such as 0..4095, keeps them comparable (docs/formats.md)")
 	}
 	if 2*d.found.Transparent > d.found.Images {
 		d.transform.Background = dataset.White

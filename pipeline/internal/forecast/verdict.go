@@ -93,7 +93,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, train it directly (the section direct, docs/compare.md): that takes a fraction of the time and is usually more accurate. 'dploda compare' measures both on your images."
+const ConsiderDirect = "If a classifier is all you need, train it directly (the section direct, docs/direct.md): that takes a fraction of the time and is usually more accurate. 'dploda compare' measures both on your images."
 
 // classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
 func classSignal(r *runplan.Plan) (signal float64) {

@@ -285,7 +285,7 @@ func runPlanted(t *testing.T, f fleet.Fleet, logger *slog.Logger) (state string,
 	return state, keys
 }
 
-// samplingKey is docs/privacy.md's: HKDF-SHA256 of the secret for the Plan.
+// samplingKey is docs/mechanism.md's: HKDF-SHA256 of the secret for the Plan.
 func samplingKey(t *testing.T, secret []byte, p ledger.Plan) []byte {
 	t.Helper()
 	info := "dploda plan keys 1\n"

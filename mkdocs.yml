@@ -1,0 +1,101 @@
+# The manual as a site: `mkdocs serve`, or `.ci/run docs` to check its links.
+site_name: dploda
+site_description: Synthetic images under differential privacy
+strict: true
+use_directory_urls: false # so that the built site also opens from a disk
+hooks: [tools/mkdocs_links.py]
+
+extra:
+  source_url: https://github.com/dploda/dploda/blob/main
+  # Pages that live outside docs/, by their path in the site.
+  outside_pages:
+    overview.md: README.md
+    deployment.md: deploy/README.md
+    python.md: python/README.md
+    python-examples.md: examples/python/README.md
+    changelog.md: CHANGELOG.md
+    contributing.md: CONTRIBUTING.md
+    security.md: SECURITY.md
+
+theme:
+  name: material
+  font: false # no requests to other hosts
+  features: [navigation.footer, content.code.copy, search.highlight]
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+      toggle: {icon: material/weather-night, name: Dark mode}
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+      toggle: {icon: material/weather-sunny, name: Light mode}
+
+markdown_extensions:
+  - pymdownx.escapeall
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc: {permalink: true, toc_depth: 3}
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+not_in_nav: /results/*/
+
+nav:
+  - README.md
+  - Getting started:
+      - Overview: overview.md
+      - install.md
+      - tutorial.md
+      - concepts.md
+  - Guides:
+      - data.md
+      - formats.md
+      - planning.md
+      - bases.md
+      - latents.md
+      - mixture.md
+      - teacher.md
+      - distill.md
+      - direct.md
+      - evaluation.md
+      - compare.md
+      - sampling.md
+      - devices.md
+      - gpu.md
+  - Operating a cluster:
+      - cluster.md
+      - Deployment: deployment.md
+      - cluster-security.md
+      - operations.md
+      - maintenance.md
+      - checkpoints.md
+  - Reference:
+      - reference/commands.md
+      - reference/config.md
+      - reference/environment.md
+      - Python package: python.md
+      - Python examples: python-examples.md
+      - Go packages: library.md
+      - compatibility.md
+      - changelog.md
+  - Privacy:
+      - privacy.md
+      - threat-model.md
+      - mechanism.md
+      - audit.md
+      - claims.md
+      - Reporting a fault: security.md
+  - Results:
+      - results/README.md
+      - results/compare.md
+      - performance.md
+      - results/cluster.md
+  - Internals:
+      - architecture.md
+      - adding.md
+      - bfloat16.md
+      - chaos.md
+      - contributing.md
