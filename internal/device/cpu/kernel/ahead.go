@@ -2,7 +2,7 @@ package kernel
 
 // Memory gives one core a line in some 5 ns, in whatever order they are asked for, and a transform
 // can do little meanwhile. Products need no memory, so they ask for the lines of the transforms
-// that follow them: with each tile of rows, for one row of a tile of pixels in one channel.
+// that follow them: with each run of 16 multiply-adds, for one row of a tile of pixels in one channel.
 
 // ahead is what remains to be asked for.
 type ahead struct {
@@ -36,12 +36,13 @@ func (a *ahead) addAll(data []float32) {
 // share gives the next lines, if there are any, to a call of the kernel.
 func (a *ahead) share(s *summedArgs) {
 	if a == nil || a.first == a.end {
-		s.fetch = nil
+		s.fetches = 0
 		return
 	}
 	p := &a.patches[a.first]
 	s.fetch, s.fetchStep = &p.Data[a.channel*p.Chan+a.row*p.Row], 4*p.Chan
-	if a.channel += s.tiles; a.channel < p.channels {
+	s.fetches = min(s.tiles*(s.runs+min(s.tail, 1)), p.channels-a.channel)
+	if a.channel += s.fetches; a.channel < p.channels {
 		return
 	}
 	if a.channel, a.row = 0, a.row+1; a.row == p.rows {

@@ -88,7 +88,7 @@ func NewConvSpec(g ConvGeometry) *ConvSpec {
 type blocking struct{ pixels, k int }
 
 // narrowOutputs is the number of output channels below which reading a block
-// again costs less than small blocks do.
+// again costs half registers less than small blocks do.
 const narrowOutputs = 32
 
 // chooseBlocking keeps the inputs of a block in the first-level cache if those
@@ -101,7 +101,7 @@ func (s *ConvSpec) chooseBlocking(x, taps []int32, cin int) {
 	if s.cout < narrowOutputs && len(taps) == 1 {
 		s.halves = blocking{pixels: 192, k: 8} // bound by memory, which serves few long runs best
 	}
-	if s.cout < narrowOutputs || len(s.k) == 0 {
+	if s.cout < Lanes || len(s.k) == 0 {
 		return
 	}
 	lines := map[int32]bool{}
@@ -111,12 +111,13 @@ func (s *ConvSpec) chooseBlocking(x, taps []int32, cin int) {
 		}
 	}
 	channel := 4 * Lanes * max(1, len(lines))
-	if fit := firstLevel / (channel * cin); fit > 0 {
+	fit := firstLevel / (channel * cin)
+	if fit > 0 {
 		s.whole.pixels = 3 * fit
-		s.halves = s.whole
-		return
 	}
-	s.halves = blocking{pixels: 3, k: max(1, firstLevel/channel) * len(taps)}
+	if s.cout >= narrowOutputs {
+		s.halves = choose(fit > 0, s.whole, blocking{pixels: 3, k: max(1, firstLevel/channel) * len(taps)})
+	}
 }
 
 func checkedInt32(n int) int32 {

@@ -163,9 +163,10 @@ type summedArgs struct {
 	runs, tail       int
 	tiles            int
 	accumulate       bool
-	// Unless fetch is nil, each tile asks for 8 lines there, which then goes on by a step.
-	fetch     *float32
-	fetchStep int
+	// The first fetches runs, tails included, prefetch 8 lines each, a step apart from fetch on. The
+	// assembly counts them down.
+	fetch              *float32
+	fetchStep, fetches int
 }
 
 // rowTiles is how the rows of a product are cut: so many tiles of so many rows, twice.

@@ -1,6 +1,9 @@
 package kernel
 
-import "fmt"
+import (
+	"fmt"
+	"unsafe"
+)
 
 // A TiledConv is a 3x3 convolution of stride 1 by the transforms of a [Tiling]. Its input channels
 // may lie in several values, and so may its results: a layer and its adapter share the transforms
@@ -19,9 +22,16 @@ type TiledResult struct {
 	Vector, Addend View
 }
 
-// tiledBlock tiles are transformed and multiplied together. The weights pass once for them, and
-// would otherwise be needed faster than memory gives them.
+// tiledBlock tiles at most are transformed and multiplied together. The weights pass once for them,
+// and would otherwise be needed faster than memory gives them.
 const tiledBlock = 4
+
+// block is the tiles that go together. Two fill the registers of AVX-512, and leave more of the
+// second-level cache to weights that are few enough to come from there or from the third.
+func (c TiledConv) block() int {
+	const fewWeights = 1 << 20 // floats
+	return min(len(c.tiles), choose(vectorLanes() == Lanes && c.PackedLen() <= fewWeights, 2, tiledBlock))
+}
 
 // longestChain of multiply-adds keeps the error under 5e-6 of the results' root mean square.
 const longestChain = 128
@@ -35,19 +45,22 @@ func (c TiledConv) chain() int {
 // tileLen is the floats of a tile's channels at one position.
 func (c TiledConv) tileLen() int { return max(c.Cin, c.Cout) * Lanes }
 
-// step is the floats between positions. The odd number of lines keeps the positions of one channel
-// in different sets of the caches.
-func (c TiledConv) step() int { return min(tiledBlock, len(c.tiles))*c.tileLen() | Lanes }
+// step is the floats between the positions of a block. The odd number of lines keeps the positions
+// of one channel in different sets of the caches.
+func (c TiledConv) step(block int) int { return block*c.tileLen() | Lanes }
 
 // ScratchLen is the length of the scratch of Run.
-func (c TiledConv) ScratchLen() int { return halfLen + c.Cout*Lanes + (c.positions()+1)*c.step() }
+func (c TiledConv) ScratchLen() int {
+	return halfLen + c.Cout*Lanes + (c.positions()+1)*c.step(min(len(c.tiles), tiledBlock))
+}
 
 // Run overwrites the results and the scratch; w comes from Pack. A sum over the input channels
 // is one chain of fused multiply-adds from 0, or several added in their order. The sum of Bias and
 // Vector is added to that of one position.
 func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []float32) {
 	c.check(results, inputs, len(w), len(scratch))
-	step := c.step()
+	size := c.block()
+	step := c.step(size)
 	half, rest := cut(scratch, halfLen)
 	offsets, out := cut(rest, c.Cout*Lanes)
 	setOffsets(offsets, results)
@@ -59,14 +72,14 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyRun: 4 * square, dyGroup: 4 * tileLen,
 		xRow: 4 * c.rowLen(), xRun: 4 * Lanes,
 	}
-	for start := 0; start < len(c.tiles); start += tiledBlock {
-		block, later := cut(c.tiles[start:], min(tiledBlock, len(c.tiles)-start))
+	for start := 0; start < len(c.tiles); start += size {
+		block, later := cut(c.tiles[start:], min(size, len(c.tiles)-start))
 		var lines ahead
 		if start == 0 {
 			lines.addAll(w[matrixLen:c.PackedLen()])
 		}
 		expectResults(&lines, block, results)
-		for _, tile := range later[:min(tiledBlock, len(later))] {
+		for _, tile := range later[:min(size, len(later))] {
 			c.expect(&lines, tile, inputs[0])
 		}
 		for i, tile := range block {
@@ -100,7 +113,9 @@ func expectResults(lines *ahead, block []tiled, results []TiledResult) {
 	for _, tile := range block {
 		for _, y := range results {
 			lines.add(tile.in(y.View), y.Channels, tile.down.Pixels)
-			lines.add(tile.in(y.Addend), y.Channels, tile.down.Pixels)
+			if unsafe.SliceData(y.Addend.Data) != unsafe.SliceData(y.Data) {
+				lines.add(tile.in(y.Addend), y.Channels, tile.down.Pixels)
+			}
 		}
 	}
 }

@@ -86,6 +86,9 @@ func (t *target) conv(o, n int) {
 			if t == avx2 && p%2 == 0 {
 				t.p("PREFETCHT1 %d(%s)", convAhead, r)
 			}
+			if t == avx512 { // the results of the block after the next
+				t.p("PREFETCHT0 %d(%s)", 2*n*t.width, r)
+			}
 			if i < o-1 {
 				t.p("ADDQ CX, %s", r)
 			}

@@ -86,6 +86,9 @@ func (t *target) product(o, n int) {
 		}
 		nextLeft()
 	}
+	if whole && n == t.productT { // the last factor is the one that no earlier tile has read
+		t.p("PREFETCHT0 %d(%s)(DX*1)", fetchAhead, right[n-1])
+	}
 	t.p("ADDQ %s, DX", bPix)
 	t.p("DECQ CX")
 	t.p("JNZ col")

@@ -37,7 +37,17 @@ func (t *target) summedProduct(rows, groups int) {
 	}
 	t.winogradSteps()
 
+	// R13 addresses the next lines to prefetch or, once there are none, the arguments, which are cached.
+	park := func() {
+		t.p("DECQ summedArgs_fetches(DI)")
+		t.p("CMOVQLT DI, R13")
+	}
+	advance := func() {
+		t.p("ADDQ summedArgs_fetchStep(DI), R13")
+		park()
+	}
 	t.p("MOVQ summedArgs_fetch(DI), R13")
+	park()
 
 	t.label("tile")
 	t.p("MOVQ R9, AX")
@@ -45,13 +55,6 @@ func (t *target) summedProduct(rows, groups int) {
 		t.p("PREFETCHT0 (AX)")
 		t.p("ADDQ summedArgs_dstRow(DI), AX")
 	}
-	t.p("TESTQ R13, R13")
-	t.p("JZ fetched")
-	for i := range 8 {
-		t.p("PREFETCHT2 %d(R13)", 64*i)
-	}
-	t.p("ADDQ summedArgs_fetchStep(DI), R13")
-	t.label("fetched")
 	for i := range rows * n {
 		t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(i))
 	}
@@ -80,8 +83,12 @@ func (t *target) summedProduct(rows, groups int) {
 		if lane%2 == 0 && lane/2 < rows { // the next tile's inputs
 			t.p("PREFETCHT0 %s", place("R15", lane/2))
 		}
+		if lane%2 == 1 {
+			t.p("PREFETCHT2 %d(R13)", 64*(lane/2))
+		}
 		product(lane)
 	}
+	advance()
 	t.p("ADDQ summedArgs_xRun(DI), AX")
 	t.p("ADDQ summedArgs_xRun(DI), R15")
 	t.p("ADDQ summedArgs_dyRun(DI), DX")
@@ -90,6 +97,10 @@ func (t *target) summedProduct(rows, groups int) {
 	t.label("tail")
 	t.p("ADDQ summedArgs_tail(DI), CX")
 	t.p("JZ summed")
+	for i := range 8 {
+		t.p("PREFETCHT2 %d(R13)", 64*i)
+	}
+	advance()
 	t.label("lane")
 	product(0)
 	t.p("ADDQ $4, AX")
