@@ -12,16 +12,25 @@ type Matrix struct{ Offset, Rows, Cols int }
 
 // Muon moves weight matrices along their orthogonalised Nesterov momentum (Jordan et al. 2024),
 // and all other parameters by Adam. Its updates are scaled to the size of Adam's, so that one
-// learning rate and weight decay serve both (Liu et al. 2025, arXiv 2502.16982, section 2.2).
+// learning rate serves both (Liu et al. 2025, arXiv 2502.16982, section 2.2).
+//
+// Only the matrices decay. Their updates have a fixed size, so they outgrow the decay; the norms'
+// gains do not, and with small gains the activations behind them are nearly linear.
 type Muon struct {
 	adam     *Adam // its first moment is the matrices' momentum, too
 	matrices []Matrix
+	decay    float32
 	moved    []float32 // the matrices after a step, one behind the other
 	polar    polar
 }
 
-// NewMuon returns an optimizer of dim parameters. Beta1 is also the matrices' momentum.
+// NewMuon returns an optimizer of dim parameters. Beta1 is also the matrices' momentum. Without
+// matrices it is AdamW, in which all parameters decay.
 func NewMuon(dim int, matrices []Matrix, c AdamConfig) (*Muon, error) {
+	decay := c.WeightDecay
+	if len(matrices) > 0 {
+		c.WeightDecay = 0
+	}
 	adam, err := NewAdam(dim, c)
 	if err != nil {
 		return nil, err
@@ -33,7 +42,7 @@ func NewMuon(dim int, matrices []Matrix, c AdamConfig) (*Muon, error) {
 		}
 		total += m.Rows * m.Cols
 	}
-	return &Muon{adam: adam, matrices: matrices, moved: make([]float32, total)}, nil
+	return &Muon{adam: adam, matrices: matrices, decay: decay, moved: make([]float32, total)}, nil
 }
 
 // Step implements Optimizer.
@@ -42,7 +51,7 @@ func (o *Muon) Step(params, grad []float32, lr float32) error {
 		return err
 	}
 	beta := float32(o.adam.c.Beta1)
-	ahead, keep := float32(beta*beta), 1-float32(lr*o.adam.c.WeightDecay)
+	ahead, keep := float32(beta*beta), 1-float32(lr*o.decay)
 	rest := o.moved
 	for _, m := range o.matrices {
 		n := m.Rows * m.Cols

@@ -43,7 +43,7 @@ func TestMuonAgainstItsDefinition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		adam, _ := NewAdam(n+2*offset, c)
+		adam, _ := NewAdam(n+2*offset, DefaultAdam()) // only the matrix decays
 		got := normals(n+2*offset, 1)
 		want, momentum := slices.Clone(got), make([]float32, n)
 		for step := range uint64(3) {
