@@ -2,7 +2,6 @@
 site_name: dploda
 site_description: Synthetic images under differential privacy
 strict: true
-use_directory_urls: false # so that the built site also opens from a disk
 hooks: [tools/mkdocs_links.py]
 
 extra:
