@@ -28,6 +28,8 @@ theme:
       scheme: slate
       toggle: {icon: material/weather-sunny, name: Light mode}
 
+extra_css: [site.css]
+
 markdown_extensions:
   - pymdownx.escapeall
   - pymdownx.highlight
