@@ -139,6 +139,13 @@ func (s *recordedStream) Output(name string, lane int, dst []float32) error {
 	return s.time(loading, func() error { return s.Stream.Output(name, lane, dst) })
 }
 
+// Split implements [device.Splitter].
+func (s *recordedStream) Split(threads func() int) {
+	if splitter, ok := s.Stream.(device.Splitter); ok {
+		splitter.Split(threads)
+	}
+}
+
 func (s *recordedStream) ZeroGradient() {
 	_ = s.time(zeroing, func() error {
 		s.Stream.ZeroGradient()

@@ -140,8 +140,12 @@ func (r *Runner) span(group, n int) (first, last int) {
 func (r *Runner) each(ctx context.Context, n int, work func(s device.Stream, item int) error) error {
 	var next atomic.Int64
 	g, ctx := errgroup.WithContext(ctx)
-	for _, s := range r.streams[:min(len(r.streams), n)] {
+	busy := r.streams[:min(len(r.streams), n)]
+	threads := device.NewThreads(len(r.streams), len(busy))
+	for _, s := range busy {
+		threads.Lend(s)
 		g.Go(func() error {
+			defer threads.Done()
 			for {
 				item := int(next.Add(1)) - 1
 				if item >= n {

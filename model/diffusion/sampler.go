@@ -102,13 +102,17 @@ func (s *Sampler) Sample(ctx context.Context, d *Denoiser, requests []Request, o
 		}
 		return nil
 	})
-	needed := (len(requests) + d.Lanes - 1) / d.Lanes
-	for range min(max(s.Threads, 1), needed) {
+	streams := min(max(s.Threads, 1), (len(requests)+d.Lanes-1)/d.Lanes)
+	threads := device.NewThreads(s.Threads, streams)
+	for range streams {
 		g.Go(func() error {
+			defer threads.Done()
 			group, err := newGroup(s, d, steps)
 			if err != nil {
 				return err
 			}
+			threads.Lend(group.adapted)
+			threads.Lend(group.base)
 			for first := range groups {
 				last := min(first+d.Lanes, len(requests))
 				if err := group.sample(ctx, requests[first:last], func(lane int, image []uint8) { deliver(first+lane, image) }); err != nil {

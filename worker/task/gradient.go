@@ -160,8 +160,11 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 		}
 		return nil
 	})
+	threads := device.NewThreads(len(g.threads), len(g.threads))
 	for _, t := range g.threads {
+		threads.Lend(t.stream)
 		eg.Go(func() error {
+			defer threads.Done()
 			return safeguard.Contain(func() error { return g.consume(ctx, t, d, groups) })
 		})
 	}

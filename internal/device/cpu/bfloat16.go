@@ -21,7 +21,10 @@ func (c *compiler) direct(g kernel.ConvGeometry, p packing) convolve {
 	pixels := g.Rows * g.Cols
 	if c.bf16 == nil || !c.bf16.ConvPays(g.Cin, g.Cout, len(g.Taps), g.XPix/lanes, pixels) {
 		spec, w := kernel.NewConvSpec(g), c.pack(p)
-		return func(s *stream, dst, x, bias []float32, add bool) { kernel.Conv(dst, x, w.of(s), bias, spec, add) }
+		return func(s *stream, dst, x, bias []float32, add bool) {
+			part := spec.Part(s.share)
+			kernel.Conv(dst, x, w.of(s), bias, &part, add)
+		}
 	}
 	p.pairs = true
 	conv, w := c.bf16.NewConv(g), c.pack(p)
@@ -38,7 +41,10 @@ func (a arithmetic) amxPays(x, y device.Shape) bool {
 // product compiles a lane product, which its op runs so many times.
 func (c *compiler) product(spec *kernel.ProductSpec, times int) multiply {
 	if c.bf16 == nil || !c.bf16.ProductPays(spec) {
-		return func(_ *stream, dst, a, b []float32, add bool) { kernel.LaneProduct(dst, a, b, spec, add) }
+		return func(s *stream, dst, a, b []float32, add bool) {
+			part := spec.Part(s.share)
+			kernel.LaneProduct(dst, a, b, &part, add)
+		}
 	}
 	product := c.bf16.NewProduct(spec)
 	scratch := c.inPairs(product.ScratchLen(), len(spec.A)*len(spec.B)*times, spec.Rows&^1*spec.Cols)

@@ -148,7 +148,7 @@ func (c *compiler) compile(i int, op device.Op) error {
 	if s == nil {
 		return fmt.Errorf("cpu: no kernel for the op %T", op)
 	}
-	c.add(s)
+	c.add(c.split(op, s))
 	c.clearHalos(i)
 	return nil
 }

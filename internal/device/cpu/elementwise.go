@@ -106,6 +106,8 @@ func (c *compiler) groupNorm(o *device.GroupNorm) step {
 	gamma, beta := c.raw(o.Gamma), c.raw(o.Beta)
 	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU, Base2: c.base2}
 	return func(s *stream) {
+		n := n
+		n.Share = s.share
 		n.Forward(y.view(s), x.view(s), gamma.of(s), beta.of(s), stats.buffer(s))
 	}
 }
@@ -118,6 +120,8 @@ func (c *compiler) groupNormBackward(o *device.GroupNormBackward) step {
 	scratch := max(g.end(), b.end())
 	c.scratch = max(c.scratch, scratch+n.ScratchLen())
 	return func(s *stream) {
+		n := n
+		n.Share = s.share
 		n.Backward(dx.view(s), dy.view(s), x.view(s), gamma.of(s), beta.of(s), stats.buffer(s),
 			g.lanes(s), b.lanes(s), s.scratch[scratch:], o.Accumulate)
 		g.finish(s)

@@ -28,6 +28,7 @@ type executable struct {
 	persist  int
 	scratch  int
 	gradient int
+	spare    scratchPool
 	streams  atomic.Int32 // that were made
 }
 
@@ -134,6 +135,7 @@ func (e *executable) NewStream() (device.Stream, error) {
 	e.streams.Add(1)
 	return &stream{
 		executable: e,
+		threads:    func() int { return 1 },
 		weights:    e.store.data,
 		arena:      alignedFloats(e.arena),
 		gradient:   alignedFloats(e.gradient),

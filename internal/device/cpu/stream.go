@@ -16,7 +16,9 @@ type stream struct {
 	gradient   []float32 // [P][16] per example, [P] summed
 	scratch    []float32
 	indexes    [][lanes]int
-	profile    *profile // nil unless someone asked
+	threads    func() int   // that an op may use
+	share      kernel.Share // of an op, in the copies of a stream that these work with
+	profile    *profile     // nil unless someone asked
 }
 
 func checkLane(lane int) error {

@@ -169,6 +169,6 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 				View: view(s, y.y), Channels: layouts[y.y].C, Bias: biases[i].of(s), Vector: view(s, y.vector), Addend: view(s, y.addend),
 			})
 		}
-		conv.Run(results, inputs, w.of(s), s.scratch)
+		conv.Run(results, inputs, w.of(s), s.scratch, s.share)
 	}
 }

@@ -9,6 +9,7 @@ type ConvSpec struct {
 	k            []int32        // offset of (channel, tap) relative to a pixel
 	places       map[int]places // by the lanes of a place
 	pixels       int
+	share        Share    // of the pixels
 	whole        blocking // for registers of a pixel
 	halves       blocking // for registers of less
 	dstChan      int
@@ -80,6 +81,12 @@ func NewConvSpec(g ConvGeometry) *ConvSpec {
 		s.places[lanes] = pixels.split(lanes)
 	}
 	s.chooseBlocking(pixels.x, g.Taps, g.Cin)
+	return s
+}
+
+// Part is a share of the output pixels.
+func (s ConvSpec) Part(share Share) ConvSpec {
+	s.share = share
 	return s
 }
 
@@ -193,8 +200,8 @@ func Conv(dst, x, w, bias []float32, s *ConvSpec, accumulate bool) {
 	if parts > 1 {
 		block = s.halves
 	}
-	for p := 0; p < s.pixels; p += block.pixels {
-		from, to := p*parts, min(p+block.pixels, s.pixels)*parts
+	for p, end := s.share.span(s.pixels); p < end; p += block.pixels {
+		from, to := p*parts, min(p+block.pixels, end)*parts
 		for k := 0; k == 0 || k < len(s.k); k += block.k {
 			t := convTile{
 				x: x, k: s.k[k:min(k+block.k, len(s.k))], kAll: len(s.k),

@@ -50,6 +50,17 @@ func checkLen(name string, have, need int) {
 	}
 }
 
+// A Share is one of several equal parts of a kernel's work. The zero Share is all of it.
+type Share struct{ Index, Of int }
+
+// span is the share's items [from, to) of n.
+func (s Share) span(n int) (from, to int) {
+	if s.Of == 0 {
+		return 0, n
+	}
+	return n * s.Index / s.Of, n * (s.Index + 1) / s.Of
+}
+
 // eachPart cuts n into the fewest parts of at most limit, as equal as possible.
 func eachPart(n, limit int, f func(start, size int)) {
 	parts := (n + limit - 1) / limit

@@ -18,6 +18,13 @@ type ProductSpec struct {
 	BRow, BPix int
 }
 
+// Part is a share of the right factors.
+func (s ProductSpec) Part(share Share) ProductSpec {
+	from, to := share.span(len(s.B))
+	s.B, s.DstT = s.B[from:to], s.DstT[from:to]
+	return s
+}
+
 // LaneProduct computes s for every o and t: one chain of fused multiply-adds in
 // row-major order of (y, x), from 0 or, with accumulate, from dst. dst must
 // not overlap a or b.

@@ -54,10 +54,10 @@ func (c TiledConv) ScratchLen() int {
 	return halfLen + c.Cout*Lanes + (c.positions()+1)*c.step(min(len(c.tiles), tiledBlock))
 }
 
-// Run overwrites the results and the scratch; w comes from Pack. A sum over the input channels
-// is one chain of fused multiply-adds from 0, or several added in their order. The sum of Bias and
-// Vector is added to that of one position.
-func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []float32) {
+// Run overwrites a share of the tiles of the results, and the scratch; w comes from Pack. A sum
+// over the input channels is one chain of fused multiply-adds from 0, or several added in their
+// order. The sum of Bias and Vector is added to that of one position.
+func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []float32, share Share) {
 	c.check(results, inputs, len(w), len(scratch))
 	size := c.block()
 	step := c.step(size)
@@ -72,10 +72,11 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyRun: 4 * square, dyGroup: 4 * tileLen,
 		xRow: 4 * c.rowLen(), xRun: 4 * Lanes,
 	}
-	for start := 0; start < len(c.tiles); start += size {
-		block, later := cut(c.tiles[start:], min(size, len(c.tiles)-start))
+	from, to := share.span(len(c.tiles))
+	for start := from; start < to; start += size {
+		block, later := cut(c.tiles[start:to], min(size, to-start))
 		var lines ahead
-		if start == 0 {
+		if start == from {
 			lines.addAll(w[matrixLen:c.PackedLen()])
 		}
 		expectResults(&lines, block, results)

@@ -49,7 +49,7 @@ func (c convCase) tiled(t *testing.T, dst, x buffer, w, bias []float32, backward
 	if c.accumulate {
 		y.Addend = y.View
 	}
-	conv.Run([]TiledResult{y}, []TiledInput{x.taps(c.madeUp())}, packed, scratch)
+	conv.Run([]TiledResult{y}, []TiledInput{x.taps(c.madeUp())}, packed, scratch, Share{})
 	checkPacked(t)
 	checkScratch(t)
 }
@@ -148,7 +148,7 @@ func TestTiledMisusePanics(t *testing.T) {
 	packed, scratch := make([]float32, conv.PackedLen()), make([]float32, conv.ScratchLen())
 	short := View{Data: dst.data[:Lanes], Chan: dst.chanStride(), Row: dst.rowStride()}
 	run := func(y TiledResult, x TiledInput, packed, scratch []float32) func() {
-		return func() { conv.Run([]TiledResult{y}, []TiledInput{x}, packed, scratch) }
+		return func() { conv.Run([]TiledResult{y}, []TiledInput{x}, packed, scratch, Share{}) }
 	}
 	good := TiledResult{View: dst.view(), Channels: 3}
 	for name, f := range map[string]func(){
