@@ -106,9 +106,10 @@ func Contribution(g []float32, copies int, loss float64, m plan.Mechanism) ([]in
 	if factor == 0 || !ok {
 		return v, false
 	}
+	limit := float64(m.Delta)
 	for i, x := range g {
 		scaled := math.RoundToEven(float64(x) * factor)
-		if !(math.Abs(scaled) <= float64(m.Delta)) { // NaN fails too
+		if !(math.Abs(scaled) <= limit) { // NaN fails too
 			clear(v)
 			return v, false
 		}

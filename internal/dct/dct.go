@@ -48,9 +48,7 @@ func (t *Transform) apply(matrices *[3][]float32, src []float32) []float32 {
 		rest := len(src) / n
 		clear(product)
 		for k := range n {
-			for i, w := range matrices[axis][k*n:][:n] {
-				kernel.AddScaled(product[k*rest:][:rest], w, src[i*rest:][:rest])
-			}
+			kernel.AddRows(product[k*rest:][:rest], matrices[axis][k*n:][:n], src)
 		}
 		for k := range n {
 			for i, v := range product[k*rest:][:rest] {

@@ -38,9 +38,7 @@ func clip(x []float32, norm float32) {
 // combine returns the sum of the rows of a matrix, each times its weight.
 func combine(matrix, weights []float32) []float32 {
 	sum := make([]float32, len(matrix)/len(weights))
-	for i, w := range weights {
-		kernel.AddScaled(sum, w, matrix[i*len(sum):][:len(sum)])
-	}
+	kernel.AddRows(sum, weights, matrix)
 	return sum
 }
 

@@ -381,6 +381,9 @@ func adamAVX512(a *flatArgs)
 func adamNoiseAVX512(a *flatArgs)
 
 //go:noescape
+func addRowsAVX512(a *rowsArgs)
+
+//go:noescape
 func sumLanesAVX512(a *gradientArgs)
 
 //go:noescape
@@ -1020,6 +1023,9 @@ func adamAVX2(a *flatArgs)
 
 //go:noescape
 func adamNoiseAVX2(a *flatArgs)
+
+//go:noescape
+func addRowsAVX2(a *rowsArgs)
 
 //go:noescape
 func sumLanesAVX2(a *gradientArgs)

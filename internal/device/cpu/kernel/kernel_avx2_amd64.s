@@ -20258,6 +20258,40 @@ loop:
 	VZEROUPPER
 	RET
 
+// func addRowsAVX2(a *rowsArgs)
+TEXT ·addRowsAVX2(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ rowsArgs_dst(DI), R8
+	MOVQ rowsArgs_matrix(DI), R9
+	MOVQ rowsArgs_n(DI), R10
+	MOVQ rowsArgs_row(DI), BX
+
+columns:
+	MOVQ R9, AX
+	MOVQ rowsArgs_weights(DI), DX
+	MOVQ rowsArgs_rows(DI), CX
+	VMOVUPS 0(R8), Y0
+	VMOVUPS 32(R8), Y1
+
+row:
+	VBROADCASTSS (DX), Y2
+	VMULPS 0(AX), Y2, Y3
+	VADDPS Y0, Y3, Y0
+	VMULPS 32(AX), Y2, Y3
+	VADDPS Y1, Y3, Y1
+	ADDQ BX, AX
+	ADDQ $4, DX
+	DECQ CX
+	JNZ row
+	VMOVUPS Y0, 0(R8)
+	VMOVUPS Y1, 32(R8)
+	ADDQ $64, R8
+	ADDQ $64, R9
+	DECQ R10
+	JNZ columns
+	VZEROUPPER
+	RET
+
 // func sumLanesAVX2(a *gradientArgs)
 TEXT ·sumLanesAVX2(SB), NOSPLIT, $0-8
 	MOVQ a+0(FP), DI

@@ -20917,6 +20917,36 @@ loop:
 	VZEROUPPER
 	RET
 
+// func addRowsAVX512(a *rowsArgs)
+TEXT ·addRowsAVX512(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ rowsArgs_dst(DI), R8
+	MOVQ rowsArgs_matrix(DI), R9
+	MOVQ rowsArgs_n(DI), R10
+	MOVQ rowsArgs_row(DI), BX
+
+columns:
+	MOVQ R9, AX
+	MOVQ rowsArgs_weights(DI), DX
+	MOVQ rowsArgs_rows(DI), CX
+	VMOVUPS 0(R8), Z0
+
+row:
+	VBROADCASTSS (DX), Z2
+	VMULPS 0(AX), Z2, Z3
+	VADDPS Z0, Z3, Z0
+	ADDQ BX, AX
+	ADDQ $4, DX
+	DECQ CX
+	JNZ row
+	VMOVUPS Z0, 0(R8)
+	ADDQ $64, R8
+	ADDQ $64, R9
+	DECQ R10
+	JNZ columns
+	VZEROUPPER
+	RET
+
 // func sumLanesAVX512(a *gradientArgs)
 TEXT ·sumLanesAVX512(SB), NOSPLIT, $0-8
 	MOVQ a+0(FP), DI

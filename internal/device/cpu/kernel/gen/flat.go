@@ -165,3 +165,37 @@ func (t *target) adam(op, name string, at func(pointer string, off int) string, 
 		t.p("VMOVUPS %s, %s", p, at("R8", off))
 	}})
 }
+
+// addRows writes the kernel of rowsArgs. R8 and R9 address 16 columns of dst and of the matrix.
+func (t *target) addRows() {
+	t.begin("", "addRows", "", "rowsArgs")
+	for _, f := range [][2]string{{"dst", "R8"}, {"matrix", "R9"}, {"n", "R10"}, {"row", "BX"}} {
+		t.p("MOVQ rowsArgs_%s(DI), %s", f[0], f[1])
+	}
+	parts, weight, product := 64/t.width, t.v(2), t.v(3)
+	t.label("columns")
+	t.p("MOVQ R9, AX")
+	t.p("MOVQ rowsArgs_weights(DI), DX")
+	t.p("MOVQ rowsArgs_rows(DI), CX")
+	for i := range parts {
+		t.p("VMOVUPS %d(R8), %s", i*t.width, t.v(i))
+	}
+	t.label("row")
+	t.p("VBROADCASTSS (DX), %s", weight)
+	for i := range parts {
+		t.p("VMULPS %d(AX), %s, %s", i*t.width, weight, product)
+		t.p("VADDPS %s, %s, %[1]s", t.v(i), product)
+	}
+	t.p("ADDQ BX, AX")
+	t.p("ADDQ $4, DX")
+	t.p("DECQ CX")
+	t.p("JNZ row")
+	for i := range parts {
+		t.p("VMOVUPS %s, %d(R8)", t.v(i), i*t.width)
+	}
+	t.p("ADDQ $64, R8")
+	t.p("ADDQ $64, R9")
+	t.p("DECQ R10")
+	t.p("JNZ columns")
+	t.end()
+}

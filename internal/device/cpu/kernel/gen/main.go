@@ -74,6 +74,7 @@ func (t *target) emit() {
 	}
 	t.summed()
 	t.flats()
+	t.addRows()
 	if t == avx512 {
 		t.gradients()
 	} else {
