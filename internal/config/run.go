@@ -60,7 +60,7 @@ type Adapter struct {
 	Rank         int      `yaml:"rank"`         // channels inside each adapter
 	Alpha        float64  `yaml:"alpha"`        // the adapter is scaled by Alpha/Rank
 	Nonlinearity string   `yaml:"nonlinearity"` // between the two layers of a LoDA adapter
-	Targets      []string `yaml:"targets"`      // conv, attention, time, all, or module names with *
+	Targets      []string `yaml:"targets"`      // conv, up, attention, time, all, or module names with *
 	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
 	// starts from the base's, not from its row for "no label".
 	BaseClasses bool `yaml:"base_classes"`

@@ -6,15 +6,16 @@ import "fmt"
 // result's handle; misuse is reported once, by [Builder.Forward] or
 // [Builder.Gradient], with the first mistake.
 type Builder struct {
-	shapes  []Shape // by Value
-	ops     []forwardOp
-	params  []Param
-	names   map[string]bool
-	inputs  []NamedValue
-	indexes []NamedIndex
-	outputs []NamedValue
-	size    int // trainable coordinates so far
-	err     error
+	shapes   []Shape // by Value
+	ops      []forwardOp
+	params   []Param
+	names    map[string]bool
+	inputs   []NamedValue
+	indexes  []NamedIndex
+	outputs  []NamedValue
+	detached []Value
+	size     int // trainable coordinates so far
+	err      error
 }
 
 // NamedValue is an input or an output of an op list.
@@ -167,6 +168,13 @@ func (b *Builder) Add(x, y Value) Value {
 func (b *Builder) Scale(x Value, s float32) Value {
 	y := b.value(b.Shape(x))
 	return b.record(y, &Scale{Y: y, X: x, S: s})
+}
+
+// Detach is a copy of x through which no gradient flows.
+func (b *Builder) Detach(x Value) Value {
+	y := b.Scale(x, 1)
+	b.detached = append(b.detached, y)
+	return y
 }
 
 // AddChannels adds the vector v {C,1,1} to every pixel of x.

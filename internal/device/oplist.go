@@ -82,7 +82,9 @@ func (b *Builder) reversed(mode GradMode, loss Value, input NamedValue) (*OpList
 	}
 	l := b.list(mode)
 	forward := needed(b.ops, append(b.outputValues(), loss))
-	r, err := differentiate(forward, l.Shapes, b.params, loss, input.Value)
+	// To the reverse list a detached value is like an input: no op makes it.
+	attached := slices.DeleteFunc(slices.Clone(forward), func(op forwardOp) bool { return slices.Contains(b.detached, op.result()) })
+	r, err := differentiate(attached, l.Shapes, b.params, loss, input.Value)
 	if err != nil {
 		return nil, err
 	}

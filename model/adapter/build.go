@@ -1,6 +1,8 @@
 package adapter
 
 import (
+	"slices"
+
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -18,7 +20,7 @@ func Build(b *device.Builder, base unet.Config, s Spec) (*unet.Net, error) {
 	if err := s.checkTargets(modules); err != nil {
 		return nil, err
 	}
-	var opts unet.Options
+	opts := unet.Options{TruncateClassGradient: slices.Contains(s.Targets, TargetUp)}
 	if s.Classes > 0 {
 		opts.ClassRows = s.Classes + 1
 	}

@@ -46,6 +46,9 @@ const (
 	TargetAttention = "attention" // attention's linear layers (and, for Full, its norm)
 	TargetTime      = "time"      // linear layers of the time embedding and its projections
 	TargetAll       = "all"
+	// TargetUp is the convolutions of the way up and conv_out. With it the backward pass ends at the
+	// first trained layer: the class embedding takes its gradient from the blocks after that.
+	TargetUp = "up"
 )
 
 // Spec says what is trained on top of a base model.
@@ -144,6 +147,8 @@ func matches(target string, m unet.Module) bool {
 	switch target {
 	case TargetConv:
 		return m.Role == unet.RoleConv
+	case TargetUp:
+		return m.Role == unet.RoleConv && (strings.HasPrefix(m.Name, "up_blocks.") || m.Name == "conv_out")
 	case TargetAttention:
 		return strings.Contains(m.Name, ".attentions.")
 	case TargetTime:

@@ -67,7 +67,7 @@ func (g *graph) up(x device.Value, skips []device.Value) device.Value {
 func (g *graph) residual(name string, x device.Value, out int) device.Value {
 	h := g.norm(name+".norm1", x, g.config.NormNumGroups, true)
 	h = g.conv(name+".conv1", h, out, 3, device.Pad(1))
-	h = g.b.AddChannels(h, g.linear(name+".time_emb_proj", RoleTime, g.temb, out))
+	h = g.b.AddChannels(h, g.linear(name+".time_emb_proj", RoleTime, g.embedding(), out))
 	h = g.norm(name+".norm2", h, g.config.NormNumGroups, true)
 	h = g.conv(name+".conv2", h, out, 3, device.Pad(1))
 	if g.b.Shape(x).C != out {

@@ -9,12 +9,14 @@ type graph struct {
 	opts   Options
 	net    *Net
 	temb   device.Value // SiLU of the sum of time and class embedding, {TimeDim, 1, 1}
+	trains bool         // a layer so far is trained or adapted, the class embedding aside
 }
 
 // declare adds a module and its tensors; bias is NoParam where it has none.
 func (g *graph) declare(m Module, trainable bool) (weight, bias device.ParamID) {
 	g.net.Modules = append(g.net.Modules, m)
 	trainable = trainable || g.opts.Trainable != nil && g.opts.Trainable(m)
+	g.trains = g.trains || trainable && m.Role != RoleClass
 	ids := [2]device.ParamID{device.NoParam, device.NoParam}
 	for i, p := range m.Parameters() {
 		ids[i] = g.b.Param(p.Name, trainable, p.Dims...)
@@ -38,7 +40,17 @@ func (g *graph) adapt(m Module, x, y device.Value) device.Value {
 	if g.opts.Adapt == nil {
 		return y
 	}
-	return g.opts.Adapt(g.b, m, x, y)
+	adapted := g.opts.Adapt(g.b, m, x, y)
+	g.trains = g.trains || adapted != y
+	return adapted
+}
+
+// embedding is temb for the next residual block.
+func (g *graph) embedding() device.Value {
+	if g.opts.TruncateClassGradient && !g.trains {
+		return g.b.Detach(g.temb)
+	}
+	return g.temb
 }
 
 func (g *graph) norm(name string, x device.Value, groups int, silu bool) device.Value {

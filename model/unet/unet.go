@@ -80,6 +80,9 @@ type Options struct {
 	// ClassRows > 0 puts a fresh trainable class embedding of that many rows
 	// in the place of the config's own.
 	ClassRows int
+	// TruncateClassGradient takes the class embedding's gradient only through the residual blocks from
+	// the first trained or adapted layer on, so that the backward pass ends there. All blocks still use it.
+	TruncateClassGradient bool
 }
 
 // Net is a network in a Builder.
