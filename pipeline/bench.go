@@ -20,11 +20,8 @@ import (
 const (
 	workClasses     = 10
 	finetuneImages  = 32
-	finetuneCopies  = 4
-	finetuneRank    = 8
 	pretrainImages  = 64
 	sampleImages    = 32
-	sampleSteps     = 10 // of DPM-Solver++(2M), without guidance
 	classifierBatch = 64
 )
 
@@ -40,10 +37,40 @@ type benchNet struct {
 	unshuffle int
 	prototype bool
 	unet      config.UNet
+	benchSettings
+}
+
+// benchSettings are those of fine-tuning and sampling. tools/bench_torch.py has them, too.
+type benchSettings struct {
+	rank, copies int
+	sampleSteps  int // of DPM-Solver++(2M), without guidance
+}
+
+// usedNets are what most runs use, as init sets them up: builtin:general and google/ddpm-cifar10-32.
+// Two steps of the latter take seconds.
+func usedNets() []benchNet {
+	image := device.Shape{C: 3, H: 32, W: 32}
+	return []benchNet{{
+		name: "general", image: image, unshuffle: 1, benchSettings: benchSettings{rank: 4, copies: 1, sampleSteps: 5},
+		unet: config.UNet{
+			SampleSize: config.Square(32), BlockOutChannels: []int{24, 48, 64}, LayersPerBlock: 1,
+			DownBlockTypes: []string{"DownBlock2D", "DownBlock2D", "DownBlock2D"},
+			UpBlockTypes:   []string{"UpBlock2D", "UpBlock2D", "UpBlock2D"},
+			NormNumGroups:  8, NormEps: 1e-5, AttentionHeadDim: 64, AddAttention: true, DownsamplePadding: 1, FlipSinToCos: true,
+		},
+	}, {
+		name: "ddpm-cifar10", image: image, unshuffle: 1, benchSettings: benchSettings{rank: 4, copies: 1, sampleSteps: 2},
+		unet: config.UNet{
+			SampleSize: config.Square(32), BlockOutChannels: []int{128, 256, 256, 256}, LayersPerBlock: 2,
+			DownBlockTypes: []string{"DownBlock2D", "AttnDownBlock2D", "DownBlock2D", "DownBlock2D"},
+			UpBlockTypes:   []string{"UpBlock2D", "UpBlock2D", "AttnUpBlock2D", "UpBlock2D"},
+			NormNumGroups:  32, NormEps: 1e-6, AttentionHeadDim: 256, AddAttention: true, FreqShift: 1,
+		},
+	}}
 }
 
 // benchNets are U-Nets of 32 and 64 channels on grey 28x28 and RGB 32x32
-// images, with attention at the two lower of three levels; and the demo's.
+// images, with attention at the two lower of three levels; the demo's; and usedNets.
 func benchNets() []benchNet {
 	var nets []benchNet
 	for _, image := range []device.Shape{{C: 1, H: 28, W: 28}, {C: 3, H: 32, W: 32}} {
@@ -68,10 +95,11 @@ func benchNets() []benchNet {
 		},
 	})
 	for i := range nets {
+		nets[i].benchSettings = benchSettings{rank: 8, copies: 4, sampleSteps: 10}
 		u := &nets[i].unet
 		u.NormEps, u.AttentionHeadDim, u.AddAttention, u.DownsamplePadding, u.FlipSinToCos = 1e-5, 64, true, 1, true
 	}
-	return nets
+	return append(nets, usedNets()...)
 }
 
 // spec is the net's pre-training.
@@ -164,9 +192,9 @@ func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 		return nil, err
 	}
 	spec.Data.Kind, spec.Data.ClassNames, spec.Prototypes = config.KindIdx, workClassNames(), nil
-	spec.Adapter.Rank, spec.Adapter.Alpha = finetuneRank, finetuneRank
+	spec.Adapter.Rank, spec.Adapter.Alpha = n.rank, float64(n.rank)
 	spec.Finetune.Copies, spec.Finetune.TimeRange = copies, []float64{0, 1}
-	spec.Sample.Steps = sampleSteps
+	spec.Sample.Steps = n.sampleSteps
 	r, err := runplan.New(spec, b)
 	if err != nil {
 		return nil, err
@@ -178,7 +206,7 @@ func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 // finetuneWork is a worker's part of a step: it takes the parameters and sums
 // its examples' clipped gradients.
 func finetuneWork(n benchNet, dev device.Device, threads int) (*bench.Step, error) {
-	return newFinetuneStep(n, dev, threads, filled(finetuneImages, dev), finetuneCopies)
+	return newFinetuneStep(n, dev, threads, filled(finetuneImages, dev), n.copies)
 }
 
 func newFinetuneStep(n benchNet, dev device.Device, threads, images, copies int) (*bench.Step, error) {

@@ -89,6 +89,8 @@ func newBenchStep() *cobra.Command {
 images and weights: fine-tuning (rank 8 adapters on all convolutions, 4 copies
 an example), pre-training, sampling (10 steps of DPM-Solver++) and the
 classifier, on U-Nets of 32 and 64 channels at 28x28 and 32x32 and on the demo's.
+The networks general and ddpm-cifar10 have the shapes of builtin:general and
+google/ddpm-cifar10-32, adapters of rank 4, one copy, and 5 and 2 sampling steps.
 
 Rows are measured on one thread and, step by step in turn with that, on
 --threads. Images a second are by the clock on the wall, of the median step;
