@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
@@ -124,7 +125,7 @@ func (n *node) hear(ctx context.Context) map[raft.ServerID]*api.Status {
 // leadWhereItGoesOn hears the others while this coordinator leads, and hands over to one that can
 // carry the running job out if this one cannot.
 func (n *node) leadWhereItGoesOn(ctx context.Context) error {
-	for sleep(ctx, hearEvery) == nil {
+	for clock.Sleep(ctx, hearEvery) == nil {
 		if _, leads := n.site.Leads(); !leads {
 			n.heard.set(nil)
 			continue

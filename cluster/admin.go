@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/admin"
 	"github.com/dploda/dploda/internal/buildinfo"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
@@ -42,7 +43,7 @@ func (n *node) serveAdmin(ctx context.Context) error {
 	for ctx.Err() == nil {
 		loop.Ping()
 		metrics.Coordinator(n.measure)
-		_ = sleep(ctx, lookEvery)
+		_ = clock.Sleep(ctx, lookEvery)
 	}
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminClose)
 	defer cancel()
@@ -164,7 +165,7 @@ func serveWorkerAdmin(ctx context.Context, o WorkerOptions, health *admin.Health
 		metrics.Worker(func(w *admin.Worker) {
 			w.Connected, w.Phase, w.Expires = state.connected.Load(), state.phase(), o.Identity.Expires()
 		})
-		_ = sleep(ctx, lookEvery)
+		_ = clock.Sleep(ctx, lookEvery)
 	}
 	end, cancel := context.WithTimeout(context.WithoutCancel(ctx), adminClose)
 	defer cancel()

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
 )
 
@@ -73,7 +74,7 @@ func (n *node) base(ctx context.Context, name string) (string, error) {
 			return folder, err
 		}
 		n.note(fmt.Sprintf("coordinator %s finds the job's base on no replica in reach: %s", n.id.Name, sentence(err)))
-		if err := sleep(ctx, tryAgain); err != nil {
+		if err := clock.Sleep(ctx, tryAgain); err != nil {
 			return "", err
 		}
 	}

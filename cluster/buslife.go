@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 // server is this coordinator's server of the message bus; nil before it has joined.
@@ -89,7 +90,7 @@ func (n *node) serveBus(ctx context.Context) error {
 				said = err.Error()
 				n.log.Error("the message bus cannot be started; this coordinator goes on trying", "cause", said)
 			}
-			if sleep(ctx, askAgain) != nil {
+			if clock.Sleep(ctx, askAgain) != nil {
 				return nil
 			}
 		}

@@ -31,6 +31,7 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/statedir"
@@ -68,8 +69,8 @@ type CoordinatorOptions struct {
 	authority string      // folder of the authority, if this machine may hold it: see ServeMachine
 	opened    func(*node) // called before it serves
 
-	program  *peer.Introduction // in tests, of another version than this one
-	patience time.Duration      // likewise; 0 is patience
+	program *peer.Introduction // in tests, of another version than this one
+	backoff time.Duration      // likewise; 0 is minBackoff
 }
 
 // node is a running coordinator.
@@ -173,7 +174,7 @@ func (n *node) findCluster(ctx context.Context) string {
 		}
 		asking.Go(func() {
 			s, err := c.Status(ctx)
-			for err != nil && sleep(ctx, findAgain) == nil {
+			for err != nil && clock.Sleep(ctx, findAgain) == nil {
 				s, err = c.Status(ctx)
 			}
 			if err == nil && len(s.Replicas) > 0 {
@@ -455,7 +456,7 @@ func (n *node) announce(ctx context.Context) error {
 		case <-again.C:
 		}
 		again.Stop()
-		if err := sleep(ctx, askAgain); err != nil {
+		if err := clock.Sleep(ctx, askAgain); err != nil {
 			return nil
 		}
 	}
@@ -492,13 +493,4 @@ func (n *node) superseded(p certs.Peer) error {
 		return nil
 	}
 	return fmt.Errorf("worker %s has joined with another key than this certificate's, which is no longer valid; to give the name to this machine again, start it with a new token of 'dploda token create --name %[1]s' and an empty --identity", p.Name)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
-	}
 }

@@ -39,7 +39,7 @@ func (f *fleets) of(term uint64, key jobKey, home home, now []string, body []byt
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.place.term != term || f.place.job != key {
-		f.place = place{term: term, job: key, home: home, now: now, patience: cmp.Or(f.node.o.patience, patience)}
+		f.place = place{term: term, job: key, home: home, now: now, backoff: cmp.Or(f.node.o.backoff, minBackoff)}
 		f.place.move(f.place.first(f.present(), time.Now()), f.allMove, f.node.log)
 	}
 	return f.open(term, key, f.place.now, body)

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/admin"
 	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 // A loop that has not come round for so long is stuck, and the process should be
@@ -122,7 +123,7 @@ func keepPinging(ctx context.Context, h *admin.Health, loops []turning) {
 				if l.turns() {
 					ping()
 				}
-				_ = sleep(ctx, l.every)
+				_ = clock.Sleep(ctx, l.every)
 			}
 		})
 	}

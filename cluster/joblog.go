@@ -20,6 +20,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 // Every coordinator writes a log of what it does for a job and sees of its workers. Whoever is
@@ -29,7 +30,7 @@ const (
 	logPiece = 1 << 20 // bytes of a coordinator's log that are read at once
 	logTime  = 5 * time.Second
 	// How long a coordinator that gave no answer is left alone.
-	logPatience = 30 * time.Second
+	logBackoff = 30 * time.Second
 	// How often a log is looked at that is followed, and how long after a job's end others may
 	// still write of it.
 	lookForMore = 500 * time.Millisecond
@@ -140,9 +141,9 @@ func (l *jobLogs) next() error {
 		return nil
 	case over:
 		l.over = true
-		return sleep(l.ctx, lastWords)
+		return clock.Sleep(l.ctx, lastWords)
 	case len(came) == 0:
-		return sleep(l.ctx, lookForMore)
+		return clock.Sleep(l.ctx, lookForMore)
 	}
 	return nil
 }
@@ -186,7 +187,7 @@ func (l *jobLogs) readOn(own *ownLog, r jobs.Announce) (lines []logLine, whole b
 	name := replica.Name(raft.ServerID(r.Replica))
 	piece, err := l.ask(own, r)
 	if err != nil {
-		own.rests = time.Now().Add(logPatience)
+		own.rests = time.Now().Add(logBackoff)
 		if err.Error() == own.failed || l.ctx.Err() != nil {
 			return nil, true
 		}

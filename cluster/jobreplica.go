@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/worker/fleet"
 )
@@ -50,7 +51,7 @@ func (r *jobReplica) Kind() (string, error) {
 		if _, err := r.n.fleets.lobby(term); err != nil {
 			return "", err
 		}
-		if err := sleep(r.ctx, firstRetry); err != nil {
+		if err := clock.Sleep(r.ctx, firstRetry); err != nil {
 			return "", err
 		}
 	}
@@ -194,7 +195,7 @@ func (n *node) archive(ctx context.Context, id jobs.ID, stage string, f jobs.Fil
 			continue
 		}
 		n.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
-		if err := sleep(ctx, tryAgain); err != nil {
+		if err := clock.Sleep(ctx, tryAgain); err != nil {
 			return nil, fmt.Errorf("the files of stage %s could not be fetched: %w", stage, err)
 		}
 	}

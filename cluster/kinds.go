@@ -31,14 +31,14 @@ func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []str
 	workers = slices.DeleteFunc(slices.Clone(workers), func(m natsfleet.Member) bool {
 		return m.Why != "" && offers(m, now) // it may join and cannot prepare the job
 	})
-	staffed := func(kinds []string) bool {
+	hasWorkers := func(kinds []string) bool {
 		return slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return offers(m, kinds) && there(m, at) })
 	}
 	better := h.declared || slices.ContainsFunc(h.kinds, choice.GPU) && !slices.ContainsFunc(now, choice.GPU)
 	switch {
-	case staffed(h.kinds) && (better || !staffed(now)):
+	case hasWorkers(h.kinds) && (better || !hasWorkers(now)):
 		return h.kinds
-	case staffed(now):
+	case hasWorkers(now):
 		return now
 	}
 	if kind, _ := commonKind(workers, at); kind != "" {
@@ -54,7 +54,7 @@ const gathering = 2 * time.Second
 // there reports whether a worker is: one that was refused asks again at such intervals, until it
 // is gone.
 func there(m natsfleet.Member, now time.Time) bool {
-	return m.Why == "" || now.Sub(m.Asked) < vainRetry+joinTime
+	return m.Why == "" || now.Sub(m.Asked) < refusedRetry+joinTime
 }
 
 // commonKind is what a job that names no kind of device is computed on. Of the kinds that the
@@ -112,14 +112,14 @@ func asHeardEarlier(workers []natsfleet.Member) []natsfleet.Member {
 	return workers
 }
 
-// patience is how long other workers must have been the better ones before they take over a
+// minBackoff is how long other workers must have been the better ones before they take over a
 // job: a process that starts again is back by then. The next time it is twice as long, so that
 // those who take over have the time to ask again after they were refused. Where the job goes on
-// meanwhile, each change doubles it up to mostPatience: a GPU that fails again and again, or
+// meanwhile, each change doubles it up to maxBackoff: a GPU that fails again and again, or
 // cannot prepare the job, takes little of the job's time.
 const (
-	patience     = 20 * time.Second
-	mostPatience = 10 * time.Minute
+	minBackoff = 20 * time.Second
+	maxBackoff = 10 * time.Minute
 )
 
 // otherKinds is what the first release does not know: its coordinators give a job up whose step
@@ -135,8 +135,8 @@ type place struct {
 
 	next     []string // that are the better ones since
 	since    time.Time
-	vain     int           // times that the job's own workers have gone since one of them was ready
-	patience time.Duration // see there
+	failures int           // times that the job's own workers have gone since one of them was ready
+	backoff  time.Duration // the first; see minBackoff
 	changes  int
 	said     string    // why others cannot take over
 	moved    time.Time // when they did
@@ -156,24 +156,24 @@ func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
 	own := func(m natsfleet.Member) bool { return offers(m, p.now) }
 	goesOn := slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return own(m) && m.Ready })
 	if goesOn {
-		p.vain = 0
+		p.failures = 0
 	}
-	if p.vain > 1 { // that they prepare the job once more is no reason to wait for them
+	if p.failures > 1 { // that they prepare the job once more is no reason to wait for them
 		workers = slices.DeleteFunc(slices.Clone(workers), own)
 	}
 	next := p.home.next(p.now, workers, at)
 	if !slices.Equal(next, p.next) {
 		if !goesOn && !slices.Equal(next, p.now) {
-			p.vain++
+			p.failures++
 		}
 		p.next, p.since = next, at
 	}
 	if slices.Equal(next, p.now) {
 		p.said = ""
 	}
-	wait := p.patience << min(p.changes, 1)
+	wait := p.backoff << min(p.changes, 1)
 	if goesOn {
-		wait = max(wait, min(p.patience<<min(p.changes, 10), mostPatience))
+		wait = max(wait, min(p.backoff<<min(p.changes, 10), maxBackoff))
 	}
 	if at.Sub(p.since) < wait {
 		return p.now
@@ -194,7 +194,7 @@ func (p *place) move(to []string, may func() error, log *slog.Logger) bool {
 		return false
 	}
 	log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)
-	p.now, p.vain, p.said = to, 0, ""
+	p.now, p.failures, p.said = to, 0, ""
 	p.changes++
 	return true
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/pipeline"
@@ -43,7 +44,7 @@ func (s *testSite) pretender(name, kind string) *process {
 			if err != nil {
 				log.Warn("not part of the cluster", "cause", err)
 			}
-			_ = sleep(ctx, firstRetry)
+			_ = clock.Sleep(ctx, firstRetry)
 		}
 		return nil
 	})
@@ -111,7 +112,7 @@ func TestWhatAJobIsComputedOn(t *testing.T) {
 		{"most have another arithmetic", []natsfleet.Member{
 			worker(cpu, time.Hour, ""), worker("cpu-f32-1", time.Hour, ""), worker("cpu-f32-1", time.Hour, ""),
 		}, "cpu-f32-1"},
-		{"the last job refused the GPU", []natsfleet.Member{worker(cpu, time.Hour, ""), worker(gpuKind, vainRetry, "refused")}, gpuKind},
+		{"the last job refused the GPU", []natsfleet.Member{worker(cpu, time.Hour, ""), worker(gpuKind, refusedRetry, "refused")}, gpuKind},
 		{"the refused GPU has gone since", []natsfleet.Member{worker(cpu, time.Hour, ""), worker(gpuKind, time.Hour, "refused")}, cpu},
 	} {
 		if got, settled := commonKind(c.workers, now); settled != (c.want != "") || settled && got != c.want {
@@ -162,11 +163,11 @@ func TestWhereAJobGoesOn(t *testing.T) {
 
 // TestOthersTakeOverAfterAWhile, and after a longer one the next time; at once where a job begins.
 func TestOthersTakeOverAfterAWhile(t *testing.T) {
-	if 2*patience <= vainRetry+joinTime {
+	if 2*minBackoff <= refusedRetry+joinTime {
 		t.Error("a job goes on before those who take over have asked again")
 	}
 	begin := time.Now()
-	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, patience: time.Minute}
+	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, backoff: time.Minute}
 	gpu, cpu := natsfleet.Member{Kind: gpuKind}, natsfleet.Member{Kind: "cpu-f32-2"}
 	var logged logs
 	log := slog.New(slog.NewTextHandler(&logged, nil))
@@ -207,12 +208,12 @@ func TestOthersTakeOverAfterAWhile(t *testing.T) {
 // one that processors go on with: it tries again every half a minute, and is refused in between.
 func TestAGPUThatCannotPrepareTheJob(t *testing.T) {
 	const day, turn, preparing = 24 * time.Hour, 2 * time.Second, 6 * time.Second
-	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, patience: patience}
+	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, backoff: minBackoff}
 	may := func() error { return nil }
 	begin, computed, longest, stood := time.Now(), time.Duration(0), time.Duration(0), time.Duration(0)
 	for since := time.Duration(0); since < day; since += turn {
 		at := begin.Add(since)
-		asked := at.Add(-since % vainRetry)
+		asked := at.Add(-since % refusedRetry)
 		gpu := natsfleet.Member{Name: "g", Kind: gpuKind, Asked: asked, Why: "there are no images"}
 		cpu := natsfleet.Member{Name: "c", Kind: "cpu-f32-2", Asked: asked, Why: "this run computes on another kind"}
 		if p.now[0] == cpu.Kind {
@@ -232,7 +233,7 @@ func TestAGPUThatCannotPrepareTheJob(t *testing.T) {
 // TestAGPUThatPreparesTheJobIsWaitedFor, however long it takes to read the images, also after it
 // was started again.
 func TestAGPUThatPreparesTheJobIsWaitedFor(t *testing.T) {
-	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, patience: patience}
+	p := place{home: home{kinds: []string{gpuKind}}, now: []string{gpuKind}, backoff: minBackoff}
 	begin := time.Now()
 	for since := time.Duration(0); since < time.Hour; since += 2 * time.Second {
 		at := begin.Add(since)
@@ -334,7 +335,7 @@ func TestAJobGoesOnWithOtherWorkers(t *testing.T) {
 	testtier.Need(t, "takes hundreds of steps")
 	t.Parallel()
 	s := newTestSite(t)
-	s.coordinator("c1", func(o *CoordinatorOptions) { o.patience = 100 * time.Millisecond })
+	s.coordinator("c1", func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	gpu := s.pretender("w1", gpuKind)
 	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })
@@ -378,7 +379,7 @@ func TestAPretrainingGoesOnWithOtherWorkers(t *testing.T) {
 	testtier.Need(t, "takes hundreds of steps")
 	t.Parallel()
 	s := newTestSite(t)
-	s.coordinator("c1", func(o *CoordinatorOptions) { o.patience = 100 * time.Millisecond })
+	s.coordinator("c1", func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	gpu := s.pretender("w1", gpuKind)
 	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })
@@ -404,7 +405,7 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 	s := newTestSite(t)
 	started := make(chan *node, 1)
 	s.coordinator("c1", func(o *CoordinatorOptions) {
-		o.patience, o.opened = time.Hour, func(n *node) { started <- n }
+		o.backoff, o.opened = time.Hour, func(n *node) { started <- n }
 	})
 	n := <-started
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
@@ -421,7 +422,7 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 	}
 	// Those who take over ask again at intervals, and nobody is there until then.
 	n.fleets.mu.Lock()
-	n.fleets.place.patience = 0
+	n.fleets.place.backoff = 0
 	n.fleets.move(time.Now())
 	closed := n.fleets.current == nil
 	n.fleets.mu.Unlock()
@@ -435,7 +436,7 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 func TestStatusSaysWhyNobodyTakesOver(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	s.coordinator("c1", func(o *CoordinatorOptions) { o.patience = 100 * time.Millisecond })
+	s.coordinator("c1", func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	s.coordinator("c2", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
 	s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })

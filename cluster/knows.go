@@ -44,7 +44,7 @@ func needsOf(e jobs.Submit) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	needs := keyNeeds(e.Kind, keysIn("", text))
+	needs := keyNeeds(e.Kind, config.KeyPaths("", text))
 	if images.Data.Kind == config.KindNPZ && len(images.Data.Labels) > 0 {
 		needs = append(needs, npzLabels)
 	}
@@ -93,18 +93,6 @@ func keysOf(path string, section reflect.Type) (keys []string) {
 		}
 		if inner.Kind() == reflect.Struct {
 			keys = append(keys, keysOf(path+name+".", inner)...)
-		}
-	}
-	return keys
-}
-
-// keysIn are the keys that a config's text says.
-func keysIn(path string, text yaml.MapSlice) (keys []string) {
-	for _, item := range text {
-		name, _ := item.Key.(string)
-		keys = append(keys, path+name)
-		if inner, ok := item.Value.(yaml.MapSlice); ok {
-			keys = append(keys, keysIn(path+name+".", inner)...)
 		}
 	}
 	return keys

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/disk"
 )
@@ -122,7 +123,7 @@ func (o MachineOptions) keepCoordinators(ctx context.Context, id *certs.Identity
 		return
 	}
 	longest := lastRetry
-	for pause := firstRetry; sleep(ctx, pause) == nil; pause = min(2*pause, longest) {
+	for pause := firstRetry; clock.Sleep(ctx, pause) == nil; pause = min(2*pause, longest) {
 		if urls, err := client.Bus(ctx); err != nil || len(urls) == 0 {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 // another one has its place. Raft does not tell whom it leaves out.
 func (n *node) watchMembership(ctx context.Context) error {
 	led := time.Now()
-	for sleep(ctx, memberLook) == nil {
+	for clock.Sleep(ctx, memberLook) == nil {
 		member := n.logged(n.self.Replica) != ""
 		if member && n.follows() {
 			led = time.Now()

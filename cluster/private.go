@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 // tendPrivate keeps this replica's secrets as they must be, whatever job runs: those
@@ -39,7 +40,7 @@ func (n *node) tendPrivate(ctx context.Context) error {
 		case <-changed:
 		case <-again:
 		}
-		if err := sleep(ctx, askAgain); err != nil { // a busy ledger is not followed entry by entry
+		if err := clock.Sleep(ctx, askAgain); err != nil { // a busy ledger is not followed entry by entry
 			return nil
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 const (
@@ -77,7 +78,7 @@ func (r *roster) lost(listed []api.Worker, now time.Time) (lost []api.LostWorker
 
 // keepRoster looks at the workers also while nobody asks for the status.
 func (n *node) keepRoster(ctx context.Context) error {
-	for sleep(ctx, copyRoster) == nil {
+	for clock.Sleep(ctx, copyRoster) == nil {
 		if _, leads := n.site.Leads(); leads {
 			n.roster.lost(n.workersStatus(n.site.Jobs()), time.Now())
 			continue

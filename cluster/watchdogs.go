@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
@@ -23,11 +24,11 @@ const hungTime = 10 * time.Second
 
 // watchDisk hands the leadership over when the disk hangs.
 func (n *node) watchDisk(ctx context.Context) error {
-	for sleep(ctx, watchEvery) == nil {
+	for clock.Sleep(ctx, watchEvery) == nil {
 		if _, leads := n.site.Leads(); leads && n.diskHangs(hungTime) {
 			n.log.Warn("the disk of --state takes no file in time: another coordinator shall lead")
 			n.giveUpLeadership()
-			_ = sleep(ctx, hungTime)
+			_ = clock.Sleep(ctx, hungTime)
 		}
 	}
 	return nil
@@ -42,7 +43,7 @@ const noRouteTime = 4 * time.Second
 // go: of any two servers the other one's do.
 func (n *node) watchRoutes(ctx context.Context) error {
 	since := time.Now()
-	for sleep(ctx, watchEvery) == nil {
+	for clock.Sleep(ctx, watchEvery) == nil {
 		_, leads := n.site.Leads()
 		if n.server().Resumed() && !leads {
 			n.server().SendAway() // they come back at once; what was lost would be awaited for an hour
@@ -69,7 +70,7 @@ const (
 // part of the network may be cut off from theirs.
 func (n *node) watchWorkers(ctx context.Context) error {
 	backoff, since := noWorkerTime, time.Now()
-	for sleep(ctx, watchEvery) == nil {
+	for clock.Sleep(ctx, watchEvery) == nil {
 		wait := backoff
 		if backoff == noWorkerTime {
 			wait = n.unlessUnrouted(wait)
@@ -102,7 +103,7 @@ func (n *node) unlessUnrouted(wait time.Duration) time.Duration {
 func (n *node) reachedByWorkers() bool {
 	now := time.Now()
 	kinds, since := n.fleets.computedOn()
-	return now.Sub(since) < vainRetry+joinTime || slices.ContainsFunc(n.fleets.members(), func(m natsfleet.Member) bool {
+	return now.Sub(since) < refusedRetry+joinTime || slices.ContainsFunc(n.fleets.members(), func(m natsfleet.Member) bool {
 		return m.Why == "" || there(m, now) && m.Kind != "" && !offers(m, kinds)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/buildinfo"
 	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/pipeline"
@@ -43,9 +44,9 @@ type WorkerOptions struct {
 // longer intervals; at much longer ones if it was refused or cannot prepare the
 // job, which takes a person or the next job to mend.
 const (
-	firstRetry = 100 * time.Millisecond
-	lastRetry  = 3 * time.Second
-	vainRetry  = 30 * time.Second
+	firstRetry   = 100 * time.Millisecond
+	lastRetry    = 3 * time.Second
+	refusedRetry = 30 * time.Second
 	// joinTime is how long a worker waits for a leader's answer on one server of
 	// the bus before it tries another.
 	joinTime = 5 * time.Second
@@ -118,12 +119,12 @@ func work(ctx context.Context, o WorkerOptions, client *api.Client, state *worke
 			state.told.Store(false)
 			o.Log.Warn("this worker is not part of the cluster at the moment; it goes on asking", "cause", said)
 		}
-		if sleep(ctx, retry) != nil {
+		if clock.Sleep(ctx, retry) != nil {
 			return nil
 		}
 		longest := lastRetry
 		if worker.InVain(err) {
-			longest = vainRetry
+			longest = refusedRetry
 		}
 		retry = min(2*retry, longest)
 	}
@@ -145,7 +146,7 @@ func (s *servers) learn(ctx context.Context, client *api.Client, every time.Dura
 	urls := s.urls
 	var asking sync.WaitGroup
 	asking.Go(func() {
-		for sleep(ctx, every) == nil {
+		for clock.Sleep(ctx, every) == nil {
 			if now, err := client.Bus(ctx); err == nil {
 				urls = now
 			}

@@ -51,8 +51,8 @@ func (s *Site) KeepPublic(keep func(hash [32]byte) bool) error {
 }
 
 func (s *Site) public() (*blobs.Node, error) {
-	if files, ok := s.replicas.(*shared); ok {
-		return files.Node, nil
+	if s.files != nil {
+		return s.files, nil
 	}
 	return nil, errors.New("a site of one process keeps no public files")
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/internal/tags"
 )
 
@@ -64,9 +65,8 @@ func readCarried(stateDir string) (*carried, error) {
 	if err != nil {
 		return nil, err
 	}
-	m, d := &carried{}, json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	if err := d.Decode(m); err != nil {
+	m := &carried{}
+	if err := jsonfile.DecodeStrict(b, m); err != nil {
 		return nil, fmt.Errorf("%s is damaged; it says that the ledger beside it was carried into a cluster: use that cluster", file)
 	}
 	return m, nil
@@ -126,7 +126,7 @@ func carry(stateDir string, c *Cluster) error {
 		if err != nil {
 			return err
 		}
-		defer held.release()
+		defer held.Close()
 	}
 	if err := mig.read(); err != nil {
 		return err

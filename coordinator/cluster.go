@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/tags"
 )
 
@@ -73,7 +74,7 @@ func OpenReplica(stateDir string, logger *slog.Logger, c Cluster) (*Site, error)
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	s.replicas, s.files, s.patience = files, files.Node, goneAfter
+	s.replicas, s.files, s.silenceLimit = files, files.Node, goneAfter
 	return s, nil
 }
 
@@ -330,10 +331,8 @@ const (
 
 // pause waits for d or for ctx's end, which is its error.
 func pause(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
-	case <-time.After(d):
-		return nil
+	if err := clock.Sleep(ctx, d); err != nil {
+		return fmt.Errorf("%w: %w", ErrStopped, err)
 	}
+	return nil
 }

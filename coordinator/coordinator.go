@@ -176,7 +176,7 @@ func (c *Coordinator) runPhase(ctx context.Context, p Phase, observe func(Progre
 	if err != nil {
 		return err
 	}
-	return s.run(ctx, (*push).readNoised)
+	return s.run(ctx)
 }
 
 // propose proposes what make builds on the ledger's head. The answer's own
@@ -228,28 +228,8 @@ func (c *Coordinator) Events() [][]byte { return c.ledger.fsm.events() }
 
 // Charged returns how many charges of a phase there were when each of its steps was committed.
 func (c *Coordinator) Charged(phase string) (at []int) {
-	ours, charges := map[ledger.PlanID]bool{}, 0
-	for _, raw := range c.Events() {
-		e, err := ledger.Decode(raw)
-		if err != nil {
-			panic(err) // the machine accepted it
-		}
-		switch e := e.(type) {
-		case ledger.Plan:
-			ours[ledger.PlanID(ledger.HashOf(raw))] = e.Run == c.run && e.Phase == phase
-		case ledger.Charge:
-			if ours[e.Plan] {
-				charges++
-			}
-		case ledger.Restore:
-			if e.Run == c.run && e.Phase == phase {
-				charges += int(e.Charges)
-			}
-		case ledger.Commit:
-			if ours[e.Plan] {
-				at = append(at, charges)
-			}
-		}
+	for _, commit := range commitsOf(c.Events(), c.run, phase) {
+		at = append(at, commit.Charges)
 	}
 	return at
 }

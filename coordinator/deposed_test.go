@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/ledger/ledgertest"
@@ -150,8 +151,8 @@ func TestAnEntryOnAnOlderHeadIsNoDamage(t *testing.T) {
 // awaiting is a phase without a ledger that awaits the sum of generation 7 of a Plan.
 func awaiting(m plan.Mechanism, id ledger.PlanID) *privatePhase {
 	s := &privatePhase{mechanism: m, plan: id}
-	s.phaseLoop = newPhaseLoop(s, driver{name: m.Phase, dim: m.Dim}, new(Site), nil, newToy())
-	s.awaited = 7
+	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: m.Phase, Dim: m.Dim}, new(Site), nil, newToy())
+	s.Awaited = 7
 	return s
 }
 
@@ -161,7 +162,7 @@ func TestASumIsOfItsOwnPlan(t *testing.T) {
 	m := mechanism("finetune", 4, 1)
 	receipt := ledgertest.TestModeReceipt(t, m)
 	s := awaiting(m, ledger.PlanID{1})
-	s.receive(fleet.Sum{Generation: 7, Values: make([]int32, dim+1)})
+	s.Receive(fleet.Sum{Generation: 7, Values: make([]int32, dim+1)})
 	if s.sum == nil {
 		t.Fatal("the sum was not taken in")
 	}
@@ -169,7 +170,7 @@ func TestASumIsOfItsOwnPlan(t *testing.T) {
 		t.Error("another Plan's charge pays for the sum")
 	}
 	s = awaiting(m, receipt.PlanID())
-	s.receive(fleet.Sum{Generation: 7, Values: make([]int32, dim+1)})
+	s.Receive(fleet.Sum{Generation: 7, Values: make([]int32, dim+1)})
 	if _, err := noise.AddNoise(*s.sum, receipt, noise.NewPredictableTestSource(m, 1, 1)); err != nil {
 		t.Error(err)
 	}
@@ -183,10 +184,10 @@ func TestAReplicaThatCannotFollowStillKeeps(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- s.waitToFollow(ctx) }()
 	for range 3 {
-		p := push{answer: make(chan []byte, 1)}
+		p := driver.Push{Answer: make(chan []byte, 1)}
 		select {
-		case s.pushes <- p:
-			if answer := <-p.answer; answer != nil {
+		case s.Pushes <- p:
+			if answer := <-p.Answer; answer != nil {
 				t.Errorf("it answers %x without a state", answer)
 			}
 		case err := <-ended:
@@ -247,23 +248,23 @@ func TestAFollowerGoesBack(t *testing.T) {
 // A follower learns from a sum only in the very state that the sum leads on from.
 func TestAFollowerLearnsFromItsOwnState(t *testing.T) {
 	s := awaiting(mechanism("finetune", 4, 1), ledger.PlanID{1})
-	s.state, _, _ = stateHash(s.learner)
-	before := s.state
+	s.State, _, _ = stateHash(s.learner)
+	before := s.State
 	values := []int32{1, 2, 3, 4, 5}
 	for _, from := range []origin{{0, ledger.Hash{1}}, {1, before}} {
-		if answer, err := s.take(push{path: "sums", sum: noisedSum{from: from, charge: ledger.ChargeID{1}, values: values}}); answer != nil || err != nil || s.state != before || s.applied != 0 {
+		if answer, err := s.take(noisedSum{charge: ledger.ChargeID{1}, stepSum: stepSum{from, values}}); answer != nil || err != nil || s.State != before || s.Applied != 0 {
 			t.Errorf("from step %d: it answers %x, %v", from.step, answer, err)
 		}
 	}
-	s.reported = s.applied
-	n := noisedSum{from: origin{0, before}, charge: ledger.ChargeID{1}, values: values}
+	s.reported = s.Applied
+	n := noisedSum{charge: ledger.ChargeID{1}, stepSum: stepSum{origin{0, before}, values}}
 	for range 2 { // the leader may ask again
-		if answer, err := s.take(push{path: "sums", sum: n}); err != nil || !bytes.Equal(answer, s.state[:]) || s.state == before || s.applied != 1 || s.ahead != n.charge {
+		if answer, err := s.take(n); err != nil || !bytes.Equal(answer, s.State[:]) || s.State == before || s.Applied != 1 || s.ahead != n.charge {
 			t.Errorf("it answers %x, %v", answer, err)
 		}
 	}
 	n.charge = ledger.ChargeID{2} // the same step again, after a redo
-	if answer, err := s.take(push{path: "sums", sum: n}); answer != nil || err != nil || s.applied != 1 {
+	if answer, err := s.take(n); answer != nil || err != nil || s.Applied != 1 {
 		t.Errorf("another sum of the step: it answers %x, %v", answer, err)
 	}
 }
@@ -384,7 +385,7 @@ func TestOnePlanHasOneSampleWhoeverLeads(t *testing.T) {
 func TestADeposedLeaderKeepsNoSum(t *testing.T) {
 	s := awaiting(mechanism("finetune", 4, 1), ledger.PlanID{1})
 	values := []int32{1, 2, 3, 4, 5, 1}
-	s.receive(fleet.Sum{Generation: 7, Values: values})
+	s.Receive(fleet.Sum{Generation: 7, Values: values})
 	dir := t.TempDir()
 	files, err := openFiles(newAlone(dir), "phase")
 	if err != nil || files.reserveSum(4) != nil {

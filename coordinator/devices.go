@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 
 	"github.com/dploda/dploda/dp/ledger"
@@ -15,17 +14,6 @@ import (
 // fleet, and a fleet to one core: with another fleet the coordinator leads anew, and an open Plan
 // that has no charge keeps its nonce and its sample, of which nothing is kept that was computed.
 
-// errReplaced ends the work with a fleet in whose place there is another one.
-var errReplaced = errors.New("other workers take over")
-
-// replaced is errReplaced if the owner of a fleet has closed it for another one.
-func replaced(f fleet.Fleet) error {
-	if c, ok := f.(fleet.Changing); ok && c.Replaced() {
-		return errReplaced
-	}
-	return nil
-}
-
 // ComputedOn are the kinds of device that a run's newest Plan names; none before the first.
 func (s *Site) ComputedOn(run [16]byte) []string {
 	r, _ := s.ledger.fsm.run(run)
@@ -36,7 +24,7 @@ func (s *Site) ComputedOn(run [16]byte) []string {
 // something else before.
 func (s *privatePhase) computeOn() error {
 	s.arithmetic, s.kinds = s.c.opt.Arithmetic, s.c.opt.Kinds
-	if f, ok := s.fleet.(fleet.Changing); ok && ledger.Arithmetic(f.Kinds()) != s.arithmetic {
+	if f, ok := s.Fleet.(fleet.Changing); ok && ledger.Arithmetic(f.Kinds()) != s.arithmetic {
 		s.arithmetic, s.kinds = ledger.Arithmetic(f.Kinds()), nil
 	}
 	if s.kinds == nil && len(ledger.KindsOf(s.arithmetic)) > 1 {
@@ -45,8 +33,8 @@ func (s *privatePhase) computeOn() error {
 	before := cmp.Or(s.c.computedOn, s.view().Arithmetic)
 	if s.c.computedOn = s.arithmetic; before != "" && before != s.arithmetic {
 		note := fmt.Sprintf("the run was computed on %s, and goes on on %s: its privacy is the same, its bits are of both", before, s.arithmetic)
-		s.log.Warn(note)
-		s.report(note)
+		s.Log.Warn(note)
+		s.Report(note)
 	}
 	return nil
 }

@@ -54,6 +54,34 @@ type origin struct {
 	state ledger.Hash
 }
 
+// stepSum is what the files of noised and of public sums have in common.
+type stepSum struct {
+	from   origin
+	values []int32
+}
+
+// sections has the values under the name given.
+func (s stepSum) sections(name string) []checkpoint.Section {
+	values, _ := binary.Append(nil, binary.LittleEndian, s.values) // fixed size: never fails
+	return []checkpoint.Section{
+		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, s.from.step), s.from.state[:]...)}, {Name: name, Data: values},
+	}
+}
+
+func readStepSum(sections []checkpoint.Section, name string) (s stepSum, err error) {
+	from, err1 := checkpoint.Find(sections, fromSection)
+	b, err2 := checkpoint.Find(sections, name)
+	if err := errors.Join(err1, err2); err != nil {
+		return s, err
+	}
+	if len(from) != 8+len(s.from.state) || len(b)%4 != 0 {
+		return s, errNotASum
+	}
+	s = stepSum{origin{binary.BigEndian.Uint64(from), ledger.Hash(from[8:])}, make([]int32, len(b)/4)}
+	_, err = binary.Decode(b, binary.LittleEndian, s.values)
+	return s, err
+}
+
 // reserveSum preallocates the file of a noised sum with dim coordinates.
 func (f *phaseFiles) reserveSum(dim int) error {
 	const otherSections = 1 << 10 // at most, with all headers
@@ -64,14 +92,8 @@ func (f *phaseFiles) reserveSum(dim int) error {
 // same state as this one.
 func (f *phaseFiles) putSum(ctx context.Context, term uint64, from origin, n noise.NoisedSum, to func() []byte) (ledger.Hash, error) {
 	planID, charge := n.PlanID(), n.ChargeID()
-	values := make([]byte, 4*len(n.Values()))
-	for i, v := range n.Values() {
-		binary.LittleEndian.PutUint32(values[4*i:], uint32(v))
-	}
-	return f.publishSum(ctx, term, charge, []checkpoint.Section{
-		{Name: planSection, Data: planID[:]}, {Name: chargeSection, Data: charge[:]},
-		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, from.step), from.state[:]...)}, {Name: noisedSection, Data: values},
-	}, to)
+	ids := []checkpoint.Section{{Name: planSection, Data: planID[:]}, {Name: chargeSection, Data: charge[:]}}
+	return f.publishSum(ctx, term, charge, append(ids, stepSum{from, n.Values()}.sections(noisedSection)...), to)
 }
 
 func (f *phaseFiles) publishSum(ctx context.Context, term uint64, charge ledger.ChargeID, sections []checkpoint.Section, to func() []byte) (ledger.Hash, error) {
@@ -83,28 +105,22 @@ func (f *phaseFiles) publishSum(ctx context.Context, term uint64, charge ledger.
 type noisedSum struct {
 	plan   ledger.PlanID
 	charge ledger.ChargeID
-	from   origin
-	values []int32
+	stepSum
 }
 
-var errNotASum = errors.New("a file among the noised sums is none")
+var errNotASum = errors.New("a file among the stored sums is none")
 
 func readSum(sections []checkpoint.Section) (n noisedSum, err error) {
 	p, err1 := checkpoint.Find(sections, planSection)
 	c, err2 := checkpoint.Find(sections, chargeSection)
-	from, err3 := checkpoint.Find(sections, fromSection)
-	b, err4 := checkpoint.Find(sections, noisedSection)
-	if err := errors.Join(err1, err2, err3, err4); err != nil {
+	sum, err3 := readStepSum(sections, noisedSection)
+	if err := errors.Join(err1, err2, err3); err != nil {
 		return n, err
 	}
-	if len(p) != len(n.plan) || len(c) != len(n.charge) || len(from) != 8+len(n.from.state) || len(b)%4 != 0 {
+	if len(p) != len(n.plan) || len(c) != len(n.charge) {
 		return n, errNotASum
 	}
-	n = noisedSum{plan: ledger.PlanID(p), charge: ledger.ChargeID(c), from: origin{binary.BigEndian.Uint64(from), ledger.Hash(from[8:])}, values: make([]int32, len(b)/4)}
-	for i := range n.values {
-		n.values[i] = int32(binary.LittleEndian.Uint32(b[4*i:]))
-	}
-	return n, nil
+	return noisedSum{ledger.PlanID(p), ledger.ChargeID(c), sum}, nil
 }
 
 // sum reads one noised sum, from another replica if it must, and compares it

@@ -14,7 +14,7 @@ func TestAReleasedDirectoryIsFree(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	child, err := syscall.Dup(int(held.f.Fd()))
+	child, err := syscall.Dup(int(held.File.Fd()))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,14 +22,14 @@ func TestAReleasedDirectoryIsFree(t *testing.T) {
 	if _, err := lockDirectory(dir); err == nil {
 		t.Error("a directory is locked twice")
 	}
-	if err := held.release(); err != nil {
+	if err := held.Close(); err != nil {
 		t.Fatal(err)
 	}
 	again, err := lockDirectory(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := again.release(); err != nil {
+	if err := again.Close(); err != nil {
 		t.Error(err)
 	}
 }

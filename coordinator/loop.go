@@ -10,18 +10,19 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/safeguard"
 )
 
 // replicatedPhase is a phase that all replicas of a site carry out together.
 type replicatedPhase interface {
-	interpreter
+	driver.Interpreter
 	// keepUp brings the learner as far as this replica knows, and reports whether that is the end.
 	keepUp(ctx context.Context, leading bool) (done bool, err error)
-	// take follows the leader by one sum, which is durable here already. It answers with the
-	// state that the sum leads to, or nil if it cannot tell.
-	take(push) ([]byte, error)
+	// readPushed reads a sum that is durable here already. take follows the leader by it, and
+	// answers with the state that it leads to, or nil if it cannot tell.
+	readPushed([]checkpoint.Section) (take func() ([]byte, error), err error)
 	// retain removes the files that the newest checkpoints cover.
 	retain() error
 	// takeOver sets the fleet and the core of a new leader, whose log is current. It sets
@@ -33,7 +34,7 @@ type replicatedPhase interface {
 
 // phaseLoop leads or follows a phase, as raft has it.
 type phaseLoop struct {
-	driver
+	driver.Driver
 	phase    replicatedPhase
 	site     *Site
 	files    *phaseFiles
@@ -43,19 +44,19 @@ type phaseLoop struct {
 	term     uint64 // in which this replica leads, or led last
 }
 
-// newPhaseLoop completes a driver that has the phase's name, dim, log, workers and arrow.
-func newPhaseLoop(phase replicatedPhase, d driver, site *Site, files *phaseFiles, learner Learner) phaseLoop {
-	d.steps, d.turns, d.pushes = phase, &site.turns, make(chan push)
-	return phaseLoop{driver: d, phase: phase, site: site, files: files, learner: learner, reported: -1}
+// newPhaseLoop completes a driver that has Name, Dim, Log, Workers and Arrow.
+func newPhaseLoop(phase replicatedPhase, d driver.Driver, site *Site, files *phaseFiles, learner Learner) phaseLoop {
+	d.Phase, d.Heartbeat, d.Pushes = phase, &site.heartbeat, make(chan driver.Push)
+	return phaseLoop{Driver: d, phase: phase, site: site, files: files, learner: learner, reported: -1}
 }
 
-// run returns when the phase is at its end. read reads a sum that a leader published.
-func (l *phaseLoop) run(ctx context.Context, read func(*push, []checkpoint.Section) error) error {
-	defer l.turns.begin()()
-	defer l.files.listen(l.pushes, read)()
+// run returns when the phase is at its end.
+func (l *phaseLoop) run(ctx context.Context) error {
+	defer l.Heartbeat.Begin()()
+	defer l.listen()()
 	lacks := lacking{site: l.site}
 	for {
-		l.turns.turn()
+		l.Heartbeat.Beat()
 		changed := l.site.Watch()
 		term, leading := l.site.Leads()
 		done, err := l.phase.keepUp(ctx, leading)
@@ -69,7 +70,7 @@ func (l *phaseLoop) run(ctx context.Context, read func(*push, []checkpoint.Secti
 			err = l.beforeRetry(ctx, &lacks, err)
 		case err != nil:
 			// Another replica may have what is missing, as soon as it is in reach.
-			l.log.Warn("this replica cannot follow yet", "phase", l.name, "cause", err)
+			l.Log.Warn("this replica cannot follow yet", "phase", l.Name, "cause", err)
 			err = l.waitToFollow(ctx)
 		default:
 			err = l.follow(ctx, changed)
@@ -85,21 +86,21 @@ func (l *phaseLoop) run(ctx context.Context, read func(*push, []checkpoint.Secti
 func (l *phaseLoop) lead(ctx context.Context, term uint64) (done bool, err error) {
 	tenure, end := l.site.WhileLeading(context.WithoutCancel(ctx), term)
 	defer end()
-	l.term, l.tenure = term, tenure
+	l.term, l.Tenure = term, tenure
 	defer func() {
 		l.phase.stepDown()
-		l.leadership = leadership{}
+		l.Leadership = driver.Leadership{}
 	}()
 	if err := l.site.Barrier(); err != nil {
 		return false, err
 	}
-	if l.deposed() {
+	if l.Deposed() {
 		return false, ErrDeposed
 	}
-	if err := l.phase.takeOver(ctx); err != nil || l.core == nil {
+	if err := l.phase.takeOver(ctx); err != nil || l.Core == nil {
 		return false, err
 	}
-	err = l.deposedOr(l.drive(ctx))
+	err = l.deposedOr(l.Drive(ctx))
 	return err == nil, err
 }
 
@@ -112,22 +113,22 @@ func (l *phaseLoop) firstGeneration(start uint64) uint64 { return l.term<<40 | s
 func (l *phaseLoop) beforeRetry(ctx context.Context, lacks *lacking, cause error) error {
 	var file absent
 	switch {
-	case errors.Is(cause, errReplaced):
+	case errors.Is(cause, driver.ErrReplaced):
 		return nil
 	case errors.As(cause, &file) && l.site.others():
-		l.phase.report("waiting: " + file.what + " is on no coordinator in reach; bring one back that was there last")
+		l.phase.Report("waiting: " + file.what + " is on no coordinator in reach; bring one back that was there last")
 		return lacks.wait(ctx, cause, l.waitToFollow)
 	case errors.Is(cause, ErrDeposed):
-		l.log.Warn("this replica does not lead any more, or has no majority", "phase", l.name, "term", l.term)
+		l.Log.Warn("this replica does not lead any more, or has no majority", "phase", l.Name, "term", l.term)
 	case cause != nil:
 		return cause
 	}
 	return pause(ctx, leadAgain)
 }
 
-// deposed reports that the term is over in which this replica led. What it knows of the
+// Deposed reports that the term is over in which this replica led. What it knows of the
 // log is out of date then, also where it leads again.
-func (l *phaseLoop) deposed() bool {
+func (l *phaseLoop) Deposed() bool {
 	term, leading := l.site.Leads()
 	return !leading || term != l.term
 }
@@ -137,7 +138,7 @@ func (l *phaseLoop) deposed() bool {
 func (l *phaseLoop) deposedOr(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrDeposed), errors.As(err, new(errCrash)):
-	case l.deposed(), l.site.inCluster() && MayHaveMoved(err):
+	case l.Deposed(), l.site.inCluster() && MayHaveMoved(err):
 		return fmt.Errorf("%w: %w", ErrDeposed, err)
 	}
 	return err
@@ -151,15 +152,11 @@ func (l *phaseLoop) follow(ctx context.Context, changed <-chan struct{}) (err er
 	case <-ctx.Done():
 		return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
 	case <-changed:
-	case <-time.After(turnEvery):
-	case p := <-l.pushes:
+	case <-time.After(driver.BeatEvery):
+	case p := <-l.Pushes:
 		var answer []byte
-		if p.path == l.files.checkpointsPath {
-			err = l.phase.retain()
-		} else {
-			answer, err = l.phase.take(p)
-		}
-		p.answer <- answer
+		answer, err = p.Take()
+		p.Answer <- answer
 	}
 	return err
 }
@@ -173,8 +170,8 @@ func (l *phaseLoop) waitToFollow(ctx context.Context) error {
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("%w: %w", ErrStopped, ctx.Err())
-		case p := <-l.pushes:
-			p.answer <- nil
+		case p := <-l.Pushes:
+			p.Answer <- nil
 		case <-again.C:
 			return nil
 		}
@@ -183,35 +180,35 @@ func (l *phaseLoop) waitToFollow(ctx context.Context) error {
 
 // reportStep reports a step that was not reported yet.
 func (l *phaseLoop) reportStep() {
-	if l.reported != l.applied {
-		l.phase.report("")
+	if l.reported != l.Applied {
+		l.phase.Report("")
 	}
 }
 
 // tell adds to a phase's progress what all phases have, and has it observed.
 func (l *phaseLoop) tell(p Progress) {
-	p.Phase, p.Step, p.Idle = l.name, l.applied, l.idle
-	if l.fleet != nil {
-		p.Workers = len(l.fleet.Workers())
+	p.Phase, p.Step, p.Idle = l.Name, l.Applied, l.Idle
+	if l.Fleet != nil {
+		p.Workers = len(l.Fleet.Workers())
 	}
-	l.reported = l.applied
+	l.reported = l.Applied
 	l.observe(p)
 }
 
-func (l *phaseLoop) parameters() []byte { return l.learner.Parameters() }
+func (l *phaseLoop) Parameters() []byte { return l.learner.Parameters() }
 
 // learn applies one sum and takes the new state's hash.
 func (l *phaseLoop) learn(step uint64, sum []int32) error {
-	if len(sum) != l.dim {
-		return fmt.Errorf("a sum of phase %q has %d coordinates instead of %d", l.name, len(sum), l.dim)
+	if len(sum) != l.Dim {
+		return fmt.Errorf("a sum of phase %q has %d coordinates instead of %d", l.Name, len(sum), l.Dim)
 	}
 	err := l.learner.Apply(step, sum)
 	if err != nil {
-		return fmt.Errorf("the learner of phase %q failed on step %d: %w", l.name, step, err)
+		return fmt.Errorf("the learner of phase %q failed on step %d: %w", l.Name, step, err)
 	}
-	l.state, _, err = stateHash(l.learner)
-	l.applied++
-	l.turns.turn()
+	l.State, _, err = stateHash(l.learner)
+	l.Applied++
+	l.Heartbeat.Beat()
 	return err
 }
 
@@ -226,7 +223,7 @@ func (l *phaseLoop) replicate(charge ledger.ChargeID, learn func() error, publis
 	var learning sync.WaitGroup
 	learning.Go(func() {
 		failed = safeguard.Contain(learn) // the caller's own containment does not reach this goroutine
-		state = l.state
+		state = l.State
 	})
 	blob, lost := publish(func() []byte {
 		if learning.Wait(); failed != nil {

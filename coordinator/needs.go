@@ -65,13 +65,13 @@ func (s *Site) Need(what string) error {
 		}
 		name := replica.Name(server.ID)
 		who, met := others.Last(name)
-		silent := time.Since(latest(server.Heard, time.Unix(0, s.ledger.led.Load())))
+		silent := min(time.Since(server.Heard), time.Since(time.Unix(0, s.ledger.led.Load())))
 		switch {
-		case met && slices.Contains(who.Knows, what) || silent >= s.patience:
+		case met && slices.Contains(who.Knows, what) || silent >= s.silenceLimit:
 		case met && server.Reachable:
 			return Refusal{fmt.Errorf("coordinator %s runs %s, which does not know %s: upgrade it first (this one runs %s)", name, who, what, others.Self())}
 		default:
-			return Refusal{fmt.Errorf("coordinator %s does not answer, and may run a version that does not know %s: start it, remove it with 'dploda replicas remove %s', or wait until it has been away for %v", name, what, server.ID, s.patience)}
+			return Refusal{fmt.Errorf("coordinator %s does not answer, and may run a version that does not know %s: start it, remove it with 'dploda replicas remove %s', or wait until it has been away for %v", name, what, server.ID, s.silenceLimit)}
 		}
 	}
 	_, err := s.ProposeJob(jobs.Need{What: what, Version: others.Self().Version})
@@ -85,11 +85,4 @@ func (s *Site) Lacks(what string) bool {
 		who, met := s.ledger.fsm.others.Last(replica.Name(server.ID))
 		return server.ID != s.Node().ID() && met && !slices.Contains(who.Knows, what)
 	})
-}
-
-func latest(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

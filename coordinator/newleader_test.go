@@ -202,12 +202,12 @@ func TestAFoundSumGoesToAMajority(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.state, _, _ = stateHash(learner)
-		s.term, s.tenure = 5, context.Background()
-		open := ledger.OpenPlan{ID: ledger.PlanID{1}, Plan: ledger.Plan{State: s.state}, Charged: true, Charge: ledger.ChargeID{2}}
+		s.State, _, _ = stateHash(learner)
+		s.term, s.Tenure = 5, context.Background()
+		open := ledger.OpenPlan{ID: ledger.PlanID{1}, Plan: ledger.Plan{State: s.State}, Charged: true, Charge: ledger.ChargeID{2}}
 		ref, err := s.files.sums.Put(open.Charge.String(), []checkpoint.Section{
 			{Name: planSection, Data: open.ID[:]}, {Name: chargeSection, Data: open.Charge[:]},
-			{Name: fromSection, Data: append(make([]byte, 8), s.state[:]...)}, {Name: noisedSection, Data: make([]byte, 4*dim)},
+			{Name: fromSection, Data: append(make([]byte, 8), s.State[:]...)}, {Name: noisedSection, Data: make([]byte, 4*dim)},
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -215,14 +215,14 @@ func TestAFoundSumGoesToAMajority(t *testing.T) {
 		others := &heldElsewhere{alone: newAlone(t.TempDir()), ref: ref, err: lost}
 		s.files.replicas = others
 		events, err := s.findNoised(core.FindNoised{Plan: open})
-		if want := (published{5, s.files.sumsPath, open.Charge.String(), string(s.state[:])}); len(others.published) != 1 || others.published[0] != want {
+		if want := (published{5, s.files.sumsPath, open.Charge.String(), string(s.State[:])}); len(others.published) != 1 || others.published[0] != want {
 			t.Errorf("published are %+v, not %+v", others.published, want)
 		}
 		if lost != nil {
 			if !errors.Is(err, lost) || events != nil {
 				t.Errorf("without a majority: %v, %v", events, err)
 			}
-		} else if durable, ok := events[0].(core.Durable); err != nil || !ok || durable != (core.Durable{Charge: open.Charge, Blob: ref.Hash, NewState: s.state}) {
+		} else if durable, ok := events[0].(core.Durable); err != nil || !ok || durable != (core.Durable{Charge: open.Charge, Blob: ref.Hash, NewState: s.State}) {
 			t.Errorf("with a majority: %v, %v", events, err)
 		}
 	}

@@ -1,7 +1,6 @@
 package coordinator
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -12,6 +11,7 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // CheckpointFolder is where a phase's checkpoints lie in a state folder.
@@ -102,9 +102,7 @@ func ParseCheckpoint(sections []checkpoint.Section) (c Checkpoint, err error) {
 	for _, s := range sections {
 		switch s.Name {
 		case positionSection:
-			d := json.NewDecoder(bytes.NewReader(s.Data))
-			d.DisallowUnknownFields()
-			if err := d.Decode(&c.Position); err != nil {
+			if err := jsonfile.DecodeStrict(s.Data, &c.Position); err != nil {
 				return c, fmt.Errorf("a checkpoint's position cannot be read: %w", err)
 			}
 		case learnerSection:

@@ -5,7 +5,9 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
@@ -45,7 +47,7 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 		files.sums.InjectFaults(c.opt.fault)
 	}
 	s := &privatePhase{c: c, mechanism: p.Mechanism, index: index, examples: p.Examples}
-	s.phaseLoop = newPhaseLoop(s, driver{name: p.Mechanism.Phase, dim: p.Mechanism.Dim, log: c.log, workers: c.workers, arrow: c.arrow}, c.site, files, p.Learner)
+	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: p.Mechanism.Phase, Dim: p.Mechanism.Dim, Log: c.log, Workers: c.workers, Arrow: c.arrow}, c.site, files, p.Learner)
 	s.observe = observe
 	s.initial, err = p.Learner.MarshalState()
 	return s, err
@@ -56,16 +58,20 @@ func (s *privatePhase) keepUp(ctx context.Context, _ bool) (done bool, err error
 		return false, err
 	}
 	view := s.phaseView()
-	return view.Complete && s.applied == view.Commits, nil
+	return view.Complete && s.Applied == view.Commits, nil
+}
+
+func (s *privatePhase) readPushed(sections []checkpoint.Section) (func() ([]byte, error), error) {
+	n, err := readSum(sections)
+	return func() ([]byte, error) { return s.take(n) }, err
 }
 
 // take: that the leader goes on from a state proves its Commit, which the ledger here may
 // not show yet.
-func (s *privatePhase) take(p push) ([]byte, error) {
-	n := p.sum
+func (s *privatePhase) take(n noisedSum) ([]byte, error) {
 	switch {
-	case s.applied == int(n.from.step)+1 && s.ahead == n.charge: // the leader asks again
-	case s.applied == int(n.from.step) && s.state == n.from.state:
+	case s.Applied == int(n.from.step)+1 && s.ahead == n.charge: // the leader asks again
+	case s.Applied == int(n.from.step) && s.State == n.from.state:
 		s.reportStep()
 		if err := s.learn(n.from.step, n.values); err != nil {
 			return nil, err
@@ -74,7 +80,7 @@ func (s *privatePhase) take(p push) ([]byte, error) {
 	default:
 		return nil, nil // it is kept; catchUp will need it
 	}
-	state := s.state
+	state := s.State
 	return state[:], nil
 }
 
@@ -95,14 +101,14 @@ func (s *privatePhase) takeOver(ctx context.Context) error {
 		return errors.New("the coordinator has no fleet to compute with")
 	}
 	var err error
-	if s.fleet, err = s.c.opt.Fleet(s.term); err != nil {
+	if s.Fleet, err = s.c.opt.Fleet(s.term); err != nil {
 		return err
 	}
 	if err := s.computeOn(); err != nil {
 		return err
 	}
 	s.c.starts++
-	s.core = core.New(core.Config{
+	s.Core = core.New(core.Config{
 		Phase: s.index, MinWorkers: s.c.opt.MinWorkers, MaxFailures: s.c.opt.MaxFailures, CheckpointEvery: s.c.checkpointEvery,
 		Generation: s.firstGeneration(s.c.starts), Kinds: s.kinds,
 	}, s.mark)
@@ -111,7 +117,7 @@ func (s *privatePhase) takeOver(ctx context.Context) error {
 
 func (s *privatePhase) stepDown() {
 	s.files.sums.Release()
-	s.dropSum()
+	s.DropSum()
 	if s.source != nil {
 		s.source.Wipe()
 	}
@@ -119,8 +125,8 @@ func (s *privatePhase) stepDown() {
 	s.source, s.receipt = nil, ledger.ChargeReceipt{}
 }
 
-// holdSum binds a sum to the Plan that it was computed for, not to the one that may be open now.
-func (s *privatePhase) holdSum(values []int32) error {
+// HoldSum binds a sum to the Plan that it was computed for, not to the one that may be open now.
+func (s *privatePhase) HoldSum(values []int32) error {
 	sum, err := noise.NewExactSum(s.mechanism, s.plan, values)
 	if err == nil {
 		s.sum = &sum
@@ -128,7 +134,7 @@ func (s *privatePhase) holdSum(values []int32) error {
 	return err
 }
 
-func (s *privatePhase) dropSum() {
+func (s *privatePhase) DropSum() {
 	if s.sum != nil {
 		s.sum.Wipe()
 	}
@@ -142,7 +148,7 @@ func (s *privatePhase) view() ledger.RunView {
 
 func (s *privatePhase) phaseView() ledger.PhaseView { return s.view().Phases[s.index] }
 
-func (s *privatePhase) ledgerEvent() core.Event {
+func (s *privatePhase) LedgerEvent() core.Event {
 	e := core.Ledger{View: s.view()}
 	if s.receipt.Live() {
 		e.Receipt = s.receipt.ChargeID()
@@ -150,13 +156,13 @@ func (s *privatePhase) ledgerEvent() core.Event {
 	return e
 }
 
-// report tells what was released. A learner that is ahead of the ledger is ahead
+// Report tells what was released. A learner that is ahead of the ledger is ahead
 // by a sum that was charged: telling of it is telling of a released one.
-func (s *privatePhase) report(note string) {
+func (s *privatePhase) Report(note string) {
 	view := s.phaseView()
-	p := Progress{Steps: s.mechanism.Steps, Charges: view.Charges, Committed: s.applied, Note: note}
-	if s.applied != view.Commits || s.applied > 0 && s.state != view.State {
-		p.Committed = max(0, s.applied-1)
+	p := Progress{Steps: s.mechanism.Steps, Charges: view.Charges, Committed: s.Applied, Note: note}
+	if s.Applied != view.Commits || s.Applied > 0 && s.State != view.State {
+		p.Committed = max(0, s.Applied-1)
 	}
 	s.tell(p)
 }

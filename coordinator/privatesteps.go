@@ -5,19 +5,20 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/sampler"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
-func (s *privatePhase) do(effect core.Effect) ([]core.Event, error) {
+func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
 	case core.ProposePlan, core.ProposeCommit:
 		return s.propose(e)
 	case core.ProposeCharge:
 		// A noised sum that finds no room on the disk would waste the charge.
-		if err := s.files.reserveSum(s.dim); err != nil {
+		if err := s.files.reserveSum(s.Dim); err != nil {
 			return nil, err
 		}
 		return s.propose(e)
@@ -30,7 +31,7 @@ func (s *privatePhase) do(effect core.Effect) ([]core.Event, error) {
 		if err := s.c.ledger.barrier(); err != nil {
 			return nil, err
 		}
-		return []core.Event{s.ledgerEvent()}, nil
+		return []core.Event{s.LedgerEvent()}, nil
 	case core.DrawSample:
 		return s.drawSample(e)
 	case core.StartGeneration:
@@ -60,14 +61,14 @@ func (s *privatePhase) announceShort() error {
 			return err
 		}
 	}
-	s.report(fmt.Sprintf("phase %s ends short, after %d of %d steps: its reserve of charges is used up; the run goes on with what was released", s.name, p.Commits, p.Mechanism.Steps))
+	s.Report(fmt.Sprintf("phase %s ends short, after %d of %d steps: its reserve of charges is used up; the run goes on with what was released", s.Name, p.Commits, p.Mechanism.Steps))
 	return nil
 }
 
 // propose turns the core's proposal into an entry on the ledger's head.
 func (s *privatePhase) propose(effect core.Effect) ([]core.Event, error) {
 	alone := s.c.ledger.alone()
-	if !alone && s.deposed() {
+	if !alone && s.Deposed() {
 		return nil, ErrDeposed
 	}
 	kind, build := s.entry(effect)
@@ -77,7 +78,7 @@ func (s *privatePhase) propose(effect core.Effect) ([]core.Event, error) {
 	switch {
 	case errors.As(err, &crash), errors.Is(err, ErrDeposed):
 		return nil, err
-	case err != nil && !alone && s.deposed(): // whoever proposes next begins with a barrier
+	case err != nil && !alone && s.Deposed(): // whoever proposes next begins with a barrier
 		return nil, fmt.Errorf("%w: %w", ErrDeposed, err)
 	case errors.As(err, &unknown):
 		return []core.Event{core.Unknown{Err: err}}, nil
@@ -87,7 +88,7 @@ func (s *privatePhase) propose(effect core.Effect) ([]core.Event, error) {
 	if answer.Receipt.Live() {
 		s.receipt = answer.Receipt
 	}
-	return []core.Event{s.ledgerEvent()}, nil
+	return []core.Event{s.LedgerEvent()}, nil
 }
 
 func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev ledger.Hash) ledger.Entry) {
@@ -96,7 +97,7 @@ func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev l
 	case core.ProposePlan:
 		nonce := s.c.secrets.nonce(e.Phase, e.Step)
 		return "plan", func(prev ledger.Hash) ledger.Entry {
-			return ledger.Plan{Run: run, Prev: prev, Phase: e.Phase, Step: e.Step, Nonce: nonce, Arithmetic: s.arithmetic, State: s.state}
+			return ledger.Plan{Run: run, Prev: prev, Phase: e.Phase, Step: e.Step, Nonce: nonce, Arithmetic: s.arithmetic, State: s.State}
 		}
 	case core.ProposeCharge:
 		id := newChargeID()
@@ -118,8 +119,8 @@ func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev l
 
 // drawSample tosses the Plan's coins.
 func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
-	s.awaited = 0 // what may still come is of another Plan
-	s.dropSum()
+	s.Awaited = 0 // what may still come is of another Plan
+	s.DropSum()
 	if s.source != nil {
 		s.source.Wipe()
 	}
@@ -137,19 +138,19 @@ func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
 
 func (s *privatePhase) start(e core.StartGeneration) ([]core.Event, error) {
 	if e.Plan.Plan.Arithmetic != s.arithmetic {
-		if err := s.c.opt.Retake(s.tenure, s.arithmetic); err != nil {
+		if err := s.c.opt.Retake(s.Tenure, s.arithmetic); err != nil {
 			return nil, err
 		}
 	}
 	s.plan = e.Plan.ID
 	key := sampler.DrawKey(s.c.secrets.key, s.c.secrets.plan(s.mechanism, e.Plan.Plan))
-	failure, err := s.assign(e, fleet.Assignment{Run: s.c.run, DrawKey: key, Room: s.mechanism.SampleRoom()})
+	failure, err := s.Assign(e, fleet.Assignment{Run: s.c.run, DrawKey: key, Room: s.mechanism.SampleRoom()})
 	if failure != nil || err != nil {
 		return failure, err
 	}
 	source := s.source
 	s.drawing.Go(func() { source.Prepare(1) }) // while the workers compute, and not before
-	return nil, s.arrow("generation started")
+	return nil, s.Arrow("generation started")
 }
 
 // addNoise: the only place where a sum leaves its exact form. The state is
@@ -161,21 +162,21 @@ func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 		return nil, errors.New("there is no sum to add noise to")
 	}
 	noised, err := noise.AddNoise(*s.sum, s.receipt, s.source)
-	s.dropSum()
+	s.DropSum()
 	s.receipt, s.source = ledger.ChargeReceipt{}, nil
 	if err != nil {
 		return nil, err
 	}
-	if err := s.arrow("noise added"); err != nil {
+	if err := s.Arrow("noise added"); err != nil {
 		return nil, err
 	}
 	durable, err := s.settle(e.Plan, noised.Values(), func(to func() []byte) (ledger.Hash, error) {
-		return s.files.putSum(s.tenure, s.term, origin{e.Plan.Plan.Step, e.Plan.Plan.State}, noised, to)
+		return s.files.putSum(s.Tenure, s.term, origin{e.Plan.Plan.Step, e.Plan.Plan.State}, noised, to)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return durable, s.arrow("noised sum durable")
+	return durable, s.Arrow("noised sum durable")
 }
 
 func (s *privatePhase) settle(open ledger.OpenPlan, noised []int32, publish publisher) ([]core.Event, error) {
@@ -185,10 +186,10 @@ func (s *privatePhase) settle(open ledger.OpenPlan, noised []int32, publish publ
 // takeIn learns from the noised sum of a charge, unless this replica did so while
 // it followed.
 func (s *privatePhase) takeIn(open ledger.OpenPlan, noised []int32) error {
-	if s.applied == int(open.Plan.Step)+1 && s.ahead == open.Charge {
+	if s.Applied == int(open.Plan.Step)+1 && s.ahead == open.Charge {
 		return nil
 	}
-	if err := s.checkState(int(open.Plan.Step), open.Plan.State); err != nil {
+	if err := s.CheckState(int(open.Plan.Step), open.Plan.State); err != nil {
 		return err
 	}
 	if err := s.learn(open.Plan.Step, noised); err != nil {
@@ -199,15 +200,15 @@ func (s *privatePhase) takeIn(open ledger.OpenPlan, noised []int32) error {
 }
 
 func (s *privatePhase) findNoised(e core.FindNoised) ([]core.Event, error) {
-	ctx := s.tenure
+	ctx := s.Tenure
 	charge := e.Plan.Charge
 	sections, noised, err := s.files.findSum(ctx, s.term, e.Plan.ID, charge)
 	switch {
 	case err != nil:
 		return nil, err
 	case sections == nil:
-		s.log.Warn("a charge has no noised sum; its step is computed again with a new sample, at the cost of one more charge", "step", e.Plan.Plan.Step)
-		if s.applied != s.phaseView().Commits {
+		s.Log.Warn("a charge has no noised sum; its step is computed again with a new sample, at the cost of one more charge", "step", e.Plan.Plan.Step)
+		if s.Applied != s.phaseView().Commits {
 			// This replica added that noise, was deposed before the sum was on any disk,
 			// and leads again: its learner is ahead by what nobody has.
 			s.known = false
@@ -224,33 +225,33 @@ func (s *privatePhase) findNoised(e core.FindNoised) ([]core.Event, error) {
 
 // checkpoint makes the learner's state durable on a majority of replicas.
 func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
-	if s.applied != e.At.Commits {
-		return nil, errState
+	if s.Applied != e.At.Commits {
+		return nil, driver.ErrState
 	}
 	state, learner, err := stateHash(s.learner)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.arrow("before checkpoint"); err != nil {
+	if err := s.Arrow("before checkpoint"); err != nil {
 		return nil, err
 	}
 	view := s.c.ledger.fsm.view()
 	c := Checkpoint{Learner: learner, Events: s.c.ledger.fsm.events()[:view.Entries], Position: Position{
-		Run: s.c.run.String(), Phase: s.name, Commits: e.At.Commits, Charges: e.At.Charges,
+		Run: s.c.run.String(), Phase: s.Name, Commits: e.At.Commits, Charges: e.At.Charges,
 		State: state.String(), Entries: view.Entries, Head: view.Head.String(), Every: s.c.checkpointEvery}}
 	if t, ok := s.learner.(Tensors); ok {
 		if c.Tensors, err = t.Tensors(); err != nil {
 			return nil, err
 		}
 	}
-	ref, err := s.files.publishCheckpoint(s.tenure, s.term, c)
+	ref, err := s.files.publishCheckpoint(s.Tenure, s.term, c)
 	if err != nil {
 		return nil, err
 	}
 	if err := s.site.nameCheckpoint(s.c.run, c.Position, ref, len(learner)); err != nil {
 		return nil, err
 	}
-	if err := s.arrow("checkpoint durable"); err != nil {
+	if err := s.Arrow("checkpoint durable"); err != nil {
 		return nil, err
 	}
 	s.mark = e.At

@@ -7,7 +7,10 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/driver"
+	"github.com/dploda/dploda/coordinator/internal/pretrain"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/tags"
@@ -51,12 +54,15 @@ type PublicOptions struct {
 // compute it again and comes to the same bits, so that no entry of the log must
 // say that it was taken; the log names checkpoints. Its methods are for one
 // goroutine.
-type Public struct {
+type Public struct{ phase *publicPhase }
+
+// publicPhase replicates the steps of package pretrain.
+type publicPhase struct {
 	phaseLoop
-	*plainSteps // while this replica leads
-	o           PublicOptions
-	until       int  // steps after which Train returns
-	behind      bool // a sum came that the learner was not ready for
+	*pretrain.Steps // while this replica leads
+	o               PublicOptions
+	until           int  // steps after which Train returns
+	behind          bool // a sum came that the learner was not ready for
 }
 
 // OpenPublic refuses a job that is not a pre-training on images declared public.
@@ -72,7 +78,7 @@ func OpenPublic(o PublicOptions) (*Public, error) {
 	if o.Tags == nil {
 		return nil, errors.New("the coordinator must be able to ask for the tags of the images")
 	}
-	p := &Public{o: o}
+	p := &publicPhase{o: o}
 	if _, err := p.declared(); err != nil {
 		return nil, err
 	}
@@ -80,14 +86,14 @@ func OpenPublic(o PublicOptions) (*Public, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.phaseLoop = newPhaseLoop(p, driver{name: o.Phase, dim: o.Dim, log: o.Logger, workers: map[string]core.Joined{}, arrow: noArrow}, o.Site, files, o.Learner)
-	p.state, _, err = stateHash(o.Learner)
-	return p, err
+	p.phaseLoop = newPhaseLoop(p, driver.Driver{Name: o.Phase, Dim: o.Dim, Log: o.Logger, Workers: map[string]core.Joined{}, Arrow: driver.NoArrow}, o.Site, files, o.Learner)
+	p.State, _, err = stateHash(o.Learner)
+	return &Public{p}, err
 }
 
 // declared returns the job, unless the cluster's log does not declare its images
 // public: no sum is taken in without noise then, whatever the caller believes.
-func (p *Public) declared() (jobs.Job, error) {
+func (p *publicPhase) declared() (jobs.Job, error) {
 	j, ok := p.o.Site.Jobs().Job(p.o.Job)
 	if !ok || j.Kind != jobs.Pretrain || !j.Public {
 		return j, fmt.Errorf("job %s is no pre-training on images declared public: nothing is trained without noise for it", p.o.Job.Short())
@@ -98,34 +104,35 @@ func (p *Public) declared() (jobs.Job, error) {
 // Train leads or follows until so many steps of the phase were taken. observe is
 // called from Train's goroutine. When ctx ends, a checkpoint is written, and Train
 // returns ctx's error with ErrStopped.
-func (p *Public) Train(ctx context.Context, until int, observe func(Progress)) error {
+func (public *Public) Train(ctx context.Context, until int, observe func(Progress)) error {
+	p := public.phase
 	p.until, p.observe = until, observe
 	if err := p.retain(); err != nil { // followers had left the last call when its checkpoint came
 		return err
 	}
-	if err := p.run(ctx, (*push).readPublic); err != nil {
+	if err := p.run(ctx); err != nil {
 		return err
 	}
 	p.reportStep()
 	return nil
 }
 
-func (p *Public) keepUp(ctx context.Context, leading bool) (done bool, err error) {
+func (p *publicPhase) keepUp(ctx context.Context, leading bool) (done bool, err error) {
 	if p.late() {
 		err = p.catchUp(ctx)
 	}
 	if leading { // before its barrier the log may name checkpoints that are gone; takeOver tries again
 		err = nil
 	}
-	return p.applied >= p.until, err
+	return p.Applied >= p.until, err
 }
 
-func (p *Public) takeOver(ctx context.Context) (err error) {
+func (p *publicPhase) takeOver(ctx context.Context) (err error) {
 	if _, err := p.declared(); err != nil {
 		return err
 	}
 	// It may read all images, however many there are.
-	if err := p.turns.aside(func() error { return p.o.Site.refusePrivate(ctx, p.o.Tags) }); err != nil {
+	if err := p.Heartbeat.Suspend(func() error { return p.o.Site.refusePrivate(ctx, p.o.Tags) }); err != nil {
 		return p.deposedOr(err)
 	}
 	if err := p.catchUp(ctx); err != nil {
@@ -135,76 +142,81 @@ func (p *Public) takeOver(ctx context.Context) (err error) {
 		return p.deposedOr(err)
 	}
 	switch {
-	case p.applied >= p.until:
+	case p.Applied >= p.until:
 		return nil
-	case p.applied == nowhere: // cannot be: a checkpoint is named before the first sum goes out
+	case p.Applied == nowhere: // cannot be: a checkpoint is named before the first sum goes out
 		return errors.New("this replica has come to another state than the others, and no checkpoint is named")
 	}
-	if p.fleet, err = p.o.Fleet(p.term); err != nil {
+	if p.Fleet, err = p.o.Fleet(p.term); err != nil {
 		return err
 	}
 	parts := p.o.Parts
-	if f, ok := p.fleet.(fleet.Changing); ok && p.o.PartsOn != nil && len(f.Kinds()) == 1 {
+	if f, ok := p.Fleet.(fleet.Changing); ok && p.o.PartsOn != nil && len(f.Kinds()) == 1 {
 		if parts, err = p.o.PartsOn(f.Kinds()[0]); err != nil {
 			return err
 		}
 	}
-	p.plainSteps = newPlainSteps(&p.driver, p.o.Job, parts, p.until)
-	p.core = core.New(core.Config{
+	p.Steps = pretrain.NewSteps(&p.Driver, p.o.Job, parts, p.until)
+	p.Core = core.New(core.Config{
 		MinWorkers: p.o.MinWorkers, MaxFailures: p.o.MaxFailures, CheckpointEvery: p.o.CheckpointEvery,
 		Generation: p.firstGeneration(p.o.Site.publicStarts.Add(1)),
 	}, p.mark())
 	return nil
 }
 
-func (p *Public) stepDown() { p.plainSteps = nil }
+func (p *publicPhase) stepDown() { p.Steps = nil }
 
-func (p *Public) do(effect core.Effect) ([]core.Event, error) {
+func (p *publicPhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
 	case core.AddNoise: // in its place: the sum as it is
 		return p.publish(e.Plan)
 	case core.Checkpoint:
 		return p.checkpoint(e)
 	}
-	return p.doPlain(effect)
+	return p.Steps.Do(effect)
 }
 
 // publish takes the step's sum in, here and on a majority of the replicas.
-func (p *Public) publish(open ledger.OpenPlan) ([]core.Event, error) {
-	s := publicSum{from: origin{open.Plan.Step, p.state}, values: p.sum}
+func (p *publicPhase) publish(open ledger.OpenPlan) ([]core.Event, error) {
+	s := publicSum{from: origin{open.Plan.Step, p.State}, values: p.Sum}
 	return p.replicate(open.Charge, func() error { return p.learn(s.from.step, s.values) }, func(want func() []byte) (ledger.Hash, error) {
-		ref, err := p.files.replicas.Publish(p.tenure, p.term, p.files.sumsPath, stepLabel(int(s.from.step)), s.sections(), want)
+		ref, err := p.files.replicas.Publish(p.Tenure, p.term, p.files.sumsPath, stepLabel(int(s.from.step)), s.sections(), want)
 		return ref.Hash, err
 	})
 }
 
-func (p *Public) take(q push) ([]byte, error) {
-	from := q.public.from
+func (p *publicPhase) readPushed(sections []checkpoint.Section) (func() ([]byte, error), error) {
+	s, err := readPublicSum(sections)
+	return func() ([]byte, error) { return p.take(s) }, err
+}
+
+func (p *publicPhase) take(s publicSum) ([]byte, error) {
+	from := s.from
 	switch {
-	case p.applied == int(from.step) && p.state == from.state:
-		if err := p.learn(from.step, q.public.values); err != nil {
+	case p.Applied == int(from.step) && p.State == from.state:
+		if err := p.learn(from.step, s.values); err != nil {
 			return nil, err
 		}
-	case p.applied < int(from.step):
+	case p.Applied < int(from.step):
 		p.behind = true // it is kept; catchUp will need it
 		return nil, nil
-	case p.applied > int(from.step)+1: // the leader is behind, and comes to the same
+	case p.Applied > int(from.step)+1: // the leader is behind, and comes to the same
 		return nil, nil
-	case p.applied == int(from.step):
+	case p.Applied == int(from.step):
 		// This replica has come to another state than the leader, which will say so. It
 		// must not lead from there: it begins again at the newest checkpoint.
-		answer := slices.Clone(p.state[:])
-		p.applied, p.state, p.behind = nowhere, ledger.Hash{}, true
+		answer := slices.Clone(p.State[:])
+		p.Applied, p.State, p.behind = nowhere, ledger.Hash{}, true
 		return answer, nil
 	}
-	return slices.Clone(p.state[:]), nil
+	return slices.Clone(p.State[:]), nil
 }
 
 // nowhere is what a replica has applied whose learner is in no state of the phase.
 const nowhere = -1
 
-func (p *Public) report(note string) {
-	if p.applied != nowhere {
+func (p *publicPhase) Report(note string) {
+	if p.Applied != nowhere {
 		p.tell(Progress{Steps: p.o.Steps, Note: note})
 	}
 }

@@ -1,10 +1,8 @@
 package coordinator
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,42 +11,24 @@ import (
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // publicSum is a step's sum over images that are declared public. It may be stored
 // as it is, which no noise.ExactSum may; only a Public makes one.
-type publicSum struct {
-	from   origin
-	values []int32
-}
+type publicSum stepSum
 
 // sumSection holds int32s, little-endian. Noised sums have another name.
 const sumSection = "public sum"
 
-func (s publicSum) sections() []checkpoint.Section {
-	values := make([]byte, 0, 4*len(s.values))
-	for _, v := range s.values {
-		values = binary.LittleEndian.AppendUint32(values, uint32(v))
-	}
-	return []checkpoint.Section{
-		{Name: fromSection, Data: append(binary.BigEndian.AppendUint64(nil, s.from.step), s.from.state[:]...)}, {Name: sumSection, Data: values},
-	}
-}
+func (s publicSum) sections() []checkpoint.Section { return stepSum(s).sections(sumSection) }
 
-func readPublicSum(sections []checkpoint.Section) (s publicSum, err error) {
-	from, err1 := checkpoint.Find(sections, fromSection)
-	b, err2 := checkpoint.Find(sections, sumSection)
-	if err := errors.Join(err1, err2); err != nil {
-		return s, err
+func readPublicSum(sections []checkpoint.Section) (publicSum, error) {
+	s, err := readStepSum(sections, sumSection)
+	if err == nil && len(sections) != 2 {
+		err = errNotASum
 	}
-	if len(sections) != 2 || len(from) != 8+len(s.from.state) || len(b)%4 != 0 {
-		return s, errors.New("a file among the sums of a public phase is none")
-	}
-	s = publicSum{from: origin{binary.BigEndian.Uint64(from), ledger.Hash(from[8:])}, values: make([]int32, len(b)/4)}
-	for i := range s.values {
-		s.values[i] = int32(binary.LittleEndian.Uint32(b[4*i:]))
-	}
-	return s, nil
+	return publicSum(s), err
 }
 
 // stepLabel names the sum of a step, and the checkpoint before it.
@@ -64,25 +44,25 @@ type PublicPosition struct {
 
 // checkpoint makes the learner's state durable on a majority of replicas and its
 // name part of the log.
-func (p *Public) checkpoint(e core.Checkpoint) ([]core.Event, error) {
-	if e.At.Commits != p.applied {
+func (p *publicPhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
+	if e.At.Commits != p.Applied {
 		return nil, errors.New("the learner is not where the training is")
 	}
 	state, learner, err := stateHash(p.o.Learner)
 	if err != nil {
 		return nil, err
 	}
-	position, err := json.Marshal(PublicPosition{Job: p.o.Job.String(), Phase: p.o.Phase, Steps: p.applied, State: state.String()})
+	position, err := json.Marshal(PublicPosition{Job: p.o.Job.String(), Phase: p.o.Phase, Steps: p.Applied, State: state.String()})
 	if err != nil {
 		return nil, err
 	}
-	ref, err := p.files.replicas.Publish(p.tenure, p.term, p.files.checkpointsPath, stepLabel(p.applied),
+	ref, err := p.files.replicas.Publish(p.Tenure, p.term, p.files.checkpointsPath, stepLabel(p.Applied),
 		[]checkpoint.Section{{Name: positionSection, Data: position}, {Name: learnerSection, Data: learner}}, nil)
 	if err != nil {
 		return nil, err
 	}
 	_, err = p.o.Site.ProposeJob(jobs.NameCheckpoint{Job: p.o.Job, Checkpoint: jobs.Checkpoint{
-		Phase: p.o.Phase, Commits: uint64(p.applied), Hash: ref.Hash, Size: int64(len(learner))}})
+		Phase: p.o.Phase, Commits: uint64(p.Applied), Hash: ref.Hash, Size: int64(len(learner))}})
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +70,7 @@ func (p *Public) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 }
 
 // mark is that of the newest checkpoint that the log names.
-func (p *Public) mark() core.Mark {
+func (p *publicPhase) mark() core.Mark {
 	named := p.named()
 	if len(named) == 0 {
 		return core.NoCheckpoint
@@ -100,7 +80,7 @@ func (p *Public) mark() core.Mark {
 }
 
 // named are the checkpoints that the log names, newest last.
-func (p *Public) named() []jobs.Checkpoint {
+func (p *publicPhase) named() []jobs.Checkpoint {
 	j, _ := p.o.Site.Jobs().Job(p.o.Job)
 	return j.Named(p.o.Phase)
 }
@@ -111,21 +91,21 @@ func refOf(c jobs.Checkpoint) checkpoint.Ref {
 
 // late reports that something here or in the log may bring the learner
 // further.
-func (p *Public) late() bool {
+func (p *publicPhase) late() bool {
 	named := p.named()
-	return p.behind || len(named) > 0 && int(named[len(named)-1].Commits) > p.applied
+	return p.behind || len(named) > 0 && int(named[len(named)-1].Commits) > p.Applied
 }
 
 // catchUp brings the learner as far as the named checkpoints and the sums on this
 // disk lead.
-func (p *Public) catchUp(ctx context.Context) error {
+func (p *publicPhase) catchUp(ctx context.Context) error {
 	if err := p.takeSums(); err != nil {
 		return err
 	}
 	p.behind = false
 	named := p.named()
 	var failed error
-	for i := len(named) - 1; i >= 0 && int(named[i].Commits) > p.applied; i-- {
+	for i := len(named) - 1; i >= 0 && int(named[i].Commits) > p.Applied; i-- {
 		learner, err := p.readCheckpoint(ctx, named[i])
 		if err != nil {
 			failed = fmt.Errorf("the checkpoint after step %d is on no replica in reach: %w", named[i].Commits, err)
@@ -134,13 +114,13 @@ func (p *Public) catchUp(ctx context.Context) error {
 		if err := p.o.Learner.UnmarshalState(learner); err != nil {
 			return fmt.Errorf("the checkpoint after step %d does not fit this job's learner: %w", named[i].Commits, err)
 		}
-		p.applied, p.state = int(named[i].Commits), sha256.Sum256(learner)
+		p.Applied, p.State = int(named[i].Commits), sha256.Sum256(learner)
 		return errors.Join(p.takeSums(), p.retain())
 	}
 	return failed
 }
 
-func (p *Public) readCheckpoint(ctx context.Context, c jobs.Checkpoint) ([]byte, error) {
+func (p *publicPhase) readCheckpoint(ctx context.Context, c jobs.Checkpoint) ([]byte, error) {
 	sections, err := p.files.get(ctx, p.files.checkpoints, p.files.checkpointsPath, refOf(c))
 	if err != nil {
 		return nil, err
@@ -160,9 +140,7 @@ func ParsePublicCheckpoint(sections []checkpoint.Section) (at PublicPosition, le
 	if err := errors.Join(err1, err2); err != nil {
 		return at, nil, err
 	}
-	d := json.NewDecoder(bytes.NewReader(b))
-	d.DisallowUnknownFields()
-	if err := d.Decode(&at); err != nil {
+	if err := jsonfile.DecodeStrict(b, &at); err != nil {
 		return at, nil, fmt.Errorf("a checkpoint's position cannot be read: %w", err)
 	}
 	if at.State != ledger.Hash(sha256.Sum256(learner)).String() {
@@ -173,7 +151,7 @@ func ParsePublicCheckpoint(sections []checkpoint.Section) (at PublicPosition, le
 
 // takeSums takes in the sums on this disk that follow on where the learner is. A
 // damaged one is as good as none.
-func (p *Public) takeSums() error {
+func (p *publicPhase) takeSums() error {
 	refs, err := p.files.sums.List()
 	if err != nil {
 		return err
@@ -183,7 +161,7 @@ func (p *Public) takeSums() error {
 		byLabel[ref.Label] = append(byLabel[ref.Label], ref)
 	}
 	for {
-		before := p.applied
+		before := p.Applied
 		for _, ref := range byLabel[stepLabel(before)] {
 			if taken, err := p.takeFile(ref); err != nil {
 				return err
@@ -191,29 +169,29 @@ func (p *Public) takeSums() error {
 				break
 			}
 		}
-		if p.applied == before {
+		if p.Applied == before {
 			return nil
 		}
 	}
 }
 
 // takeFile takes in the sum of a file, if it follows on where the learner is.
-func (p *Public) takeFile(ref checkpoint.Ref) (taken bool, err error) {
+func (p *publicPhase) takeFile(ref checkpoint.Ref) (taken bool, err error) {
 	sections, err := p.files.sums.Get(ref)
 	if err != nil {
 		return false, nil
 	}
 	s, err := readPublicSum(sections)
-	if err != nil || int(s.from.step) != p.applied || s.from.state != p.state || len(s.values) != p.o.Dim {
+	if err != nil || int(s.from.step) != p.Applied || s.from.state != p.State || len(s.values) != p.o.Dim {
 		return false, nil
 	}
 	return true, p.learn(s.from.step, s.values)
 }
 
 // findNewer takes in the sums that an earlier leader has left on other replicas.
-func (p *Public) findNewer() error {
-	for p.applied >= 0 && p.applied < p.until {
-		ref, found, err := p.files.replicas.Find(p.tenure, p.term, p.files.sumsPath, stepLabel(p.applied))
+func (p *publicPhase) findNewer() error {
+	for p.Applied >= 0 && p.Applied < p.until {
+		ref, found, err := p.files.replicas.Find(p.Tenure, p.term, p.files.sumsPath, stepLabel(p.Applied))
 		if err != nil || !found {
 			return err
 		}
@@ -226,7 +204,7 @@ func (p *Public) findNewer() error {
 
 // retain removes the checkpoints but the newest ones, and the sums that the oldest
 // of these covers.
-func (p *Public) retain() error {
+func (p *publicPhase) retain() error {
 	named := p.named()
 	if len(named) == 0 {
 		return nil

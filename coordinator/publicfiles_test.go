@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/jobs"
 )
 
@@ -24,10 +25,11 @@ func (r *testReplica) publicFiles(job jobs.ID) int {
 func TestReplicasForgetSumsThatNoCheckpointNeeds(t *testing.T) {
 	t.Parallel()
 	site := newPublicCluster(t, "c1").replicas[0].site
-	p, err := OpenPublic(publicOptions(site, newToy(), nil))
+	public, err := OpenPublic(publicOptions(site, newToy(), nil))
 	if err != nil {
 		t.Fatal(err)
 	}
+	p := public.phase
 	for step := range publicSteps {
 		if _, err := p.files.sums.Put(stepLabel(step), publicSum{}.sections()); err != nil {
 			t.Fatal(err)
@@ -37,11 +39,11 @@ func TestReplicasForgetSumsThatNoCheckpointNeeds(t *testing.T) {
 	for newest, hear := range []func() error{
 		away, away,
 		func() error {
-			p.observe, p.pushes = func(Progress) {}, make(chan push, 1)
-			p.pushes <- push{path: p.files.checkpointsPath, answer: make(chan []byte, 1)}
+			p.observe, p.Pushes = func(Progress) {}, make(chan driver.Push, 1)
+			p.Pushes <- driver.Push{Take: p.takeCheckpoint, Answer: make(chan []byte, 1)}
 			return p.follow(t.Context(), nil)
 		},
-		func() error { return p.Train(t.Context(), 0, func(Progress) {}) },
+		func() error { return public.Train(t.Context(), 0, func(Progress) {}) },
 	} {
 		checkpoint := jobs.Checkpoint{Phase: "pretrain", Commits: uint64(newest), Hash: jobs.Hash{1}, Size: 1}
 		if _, err := site.ProposeJob(jobs.NameCheckpoint{Job: publicJob, Checkpoint: checkpoint}); err != nil {

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 
 	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/driver"
+	"github.com/dploda/dploda/coordinator/internal/pretrain"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
@@ -28,21 +30,21 @@ type LocalOptions struct {
 // When ctx ends it returns ctx's error with ErrStopped.
 func TrainLocal(ctx context.Context, o LocalOptions) error {
 	p := &localPhase{o: o}
-	p.driver = driver{
-		steps: p, name: o.Phase, dim: o.Dim, log: slog.New(slog.DiscardHandler), turns: new(turns),
-		workers: map[string]core.Joined{}, onLost: o.Lost, arrow: noArrow, applied: o.From,
+	p.Driver = driver.Driver{
+		Phase: p, Name: o.Phase, Dim: o.Dim, Log: slog.New(slog.DiscardHandler), Heartbeat: new(driver.Heartbeat),
+		Workers: map[string]core.Joined{}, OnLost: o.Lost, Arrow: driver.NoArrow, Applied: o.From,
 	}
 	p.readParameters()
-	p.tenure, p.fleet = context.WithoutCancel(ctx), o.Fleet
-	p.core = core.New(core.Config{MinWorkers: 1, MaxFailures: defaultMaxFailures, CheckpointEvery: o.Steps}, core.NoCheckpoint)
-	p.plainSteps = newPlainSteps(&p.driver, o.Run, o.Parts, o.Steps)
-	return p.drive(ctx)
+	p.Tenure, p.Fleet = context.WithoutCancel(ctx), o.Fleet
+	p.Core = core.New(core.Config{MinWorkers: 1, MaxFailures: defaultMaxFailures, CheckpointEvery: o.Steps}, core.NoCheckpoint)
+	p.Steps = pretrain.NewSteps(&p.Driver, o.Run, o.Parts, o.Steps)
+	return p.Drive(ctx)
 }
 
 // localPhase is the interpreter of TrainLocal.
 type localPhase struct {
-	driver
-	*plainSteps
+	driver.Driver
+	*pretrain.Steps
 	o       LocalOptions
 	current []byte // parameters
 }
@@ -50,24 +52,24 @@ type localPhase struct {
 // readParameters names the state by the parameters alone: only workers compare it.
 func (p *localPhase) readParameters() {
 	p.current = p.o.Parameters()
-	p.state = sha256.Sum256(p.current)
+	p.State = sha256.Sum256(p.current)
 }
 
-func (p *localPhase) do(effect core.Effect) ([]core.Event, error) {
+func (p *localPhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
 	case core.AddNoise: // in its place: the sum as it is
-		if err := p.o.Apply(e.Plan.Plan.Step, p.sum); err != nil {
+		if err := p.o.Apply(e.Plan.Plan.Step, p.Sum); err != nil {
 			return nil, err
 		}
-		p.applied++
+		p.Applied++
 		p.readParameters()
-		return []core.Event{core.Durable{Charge: e.Plan.Charge, NewState: p.state}}, nil
+		return []core.Event{core.Durable{Charge: e.Plan.Charge, NewState: p.State}}, nil
 	case core.Checkpoint:
 		return []core.Event{core.Done{}}, nil
 	}
-	return p.doPlain(effect)
+	return p.Steps.Do(effect)
 }
 
-func (p *localPhase) parameters() []byte { return p.current }
-func (p *localPhase) deposed() bool      { return false }
-func (p *localPhase) report(string)      {}
+func (p *localPhase) Parameters() []byte { return p.current }
+func (p *localPhase) Deposed() bool      { return false }
+func (p *localPhase) Report(string)      {}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
@@ -26,7 +27,7 @@ const (
 	// aloneID is the only replica's of a state folder that is no cluster's.
 	aloneID = "coordinator-1"
 
-	// A ledger's patience alone: a slow disk, a busy machine.
+	// A ledger's timeout alone: a slow disk, a busy machine.
 	proposalTime = 30 * time.Second
 	// In a cluster others can do better meanwhile.
 	clusterTime = 5 * time.Second
@@ -38,8 +39,8 @@ type raftLedger struct {
 	single bool // this is the only replica, for ever
 	fsm    *fsm
 	node   *replica.Node
-	// patience is how long a proposal or a barrier may take.
-	patience time.Duration
+	// timeout is how long a proposal or a barrier may take.
+	timeout time.Duration
 
 	proposing sync.Mutex // entries are built on the ledger's head one after another
 	uncertain bool       // it is not known whether the last one is in the ledger
@@ -55,7 +56,7 @@ type raftLedger struct {
 // entries are replayed: what is damaged or edited is an error here. Alone, it is
 // current when openLedger returns.
 func openLedger(stateDir string, logger *slog.Logger, wrap func(logStore) logStore, cluster *Cluster) (_ *raftLedger, err error) {
-	l := &raftLedger{dir: filepath.Join(stateDir, ledgerFolder), single: cluster == nil, fsm: newFSM(), patience: proposalTime, stop: make(chan struct{})}
+	l := &raftLedger{dir: filepath.Join(stateDir, ledgerFolder), single: cluster == nil, fsm: newFSM(), timeout: proposalTime, stop: make(chan struct{})}
 	var verified *ledger.Machine
 	o := replica.Options{
 		Dir: l.dir, ID: aloneID, Bootstrap: true, FSM: l.fsm, Logger: logger, WrapLog: wrap,
@@ -68,7 +69,7 @@ func openLedger(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 		},
 	}
 	if cluster != nil {
-		l.patience = clusterTime
+		l.timeout = clusterTime
 		others := cluster.Port.RaftLayer()
 		l.fsm.others = others
 		o.WrapLog = func(store logStore) logStore { return needsLog{store, others} }
@@ -114,9 +115,9 @@ func (l *raftLedger) wakeOnLeadership() {
 // barrier waits until all that was proposed before is applied here, or never will
 // be. Among others a leader that cannot come to that leads no more.
 func (l *raftLedger) barrier() error {
-	err := l.node.Barrier(l.patience)
+	err := l.node.Barrier(l.timeout)
 	if l.single && errors.Is(err, replica.ErrNotLeader) {
-		return l.node.Lead(l.patience)
+		return l.node.Lead(l.timeout)
 	}
 	if err != nil && !l.single {
 		return fmt.Errorf("%w: %w", ErrDeposed, err)
@@ -148,18 +149,18 @@ func (l *raftLedger) ready() error {
 // apply puts an entry into the log. The only replica stops leading for a moment
 // when its log cannot be written, and then says why.
 func (l *raftLedger) apply(raw []byte) (any, error) {
-	response, err := l.node.Apply(raw, l.patience)
+	response, err := l.node.Apply(raw, l.timeout)
 	if l.single && errors.Is(err, replica.ErrNotLeader) {
-		if err := l.node.Lead(l.patience); err != nil {
+		if err := l.node.Lead(l.timeout); err != nil {
 			return nil, err
 		}
-		response, err = l.node.Apply(raw, l.patience)
+		response, err = l.node.Apply(raw, l.timeout)
 	}
 	return response, err
 }
 
 // ErrDeposed: another replica leads, or none.
-var ErrDeposed = errors.New("this replica of the ledger does not lead")
+var ErrDeposed = driver.ErrDeposed
 
 // deposed puts ErrDeposed into the chain of an error that says so.
 func (l *raftLedger) deposed(err error) error {

@@ -44,7 +44,7 @@ func TestPublicPhasesCannotReachTheMechanism(t *testing.T) {
 	if err != nil || !slices.Contains(files, "public.go") {
 		t.Fatal(files, err)
 	}
-	for _, file := range append(files, "loop.go", "driver.go", "broadcast.go", "push.go") {
+	for _, file := range append(files, "loop.go", "push.go") {
 		if found := privateNames(t, file); found != nil && !strings.HasSuffix(file, "_test.go") {
 			t.Errorf("%s names %q", file, found)
 		}

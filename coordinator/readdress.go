@@ -37,7 +37,7 @@ func Readdress(stateDir string, to map[string]string, answers func(name, address
 	if err != nil {
 		return nil, err
 	}
-	defer held.release()
+	defer held.Close()
 	if _, err := readLog(dir); err != nil { // nothing is written to one that is damaged
 		return nil, err
 	}

@@ -49,7 +49,7 @@ func TestReaddressRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	refused("runs: stop it first", dir, moved)
-	if err := held.release(); err != nil {
+	if err := held.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if list, err := Readdress(dir, nil, answers); err != nil || !slices.Equal(list, []Moved{{"c1", here, here}}) {

@@ -17,12 +17,13 @@ import (
 // commit is a Commit of one phase with the step it committed.
 type commit struct {
 	ledger.Commit
-	Step uint64
+	Step    uint64
+	Charges int // of the phase, by then
 }
 
 // commitsOf returns a phase's commits in order; commit i is of step i.
 func commitsOf(events [][]byte, run ledger.RunID, phase string) []commit {
-	steps := map[ledger.PlanID]uint64{}
+	steps, charges := map[ledger.PlanID]uint64{}, 0
 	var commits []commit
 	for _, raw := range events {
 		e, err := ledger.Decode(raw)
@@ -34,9 +35,17 @@ func commitsOf(events [][]byte, run ledger.RunID, phase string) []commit {
 			if e.Run == run && e.Phase == phase {
 				steps[ledger.PlanID(ledger.HashOf(raw))] = e.Step
 			}
+		case ledger.Charge:
+			if _, ok := steps[e.Plan]; ok {
+				charges++
+			}
+		case ledger.Restore:
+			if e.Run == run && e.Phase == phase {
+				charges += int(e.Charges)
+			}
 		case ledger.Commit:
 			if step, ok := steps[e.Plan]; ok {
-				commits = append(commits, commit{e, step})
+				commits = append(commits, commit{e, step, charges})
 			}
 		}
 	}
@@ -56,14 +65,14 @@ func (s *privatePhase) catchUp(ctx context.Context, current bool) error {
 	p := view.Phases[s.index]
 	switch {
 	case !s.known:
-	case s.applied == p.Commits && (!p.Started || s.state == p.State):
+	case s.Applied == p.Commits && (!p.Started || s.State == p.State):
 		return nil
-	case s.applied > p.Commits && !current:
+	case s.Applied > p.Commits && !current:
 		return nil
-	case s.applied == p.Commits+1 && view.Open != nil && view.Open.Charged && view.Open.Charge == s.ahead:
+	case s.Applied == p.Commits+1 && view.Open != nil && view.Open.Charged && view.Open.Charge == s.ahead:
 		return nil
-	case s.applied < p.Commits:
-		if commits := s.commits(); commits[s.applied].PrevState == s.state && s.replaySums(ctx, commits, s.applied) == nil {
+	case s.Applied < p.Commits:
+		if commits := s.commits(); commits[s.Applied].PrevState == s.State && s.replaySums(ctx, commits, s.Applied) == nil {
 			return nil
 		}
 	}
@@ -77,7 +86,7 @@ func (s *privatePhase) catchUp(ctx context.Context, current bool) error {
 }
 
 func (s *privatePhase) commits() []commit {
-	return commitsOf(s.c.ledger.fsm.events(), s.c.run, s.name)
+	return commitsOf(s.c.ledger.fsm.events(), s.c.run, s.Name)
 }
 
 // rebuild brings the learner to the state that the ledger names: from the
@@ -87,7 +96,7 @@ func (s *privatePhase) commits() []commit {
 // current says that the ledger here is; else a checkpoint may be of a time that
 // it does not show yet.
 func (s *privatePhase) rebuild(ctx context.Context, current bool) (core.Mark, error) {
-	h := phaseHistory{view: s.phaseView(), commits: s.commits(), named: s.site.namedCheckpoints(s.c.run, s.name)}
+	h := phaseHistory{view: s.phaseView(), commits: s.commits(), named: s.site.namedCheckpoints(s.c.run, s.Name)}
 	found, err := s.newestCheckpoint(ctx, h, current)
 	switch {
 	case err != nil:
@@ -153,7 +162,7 @@ func (s *privatePhase) newestCheckpoint(ctx context.Context, h phaseHistory, cur
 			continue
 		}
 		if err != nil {
-			s.log.Warn("a checkpoint is damaged; an earlier one serves", "cause", err)
+			s.Log.Warn("a checkpoint is damaged; an earlier one serves", "cause", err)
 			continue
 		}
 		if err := s.checkPosition(c.Position, ref, len(h.commits)); err != nil {
@@ -195,10 +204,10 @@ func (c *Coordinator) keepInterval(promised int) {
 // replayFromStart is rebuild where no checkpoint serves. missing, if any, might.
 func (s *privatePhase) replayFromStart(ctx context.Context, h phaseHistory, missing error) error {
 	if state, known := h.stateAfter(0); known && state != sha256.Sum256(s.initial) {
-		return cmp.Or(missing, fmt.Errorf("phase %q was begun from another initial state (another base model or configuration), and no whole checkpoint is left in %s", s.name, runFolder(s.c.opt.StateDir, s.c.run)))
+		return cmp.Or(missing, fmt.Errorf("phase %q was begun from another initial state (another base model or configuration), and no whole checkpoint is left in %s", s.Name, runFolder(s.c.opt.StateDir, s.c.run)))
 	}
 	if err := s.learner.UnmarshalState(s.initial); err != nil {
-		return fmt.Errorf("the learner of phase %q does not take its own initial state: %w", s.name, err)
+		return fmt.Errorf("the learner of phase %q does not take its own initial state: %w", s.Name, err)
 	}
 	return s.replaySums(ctx, h.commits, 0)
 }
@@ -221,7 +230,7 @@ func (s *privatePhase) checkPosition(p Position, ref checkpoint.Ref, commits int
 	}
 	events := s.c.ledger.fsm.events()
 	switch {
-	case p.Run != s.c.run.String() || p.Phase != s.name:
+	case p.Run != s.c.run.String() || p.Phase != s.Name:
 		return fmt.Errorf("the checkpoint %s is of another run or phase", s.files.checkpoints.Path(ref))
 	case p.Commits < 0 || p.Commits > commits || p.Entries < 1 || p.Entries > len(events) || ledger.HashOf(events[p.Entries-1]) != head:
 		return fmt.Errorf("the ledger in %s is not the one with which the checkpoint %s was made: it was lost, edited or rolled back, and what was spent is not known", s.c.opt.StateDir, s.files.checkpoints.Path(ref))
@@ -235,17 +244,17 @@ func (s *privatePhase) replaySums(ctx context.Context, commits []commit, from in
 	for _, c := range commits[from:] {
 		values, err := s.files.sum(ctx, c.Blob, c.Plan, c.Charge)
 		if err != nil {
-			return fmt.Errorf("step %d of phase %q cannot be applied again, and no later checkpoint is whole: %w", c.Step, s.name, err)
+			return fmt.Errorf("step %d of phase %q cannot be applied again, and no later checkpoint is whole: %w", c.Step, s.Name, err)
 		}
 		if err := s.learn(c.Step, values); err != nil {
 			return err
 		}
-		if s.state != c.NewState {
-			return fmt.Errorf("applying step %d of phase %q again gives another state than the ledger's: the learner or the arithmetic has changed", c.Step, s.name)
+		if s.State != c.NewState {
+			return fmt.Errorf("applying step %d of phase %q again gives another state than the ledger's: the learner or the arithmetic has changed", c.Step, s.Name)
 		}
 	}
-	s.applied = len(commits)
+	s.Applied = len(commits)
 	var err error
-	s.state, _, err = stateHash(s.learner)
+	s.State, _, err = stateHash(s.learner)
 	return err
 }

@@ -36,7 +36,7 @@ func ReadLedger(stateDir string) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer held.release()
+	defer held.Close()
 	return readLog(filepath.Join(stateDir, ledgerFolder))
 }
 

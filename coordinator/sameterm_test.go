@@ -132,7 +132,7 @@ func TestADiskThatHangsEndsNoJob(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer site.Close()
-			site.ledger.single, site.ledger.patience = false, hangingPatience // a cluster's first replica
+			site.ledger.single, site.ledger.timeout = false, hangingPatience // a cluster's first replica
 			job := jobs.ID(x.id.ID)
 			for _, e := range []jobs.Entry{
 				jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},

@@ -90,16 +90,7 @@ func makeKey(stateDir string, run ledger.RunID) (*secrets, error) {
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err // what lies there was never planned with
 	}
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return nil, fmt.Errorf("the run's key cannot be written: %w", err)
-	}
-	_, err = f.Write(s.key[:])
-	err = errors.Join(err, f.Sync(), f.Close())
-	if err == nil {
-		err = disk.SyncFolder(stateDir)
-	}
-	if err != nil {
+	if err := disk.Create(path, s.key[:], 0o600, "another process has made it"); err != nil {
 		return nil, fmt.Errorf("the run's key %s cannot be written: %w", path, err)
 	}
 	return s, nil

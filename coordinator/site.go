@@ -10,24 +10,26 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/blobs"
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/disk"
 )
 
 // Site is the ledger in a state folder, open for what belongs to no running
 // run: data domains, and runs that are given up. One process at a time has it.
 type Site struct {
-	stateDir string
-	lock     *lock
-	ledger   *raftLedger
-	replicas Replicas
-	files    *blobs.Node           // of a cluster's replica; nil alone
-	gathered map[ledger.RunID]bool // carried runs whose files are here; see Gather
-	known    map[jobs.ID]bool      // jobs that this process has known; see SweepPublic
-	turns    turns
-	patience time.Duration // with a replica that does not answer; see Need
-	log      *slog.Logger
+	stateDir     string
+	lock         *disk.Lock
+	ledger       *raftLedger
+	replicas     Replicas
+	files        *blobs.Node           // of a cluster's replica; nil alone
+	gathered     map[ledger.RunID]bool // carried runs whose files are here; see Gather
+	known        map[jobs.ID]bool      // jobs that this process has known; see SweepPublic
+	heartbeat    driver.Heartbeat
+	silenceLimit time.Duration // with a replica that does not answer; see Need
+	log          *slog.Logger
 	// publicStarts counts how often this process began to lead a public phase; it is
 	// part of generation numbers.
 	publicStarts atomic.Uint64
@@ -81,7 +83,7 @@ func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 	}
 	l, err := openLedger(stateDir, logger, wrap, cluster)
 	if err != nil {
-		return nil, errors.Join(err, held.release())
+		return nil, errors.Join(err, held.Close())
 	}
 	return &Site{stateDir: stateDir, lock: held, ledger: l, replicas: replicas, log: logger}, nil
 }
@@ -125,5 +127,9 @@ func (s *Site) Close() error {
 	if s.files != nil {
 		s.files.Close()
 	}
-	return errors.Join(s.ledger.close(), s.lock.release())
+	return errors.Join(s.ledger.close(), s.lock.Close())
 }
+
+// SessionTurned reports whether a phase is being carried out here, and the last heartbeat of its
+// loop: one every two seconds while it waits, and one after each thing that it does.
+func (s *Site) SessionTurned() (at time.Time, running bool) { return s.heartbeat.Last() }

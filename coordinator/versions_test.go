@@ -151,7 +151,7 @@ func TestWhatCameLaterWaitsForAll(t *testing.T) {
 		return err != nil && strings.HasPrefix(err.Error(), "coordinator c3 does not answer, and may run a version that does not know something that came later: start it, remove it with 'dploda replicas remove c3-")
 	})
 	for _, r := range c.replicas[:2] {
-		r.site.patience = time.Millisecond
+		r.site.silenceLimit = time.Millisecond
 	}
 	if err := c.need(); err != nil {
 		t.Fatalf("with one that is gone: %v", err)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/spool"
+	"github.com/dploda/dploda/internal/arrays"
 )
 
 // labelled are images of one shape and their labels as a file holds them.
@@ -23,7 +25,8 @@ type labelled struct {
 	whole  []uint8 // all pixels, where those of an image do not lie together
 	labels []uint16
 	// names are those of the labels, where the data have some.
-	names []string
+	names   []string
+	anySide bool // OpenIdx takes images beyond maxSide
 }
 
 // picture is image i.
@@ -49,7 +52,7 @@ func (l *labelled) picture(i int) codec.Image {
 
 // transformed is the data set of the images.
 func (l *labelled) transformed(t Transform, classes []string) (*Memory, error) {
-	if t == (Transform{}) && l.steps == [4]int{} && max(l.h, l.w) <= maxSide { // no second copy is needed
+	if t == (Transform{}) && l.steps == [4]int{} && (l.anySide || max(l.h, l.w) <= maxSide) { // no second copy is needed
 		return fromSpool(l.c, l.h, l.w, classes, l.pixels, l.labels)
 	}
 	b := builder{transform: t}
@@ -61,11 +64,22 @@ func (l *labelled) transformed(t Transform, classes []string) (*Memory, error) {
 	return b.memory(classes)
 }
 
+// npy is an array of images or of labels.
+type npy struct{ *arrays.NPY }
+
+func openNPY(file io.Reader) (*npy, error) {
+	a, err := arrays.OpenNPY(file)
+	if err == nil && (len(a.Shape) == 0 || len(a.Shape) > 4) {
+		err = fmt.Errorf("has %d dimensions; images have 3 or 4 and labels 1", len(a.Shape))
+	}
+	return &npy{a}, err
+}
+
 // images reads an array [n, height, width], [n, height, width, channels] or
 // [n, channels, height, width] that takes at most so many bytes.
 func (a *npy) images(most int64) (*labelled, error) {
 	l, err := a.imageShape()
-	switch n := a.count(); {
+	switch n := a.Count(); {
 	case err != nil:
 		return nil, err
 	case n == 0:
@@ -74,22 +88,22 @@ func (a *npy) images(most int64) (*labelled, error) {
 		return nil, fmt.Errorf("announces %d bytes, more than its file can well hold", n)
 	}
 	s := toBytes{array: a, pixels: &spool.Buffer{}}
-	if err := a.each(s.add); err != nil {
+	if err := a.Each(s.add); err != nil {
 		return nil, err
 	}
-	if l.pixels = s.pixels; a.fortran && l.steps != [4]int{} {
+	if l.pixels = s.pixels; a.Fortran && l.steps != [4]int{} {
 		l.whole = l.pixels.Slice(0, l.pixels.Len())
 	}
 	return l, s.check(l)
 }
 
-func (a *npy) bytes() bool { return a.kind == 'u' && a.width == 1 }
+func (a *npy) bytes() bool { return a.Kind == 'u' && a.Width == 1 }
 
 // imageShape says where the pixels of each image lie.
 func (a *npy) imageShape() (*labelled, error) {
-	shape := a.shape
+	shape := a.Shape
 	switch {
-	case a.kind == 'U' || a.kind == 'S':
+	case a.Kind == 'U' || a.Kind == 'S':
 		return nil, errors.New("holds text; images are uint8 from 0 to 255")
 	case len(shape) < 3:
 		return nil, fmt.Errorf("has %d dimensions; images have [n, height, width] or [n, height, width, channels]: reshape it", len(shape))
@@ -97,7 +111,7 @@ func (a *npy) imageShape() (*labelled, error) {
 	steps := make([]int, len(shape))
 	for at, d := 1, 0; d < len(shape); d++ {
 		k := len(shape) - 1 - d // the last index runs fastest
-		if a.fortran {
+		if a.Fortran {
 			k = d
 		}
 		steps[k], at = at, at*shape[k]
@@ -141,16 +155,16 @@ func (s *toBytes) add(values []byte) error {
 		s.pixels.Write(values)
 		return nil
 	}
-	pix := make([]uint8, 0, len(values)/a.width)
-	for ; len(values) > 0; values = values[a.width:] {
-		v := a.number(values)
+	pix := make([]uint8, 0, len(values)/a.Width)
+	for ; len(values) > 0; values = values[a.Width:] {
+		v := a.Number(values)
 		whole := v == math.Trunc(v)
 		switch {
-		case a.kind == 'b':
+		case a.Kind == 'b':
 			v = 255 * min(v, 1) // true is white
 		case !(v >= 0 && v <= 255): // NaN, too
 			return s.unclear()
-		case a.kind == 'f':
+		case a.Kind == 'f':
 			s.fraction = s.fraction || !whole
 			if v > 1 && !s.beyond {
 				s.beyond = true
@@ -181,7 +195,7 @@ func unscaled(scaled *spool.Buffer) *spool.Buffer {
 }
 
 func (s *toBytes) unclear() error {
-	if s.array.kind == 'f' {
+	if s.array.Kind == 'f' {
 		return errors.New("has floats that are neither all from 0 to 1 nor all whole numbers from 0 to 255: scale them and save uint8, 0 for black and 255 for white")
 	}
 	return errors.New("has numbers outside 0 to 255: scale them and save uint8, 0 for black and 255 for white")
@@ -193,11 +207,11 @@ func (s *toBytes) unclear() error {
 func (s *toBytes) check(l *labelled) error {
 	unclear := false
 	switch a := s.array; {
-	case a.kind == 'f' && s.beyond:
-		for i := range a.shape[0] {
+	case a.Kind == 'f' && s.beyond:
+		for i := range a.Shape[0] {
 			unclear = unclear || slices.Max(l.picture(i).Pix) == 1
 		}
-	case (a.kind == 'i' || a.kind == 'u') && !a.bytes():
+	case (a.Kind == 'i' || a.Kind == 'u') && !a.bytes():
 		unclear = s.brightest == 1
 	}
 	if unclear {
@@ -210,21 +224,21 @@ func (s *toBytes) check(l *labelled) error {
 // with a 1 in the column of the class.
 func (a *npy) classes() (labels []uint16, names []string, err error) {
 	columns := 1
-	if len(a.shape) == 2 {
-		columns = a.shape[1]
+	if len(a.Shape) == 2 {
+		columns = a.Shape[1]
 	}
 	switch {
-	case len(a.shape) > 2 || columns < 1 || columns > maxClasses:
-		return nil, nil, fmt.Errorf("has the shape %v; labels are one whole number or word for each image", a.shape)
-	case a.fortran && columns > 1:
+	case len(a.Shape) > 2 || columns < 1 || columns > maxClasses:
+		return nil, nil, fmt.Errorf("has the shape %v; labels are one whole number or word for each image", a.Shape)
+	case a.Fortran && columns > 1:
 		return nil, nil, errors.New("has labels in Fortran order; save numpy.ascontiguousarray of it")
-	case a.kind == 'U' || a.kind == 'S':
+	case a.Kind == 'U' || a.Kind == 'S':
 		return a.words(columns)
 	}
 	hot, column := -1, 0 // of the row under way
-	err = a.each(func(values []byte) error {
-		for ; len(values) > 0; values = values[a.width:] {
-			v := a.number(values)
+	err = a.Each(func(values []byte) error {
+		for ; len(values) > 0; values = values[a.Width:] {
+			v := a.Number(values)
 			switch {
 			case v != math.Trunc(v):
 				return errors.New("has labels that are no whole numbers")
@@ -234,7 +248,7 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 				labels = append(labels, uint16(v))
 				continue
 			case v > 1 || v == 1 && hot >= 0:
-				return severalLabels(a.shape)
+				return severalLabels(a.Shape)
 			case v == 1:
 				hot = column
 			}
@@ -242,7 +256,7 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 				continue
 			}
 			if hot < 0 {
-				return severalLabels(a.shape)
+				return severalLabels(a.Shape)
 			}
 			labels, hot, column = append(labels, uint16(hot)), -1, 0
 		}
@@ -258,12 +272,12 @@ func severalLabels(shape []int) error {
 // words reads labels in words and numbers them in the order of the names.
 func (a *npy) words(columns int) (labels []uint16, names []string, err error) {
 	if columns > 1 {
-		return nil, nil, severalLabels(a.shape)
+		return nil, nil, severalLabels(a.Shape)
 	}
 	var all labelNames
-	err = a.each(func(values []byte) error {
-		for ; len(values) > 0; values = values[a.size():] {
-			name, err := a.text(values)
+	err = a.Each(func(values []byte) error {
+		for ; len(values) > 0; values = values[a.Size():] {
+			name, err := a.Text(values)
 			if err != nil {
 				return err
 			}

@@ -40,7 +40,7 @@ func (g Grouping) Of(d Dataset) (*Units, error) { return g.of(rosterOf(d)) }
 // known then, so that some may lack a unit.
 func (g Grouping) Foresee(s Source) (*Units, error) {
 	if s.Kind != KindFolder {
-		l, err := s.readRaw(Train) // as the files have them, of any size
+		l, err := s.readArrays(Train) // as the files have them, of any size
 		if err != nil {
 			return nil, err
 		}

@@ -6,13 +6,18 @@ import (
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/hex"
+	"io"
 	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/arrays"
 )
 
 // idxFile is the content of an idx file with the given header and data.
@@ -95,7 +100,7 @@ func TestOpenIdxRefuses(t *testing.T) {
 		{"images as labels", twoImages, twoImages, "DIR/train-labels-idx1-ubyte.gz does not hold labels: it has 3-dimensional unsigned bytes"},
 		{"no images", idxFile(0x08, []uint32{0, 1, 3}), idxFile(0x08, []uint32{0}), "DIR/train-images-idx3-ubyte holds no pixels"},
 		{"counts", twoImages, idxFile(0x08, []uint32{1}, 0), "DIR/train-images-idx3-ubyte and DIR/train-labels-idx1-ubyte.gz do not belong together: they have different counts"},
-		{"label", twoImages, idxFile(0x08, []uint32{2}, 0, 2), "DIR/train-images-idx3-ubyte with DIR/train-labels-idx1-ubyte.gz: a label lies outside 0 to 1: the data have other classes than the 2 declared"},
+		{"label", twoImages, idxFile(0x08, []uint32{2}, 0, 2), "DIR: a label lies outside 0 to 1: the data have other classes than the 2 declared"},
 		{"negative label", twoImages, idxFile(0x0b, []uint32{2}, 0, 0, 0xff, 0xff), "DIR/train-labels-idx1-ubyte.gz has labels that are negative"},
 	} {
 		dir := folder(t, c.images, c.labels)
@@ -105,8 +110,8 @@ func TestOpenIdxRefuses(t *testing.T) {
 		}
 	}
 	dir := t.TempDir()
-	_, err := OpenIdx(dir, Test, ab)
-	if want := "the data folder " + dir + " has neither t10k-images-idx3-ubyte nor t10k-images-idx3-ubyte.gz"; err == nil || err.Error() != want {
+	_, err := OpenIdx(dir, Train, ab)
+	if want := "the data folder " + dir + " has neither train-images-idx3-ubyte nor train-images-idx3-ubyte.gz"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
@@ -133,11 +138,10 @@ func TestOpenIdxFilesJoinsAndRenumbers(t *testing.T) {
 	write(t, filepath.Join(dir, "i2"), gzipped(idxFile(0x08, []uint32{1, 1, 3}, 7, 8, 9)))
 	write(t, filepath.Join(dir, "l1"), idxFile(0x0b, []uint32{2}, 0x03, 0xe8, 0, 7)) // 1000, 7
 	write(t, filepath.Join(dir, "l2"), idxFile(0x08, []uint32{1}, 7))
-	files, err := openArrayFolder(dir)
-	if err != nil {
-		t.Fatal(err)
+	open := func(images, labels []string) (*Opened, error) {
+		return Source{Kind: KindIdx, Folder: dir, Images: images, Labels: labels}.Open(Train)
 	}
-	m, err := files.openIdxFiles([]string{"i1", "i2"}, []string{"l1", "l2"}, nil)
+	m, err := open([]string{"i1", "i2"}, []string{"l1", "l2"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -152,11 +156,11 @@ func TestOpenIdxFilesJoinsAndRenumbers(t *testing.T) {
 	}
 
 	wide := write(t, filepath.Join(dir, "wide"), idxFile(0x08, []uint32{1, 1, 4}, 1, 2, 3, 4))
-	_, err = files.openIdxFiles([]string{"i1", "wide"}, []string{"l1", "l2"}, nil)
+	_, err = open([]string{"i1", "wide"}, []string{"l1", "l2"})
 	if want := wide + " has images of 4 x 1 pixels, " + i1 + " of 3 x 1"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
-	if _, err = files.openIdxFiles([]string{"i1"}, nil, nil); err == nil {
+	if _, err = open([]string{"i1"}, nil); err == nil {
 		t.Error("a list of images without labels is accepted")
 	}
 }
@@ -170,7 +174,7 @@ func TestDecodeIdxOfABomb(t *testing.T) {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for _, content := range [][]byte{bomb, claim} {
-		if _, err := decodeIdx(bytes.NewReader(content)); err == nil {
+		if _, err := arrays.DecodeIdx(io.Discard, bytes.NewReader(content)); err == nil {
 			t.Error("accepted")
 		}
 	}
@@ -239,19 +243,20 @@ func FuzzDecodeIdx(f *testing.F) {
 	f.Add(gzipped(twoImages))
 	f.Add(idxFile(0x0b, []uint32{2}, 0, 1, 0xff, 0xff))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		x, err := decodeIdx(bytes.NewReader(content))
+		p := arrayFolder{Dir: datadir.Dir{FS: fstest.MapFS{"x": {Data: content}}}}
+		x, err := p.readIdx("x")
 		if err != nil {
 			return
 		}
-		n := map[byte]int{idxUint8: 1, idxInt16: 2}[x.kind]
-		for _, d := range x.dims {
+		n := map[byte]int{arrays.IdxUint8: 1, arrays.IdxInt16: 2}[x.Type]
+		for _, d := range x.Shape {
 			n *= d
 		}
 		if n != x.data.Len() {
-			t.Fatalf("%d bytes for dimensions %v", x.data.Len(), x.dims)
+			t.Fatalf("%d bytes for dimensions %v", x.data.Len(), x.Shape)
 		}
-		if labels, err := x.labels(); err == nil && len(labels) != x.dims[0] {
-			t.Fatalf("%d labels for dimensions %v", len(labels), x.dims)
+		if labels, err := p.readLabels("x"); err == nil && len(labels) != x.Shape[0] {
+			t.Fatalf("%d labels for dimensions %v", len(labels), x.Shape)
 		}
 	})
 }

@@ -1,13 +1,14 @@
 package dataset
 
 import (
-	"bufio"
 	"compress/gzip"
 	"encoding/binary"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
+	"github.com/dploda/dploda/internal/arrays"
 	"github.com/dploda/dploda/internal/disk"
 )
 
@@ -36,31 +37,16 @@ func WriteIdx(folder string, split Split, d Dataset) error {
 // writeIdx stores unsigned bytes: dims[0] rows of the remaining dimensions.
 // The file appears whole or not at all.
 func writeIdx(path string, dims []int, row func(i int) []byte) error {
-	f, err := disk.Begin(path, 0o644)
-	if err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	defer f.Cleanup()
-	buffered := bufio.NewWriterSize(f, 1<<16)
-	z := gzip.NewWriter(buffered)
-	header := []byte{0, 0, idxUint8, byte(len(dims))}
+	header := []byte{0, 0, arrays.IdxUint8, byte(len(dims))}
 	for _, d := range dims {
 		header = binary.BigEndian.AppendUint32(header, uint32(d))
 	}
-	// A bufio.Writer and a gzip.Writer keep their first error for Close and
-	// Flush.
-	z.Write(header)
-	for i := range dims[0] {
-		z.Write(row(i))
-	}
-	if err := z.Close(); err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	if err := buffered.Flush(); err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	if err := f.CloseAtomicallyReplace(); err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	return nil
+	return disk.Stream(path, func(w io.Writer) error {
+		z := gzip.NewWriter(w) // keeps its first error for Close
+		z.Write(header)
+		for i := range dims[0] {
+			z.Write(row(i))
+		}
+		return z.Close()
+	})
 }

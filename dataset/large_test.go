@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/spool"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/arrays"
 )
 
 func liveHeap() int {
@@ -53,7 +54,7 @@ func TestLargeSetsLieOnTheDisk(t *testing.T) {
 	}
 	folder := Source{Kind: KindFolder, Folder: testfiles.Tree(t, files), Classes: ab, Kept: keptIn(t.TempDir(), []byte("a secret of this site"))}
 	check("idx", Source{Kind: KindIdx, Classes: ab, Folder: testfiles.Tree(t, map[string][]byte{
-		Train.images(): idxFile(idxUint8, []uint32{n, side, side}, pixels...), Train.labels(): idxFile(idxUint8, []uint32{n}, make([]byte, n)...),
+		Train.images(): idxFile(arrays.IdxUint8, []uint32{n, side, side}, pixels...), Train.labels(): idxFile(arrays.IdxUint8, []uint32{n}, make([]byte, n)...),
 	})}, -1)
 	settle()
 	check("decoded", folder, -1)

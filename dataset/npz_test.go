@@ -16,6 +16,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/arrays"
 )
 
 // npyFile is a file in numpy's format 1.0 with this header and data.
@@ -204,10 +205,10 @@ func TestOpenNPZRefuses(t *testing.T) {
 // readNumpy reads an array as images, as labels, or both where it can be.
 func readNumpy(file []byte) (l *labelled, labels []uint16, names []string, err error) {
 	a, err := openNPY(bytes.NewReader(file))
-	if err == nil && len(a.shape) < 3 {
+	if err == nil && len(a.Shape) < 3 {
 		labels, names, err = a.classes()
 	} else if err == nil {
-		l, err = a.images(maxArrayBytes)
+		l, err = a.images(arrays.MaxBytes)
 	}
 	return l, labels, names, err
 }
@@ -355,12 +356,12 @@ func FuzzNPY(f *testing.F) {
 			t.Fatal(err)
 		}
 		if l != nil {
-			l.labels = make([]uint16, a.shape[0])
+			l.labels = make([]uint16, a.Shape[0])
 			checkLabelled(t, l)
 			return
 		}
-		if len(labels) != a.shape[0] {
-			t.Fatalf("%d labels of shape %v", len(labels), a.shape)
+		if len(labels) != a.Shape[0] {
+			t.Fatalf("%d labels of shape %v", len(labels), a.Shape)
 		}
 		for _, label := range labels {
 			if names != nil && int(label) >= len(names) {

@@ -101,16 +101,11 @@ func (s Source) Open(split Split) (*Opened, error) {
 	if err := s.checkNames(); err != nil {
 		return nil, err
 	}
-	var o *Opened
-	var err error
-	switch s.Kind {
-	case KindFolder:
-		o, err = s.openImageFolder(split)
-	case KindIdx:
-		o, err = s.openIdx(split)
-	default:
-		o, err = s.openArrays(split)
+	open := s.openArrays
+	if s.Kind == KindFolder {
+		open = s.openImageFolder
 	}
+	o, err := open(split)
 	if err != nil {
 		return nil, err
 	}
@@ -133,31 +128,6 @@ func (s Source) checkNames() error {
 		}
 	}
 	return nil
-}
-
-func (s Source) openIdx(split Split) (*Opened, error) {
-	read := func() (*Memory, error) {
-		dir, err := openArrayFolder(s.Folder)
-		if err != nil {
-			return nil, err
-		}
-		defer dir.Close()
-		if split == Train && len(s.Images) > 0 {
-			return dir.openIdxFiles(s.Images, s.Labels, s.Classes)
-		}
-		return dir.openIdx(split, s.Classes)
-	}
-	m, err := read()
-	if err == nil && s.Transform != (Transform{}) {
-		m, err = s.Transform.Apply(m)
-	}
-	return &Opened{Memory: m, again: func() (*originals, error) {
-		m, err := read()
-		if err != nil {
-			return nil, err
-		}
-		return inMemory(m.Len(), func(i int) codec.Image { return codec.Image{C: m.c, H: m.h, W: m.w, Pix: m.Image(i)} }), nil
-	}}, err
 }
 
 // openArrays opens the kinds whose files hold many images each.
@@ -189,6 +159,7 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 // heldOutOf says where each kind's held-out images lie.
 var heldOutOf = map[string]string{
 	KindNPZ:   "the arrays x_test and y_test, or test_images and test_labels, or a file test.npz",
+	KindIdx:   "t10k-images-idx3-ubyte with t10k-labels-idx1-ubyte, plain or .gz",
 	KindCIFAR: "test_batch.bin or test.bin",
 	KindStrip: "test.png with test-labels-idx1-ubyte or .gz",
 }
@@ -201,6 +172,17 @@ func (s Source) readArrays(split Split) (*labelled, error) {
 	}
 	defer dir.Close()
 	switch s.Kind {
+	case KindIdx:
+		images, labels := s.Images, s.Labels
+		if split == Test && len(dir.named(split.images()+"*")) == 0 {
+			return nil, nil
+		}
+		if split == Test || len(images) == 0 {
+			if images, labels, err = dir.idxFiles(split); err != nil {
+				return nil, err
+			}
+		}
+		return dir.readIdxFiles(images, labels)
 	case KindNPZ:
 		in, pair, err := findArrays(dir, s.Images, s.Labels, split)
 		if err != nil || pair == (arrayPair{}) {

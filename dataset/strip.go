@@ -51,13 +51,9 @@ func underPrefix(name string, prefixes ...string) bool {
 func (p arrayFolder) readStrips(images, labels []string) (*labelled, error) {
 	var l *labelled
 	for i, name := range images {
-		x, err := p.readIdx(labels[i])
+		values, err := p.readLabels(labels[i])
 		if err != nil {
 			return nil, err
-		}
-		values, err := x.labels()
-		if err != nil {
-			return nil, fmt.Errorf("%s %w", p.At(labels[i]), err)
 		}
 		tall, err := p.readPicture(name)
 		if err != nil {

@@ -277,7 +277,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 // surveyArrays is the survey of the kinds whose files hold many images each.
 func surveyArrays(kind, dir string, classes []string) (*Found, error) {
 	source := Source{Kind: kind, Folder: dir}
-	l, err := source.readRaw(Train)
+	l, err := source.readArrays(Train)
 	if err != nil {
 		return nil, err
 	}
@@ -304,7 +304,7 @@ func surveyArrays(kind, dir string, classes []string) (*Found, error) {
 	for i, label := range l.labels {
 		s.add(fmt.Sprintf("image %d", i), int(label), summarize(l.picture(i)))
 	}
-	test, err := source.readRaw(Test)
+	test, err := source.readArrays(Test)
 	if err != nil {
 		return nil, err
 	}
@@ -312,26 +312,6 @@ func surveyArrays(kind, dir string, classes []string) (*Found, error) {
 		s.found.TestImages = len(test.labels)
 	}
 	return s.done(), nil
-}
-
-// readRaw is readArrays for idx files too; a split that is not there is nil.
-func (s Source) readRaw(split Split) (*labelled, error) {
-	if s.Kind != KindIdx {
-		return s.readArrays(split)
-	}
-	dir, err := openArrayFolder(s.Folder)
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close()
-	if split == Test && len(dir.named(split.images()+"*")) == 0 {
-		return nil, nil
-	}
-	images, labels, err := dir.idxFiles(split)
-	if err != nil {
-		return nil, err
-	}
-	return dir.readIdxFiles(images, labels)
 }
 
 // numbers are the names of labels that have none.

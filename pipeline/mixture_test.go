@@ -41,9 +41,10 @@ func TestImagesStartFromAMixtureThatIsCharged(t *testing.T) {
 		spec, opts := fromMixture(t, noise)
 		report, err := Run(t.Context(), spec, opts, nil)
 		must(t, err)
-		m := report.Mixture
-		if *report.ClassifierAccuracy < 0.9 || *m.BaseAccuracy < 0.9 {
-			t.Errorf("noise %g: the accuracy is %v, and %v without adapters", noise, *report.ClassifierAccuracy, *m.BaseAccuracy)
+		m := report.Phases["mixture"]
+		frozenBase := *m.Ablations[1].Accuracy
+		if *report.ClassifierAccuracy < 0.9 || frozenBase < 0.9 {
+			t.Errorf("noise %g: the accuracy is %v, and %v without adapters", noise, *report.ClassifierAccuracy, frozenBase)
 		}
 		s, err := results.ReadStatement(filepath.Join(opts.Out, "share"))
 		must(t, err)

@@ -3,23 +3,17 @@ package pipeline
 import (
 	"cmp"
 	"context"
-	"path/filepath"
-	"slices"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/report"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -32,29 +26,30 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	if err != nil {
 		return nil, err
 	}
-	report := r.newReport()
+	out := &report.Run{Plan: r.Plan, Folder: r.folder, ID: ledger.RunID(r.identity.RunID), Ledger: view, TestMode: r.opts.TestSeed != nil}
+	rep := out.New(r.dev.Kind())
+	outcome := phase.Outcome{Report: rep, Test: r.test, Folder: r.folder, Device: r.dev, Observer: r.obs}
+	if m != nil {
+		outcome.Generator = m.Generator
+	}
 	var statement *privacy.Statement
-	if r.opts.TestSeed == nil {
-		if statement, err = r.writeStatement(view, m); err != nil {
+	if !out.TestMode {
+		if statement, err = out.WriteStatement(outcome.Generator, r.retaken()); err != nil {
 			return nil, err
 		}
-		report.EpsilonSpent = &statement.EpsilonSpent
+		rep.EpsilonSpent = &statement.EpsilonSpent
 	}
-	if err := r.judge(ctx, m, view, report); err != nil {
+	if err := out.AddPhases(ctx, outcome); err != nil {
 		return nil, err
+	}
+	if m != nil {
+		if err := r.judge(ctx, m, out, rep); err != nil {
+			return nil, err
+		}
 	}
 	done()
-	report.Seconds = r.sharedSeconds()
-	countReleased(report, view, ledger.RunID(r.identity.RunID), r.Training().Phase)
-	r.finishRates(report)
-	content, err := report.JSON()
-	if err != nil {
-		return nil, err
-	}
-	if err := r.folder.WriteFile(filepath.Join("share", "report.json"), content); err != nil {
-		return nil, err
-	}
-	if err := r.writePage(report, statement); err != nil {
+	out.AddTimes(rep, r.timings)
+	if err := out.Write(rep, statement); err != nil {
 		return nil, err
 	}
 	if m != nil {
@@ -65,67 +60,11 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	if err := r.folder.Undate(); err != nil {
 		return nil, err
 	}
-	return report, r.folder.MarkDone(rundir.StageReport)
-}
-
-// newReport holds what is known before anything is judged.
-func (r *run) newReport() *results.Report {
-	return &results.Report{
-		Name: r.Spec.Name, TestMode: r.opts.TestSeed != nil,
-		EpsilonBudget: r.Spec.Privacy.Epsilon, Delta: r.Spec.Privacy.Delta,
-		Workers: r.Spec.Workers.Count, Steps: r.Training().Steps, Parameters: r.Dim(),
-		SyntheticImages: r.Spec.Sample.Images, Device: choice.For(r.dev.Kind()).String(), Version: buildinfo.Version,
-		BaselineImages: r.BaselineImages(), Classifiers: []*results.Classifier{},
-		Base: r.Base.Traits.PublicData, BaseHash: r.Base.Hash, Settings: string(r.Spec.Shareable()),
-	}
-}
-
-// sharedSeconds are the stages' wall times. Those in which private images are read or computed
-// on tell of their number, and are left out: over many steps the samples' sizes add up to it ever
-// more exactly. Of 60 patients, of whom each step takes a quarter, 1,000 steps tell one more or
-// less by 1.7 % of the time, where chance makes 0.7 %.
-func (r *run) sharedSeconds() map[string]float64 {
-	seconds := r.timings.Known()
-	if r.Spec.Data.Public {
-		return seconds
-	}
-	delete(seconds, rundir.StageReport) // it holds the images against those that were admitted
-	for _, m := range r.Mechanisms {
-		delete(seconds, m.Phase)
-	}
-	return seconds
-}
-
-// countReleased says how many steps a run has that was restored from a checkpoint, or ended short.
-// Such a phase's time is not that of the planned steps.
-func countReleased(rep *results.Report, view ledger.View, id ledger.RunID, training string) {
-	run, _ := view.Run(id)
-	for _, p := range run.Phases {
-		if !p.Restored && !p.Short() {
-			continue
-		}
-		delete(rep.Seconds, p.Mechanism.Phase)
-		if p.Mechanism.Phase == training && p.Commits < p.Mechanism.Steps {
-			rep.Steps, rep.StepsPlanned = p.Commits, p.Mechanism.Steps
-		}
-	}
-}
-
-// finishRates turns the timings into rates: nominal images over wall time.
-func (r *run) finishRates(rep *results.Report) {
-	if s := rep.Seconds[r.Training().Phase]; s > 0 {
-		rep.ImagesPerSecond = float64(r.Spec.Finetune.Batch*r.Spec.Finetune.Steps) / s
-	}
-	if s := rep.Seconds[rundir.StageSample]; s > 0 {
-		rep.SamplesPerSec = float64(r.Spec.Sample.Images) / s
-	}
+	return rep, r.folder.MarkDone(rundir.StageReport)
 }
 
 // judge fills in the accuracies and draws the pictures.
-func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *results.Report) error {
-	if err := r.reportPhases(ctx, m, view, report); err != nil || m == nil {
-		return err
-	}
+func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *results.Report) error {
 	if r.HoldsOut() {
 		report.Classifiers = []*results.Classifier{{}}
 		if err := r.folder.ReadJSON(trainedFile, report.Classifiers[0]); err != nil {
@@ -139,7 +78,7 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	if err != nil {
 		return err
 	}
-	report.Failure = r.failure(before)
+	report.Failure = out.Failure(r.synthetic, before)
 	e := newEvaluation()
 	e.sets[syntheticImages] = r.synthetic
 	for _, name := range r.Spec.Evaluate.Classifiers[len(report.Classifiers):] { // but the one that was scored
@@ -157,7 +96,7 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	// While the workers train, this process does what needs none of them.
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return r.trainClassifiers(ctx, e) })
-	g.Go(func() error { return r.describe(ctx, m, before, report) })
+	g.Go(func() error { return r.describe(ctx, m, out, before, report) })
 	if err := g.Wait(); err != nil {
 		return err
 	}
@@ -167,28 +106,12 @@ func (r *run) judge(ctx context.Context, m *model, view ledger.View, report *res
 	return nil
 }
 
-// failure says what is wrong with synthetic images that show nothing, and nil of others.
-func (r *run) failure(before dataset.Dataset) *results.Failure {
-	seen := results.Inspect(r.synthetic)
-	if seen == "" {
-		return nil
-	}
-	f := &results.Failure{Images: seen}
-	if results.Inspect(before) == "" {
-		f.Lower, f.Value = "finetune.learning_rate", r.Spec.Finetune.LearningRate
-		if final := r.Spec.Finetune.FinalLearningRate; final > f.Value {
-			f.Lower, f.Value = "finetune.final_learning_rate", final
-		}
-	}
-	return f
-}
-
 // describe draws the pictures and, for data declared public, compares with the real images.
-func (r *run) describe(ctx context.Context, m *model, before dataset.Dataset, report *results.Report) error {
-	if err := r.drawSamples(m, before, report.Origins()); err != nil || !r.Spec.Data.Public {
+func (r *run) describe(ctx context.Context, m *model, out *report.Run, before dataset.Dataset, report *results.Report) error {
+	if err := out.DrawSamples(m.Generator, r.synthetic, before, report.Origins()); err != nil || !r.Spec.Data.Public {
 		return err
 	}
-	if err := r.drawComparison(); err != nil {
+	if err := out.DrawComparison(r.train, r.synthetic); err != nil {
 		return err
 	}
 	var err error
@@ -215,14 +138,15 @@ func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Datase
 	}
 	for _, p := range r.Phases {
 		for _, a := range p.About().Ablations {
-			if a.Accuracy(report) == nil {
+			accuracy := a.Field(report, p.About().Name)
+			if accuracy == nil {
 				continue
 			}
 			images, err := r.sampleAblation(ctx, m, a)
 			if err != nil {
 				return err
 			}
-			e.addScore(evaluate.Training{Set: cmp.Or(a.Title, syntheticImages), First: a.Images, Score: evaluate.ScorePlain, Hard: a.Hard}, images, a.Accuracy(report))
+			e.addScore(evaluate.Training{Set: cmp.Or(a.Title, syntheticImages), First: a.Images, Score: evaluate.ScorePlain, Hard: a.Hard}, images, accuracy)
 		}
 	}
 	return nil
@@ -230,31 +154,6 @@ func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Datase
 
 // syntheticImages names the run's own drawn images as a training set.
 const syntheticImages = "synthetic"
-
-// reportPhases lets each phase fill in its part, and tells it what its charges cost by themselves.
-func (r *run) reportPhases(ctx context.Context, m *model, view ledger.View, report *results.Report) error {
-	run, _ := view.Run(ledger.RunID(r.identity.RunID)) // known: the statement was made of it
-	for _, p := range r.Phases {
-		o := &phase.Outcome{Report: report, Test: r.test, Folder: r.folder, Device: r.dev, Observer: r.obs}
-		if m != nil {
-			o.Generator = m.Generator
-		}
-		if r.opts.TestSeed == nil && p != r.Trainer {
-			alone := slices.DeleteFunc(slices.Clone(run.Phases), func(v ledger.PhaseView) bool {
-				return !slices.ContainsFunc(p.About().Mechanisms, func(m plan.Mechanism) bool { return m.Phase == v.Mechanism.Phase })
-			})
-			cost, err := account.Epsilon(domain.Spent(ledger.RunView{Phases: alone}), run.Admit.Budget.Delta(), r.Adjacency())
-			if err != nil {
-				return err
-			}
-			o.EpsilonAlone = &cost.Epsilon
-		}
-		if err := p.Report(ctx, o); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // sampleAblation returns the images that an ablation trains on.
 func (r *run) sampleAblation(ctx context.Context, m *model, a phase.Ablation) (dataset.Dataset, error) {
@@ -286,42 +185,4 @@ func (r *run) loadReport() (report *results.Report, err error) {
 		return nil, err
 	}
 	return report, nil
-}
-
-// writeStatement writes privacy.json and PRIVACY.md: from the ledger alone,
-// but for what the run's configuration declares public.
-func (r *run) writeStatement(view ledger.View, m *model) (*privacy.Statement, error) {
-	s, err := privacy.NewStatement(view, ledger.RunID(r.identity.RunID))
-	if err != nil {
-		return nil, err
-	}
-	run, _ := view.Run(ledger.RunID(r.identity.RunID))
-	s.ComputedOn(ledger.AddKinds(run.Kinds, r.retaken()...))
-	s.Base = privacy.StatementBase{SHA256: r.Base.Hash, PublicData: r.Base.Traits.PublicData}
-	if a := r.Base.Autoencoder; a != nil {
-		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
-	}
-	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
-	if r.Spec.Partial() {
-		s.OfShare(r.Spec.DataShare)
-	}
-	for _, p := range r.Phases {
-		s.Describe(p.About().Releases, p.About().Assumes...)
-	}
-	if n := r.Spec.Sample.Images; m != nil {
-		origins := results.CountOrigins(n, m.CountDistilled(n), m.Credit(n))
-		s.HandsOut(origins.String(), origins.Public)
-	}
-	s.Version = buildinfo.Version
-	content, err := s.JSON()
-	if err != nil {
-		return nil, err
-	}
-	if err := r.folder.WriteFile(filepath.Join("share", "privacy.json"), content); err != nil {
-		return nil, err
-	}
-	if content, err = s.Markdown(); err != nil {
-		return nil, err
-	}
-	return s, r.folder.WriteFile(filepath.Join("share", "PRIVACY.md"), content)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/tags"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/pipeline/internal/report"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 	"github.com/dploda/dploda/worker/fleet"
@@ -40,7 +41,9 @@ func TestTimesOfPrivateStepsAreNotShared(t *testing.T) {
 		r.Mechanisms = append(r.Mechanisms[:1:1], r.Training())
 		r.Mechanisms[0].Steps, r.Mechanisms[1].Steps = tc.steps, tc.steps
 		r.timings = &rundir.Timings{Seconds: map[string]float64{rundir.StageSample: 1, phaseFinetune: 2, phasePrototypes: 3, rundir.StageReport: 4}}
-		got := r.sharedSeconds()
+		rep := new(results.Report)
+		(&report.Run{Plan: r.Plan}).AddTimes(rep, r.timings)
+		got := rep.Seconds
 		for _, stage := range tc.want {
 			if got[stage] == 0 {
 				t.Errorf("public %v, %d steps: no time of %s", tc.public, tc.steps, stage)
@@ -49,11 +52,10 @@ func TestTimesOfPrivateStepsAreNotShared(t *testing.T) {
 		if len(got) != len(tc.want) || len(r.timings.Seconds) != 4 {
 			t.Errorf("public %v, %d steps: %v is shared, want %v", tc.public, tc.steps, got, tc.want)
 		}
-		report := &results.Report{Seconds: got}
-		if r.finishRates(report); (report.ImagesPerSecond != 0) != (got[phaseFinetune] != 0) {
-			t.Errorf("public %v, %d steps: a rate of %v images a second", tc.public, tc.steps, report.ImagesPerSecond)
+		if (rep.ImagesPerSecond != 0) != (got[phaseFinetune] != 0) {
+			t.Errorf("public %v, %d steps: a rate of %v images a second", tc.public, tc.steps, rep.ImagesPerSecond)
 		}
-		content, err := report.JSON()
+		content, err := rep.JSON()
 		must(t, err)
 		if told := strings.Contains(string(content), `"images_per_second"`); told != tc.public {
 			t.Errorf("public %v: report.json has a rate: %v", tc.public, told)
@@ -150,7 +152,6 @@ func TestStatementNamesEarlierRuns(t *testing.T) {
 	r.folder, err = rundir.New(filepath.Join(t.TempDir(), "run"))
 	must(t, err)
 	t.Cleanup(func() { r.folder.Close() })
-	r.identity.RunID = domaintest.Run
 	view := domaintest.Ledger(t, ledger.Budget{EpsilonMicro: 2_500_000, DeltaNumerator: 1, DeltaExponent: 5}).View()
 	base := *r.Base
 	r.Base = &base
@@ -161,7 +162,7 @@ func TestStatementNamesEarlierRuns(t *testing.T) {
 		"shapes, begun from NOT public: " + second + " on a base of NOT public: " + first + " on a base of a": {second, first},
 	} {
 		base.Traits.PublicData = made
-		s, err := r.writeStatement(view, nil)
+		s, err := (&report.Run{Plan: r.Plan, Folder: r.folder, ID: domaintest.Run, Ledger: view}).WriteStatement(nil, nil)
 		must(t, err)
 		text, err := os.ReadFile(r.folder.Share("PRIVACY.md"))
 		must(t, err)
@@ -250,14 +251,12 @@ func TestWhatIsToBlameForNoise(t *testing.T) {
 		{good, 0.1, 3, results.Failure{Images: results.Noise, Lower: "finetune.final_learning_rate", Value: 3}},
 		{noise, 6, 2, results.Failure{Images: results.Noise}},
 	} {
-		r := tinyRun(t)
-		r.synthetic = tinyImages(t, 30, 4)
+		r := report.Run{Plan: tinyRun(t).Plan}
 		r.Spec.Finetune.LearningRate, r.Spec.Finetune.FinalLearningRate = tc.first, tc.last
-		if got := r.failure(tc.before); got == nil || *got != tc.want {
+		if got := r.Failure(tinyImages(t, 30, 4), tc.before); got == nil || *got != tc.want {
 			t.Errorf("got %+v, want %+v", got, tc.want)
 		}
-		r.synthetic = good
-		if got := r.failure(tc.before); got != nil {
+		if got := r.Failure(good, tc.before); got != nil {
 			t.Errorf("good images: %+v", got)
 		}
 	}

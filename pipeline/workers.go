@@ -115,7 +115,7 @@ func ServeWorker(ctx context.Context, credentials io.Reader) error {
 // once; the workers take them one by one. done is called for each result, never
 // for two at once. Where other workers take over, they get the pieces that are left.
 func (r *run) handOut(ctx context.Context, phase string, parameters []byte, bodies [][]byte, done func(i int, result []byte) error) error {
-	staff, err := r.startWorkers(ctx)
+	started, err := r.startWorkers(ctx)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (r *run) handOut(ctx context.Context, phase string, parameters []byte, bodi
 		left[i] = body
 	}
 	for {
-		workers, err := staff.Provide(crew.ThisTerm)
+		workers, err := started.Provide(crew.ThisTerm)
 		if err != nil {
 			return err
 		}

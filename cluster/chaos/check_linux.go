@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 // readLedger reads a coordinator's ledger as its disk has it at a moment: a copy
@@ -62,7 +63,7 @@ func (c *cluster) affordable() bool {
 // equalLedgers waits until the chains of all replicas are the same. One may be
 // behind, none may have another entry.
 func (c *cluster) equalLedgers(ctx context.Context) ([][]byte, error) {
-	for begun := time.Now(); ; pause(ctx, lookEvery) {
+	for begun := time.Now(); ; clock.Sleep(ctx, lookEvery) {
 		var chains [][][]byte
 		for _, n := range c.coordinators {
 			events, err := c.readLedger(n)

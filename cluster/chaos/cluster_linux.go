@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/faultproxy"
 )
 
@@ -211,7 +212,7 @@ func (c *cluster) whole(ctx context.Context, gone ...string) bool {
 		if good == c.o.Coordinators && len(s.Replicas) == good {
 			return true
 		}
-		pause(ctx, lookEvery)
+		clock.Sleep(ctx, lookEvery)
 	}
 	return false
 }

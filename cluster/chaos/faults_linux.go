@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/faultproxy"
 )
 
@@ -39,7 +40,7 @@ type fault struct {
 func restartAfter(s syscall.Signal, from, to time.Duration) func(context.Context, *cluster, *node, *dice) {
 	return func(ctx context.Context, c *cluster, n *node, d *dice) {
 		n.end(s)
-		pause(ctx, d.between(from, to))
+		clock.Sleep(ctx, d.between(from, to))
 		c.startAgain(n)
 	}
 }
@@ -53,7 +54,7 @@ func (c *cluster) startAgain(n *node) {
 func network(from, to time.Duration, make func(d *dice) faultproxy.Fault) func(context.Context, *cluster, *node, *dice) {
 	return func(ctx context.Context, c *cluster, n *node, d *dice) {
 		c.disturb(n, make(d))
-		pause(ctx, d.between(from, to))
+		clock.Sleep(ctx, d.between(from, to))
 		c.disturb(n, faultproxy.Fault{})
 	}
 }
@@ -64,7 +65,7 @@ var common = []fault{
 	{"terminate", 2, restartAfter(syscall.SIGTERM, 0, 2*time.Second)},
 	{"freeze", 3, func(ctx context.Context, _ *cluster, n *node, d *dice) {
 		n.signal(syscall.SIGSTOP)
-		pause(ctx, d.between(200*time.Millisecond, 6*time.Second))
+		clock.Sleep(ctx, d.between(200*time.Millisecond, 6*time.Second))
 		n.signal(syscall.SIGCONT)
 	}},
 	{"cut", 2, func(_ context.Context, c *cluster, n *node, _ *dice) { c.cut(n) }},
@@ -89,7 +90,7 @@ func wipeDisk(ctx context.Context, c *cluster, n *node, d *dice) {
 	if err := n.wipe(); err != nil {
 		c.broken(err.Error())
 	}
-	pause(ctx, d.between(0, 4*time.Second))
+	clock.Sleep(ctx, d.between(0, 4*time.Second))
 	c.startAgain(n)
 }
 
@@ -111,7 +112,7 @@ func powerCut(ctx context.Context, c *cluster, _ *node, d *dice) {
 	for _, n := range c.coordinators {
 		n.end(syscall.SIGKILL)
 	}
-	pause(ctx, d.between(0, 2*time.Second))
+	clock.Sleep(ctx, d.between(0, 2*time.Second))
 	for _, n := range c.coordinators {
 		c.startAgain(n)
 	}
@@ -172,7 +173,7 @@ const (
 // disturbWorkers is the lane of the workers, until ctx ends.
 func (c *cluster) disturbWorkers(ctx context.Context, d *dice) {
 	kinds := c.o.wanted(append([]fault{{wipe, 1, wipeDisk}}, common...))
-	for len(kinds) > 0 && pause(ctx, d.between(shortestGap, longestGap)) {
+	for len(kinds) > 0 && clock.Sleep(ctx, d.between(shortestGap, longestGap)) == nil {
 		f := choose(d, kinds)
 		n := c.workers[d.roll(len(c.workers))]
 		c.note(f.name+" worker", n)
@@ -185,7 +186,7 @@ func (c *cluster) disturbWorkers(ctx context.Context, d *dice) {
 func (c *cluster) disturbCoordinators(ctx context.Context, d *dice) {
 	kinds := c.o.wanted(c.o.coordinatorFaults())
 	wiped := false
-	for pause(ctx, d.between(shortestGap, longestGap)) {
+	for clock.Sleep(ctx, d.between(shortestGap, longestGap)) == nil {
 		f, ofLeader, k := choose(d, kinds), d.roll(2) == 0, d.roll(1<<20)
 		leader, _ := c.leader(ctx)
 		if leader == nil || ctx.Err() != nil {

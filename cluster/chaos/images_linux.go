@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/pipeline/inputs"
@@ -70,7 +71,7 @@ func restartWithoutImages(ctx context.Context, c *cluster, n *node, d *dice) {
 		_, s := c.leader(ctx)
 		_ = c.client.TransferLeadership(ctx, replicaID(s, n)) // it may lead already, or be behind
 	}
-	pause(ctx, d.between(time.Second, 8*time.Second))
+	clock.Sleep(ctx, d.between(time.Second, 8*time.Second))
 	if err := c.mount(n); err != nil {
 		c.broken(err.Error())
 	}
@@ -80,7 +81,7 @@ func restartWithoutImages(ctx context.Context, c *cluster, n *node, d *dice) {
 // job is over.
 func (c *cluster) missesImages(ctx context.Context, n *node) bool {
 	folder := filepath.Join(n.name, filepath.Base(c.images))
-	for begun := time.Now(); pause(ctx, lookEvery); {
+	for begun := time.Now(); clock.Sleep(ctx, lookEvery) == nil; {
 		if _, s := c.leader(ctx); strings.Contains(strings.Join(s.Notes, "\n"), folder) {
 			return true
 		}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -181,7 +182,7 @@ func (c *cluster) job(ctx context.Context, leaders, workers *dice) error {
 
 // submit asks until there is a leader to take the job.
 func (c *cluster) submit(ctx context.Context, q api.SubmitRequest) (j api.Job, err error) {
-	for begun := time.Now(); time.Since(begun) < joinTime && ctx.Err() == nil; pause(ctx, lookEvery) {
+	for begun := time.Now(); time.Since(begun) < joinTime && ctx.Err() == nil; clock.Sleep(ctx, lookEvery) {
 		if c.base != nil {
 			err = c.client.Upload(ctx, c.base, nil)
 		}
@@ -198,7 +199,7 @@ func (c *cluster) submit(ctx context.Context, q api.SubmitRequest) (j api.Job, e
 // await waits for the job's end.
 func (c *cluster) await(ctx context.Context, j api.Job) (api.Job, error) {
 	moved, shown := time.Now(), ""
-	for pause(ctx, lookEvery) {
+	for clock.Sleep(ctx, lookEvery) == nil {
 		ask, cancel := context.WithTimeout(ctx, askTime)
 		now, err := c.client.Job(ask, j.Job.String())
 		cancel()
@@ -228,14 +229,4 @@ func (c *cluster) healthy() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.report.Violation == ""
-}
-
-// pause waits for d and reports whether ctx goes on.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }

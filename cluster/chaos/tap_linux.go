@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/wire"
 )
 
@@ -50,7 +51,7 @@ func (t *tap) listen(ctx context.Context, c *cluster) error {
 		t.running.Go(func() {
 			for ctx.Err() == nil {
 				t.hear(ctx, bus.Credentials{URLs: []string{n.busURL}, Run: id.Cluster, Identity: id})
-				pause(ctx, dialAgain)
+				clock.Sleep(ctx, dialAgain)
 			}
 		})
 	}

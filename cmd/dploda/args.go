@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -59,4 +60,17 @@ func optional(args []string) string {
 		return ""
 	}
 	return args[0]
+}
+
+// given is a flag's variable, or nil if the flag was not given.
+func given[T any](cmd *cobra.Command, flag string, value *T) *T {
+	if !cmd.Flags().Changed(flag) {
+		return nil
+	}
+	return value
+}
+
+// defaultOut is run/NAME for a config file NAME.yaml.
+func defaultOut(config string) string {
+	return filepath.Join("run", strings.TrimSuffix(filepath.Base(config), filepath.Ext(config)))
 }

@@ -16,17 +16,12 @@ import (
 )
 
 func newCerts() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "certs",
-		Short: "Make, show and revoke the certificates of a cluster's nodes",
-		Long: `certs keeps the folder of a cluster's authority. Every node (a coordinator, a
+	cmd := parent("certs", "Make, show and revoke the certificates of a cluster's nodes",
+		newCertsInit(), newCertsIssue(), newCertsRevoke(), newCertsShow(), newCertsNATS())
+	cmd.Long = `certs keeps the folder of a cluster's authority. Every node (a coordinator, a
 worker, an operator) gets a folder of its own in it, which is copied to the node's
 machine. The authority's folder itself stays offline: whoever has authority.key
-can be any node.`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newCertsInit(), newCertsIssue(), newCertsRevoke(), newCertsShow(), newCertsNATS())
+can be any node.`
 	return cmd
 }
 

@@ -11,57 +11,40 @@ import (
 )
 
 func newCheckpoint() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "checkpoint",
-		Short: "List, verify, export and restore checkpoints",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newCheckpointList(), newCheckpointVerify(), newCheckpointExport(), newCheckpointRestore())
-	return cmd
+	return parent("checkpoint", "List, verify, export and restore checkpoints",
+		newCheckpointList(), newCheckpointVerify(), newCheckpointExport(), newCheckpointRestore())
 }
 
 func newCheckpointList() *cobra.Command {
+	return listing(&cobra.Command{Use: "list", Short: "List the checkpoints in a state folder that no run uses"}, false)
+}
+
+// listing makes cmd print a state folder's checkpoints and, with verify, fail if none is whole.
+func listing(cmd *cobra.Command, verify bool) *cobra.Command {
 	var f siteFlags
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List the checkpoints in a state folder that no run uses",
-		Args:  noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := statedir.ListCheckpoints(f.state)
-			if err != nil {
-				return err
-			}
-			return f.show(cmd, list, statedir.DescribeCheckpoints(list))
-		},
+	cmd.Args, cmd.RunE = noArgs, func(cmd *cobra.Command, _ []string) error {
+		list, err := statedir.ListCheckpoints(f.state)
+		if err != nil {
+			return err
+		}
+		if err := f.show(cmd, list, statedir.DescribeCheckpoints(list)); err != nil || !verify || list.Good() {
+			return err
+		}
+		return fmt.Errorf("no checkpoint is whole in %s", list.State)
 	}
 	f.register(cmd)
 	return cmd
 }
 
 func newCheckpointVerify() *cobra.Command {
-	var f siteFlags
-	cmd := &cobra.Command{
+	return listing(&cobra.Command{
 		Use:   "verify",
 		Short: "Check every checkpoint in a state folder; exit code 1 if none is whole",
 		Long: `verify reads every checkpoint in a state folder that no run uses: the file against
 the hash in its name, the learner's state against the position's, and the position
 against the ledger in the file, which is replayed. It works without the site's own
 ledger.`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			list, err := statedir.ListCheckpoints(f.state)
-			if err != nil {
-				return err
-			}
-			if err := f.show(cmd, list, statedir.DescribeCheckpoints(list)); err != nil || list.Good() {
-				return err
-			}
-			return fmt.Errorf("no checkpoint is whole in %s", list.State)
-		},
-	}
-	f.register(cmd)
-	return cmd
+	}, true)
 }
 
 func newCheckpointExport() *cobra.Command {

@@ -11,13 +11,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/terminal"
 )
 
-// patience is how long a command waits for a cluster between two leaders.
-const patience = 15 * time.Second
+// leaderTimeout is how long a command waits for a cluster between two leaders.
+const leaderTimeout = 15 * time.Second
 
 // clusterFlags say which cluster a command speaks with, and as whom.
 type clusterFlags struct {
@@ -52,7 +53,7 @@ func (f *clusterFlags) connect(cmd *cobra.Command) (*api.Client, *certs.Identity
 	}
 	http := peer.NewClient(id, "")
 	client, err := api.NewClient(api.ClientOptions{
-		Addresses: f.addresses, HTTP: http, Patience: patience,
+		Addresses: f.addresses, HTTP: http, Patience: leaderTimeout,
 		Waiting: func(reason string) { fmt.Fprintf(cmd.ErrOrStderr(), "waiting: %s\n", reason) },
 	})
 	if err != nil {
@@ -89,6 +90,17 @@ func clusterCommand(use, short string, args cobra.PositionalArgs, f *clusterFlag
 	}
 	f.register(cmd)
 	return cmd
+}
+
+// jobCommand is a clusterCommand on the job that its argument names; a shell completes those in these states.
+func jobCommand(use, short string, f *clusterFlags, run func(cmd *cobra.Command, c *api.Client, j api.Job) error, states ...jobs.State) *cobra.Command {
+	return completing(clusterCommand(use, short, oneArg(jobArg), f, func(cmd *cobra.Command, c *api.Client, args []string) error {
+		j, err := c.Job(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		return run(cmd, c, j)
+	}), f, jobsIn(states...))
 }
 
 const jobArg = "the name of a job, its id or that one's first digits (see 'dploda jobs')"

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,9 +69,7 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 	if err := f.downloadForRun(cmd, &spec.Base, &spec.Evaluate); err != nil {
 		return err
 	}
-	if f.out == "" {
-		f.out = filepath.Join("run", strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)))
-	}
+	f.out = cmp.Or(f.out, defaultOut(path))
 	observer, end := newObserver(f.json)
 	end = sync.OnceFunc(end)
 	defer end()

@@ -11,7 +11,6 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/rundir"
@@ -38,11 +37,7 @@ const queuedAhead = jobs.MaxWaiting / 2
 
 // Ledger implements compare.Site.
 func (s *clusterSite) Ledger(ctx context.Context) ([][]byte, error) {
-	export, err := s.client.Ledger(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return ledger.Import(export)
+	return clusterLedger(ctx, s.client)
 }
 
 // Fingerprint implements compare.Site by the images' place: they never come to this machine.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,11 +34,7 @@ func jobsIn(states ...jobs.State) func(context.Context, *api.Client) []cobra.Com
 	return func(ctx context.Context, c *api.Client) (words []cobra.Completion) {
 		list, _ := c.Jobs(ctx) // without an answer there is nothing to complete
 		for _, j := range list {
-			fits := len(states) == 0
-			for _, s := range states {
-				fits = fits || j.State == s
-			}
-			if fits {
+			if len(states) == 0 || slices.Contains(states, j.State) {
 				words = append(words, cobra.CompletionWithDesc(j.Name, j.Job.Short()+", "+stateText(j)), cobra.CompletionWithDesc(j.Job.Short(), j.Name+" "+stateText(j)))
 			}
 		}

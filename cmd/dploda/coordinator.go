@@ -51,9 +51,7 @@ that are to go on there, with 'dploda submit --continue RUN'.`,
 			if len(o.NATS) > 0 && (cmd.Flags().Changed("bus") || cmd.Flags().Changed("routes")) {
 				return terminal.Usage(errors.New("--bus and --routes are for a coordinator's own message bus, which --nats is in the place of; leave them out"))
 			}
-			if cmd.Flags().Changed("test-seed") {
-				o.TestSeed = &testSeed
-			}
+			o.TestSeed = given(cmd, "test-seed", &testSeed)
 			o.Log = format.New(os.Stderr)
 			return cluster.ServeCoordinator(cmd.Context(), o)
 		},

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 
 	"github.com/spf13/cobra"
@@ -48,9 +49,23 @@ func (f *siteFlags) onCluster(cmd *cobra.Command, do func(c *api.Client) error) 
 	return true, do(c)
 }
 
+// readLedger returns the entries of the cluster's ledger or of the state folder's, and says which.
+func (f *siteFlags) readLedger(cmd *cobra.Command) (events [][]byte, where string, err error) {
+	if there, err := f.onCluster(cmd, func(c *api.Client) (err error) {
+		events, err = clusterLedger(cmd.Context(), c)
+		return err
+	}); there {
+		return events, clusterPlace, err
+	}
+	if where, err = statedir.Dir(f.state); err == nil {
+		events, err = statedir.ReadLedger(where)
+	}
+	return events, where, err
+}
+
 // clusterLedger fetches a cluster's ledger. Whoever describes it verifies it.
-func clusterLedger(cmd *cobra.Command, c *api.Client) ([][]byte, error) {
-	export, err := c.Ledger(cmd.Context())
+func clusterLedger(ctx context.Context, c *api.Client) ([][]byte, error) {
+	export, err := c.Ledger(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +75,7 @@ func clusterLedger(cmd *cobra.Command, c *api.Client) ([][]byte, error) {
 // showClusterDomains prints domains of a cluster's ledger. Which ledger it speaks of it says first,
 // as showSiteDomains does: DPLODA_CLUSTER chooses it unseen.
 func (f *siteFlags) showClusterDomains(cmd *cobra.Command, c *api.Client, name string) error {
-	events, err := clusterLedger(cmd, c)
+	events, err := clusterLedger(cmd.Context(), c)
 	if err != nil {
 		return err
 	}
@@ -83,17 +98,12 @@ func (f *siteFlags) showSiteDomains(cmd *cobra.Command, v any, text string) erro
 const clusterPlace = "the cluster's ledger"
 
 func newDomain() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "domain",
-		Short: "Manage data domains: one privacy budget for all runs on the same images",
-		Long: `domain keeps the site's data domains. A domain is a name for the images of the
+	cmd := parent("domain", "Manage data domains: one privacy budget for all runs on the same images",
+		newDomainRegister(), newDomainShow(), newDomainRevise())
+	cmd.Long = `domain keeps the site's data domains. A domain is a name for the images of the
 same people, with one privacy budget (ε, δ) for everything that is ever computed
 on them: every run on private images names its domain (privacy.domain), and the
-ledger refuses a run that the budget does not allow.`,
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newDomainRegister(), newDomainShow(), newDomainRevise())
+ledger refuses a run that the budget does not allow.`
 	return cmd
 }
 

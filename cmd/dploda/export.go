@@ -1,15 +1,13 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/hub"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/pipeline/watch"
 )
 
 func newExport() *cobra.Command {
@@ -41,20 +39,7 @@ and the base, and costs no privacy. The formats are
 			if opts.Format == sampling.ExportDiffusers || opts.Format == sampling.ExportPEFT {
 				f.unused(cmd, "files are copied and merged, and nothing is computed", "device")
 			}
-			if _, err := f.download(cmd, &opts.Files.Base, hub.Base); err != nil {
-				return err
-			}
-			observer, end := newObserver(f.json)
-			report, err := sampling.Export(cmd.Context(), opts, observer)
-			end()
-			if errors.Is(err, context.Canceled) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on with %s\n", opts.Out)
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			return f.show(cmd, report, report.Summary())
+			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return sampling.Export(cmd.Context(), opts, obs) })
 		},
 	}
 	sharedFlags(cmd, &opts.Files)

@@ -1,17 +1,16 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/hub"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/pretraining"
+	"github.com/dploda/dploda/pipeline/watch"
 )
 
 func newFeatures() *cobra.Command {
@@ -42,11 +41,10 @@ encoder, and some of the public images.`,
 			if opts.Epochs < 1 {
 				return terminal.Usage(fmt.Errorf("--epochs must be at least 1, not %d", opts.Epochs))
 			}
-			spec, err := config.LoadPretrain(args[0])
+			spec, err := f.loadPretrain(cmd, args[0], &opts.State)
 			if err != nil {
-				return terminal.Usage(err)
+				return err
 			}
-			f.tellOverrides(cmd, spec.Overrides)
 			if base != "" {
 				if err := f.downloadEncoder(cmd, spec); err != nil {
 					return err
@@ -55,23 +53,14 @@ encoder, and some of the public images.`,
 					return err
 				}
 			}
-			if spec.Data.Drawn() {
-				f.unused(cmd, drawnImages, "data", "state")
-			}
-			opts.State = siteBeside(opts.State)
-			observer, end := newObserver(f.json)
-			if base == "" {
-				err = pipeline.MakeFeatures(cmd.Context(), spec, opts, observer)
-			} else {
-				err = pretraining.AddKnowledge(cmd.Context(), spec, pretraining.KnowledgeOptions{
+			_, err = f.observed(cmd, "nothing was written", func(obs watch.Observer) error {
+				if base == "" {
+					return pipeline.MakeFeatures(cmd.Context(), spec, opts, obs)
+				}
+				return pretraining.AddKnowledge(cmd.Context(), spec, pretraining.KnowledgeOptions{
 					Base: base, Out: opts.Out, Data: opts.Data, State: opts.State, Threads: opts.Threads,
-				}, observer)
-			}
-			end()
-			if errors.Is(err, context.Canceled) {
-				fmt.Fprintln(cmd.ErrOrStderr(), "stopped; nothing was written")
-				return nil
-			}
+				}, obs)
+			})
 			return err
 		},
 	}

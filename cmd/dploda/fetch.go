@@ -1,35 +1,21 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 )
 
 func newFetch() *cobra.Command {
 	var f resultFlags
-	cmd := &cobra.Command{
-		Use:   "fetch JOB",
-		Short: "Download a completed job's shareable results",
-		Long: `fetch writes the share/ of a job that is complete into --out, as 'dploda submit
---wait' does: every archive is checked against its hash in the cluster's log.`,
-		Args: oneArg(jobArg),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, _, end, err := f.connect(cmd)
-			if err != nil {
-				return err
-			}
-			defer end()
-			j, err := c.Job(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			if f.out == "" {
-				f.out = filepath.Join("run", j.Name)
-			}
+	cmd := jobCommand("fetch JOB", "Download a completed job's shareable results", &f.clusterFlags,
+		func(cmd *cobra.Command, c *api.Client, j api.Job) error {
+			f.out = cmp.Or(f.out, filepath.Join("run", j.Name))
 			if !j.State.Ended() {
 				return fmt.Errorf("%s %s; its results can be fetched once it is complete", jobName(j), stateText(j))
 			}
@@ -37,9 +23,9 @@ func newFetch() *cobra.Command {
 				return err
 			}
 			return f.fetch(cmd, c, j)
-		},
-	}
-	f.register(cmd)
+		}, jobs.Completed)
+	cmd.Long = `fetch writes the share/ of a job that is complete into --out, as 'dploda submit
+--wait' does: every archive is checked against its hash in the cluster's log.`
 	cmd.Flags().StringVar(&f.out, "out", "", "where to write share/ (default run/NAME of the job)")
-	return completing(cmd, &f.clusterFlags, jobsIn(jobs.Completed))
+	return cmd
 }

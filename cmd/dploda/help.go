@@ -76,3 +76,10 @@ func breakLine(line string) string {
 	}
 	return line[:at] + "\n" + breakLine(strings.Repeat(" ", min(2*indent, indent+4))+line[at+1:])
 }
+
+// parent is a command that only has subcommands.
+func parent(use, short string, subcommands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(subcommands...)
+	return cmd
+}

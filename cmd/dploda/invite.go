@@ -23,13 +23,13 @@ var defaultInvitations = invitations{coordinators: 2, workers: 100, valid: time.
 
 const longestInvitation = 30 * 24 * time.Hour
 
-// write makes the invitations and writes their lines.
+// write makes the invitations and writes their join commands.
 func (i invitations) write(out io.Writer, folder cluster.MachineFolder, address, link string) error {
 	expires, flags := time.Now().Add(i.valid), ""
 	if link == cluster.LinkDirect {
 		flags = " --link " + link
 	}
-	fmt.Fprintf(out, "These lines are secret, and good until %s.\n\n", expires.Format("2006-01-02 15:04 MST"))
+	fmt.Fprintf(out, "These commands are secret, and good until %s.\n\n", expires.Format("2006-01-02 15:04 MST"))
 	for _, line := range []struct {
 		role certs.Role
 		uses int
@@ -45,7 +45,7 @@ func (i invitations) write(out io.Writer, folder cluster.MachineFolder, address,
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(out, line.text+":\n\n  DPLODA_TOKEN=%s dploda cluster join %s%s\n\n", terminal.Count(line.uses, "machine"), invitation.Reveal(), shellWord(address), flags)
+		fmt.Fprintf(out, line.text+":\n\n  DPLODA_TOKEN=%s dploda cluster join %s%s\n\n", terminal.Count(line.uses, "machine"), invitation.Reveal(), terminal.Quote(address), flags)
 	}
 	return nil
 }
@@ -56,10 +56,10 @@ func newClusterInvite() *cobra.Command {
 	var withdraw bool
 	cmd := &cobra.Command{
 		Use:   "invite",
-		Short: "Print new lines with which machines join, or withdraw all",
-		Long: `invite runs on the machine that holds the authority's key, and prints lines for
-'dploda cluster join'. Whoever has a coordinator's line can join and read what coordinators
-know. If one got out, --withdraw ends all lines; 'dploda certs show' and 'dploda certs revoke'
+		Short: "Print new join commands, or withdraw all invitations",
+		Long: `invite runs on the machine that holds the authority's key, and prints invitations for
+'dploda cluster join'. Whoever has a coordinator's can join and read what coordinators
+know. If one got out, --withdraw ends all; 'dploda certs show' and 'dploda certs revoke'
 on the authority's folder list and shut out those who have used them.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -77,7 +77,7 @@ on the authority's folder list and shut out those who have used them.`,
 				if err := certs.Withdraw(folder.Authority()); err != nil {
 					return err
 				}
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "all lines are withdrawn; 'dploda certs show %s' lists who has joined\n", shellWord(folder.Authority()))
+				_, err := fmt.Fprintf(cmd.OutOrStdout(), "all invitations are withdrawn; 'dploda certs show %s' lists who has joined\n", terminal.Quote(folder.Authority()))
 				return err
 			}
 			address, link, err := folder.Served()
@@ -91,7 +91,7 @@ on the authority's folder list and shut out those who have used them.`,
 	flags.StringVar(&dir, "dir", "", dirUsage)
 	flags.IntVar(&i.coordinators, "coordinators", i.coordinators, "how many machines may join as coordinators")
 	flags.IntVar(&i.workers, "workers", i.workers, "how many machines may join as workers")
-	flags.DurationVar(&i.valid, "valid", i.valid, "how long the lines are good")
-	flags.BoolVar(&withdraw, "withdraw", false, "end all lines that were printed")
+	flags.DurationVar(&i.valid, "valid", i.valid, "how long the invitations are valid")
+	flags.BoolVar(&withdraw, "withdraw", false, "revoke all invitations")
 	return cmd
 }

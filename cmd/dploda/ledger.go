@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -17,14 +18,8 @@ import (
 )
 
 func newLedger() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "ledger",
-		Short: "Show, verify and export the record of privacy spending",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newLedgerShow(), newLedgerVerify(), newLedgerExport(), newLedgerClose())
-	return cmd
+	return parent("ledger", "Show, verify and export the record of privacy spending",
+		newLedgerShow(), newLedgerVerify(), newLedgerExport(), newLedgerClose())
 }
 
 func newLedgerShow() *cobra.Command {
@@ -34,20 +29,11 @@ func newLedgerShow() *cobra.Command {
 		Short: "Show domains and runs with what they spent",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if there, err := f.onCluster(cmd, func(c *api.Client) error {
-				events, err := clusterLedger(cmd, c)
-				if err != nil {
-					return err
-				}
-				v, text, err := statedir.DescribeLedger(events, clusterPlace)
-				if err != nil {
-					return err
-				}
-				return f.show(cmd, v, text)
-			}); there {
+			events, where, err := f.readLedger(cmd)
+			if err != nil {
 				return err
 			}
-			v, text, err := statedir.ShowLedger(f.state)
+			v, text, err := statedir.DescribeLedger(events, where)
 			if err != nil {
 				return err
 			}
@@ -80,29 +66,29 @@ privacy.json is checked cell by cell. For a file it needs no private one and no 
 			if export != "" {
 				return terminal.Usage(errors.New("--ledger names the ledger of a privacy.json, which is not given"))
 			}
-			show := func(v *statedir.LedgerVerification, err error) error {
-				if err != nil {
-					return err
-				}
-				return f.show(cmd, v, v.Text())
+			events, where, err := f.ledgerOrFile(cmd, optional(args))
+			if err != nil {
+				return err
 			}
-			if len(args) == 0 {
-				if there, err := f.onCluster(cmd, func(c *api.Client) error {
-					events, err := clusterLedger(cmd, c)
-					if err != nil {
-						return err
-					}
-					return show(statedir.VerifyEntries(events, clusterPlace))
-				}); there {
-					return err
-				}
+			v, err := statedir.VerifyEntries(events, where)
+			if err != nil {
+				return err
 			}
-			return show(statedir.VerifyLedger(optional(args), f.state))
+			return f.show(cmd, v, v.Text())
 		},
 	}
 	f.registerBoth(cmd)
 	cmd.Flags().StringVar(&export, "ledger", "", "the exported ledger of a privacy.json (default ledger.export beside it)")
 	return cmd
+}
+
+// ledgerOrFile is readLedger or, with a path, an exported ledger.
+func (f *siteFlags) ledgerOrFile(cmd *cobra.Command, path string) ([][]byte, string, error) {
+	if path == "" {
+		return f.readLedger(cmd)
+	}
+	events, err := privacy.ReadLedger(path)
+	return events, path, err
 }
 
 // verifyStatement prints every check, also of a statement that does not hold.
@@ -136,15 +122,9 @@ func newLedgerExport() *cobra.Command {
 			if out == "" {
 				return terminal.Usage(errors.New("export needs --out FILE"))
 			}
-			there, err := f.onCluster(cmd, func(c *api.Client) error {
-				export, err := c.Ledger(cmd.Context())
-				if err != nil {
-					return err
-				}
-				return statedir.WriteLedger(export, out)
-			})
-			if !there {
-				err = statedir.ExportLedger(f.state, out)
+			events, _, err := f.readLedger(cmd)
+			if err == nil {
+				err = statedir.WriteLedger(ledger.Export(events), out)
 			}
 			if err != nil {
 				return err

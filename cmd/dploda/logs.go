@@ -12,16 +12,12 @@ import (
 func newLogs() *cobra.Command {
 	var f clusterFlags
 	var follow bool
-	cmd := clusterCommand("logs JOB", "Print a job's log from all coordinators", oneArg(jobArg), &f,
-		func(cmd *cobra.Command, c *api.Client, args []string) error {
+	cmd := jobCommand("logs JOB", "Print a job's log from all coordinators", &f,
+		func(cmd *cobra.Command, c *api.Client, j api.Job) error {
 			f.unused(cmd, "a log is text", "json")
 			f.json = false
-			j, err := c.Job(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
 			id := j.Job.String()
-			err = c.Logs(cmd.Context(), id, follow, cmd.OutOrStdout())
+			err := c.Logs(cmd.Context(), id, follow, cmd.OutOrStdout())
 			if errors.Is(err, context.Canceled) {
 				return nil // the user has seen enough
 			}
@@ -37,5 +33,5 @@ its stages, workers that came, were lost or could not go on, who led. With --fol
 until the job ends, and ends with 0 only if the job is complete.`
 	cmd.Flags().BoolVarP(&follow, "follow", "f", false, "go on until the job ends")
 	cmd.Flags().Lookup("json").Hidden = true // a log is text
-	return completing(cmd, &f, jobsIn())
+	return cmd
 }

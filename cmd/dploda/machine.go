@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,14 +20,8 @@ import (
 )
 
 func newCluster() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "cluster",
-		Short: "Start a cluster with one command a machine, or try one on this machine",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(computing(newClusterStart()), computing(newClusterJoin()), newClusterInvite(), newClusterTrial())
-	return cmd
+	return parent("cluster", "Start a cluster with one command a machine, or try one on this machine",
+		computing(newClusterStart()), computing(newClusterJoin()), newClusterInvite(), newClusterTrial())
 }
 
 // machineFlags are those of start and join.
@@ -72,9 +65,9 @@ func newClusterStart() *cobra.Command {
 	var f machineFlags
 	cmd := &cobra.Command{
 		Use:   "start HOST[:PORT]",
-		Short: "Start a cluster on its first machine and print the lines for the others",
+		Short: "Start a cluster on its first machine and print the join commands",
 		Long: `start makes a cluster's certificate authority, serves as its first coordinator and
-worker, and prints the lines with which other machines join. HOST is where they reach
+worker, and prints the commands with which others join. HOST is where they reach
 this one; it uses six ports from PORT on (default 7400). The same command starts this
 machine again later.
 
@@ -114,7 +107,7 @@ func (f *machineFlags) welcome(out io.Writer) {
 			fmt.Fprintf(&b, "No machine could be invited: %v\n\n", err)
 		}
 	} else {
-		fmt.Fprintf(&b, "For the lines with which other machines join, run here:\n\n  dploda cluster invite --dir %s\n\n", shellWord(string(f.Folder)))
+		fmt.Fprintf(&b, "For the commands with which other machines join, run here:\n\n  dploda cluster invite --dir %s\n\n", terminal.Quote(string(f.Folder)))
 	}
 	fmt.Fprintf(out, "\nThe cluster runs. %sTo use it, in another terminal:\n\n  %s\n  dploda status\n\nWhen all machines have joined, move %s to a safe place offline.\n\n",
 		b.String(), exportLine([]string{f.Address.String()}, f.Folder.Operator()), f.Folder.Authority())
@@ -122,17 +115,7 @@ func (f *machineFlags) welcome(out io.Writer) {
 
 // exportLine makes a shell an operator's.
 func exportLine(coordinators []string, identity string) string {
-	return fmt.Sprintf("export DPLODA_CLUSTER=%s DPLODA_IDENTITY=%s", shellWord(strings.Join(coordinators, ",")), shellWord(identity))
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:,+-]+$`)
-
-// shellWord quotes what a shell would split or expand.
-func shellWord(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+	return fmt.Sprintf("export DPLODA_CLUSTER=%s DPLODA_IDENTITY=%s", terminal.Quote(strings.Join(coordinators, ",")), terminal.Quote(identity))
 }
 
 func newClusterJoin() *cobra.Command {
@@ -140,7 +123,7 @@ func newClusterJoin() *cobra.Command {
 	var address string
 	cmd := &cobra.Command{
 		Use:   "join HOST[:PORT]",
-		Short: "Join a cluster with the line that its first machine printed",
+		Short: "Join a cluster with the command that its first machine printed",
 		Long: `join gets this machine's certificate from the cluster's first machine at HOST, and serves
 the cluster: as a worker, or with a coordinator's token as coordinator and worker. The
 token comes in $DPLODA_TOKEN, where other users cannot read it. It names the role and pins

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/pretraining"
 	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/pipeline/watch"
 )
 
 func newPretrain() *cobra.Command {
@@ -36,11 +36,10 @@ that first, and then the base on its latents.`,
 			if opts.Processes && opts.Workers == 0 {
 				return terminal.Usage(errors.New("--worker-processes needs --workers N"))
 			}
-			spec, err := config.LoadPretrain(args[0])
+			spec, err := f.loadPretrain(cmd, args[0], &opts.State)
 			if err != nil {
-				return terminal.Usage(err)
+				return err
 			}
-			f.tellOverrides(cmd, spec.Overrides)
 			spec.Start = disk.Find(spec.Start, spec.Data.Beside)
 			if err := f.downloadForTraining(cmd, spec); err != nil {
 				return err
@@ -48,17 +47,9 @@ that first, and then the base on its latents.`,
 			if err := f.downloadEncoder(cmd, spec); err != nil {
 				return err
 			}
-			if spec.Data.Drawn() {
-				f.unused(cmd, drawnImages, "data", "state")
-			}
-			opts.State = siteBeside(opts.State)
-			observer, end := newObserver(f.json)
-			err = pretraining.Run(cmd.Context(), spec, opts, observer)
-			end()
-			if errors.Is(err, context.Canceled) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on from the last checkpoint in %s\n", opts.Out)
-				return nil
-			}
+			_, err = f.observed(cmd, "the same command goes on from the last checkpoint in "+opts.Out, func(obs watch.Observer) error {
+				return pretraining.Run(cmd.Context(), spec, opts, obs)
+			})
 			return err
 		},
 	}
@@ -70,6 +61,19 @@ that first, and then the base on its latents.`,
 	cmd.Flags().BoolVar(&opts.Processes, "worker-processes", false, "make each worker a process of its own")
 	cmd.Flags().BoolVar(&f.json, "json", false, "print progress as JSON")
 	return cmd
+}
+
+// loadPretrain reads a pre-training's config, and resolves the flag --state.
+func (o output) loadPretrain(cmd *cobra.Command, path string, state *string) (*config.PretrainSpec, error) {
+	spec, err := config.LoadPretrain(path)
+	if err != nil {
+		return nil, terminal.Usage(err)
+	}
+	if o.tellOverrides(cmd, spec.Overrides); spec.Data.Drawn() {
+		o.unused(cmd, drawnImages, "data", "state")
+	}
+	*state = siteBeside(*state)
+	return spec, nil
 }
 
 // siteBeside is the state folder that private images are looked up in, "" if there is no

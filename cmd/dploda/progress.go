@@ -1,7 +1,9 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -9,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 	"golang.org/x/term"
@@ -185,4 +188,17 @@ func (b *bars) dropName() {
 func (b *bars) end() {
 	b.finish()
 	b.progress.Wait()
+}
+
+// observed shows the progress of work. If that is interrupted, it prints "stopped; " and what follows
+// from that, and returns neither done nor an error.
+func (o output) observed(cmd *cobra.Command, stopped string, work func(watch.Observer) error) (done bool, err error) {
+	observer, end := newObserver(o.json)
+	err = work(observer)
+	end()
+	if errors.Is(err, context.Canceled) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "stopped; "+stopped)
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -109,12 +109,6 @@ func movedTable(moved []cluster.Moved) string {
 }
 
 func newLeader() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "leader",
-		Short: "Transfer leadership to another coordinator",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
 	var f clusterFlags
 	var to string
 	transfer := clusterCommand("transfer", "Let another replica lead, such as before a machine is restarted", noArgs, &f,
@@ -125,6 +119,5 @@ func newLeader() *cobra.Command {
 			return f.show(cmd, struct{}{}, "the lead is handed on; 'dploda status' names the leader\n")
 		})
 	transfer.Flags().StringVar(&to, "to", "", "id of the replica that shall lead (default: the most advanced one)")
-	cmd.AddCommand(transfer)
-	return cmd
+	return parent("leader", "Transfer leadership to another coordinator", transfer)
 }

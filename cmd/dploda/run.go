@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -60,9 +59,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 	}
 	f.tellOverrides(cmd, spec.Overrides)
 	opts.Out, opts.State, opts.LogJSON = f.out, f.state, f.log == logs.JSON
-	if flags.Changed("test-seed") {
-		opts.TestSeed = &f.testSeed
-	}
+	opts.TestSeed = given(cmd, "test-seed", &f.testSeed)
 	if f.dryRun {
 		f.unused(cmd, "--dry-run writes no images", "export-data")
 		f.unused(cmd, "--dry-run prints the plan of a run with real noise", "test-seed")
@@ -142,7 +139,7 @@ was stopped.`,
 			}
 			data = f.dataFolder(cmd, data, spec.Data)
 			if !cmd.Flags().Changed("out") {
-				f.out = filepath.Join("run", strings.TrimSuffix(filepath.Base(args[0]), filepath.Ext(args[0])))
+				f.out = defaultOut(args[0])
 			}
 			f.tellPlace(cmd, "base", spec.Base, spec.Data.Beside)
 			if data == "" {

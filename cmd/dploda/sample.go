@@ -1,9 +1,7 @@
 package main
 
 import (
-	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -11,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/hub"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // sharedFlags say where a fine-tuned model is.
@@ -20,6 +19,24 @@ func sharedFlags(cmd *cobra.Command, files *sampling.SharedFiles) {
 	flags.StringVar(&files.Base, "base", "", "the base that the run was built on: a folder, builtin:NAME or hf:OWNER/NAME (default: the run's, or a shipped one)")
 	flags.StringVar(&files.Adapter, "adapter", "", "without --run: the run's adapter.safetensors")
 	flags.StringVar(&files.Prototypes, "prototypes", "", "without --run: the run's prototypes.safetensors, if it had prototypes")
+}
+
+// summarized is the report of sample or export.
+type summarized interface{ Summary() string }
+
+// fromModel writes into the folder out what work makes of a fine-tuned model, and prints its report.
+func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out string, work func(watch.Observer) (summarized, error)) error {
+	if _, err := o.download(cmd, &files.Base, hub.Base); err != nil {
+		return err
+	}
+	var report summarized
+	if done, err := o.observed(cmd, "the same command goes on with "+out, func(obs watch.Observer) (err error) {
+		report, err = work(obs)
+		return err
+	}); !done {
+		return err
+	}
+	return o.show(cmd, report, report.Summary())
 }
 
 func newSample() *cobra.Command {
@@ -45,42 +62,15 @@ same folder goes on where it was stopped.
   dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			flags := cmd.Flags()
 			if opts.Out == "" {
 				return terminal.Usage(errors.New("sample needs a folder for the images: give --out DIR"))
 			}
-			if flags.Changed("n") {
-				opts.Images = &images
-			}
-			if flags.Changed("steps") {
-				opts.Steps = &steps
-			}
-			if flags.Changed("guidance") {
-				opts.Guidance = &guidance
-			}
-			if flags.Changed("eta") {
-				opts.Eta = &eta
-			}
-			if flags.Changed("seed") {
-				opts.Seed = &seed
-			}
+			opts.Images, opts.Steps, opts.Seed = given(cmd, "n", &images), given(cmd, "steps", &steps), given(cmd, "seed", &seed)
+			opts.Guidance, opts.Eta = given(cmd, "guidance", &guidance), given(cmd, "eta", &eta)
 			if slices.Equal(opts.Classes, []string{"balanced"}) || len(opts.Classes) == 0 {
 				opts.Classes = nil
 			}
-			if _, err := f.download(cmd, &opts.Files.Base, hub.Base); err != nil {
-				return err
-			}
-			observer, end := newObserver(f.json)
-			report, err := sampling.Sample(cmd.Context(), opts, observer)
-			end()
-			if errors.Is(err, context.Canceled) {
-				fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on with %s\n", opts.Out)
-				return nil
-			}
-			if err != nil {
-				return err
-			}
-			return f.show(cmd, report, report.Summary())
+			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return sampling.Sample(cmd.Context(), opts, obs) })
 		},
 	}
 	sharedFlags(cmd, &opts.Files)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -33,23 +33,13 @@ func newStatus() *cobra.Command {
 				if err != nil {
 					fmt.Fprintln(cmd.ErrOrStderr(), "dploda:", err)
 				}
-				if !pauseFor(cmd.Context(), watchEvery) {
+				if clock.Sleep(cmd.Context(), watchEvery) != nil {
 					return nil
 				}
 			}
 		})
 	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show it again each second")
 	return cmd
-}
-
-// pauseFor reports whether ctx outlived the pause.
-func pauseFor(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // statusReply is what --json prints.

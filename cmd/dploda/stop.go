@@ -11,12 +11,9 @@ import (
 
 func newStop() *cobra.Command {
 	var f clusterFlags
-	return completing(clusterCommand("stop JOB", "Stop a job; it can be resumed", oneArg(jobArg), &f,
-		func(cmd *cobra.Command, c *api.Client, args []string) error {
-			j, err := c.Job(cmd.Context(), args[0])
-			if err == nil {
-				j, err = c.Stop(cmd.Context(), j.Job.String())
-			}
+	return jobCommand("stop JOB", "Stop a job; it can be resumed", &f,
+		func(cmd *cobra.Command, c *api.Client, j api.Job) error {
+			j, err := c.Stop(cmd.Context(), j.Job.String())
 			if err != nil {
 				return err
 			}
@@ -28,22 +25,19 @@ func newStop() *cobra.Command {
 				text += "; its run keeps what it reserved of its budget, and 'dploda start " + j.Job.Short() + "' goes on with it"
 			}
 			return f.show(cmd, j, text+"\n")
-		}), &f, jobsIn(jobs.Queued, jobs.Running))
+		}, jobs.Queued, jobs.Running)
 }
 
 func newStart() *cobra.Command {
 	var f clusterFlags
-	return completing(clusterCommand("start JOB", "Resume a stopped or failed job", oneArg(jobArg), &f,
-		func(cmd *cobra.Command, c *api.Client, args []string) error {
-			j, err := c.Job(cmd.Context(), args[0])
-			if err == nil {
-				j, err = c.Start(cmd.Context(), j.Job.String())
-			}
+	return jobCommand("start JOB", "Resume a stopped or failed job", &f,
+		func(cmd *cobra.Command, c *api.Client, j api.Job) error {
+			j, err := c.Start(cmd.Context(), j.Job.String())
 			if err != nil {
 				return err
 			}
 			return f.show(cmd, j, jobName(j)+" "+stateText(j)+"\n")
-		}), &f, jobsIn(jobs.StoppedAt, jobs.FailedEnd))
+		}, jobs.StoppedAt, jobs.FailedEnd)
 }
 
 // jobName is a job as people are told of it.

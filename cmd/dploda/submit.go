@@ -1,11 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -141,9 +141,7 @@ func (f *submitFlags) request(cmd *cobra.Command, path string) (*submission, err
 			return nil, terminal.Usage(fmt.Errorf("--continue takes the whole id of a run, which 'dploda ledger show' prints: %w", err))
 		}
 	}
-	if cmd.Flags().Changed("test-seed") {
-		q.TestSeed = &f.testSeed
-	}
+	q.TestSeed = given(cmd, "test-seed", &f.testSeed)
 	read := f.readRun
 	if f.pretrain {
 		read = f.readPretrain
@@ -158,9 +156,7 @@ func (f *submitFlags) request(cmd *cobra.Command, path string) (*submission, err
 		}
 		return nil, terminal.Usage(fmt.Errorf("%s%s is a folder of the cluster's machines, which do not know this one's: give its whole path there", from, q.Data))
 	}
-	if f.out == "" {
-		f.out = filepath.Join("run", strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)))
-	}
+	f.out = cmp.Or(f.out, defaultOut(path))
 	return q, nil
 }
 
@@ -226,7 +222,7 @@ func (f *submitFlags) readPretrain(cmd *cobra.Command, path string, q *submissio
 
 // mayContinue refuses a run that cannot go on as a new job.
 func (f *submitFlags) mayContinue(cmd *cobra.Command, c *api.Client, q *submission) error {
-	events, err := clusterLedger(cmd, c)
+	events, err := clusterLedger(cmd.Context(), c)
 	if err != nil {
 		return err
 	}

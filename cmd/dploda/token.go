@@ -15,14 +15,8 @@ import (
 )
 
 func newToken() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "token",
-		Short: "Make tokens with which workers join the cluster",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newTokenCreate())
-	return cmd
+	return parent("token", "Make tokens with which workers join the cluster",
+		newTokenCreate())
 }
 
 func newTokenCreate() *cobra.Command {

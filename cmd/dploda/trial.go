@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/loopback"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline"
@@ -109,7 +110,7 @@ const trialStart = 3 * time.Minute
 func (t *trial) awaitReady(ctx context.Context, c *api.Client) (leader string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, trialStart)
 	defer cancel()
-	for pauseFor(ctx, 200*time.Millisecond) {
+	for clock.Sleep(ctx, 200*time.Millisecond) == nil {
 		s, _ := c.Status(ctx) // empty until a coordinator listens
 		ready := 0
 		for _, r := range s.Replicas {
@@ -125,7 +126,7 @@ func (t *trial) awaitReady(ctx context.Context, c *api.Client) (leader string, e
 }
 
 // runJob submits the config to a new trial, and follows a job that an earlier one left unfinished.
-func (t *trial) runJob(ctx context.Context, parent *cobra.Command, c *api.Client, config string) error {
+func (t *trial) runJob(ctx context.Context, caller *cobra.Command, c *api.Client, config string) error {
 	list, err := c.Jobs(ctx)
 	if err != nil {
 		return err
@@ -147,8 +148,8 @@ func (t *trial) runJob(ctx context.Context, parent *cobra.Command, c *api.Client
 		return nil
 	}
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true
-	cmd.SetOut(parent.OutOrStdout())
-	cmd.SetErr(parent.ErrOrStderr())
+	cmd.SetOut(caller.OutOrStdout())
+	cmd.SetErr(caller.ErrOrStderr())
 	cmd.SetArgs(append(args, "--out", t.folder, "--cluster", strings.Join(t.coordinators, ","), "--identity", t.identity(trialOperator)))
 	return cmd.ExecuteContext(ctx)
 }

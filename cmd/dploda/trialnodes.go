@@ -17,6 +17,7 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/disk"
 )
 
@@ -114,11 +115,11 @@ func (t *trial) supervise(ctx context.Context, n *trialNode) error {
 		if errors.As(cmd.Wait(), &exit) && exit.ExitCode() > 0 && ctx.Err() == nil {
 			return fmt.Errorf("%s %s has failed: %s", n.Role, n.Name, lastComplaint(path))
 		}
-		if !pauseFor(ctx, time.Second) { // Ctrl-C may reach the nodes first
+		if clock.Sleep(ctx, time.Second) != nil { // Ctrl-C may reach the nodes first
 			return nil
 		}
 		fmt.Fprintf(t.out, "%s %s is gone, and will be restarted\n", n.Role, n.Name)
-		if !pauseFor(ctx, trialRestart-time.Second) {
+		if clock.Sleep(ctx, trialRestart-time.Second) != nil {
 			return nil
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -92,7 +93,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observer) (api.Job, error) {
 	stage, lost := "", false
 	for !j.State.Ended() {
-		if !pauseFor(ctx, watchEvery) {
+		if clock.Sleep(ctx, watchEvery) != nil {
 			break
 		}
 		now, err := c.Job(ctx, j.Job.String())

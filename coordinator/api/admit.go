@@ -10,11 +10,7 @@ import (
 )
 
 // admit needs no leader: invitations lie in the authority's folder, not in the replicated state.
-func (h *handler) admit(r *http.Request) (any, error) {
-	q, err := decode[certs.Application](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) admit(r *http.Request, _ certs.Peer, q certs.Application) (any, error) {
 	if h.Admit == nil {
 		return nil, Refused{errors.New("this coordinator admits no machines")}
 	}

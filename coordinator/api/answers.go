@@ -12,11 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 )
 
-func (h *handler) submit(r *http.Request, who certs.Peer) (any, error) {
-	q, err := decode[SubmitRequest](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any, error) {
 	e := jobs.Submit{Job: q.Job, Name: q.Name, Kind: q.Kind, Data: q.Data, TestSeed: q.TestSeed, By: who.Name, Time: h.Now().Unix()}
 	base, err := resolve(&e, q.Config)
 	if err != nil {
@@ -192,19 +188,11 @@ func (h *handler) bus(r *http.Request, who certs.Peer) (any, error) {
 	return reply, nil
 }
 
-func (h *handler) register(r *http.Request, _ certs.Peer) (any, error) {
-	d, err := decode[NewDomain](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) register(r *http.Request, _ certs.Peer, d NewDomain) (any, error) {
 	return struct{}{}, h.Cluster.Register(r.Context(), d)
 }
 
-func (h *handler) revise(r *http.Request, _ certs.Peer) (any, error) {
-	q, err := decode[Revision](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) revise(r *http.Request, _ certs.Peer, q Revision) (any, error) {
 	return struct{}{}, h.Cluster.Revise(r.Context(), r.PathValue("name"), q)
 }
 
@@ -212,11 +200,7 @@ func (h *handler) closeRun(r *http.Request, _ certs.Peer) (any, error) {
 	return struct{}{}, h.Cluster.CloseRun(r.Context(), r.PathValue("run"))
 }
 
-func (h *handler) token(r *http.Request, who certs.Peer) (any, error) {
-	q, err := decode[TokenRequest](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) token(r *http.Request, who certs.Peer, q TokenRequest) (any, error) {
 	now := h.Now().Unix()
 	e := jobs.AddToken{Token: q.Token, Worker: q.Worker, By: who.Name, Time: now, Expires: now + q.Valid}
 	if q.Valid <= 0 || q.Valid > jobs.MaxTokenLife {
@@ -227,11 +211,7 @@ func (h *handler) token(r *http.Request, who certs.Peer) (any, error) {
 	}{e.Expires}, h.propose(r, e)
 }
 
-func (h *handler) join(r *http.Request) (any, error) {
-	q, err := decode[JoinRequest](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) join(r *http.Request, _ certs.Peer, q JoinRequest) (any, error) {
 	if len(q.Key) != ed25519.PublicKeySize {
 		return nil, badRequest("a worker's key has %d bytes, not %d", ed25519.PublicKeySize, len(q.Key))
 	}
@@ -269,11 +249,7 @@ func (h *handler) replicas(*http.Request, certs.Peer) (any, error) {
 	return h.Cluster.Status().Replicas, nil
 }
 
-func (h *handler) addReplica(r *http.Request, who certs.Peer) (any, error) {
-	q, err := decode[NewReplica](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) addReplica(r *http.Request, who certs.Peer, q NewReplica) (any, error) {
 	switch {
 	case q.ID == "" || q.Name == "" || q.Address == "":
 		return nil, badRequest("a new replica must give its id, its name and its address")
@@ -299,10 +275,6 @@ func (h *handler) destroyed(r *http.Request, who certs.Peer) (any, error) {
 	return struct{}{}, h.propose(r, e)
 }
 
-func (h *handler) transfer(r *http.Request, _ certs.Peer) (any, error) {
-	q, err := decode[TransferRequest](r)
-	if err != nil {
-		return nil, err
-	}
+func (h *handler) transfer(r *http.Request, _ certs.Peer, q TransferRequest) (any, error) {
 	return struct{}{}, h.Cluster.TransferLeadership(r.Context(), q.To)
 }

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -119,39 +118,35 @@ func (h *handler) manifest(ctx context.Context, base bases.Hash) (m bases.Manife
 }
 
 // base gives a manifest.
-func (h *handler) base(w http.ResponseWriter, r *http.Request, _ certs.Peer) {
+func (h *handler) base(w http.ResponseWriter, r *http.Request, _ certs.Peer) error {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTime)
 	defer cancel()
 	m, err := h.namedBase(ctx, r)
 	if err != nil {
-		h.fail(w, err)
-		return
+		return err
 	}
-	h.give(w, m.Encode())
+	return give(w, binaryType, m.Encode())
 }
 
 // basePiece gives a piece of a base: a public file that no manifest names is
 // nobody's business.
-func (h *handler) basePiece(w http.ResponseWriter, r *http.Request, _ certs.Peer) {
+func (h *handler) basePiece(w http.ResponseWriter, r *http.Request, _ certs.Peer) error {
 	ctx, cancel := context.WithTimeout(r.Context(), requestTime)
 	defer cancel()
 	m, err := h.namedBase(ctx, r)
 	if err != nil {
-		h.fail(w, err)
-		return
+		return err
 	}
 	pieces := m.Pieces()
 	k, err := strconv.Atoi(r.PathValue("piece"))
 	if err != nil || k < 0 || k >= len(pieces) {
-		h.fail(w, statusError{http.StatusNotFound, errors.New("the base has no such piece")})
-		return
+		return statusError{http.StatusNotFound, errors.New("the base has no such piece")}
 	}
 	b, err := h.Cluster.Blob(ctx, pieces[k])
 	if err != nil {
-		h.fail(w, err)
-		return
+		return err
 	}
-	h.give(w, b)
+	return give(w, binaryType, b)
 }
 
 func (h *handler) namedBase(ctx context.Context, r *http.Request) (m bases.Manifest, err error) {
@@ -160,12 +155,6 @@ func (h *handler) namedBase(ctx context.Context, r *http.Request) (m bases.Manif
 		return m, statusError{http.StatusBadRequest, err}
 	}
 	return h.manifest(ctx, hash)
-}
-
-func (h *handler) give(w http.ResponseWriter, b []byte) {
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.Itoa(len(b)))
-	copyOut(w, bytes.NewReader(b))
 }
 
 // uploadRounds is how often a base is offered: once more than it takes, for each
@@ -240,14 +229,10 @@ func (c *Client) get(ctx context.Context, path string, hash bases.Hash, most int
 		if err != nil {
 			return nil, err
 		}
-		defer resp.Body.Close()
-		b, err := io.ReadAll(io.LimitReader(resp.Body, most+1))
-		if err != nil {
-			return nil, unreachable{cause(err)}
-		}
-		if sha256.Sum256(b) != hash {
+		b, err := readBody(resp, most+1)
+		if err == nil && sha256.Sum256(b) != hash {
 			return nil, fmt.Errorf("a piece of a base came damaged from %s", address)
 		}
-		return b, nil
+		return b, err
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/buildinfo"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 const (
@@ -35,7 +36,7 @@ const (
 type Client struct {
 	addresses []string
 	http      *http.Client
-	patience  time.Duration
+	timeout   time.Duration
 	waiting   func(reason string)
 
 	mu       sync.Mutex
@@ -68,7 +69,7 @@ func NewClient(o ClientOptions) (*Client, error) {
 	if o.Waiting == nil {
 		o.Waiting = func(string) {}
 	}
-	return &Client{addresses: o.Addresses, http: o.HTTP, patience: o.Patience, waiting: o.Waiting}, nil
+	return &Client{addresses: o.Addresses, http: o.HTTP, timeout: o.Patience, waiting: o.Waiting}, nil
 }
 
 func checkAddress(a string) error {
@@ -133,9 +134,9 @@ func (e unreachable) Unwrap() error { return e.error }
 type attempt func(ctx context.Context, address string) (answer []byte, err error)
 
 // ask asks the leader, wherever it is, and waits for one within the client's
-// patience. Everything that is asked may be asked twice; see round for stagger.
+// timeout. Everything that is asked may be asked twice; see round for stagger.
 func (c *Client) ask(ctx context.Context, stagger time.Duration, one attempt) ([]byte, error) {
-	end := time.Now().Add(c.patience)
+	end := time.Now().Add(c.timeout)
 	for told := false; ; told = true {
 		answer, err := c.round(ctx, stagger, one)
 		switch {
@@ -148,18 +149,9 @@ func (c *Client) ask(ctx context.Context, stagger time.Duration, one attempt) ([
 		case !told:
 			c.waiting(err.Error())
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := clock.Sleep(ctx, pause); err != nil {
 			return nil, err
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(d):
-		return nil
 	}
 }
 
@@ -265,14 +257,20 @@ func (c *Client) exchange(within time.Duration, method, path string, body []byte
 		if err != nil {
 			return nil, err
 		}
-		defer resp.Body.Close()
-		answer, err := io.ReadAll(io.LimitReader(resp.Body, maxReply+1))
-		switch {
-		case err != nil:
-			return nil, unreachable{cause(err)}
-		case len(answer) > maxReply:
+		answer, err := readBody(resp, maxReply+1)
+		if len(answer) > maxReply {
 			return nil, Refused{fmt.Errorf("the answer of %s to %s %s has more than %d MiB, which this version does not read", address, method, path, maxReply>>20)}
 		}
-		return answer, nil
+		return answer, err
 	}
+}
+
+// readBody reads an answer up to limit bytes, and closes it. One that breaks off is unreachable.
+func readBody(resp *http.Response, limit int64) ([]byte, error) {
+	defer resp.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(resp.Body, limit))
+	if err != nil {
+		return nil, unreachable{cause(err)}
+	}
+	return b, nil
 }

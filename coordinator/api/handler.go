@@ -81,31 +81,31 @@ func NewHandler(o Options) http.Handler {
 	everybody := []certs.Role{certs.Operator, certs.Coordinator, certs.Worker}
 	for pattern, route := range map[string]struct {
 		roles  []certs.Role
-		answer func(*http.Request, certs.Peer) (any, error)
+		answer answer
 	}{
-		"POST /v1/jobs":                          {operators, h.submit},
+		"POST /v1/jobs":                          {operators, withBody(h.submit)},
 		"GET /v1/jobs":                           {inside, h.jobs},
 		"GET /v1/jobs/{job}":                     {inside, h.job},
 		"POST /v1/jobs/{job}/stop":               {operators, h.stop},
 		"POST /v1/jobs/{job}/start":              {operators, h.start},
 		"GET /v1/jobs/{job}/files":               {operators, h.files},
 		"GET /v1/status":                         {inside, h.status},
-		"POST /v1/tokens":                        {operators, h.token},
+		"POST /v1/tokens":                        {operators, withBody(h.token)},
 		"POST /v1/workers/{name}/evict":          {inside, h.evict},
 		"POST /v1/workers/{name}/admit":          {operators, h.readmit},
 		"GET /v1/replicas":                       {inside, h.replicas},
-		"POST /v1/replicas":                      {inside, h.addReplica},
+		"POST /v1/replicas":                      {inside, withBody(h.addReplica)},
 		"DELETE /v1/replicas/{id}":               {operators, h.removeReplica},
 		"POST /v1/replicas/{id}/destroyed/{run}": {coordinators, h.destroyed},
-		"POST /v1/leader/transfer":               {operators, h.transfer},
+		"POST /v1/leader/transfer":               {operators, withBody(h.transfer)},
 		"GET /v1/bus":                            {everybody, h.bus},
-		"POST /v1/domains":                       {operators, h.register},
-		"POST /v1/domains/{name}":                {operators, h.revise},
+		"POST /v1/domains":                       {operators, withBody(h.register)},
+		"POST /v1/domains/{name}":                {operators, withBody(h.revise)},
 		"POST /v1/ledger/{run}/close":            {operators, h.closeRun},
 		"POST /v1/bases":                         {operators, h.offer},
 		"POST /v1/pieces/{hash}":                 {operators, h.piece},
 	} {
-		mux.Handle(pattern, h.guard(route.roles, h.asJSON(route.answer)))
+		mux.Handle(pattern, h.guard(route.roles, asJSON(route.answer)))
 	}
 	mux.Handle("GET /v1/ledger", h.guard(operators, h.ledger))
 	if o.Page != nil {
@@ -115,8 +115,8 @@ func NewHandler(o Options) http.Handler {
 	mux.Handle("GET /v1/jobs/{job}/files/{path...}", h.guard(operators, h.file))
 	mux.Handle("GET /v1/bases/{base}", h.guard(everybody, h.base))
 	mux.Handle("GET /v1/bases/{base}/{piece}", h.guard(everybody, h.basePiece))
-	mux.Handle("POST /join", h.anonymous("a worker that joins", h.join))
-	mux.Handle("POST /join/machine", h.anonymous("a machine that joins", h.admit))
+	mux.Handle("POST /join", h.anonymous("a worker that joins", withBody(h.join)))
+	mux.Handle("POST /join/machine", h.anonymous("a machine that joins", withBody(h.admit)))
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, statusError{http.StatusNotFound, fmt.Errorf(ofVersion+" knows no %s %s", r.Method, r.URL.Path)})
 	})
@@ -140,41 +140,47 @@ func setDeadlines(w http.ResponseWriter, end time.Time) {
 	_, _ = control.SetReadDeadline(end), control.SetWriteDeadline(end)
 }
 
-type guarded func(w http.ResponseWriter, r *http.Request, who certs.Peer)
+type guarded func(w http.ResponseWriter, r *http.Request, who certs.Peer) error
 
-// guard lets only nodes with one of the roles through.
+// guard lets only nodes with one of the roles through, and answers with the error of next.
 func (h *handler) guard(roles []certs.Role, next guarded) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		who, ok := h.From(r)
-		switch {
-		case !ok:
-			h.fail(w, statusError{http.StatusForbidden, errors.New("this needs a certificate of the cluster")})
-		case !slices.Contains(roles, who.Role):
-			h.fail(w, statusError{http.StatusForbidden, fmt.Errorf("%s %s may not ask for this; it takes the certificate of an %s", who.Role, who.Name, roles[0])})
-		default:
-			err := h.checkNode(r, who)
-			if refused := h.Refuse(who); refused != nil {
-				err = statusError{http.StatusForbidden, refused}
-			}
-			if err != nil {
-				h.fail(w, err)
-				return
-			}
-			next(w, r, who)
+		who, err := h.authorize(r, roles)
+		if err == nil {
+			err = next(w, r, who)
+		}
+		if err != nil {
+			h.fail(w, err)
 		}
 	})
 }
 
+func (h *handler) authorize(r *http.Request, roles []certs.Role) (certs.Peer, error) {
+	who, ok := h.From(r)
+	switch {
+	case !ok:
+		return who, statusError{http.StatusForbidden, errors.New("this needs a certificate of the cluster")}
+	case !slices.Contains(roles, who.Role):
+		return who, statusError{http.StatusForbidden, fmt.Errorf("%s %s may not ask for this; it takes the certificate of an %s", who.Role, who.Name, roles[0])}
+	}
+	err := h.checkNode(r, who)
+	if refused := h.Refuse(who); refused != nil {
+		err = statusError{http.StatusForbidden, refused}
+	}
+	return who, err
+}
+
 // anonymous answers a small request of anybody, with or without a certificate.
-func (h *handler) anonymous(who string, answer func(*http.Request) (any, error)) http.Handler {
+func (h *handler) anonymous(who string, answer answer) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Body = http.MaxBytesReader(w, r.Body, maxJoin)
-		h.asJSON(func(r *http.Request, _ certs.Peer) (any, error) {
-			if err := h.checkClock(r, who); err != nil {
-				return nil, err
-			}
-			return answer(r)
-		})(w, r, certs.Peer{})
+		err := h.checkClock(r, who)
+		if err == nil {
+			err = asJSON(answer)(w, r, certs.Peer{})
+		}
+		if err != nil {
+			h.fail(w, err)
+		}
 	})
 }
 
@@ -211,18 +217,32 @@ func (h *handler) checkClock(r *http.Request, who string) error {
 	return statusError{http.StatusConflict, err}
 }
 
+// answer is what a request is answered with, as JSON.
+type answer func(*http.Request, certs.Peer) (any, error)
+
+// withBody answers a request whose body is a T.
+func withBody[T any](f func(*http.Request, certs.Peer, T) (any, error)) answer {
+	return func(r *http.Request, who certs.Peer) (any, error) {
+		q, err := decode[T](r)
+		if err != nil {
+			return nil, err
+		}
+		return f(r, who, q)
+	}
+}
+
 // asJSON bounds a request in time and writes what answer returns.
-func (h *handler) asJSON(answer func(*http.Request, certs.Peer) (any, error)) guarded {
-	return func(w http.ResponseWriter, r *http.Request, who certs.Peer) {
+func asJSON(answer answer) guarded {
+	return func(w http.ResponseWriter, r *http.Request, who certs.Peer) error {
 		ctx, cancel := context.WithTimeout(r.Context(), requestTime)
 		defer cancel()
 		v, err := answer(r.WithContext(ctx), who)
 		if err != nil {
-			h.fail(w, err)
-			return
+			return err
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(v) // a client that went away needs no answer
+		return nil
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/clock"
 )
 
 // Logs copies a job's log to w. With follow it goes on until the job ends, whichever
@@ -40,7 +41,7 @@ func (c *Client) Logs(ctx context.Context, id string, follow bool, w io.Writer) 
 		if err != nil || broken == nil && j.State.Ended() {
 			return err
 		}
-		if err := sleep(ctx, pause); err != nil {
+		if err := clock.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
@@ -75,11 +76,6 @@ func (c *Client) OwnLog(ctx context.Context, job jobs.ID, from int64) ([]byte, e
 		if err != nil {
 			return nil, err
 		}
-		defer resp.Body.Close()
-		piece, err := io.ReadAll(io.LimitReader(resp.Body, maxReply))
-		if err != nil {
-			return nil, unreachable{cause(err)}
-		}
-		return piece, nil
+		return readBody(resp, maxReply)
 	})
 }

@@ -81,9 +81,6 @@ type Revision struct {
 	Reason  string  `json:"reason"`
 }
 
-// ledgerType is what the ledger comes as: one file's content, however long.
-const ledgerType = "application/octet-stream"
-
 // TokenRequest makes a token. The secret stays with the client.
 type TokenRequest struct {
 	Token  jobs.Hash `json:"token"`            // TokenHash of the secret

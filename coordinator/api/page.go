@@ -10,7 +10,7 @@ import (
 )
 
 // page is the leader's, as the status is.
-func (h *handler) page(w http.ResponseWriter, r *http.Request, _ certs.Peer) {
+func (h *handler) page(w http.ResponseWriter, r *http.Request, _ certs.Peer) error {
 	err := elsewhere(h.Cluster.Status(), r)
 	var content []byte
 	if err == nil {
@@ -20,11 +20,9 @@ func (h *handler) page(w http.ResponseWriter, r *http.Request, _ certs.Peer) {
 		err = statusError{http.StatusNotFound, err}
 	}
 	if err != nil {
-		h.fail(w, err)
-		return
+		return err
 	}
-	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	_, _ = w.Write(content) // a client that went away needs no answer
+	return give(w, "text/html; charset=utf-8", content)
 }
 
 // Page fetches a page by its path: from the leader, and where there is none from any coordinator.

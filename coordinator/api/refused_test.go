@@ -379,7 +379,7 @@ func TestFilesAndLogs(t *testing.T) {
 	}
 	s.content["report.tar"][600] ^= 1
 	impatient := s.operator("c2")
-	impatient.patience = 0
+	impatient.timeout = 0
 	folder = t.TempDir()
 	if _, err := impatient.Download(ctx, "abcd", folder); err == nil || !strings.Contains(err.Error(), "came damaged") {
 		t.Error(err)

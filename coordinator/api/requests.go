@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"strings"
@@ -138,14 +138,10 @@ func (c *Client) Ledger(ctx context.Context) ([]byte, error) {
 			return nil, err
 		}
 		defer resp.Body.Close()
-		if resp.Header.Get("Content-Type") != ledgerType {
+		if resp.Header.Get("Content-Type") != binaryType {
 			return nil, Refused{fmt.Errorf("coordinator %s is of an earlier version, which sends the ledger in another form: upgrade it, or ask with the program that it runs", address)}
 		}
-		export, err := io.ReadAll(resp.Body)
-		if err != nil {
-			return nil, unreachable{cause(err)}
-		}
-		return export, nil
+		return readBody(resp, math.MaxInt64)
 	})
 }
 

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/disk"
 )
 
 // openFlags neither follow a link nor wait for the other end of a pipe.
@@ -73,27 +77,18 @@ func (c *Cache) Folder(ctx context.Context, base Hash, from Origin) (string, err
 
 // lock waits until no other process works in the cache.
 func (c *Cache) lock(ctx context.Context) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(c.Dir, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, c.explain(err)
-	}
 	for {
-		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
-		if err == nil {
-			return func() {
-				_ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) // also for a child that was just forked
-				f.Close()
-			}, nil
-		}
-		if !errors.Is(err, syscall.EWOULDBLOCK) {
-			f.Close()
+		lock, err := disk.TryLock(filepath.Join(c.Dir, lockFile), 0o600)
+		switch {
+		case err == nil:
+			return func() { lock.Close() }, nil
+		case errors.As(err, new(*fs.PathError)):
+			return nil, c.explain(err)
+		case !errors.Is(err, disk.ErrLocked):
 			return nil, fmt.Errorf("the cache of bases %s cannot be locked: %w", c.Dir, err)
 		}
-		select {
-		case <-ctx.Done():
-			f.Close()
-			return nil, ctx.Err()
-		case <-time.After(lockEvery):
+		if err := clock.Sleep(ctx, lockEvery); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -2,6 +2,7 @@ package blobs
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -117,57 +118,77 @@ func (n *Node) Find(ctx context.Context, term uint64, path, label string) (check
 	if !errors.Is(err, ErrNotFound) {
 		return ref, sections, err
 	}
+	var found []byte
+	q := request{method: http.MethodPost, url: findURL, path: path, ref: checkpoint.Ref{Label: label}, term: term, limit: MaxBlob}
+	err = n.poll(ctx, q, timeFor(MaxBlob), "were asked for "+path, func(body []byte, err error) (bool, error) {
+		if errors.Is(err, ErrNotFound) {
+			return false, nil
+		}
+		if err == nil {
+			found, ref = body, checkpoint.Ref{Label: label, Hash: sha256.Sum256(body)}
+		}
+		return err == nil, err
+	})
+	if err != nil || ref.Label == "" {
+		return ref, nil, cmp.Or(err, ErrNotFound)
+	}
+	sections, err = n.keep(path, ref, found)
+	return ref, sections, err
+}
+
+// poll sends q to the other voters and gives each answer to take, which may end the poll as
+// enough, or return an error so that the answer does not count. Once a quorum counts, this replica
+// included, the others get lingerTime. what says in an error what too few replicas did.
+func (n *Node) poll(ctx context.Context, q request, timeout time.Duration, what string, take func(body []byte, err error) (enough bool, _ error)) error {
 	others, quorum := n.voters()
 	ctx, cancel := n.both(ctx)
 	defer cancel()
 	type answer struct {
-		from replica.Server
+		from string
 		body []byte
-		hash [32]byte
 		err  error
 	}
 	answers := make(chan answer, len(others))
 	for _, to := range others {
 		n.spawn(func() {
-			ctx, cancel := context.WithTimeout(ctx, timeFor(MaxBlob))
+			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			b, err := n.send(ctx, to, request{method: http.MethodPost, url: findURL, path: path, ref: checkpoint.Ref{Label: label}, term: term, limit: MaxBlob})
-			answers <- answer{from: to, body: b, hash: sha256.Sum256(b), err: err}
+			b, err := n.send(ctx, to, q)
+			answers <- answer{replica.Name(to.ID), b, err}
 		})
 	}
-	var sentences []string
+	done, causes := 1, []string(nil)
+	noQuorum := func(more ...string) error {
+		return fmt.Errorf("%d of %d replicas needed %s: %s (%w)", done, quorum, what, strings.Join(append(causes, more...), "; "), ErrNoQuorum)
+	}
 	var linger <-chan time.Time
-	for done, waiting := 1, len(others); ; waiting-- {
+	for range others {
 		if done >= quorum && linger == nil {
 			linger = time.After(lingerTime)
 		}
-		if waiting == 0 && done < quorum {
-			return ref, nil, fmt.Errorf("%d of %d replicas needed were asked for %s: %s (%w)", done, quorum, path, strings.Join(sentences, "; "), ErrNoQuorum)
-		}
-		if waiting == 0 {
-			return ref, nil, ErrNotFound
-		}
 		select {
 		case a := <-answers:
-			switch {
-			case errors.Is(a.err, ErrDeposed):
-				return ref, nil, fmt.Errorf("replica %s: %w", replica.Name(a.from.ID), a.err)
-			case errors.Is(a.err, ErrNotFound):
-				done++
-				continue
-			case a.err != nil:
-				sentences = append(sentences, fmt.Sprintf("replica %s: %v", replica.Name(a.from.ID), a.err))
-				continue
+			if errors.Is(a.err, ErrDeposed) {
+				return fmt.Errorf("replica %s: %w", a.from, a.err)
 			}
-			ref := checkpoint.Ref{Label: label, Hash: a.hash}
-			sections, err := n.keep(path, ref, a.body)
-			return ref, sections, err
+			switch enough, err := take(a.body, a.err); {
+			case enough:
+				return nil
+			case err != nil:
+				causes = append(causes, fmt.Sprintf("replica %s: %v", a.from, err))
+			default:
+				done++
+			}
 		case <-linger:
-			return ref, nil, ErrNotFound
+			return nil
 		case <-ctx.Done():
-			return ref, nil, fmt.Errorf("%d of %d replicas needed were asked for %s: %s (%w)", done, quorum, path, strings.Join(append(sentences, ctx.Err().Error()), "; "), ErrNoQuorum)
+			return noQuorum(ctx.Err().Error())
 		}
 	}
+	if done < quorum {
+		return noQuorum()
+	}
+	return nil
 }
 
 // keep stores what came from another replica.

@@ -1,12 +1,12 @@
 package blobs
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/disk"
 )
 
 // Public files are named by the SHA-256 hash of their bytes and by nothing else:
@@ -155,67 +155,25 @@ func (n *Node) holdOthers(ctx context.Context, term uint64, hashes [][32]byte) (
 	for _, hash := range hashes {
 		body = append(body, hash[:]...)
 	}
-	others, quorum := n.voters()
-	ctx, cancel := n.both(ctx)
-	defer cancel()
-	type answer struct {
-		from string
-		lack []byte // a byte for each hash
-		err  error
-	}
-	answers := make(chan answer, len(others))
-	for _, to := range others {
-		n.spawn(func() {
-			ctx, cancel := context.WithTimeout(ctx, timeFor(int64(len(body))))
-			defer cancel()
-			b, err := n.send(ctx, to, request{method: http.MethodPost, url: holdURL, path: publicFolder, term: term, body: body, limit: int64(len(hashes))})
-			if err == nil && len(b) != len(hashes) {
-				err = errors.New("its answer is about other files")
-			}
-			answers <- answer{replica.Name(to.ID), b, err}
-		})
-	}
 	lacking = map[int]bool{}
-	var sentences []string
-	var linger <-chan time.Time
-	for done, waiting := 1, len(others); waiting > 0 || done < quorum; waiting-- {
-		if done >= quorum && linger == nil {
-			linger = time.After(lingerTime)
+	q := request{method: http.MethodPost, url: holdURL, path: publicFolder, term: term, body: body, limit: int64(len(hashes))}
+	return lacking, n.poll(ctx, q, timeFor(int64(len(body))), "answer", func(flags []byte, err error) (bool, error) {
+		if err != nil || len(flags) != len(hashes) {
+			return false, cmp.Or(err, errors.New("its answer is about other files"))
 		}
-		if waiting == 0 {
-			return nil, fmt.Errorf("%d of %d replicas needed answer: %s (%w)", done, quorum, strings.Join(sentences, "; "), ErrNoQuorum)
-		}
-		select {
-		case a := <-answers:
-			switch {
-			case errors.Is(a.err, ErrDeposed):
-				return nil, fmt.Errorf("replica %s: %w", a.from, a.err)
-			case a.err != nil:
-				sentences = append(sentences, fmt.Sprintf("replica %s: %v", a.from, a.err))
-				continue
+		for k, lacks := range flags {
+			if lacks != 0 {
+				lacking[k] = true
 			}
-			done++
-			for k, lacks := range a.lack {
-				if lacks != 0 {
-					lacking[k] = true
-				}
-			}
-		case <-linger:
-			return lacking, nil
-		case <-ctx.Done():
-			return nil, fmt.Errorf("%d of %d replicas needed answer: %s (%w)", done, quorum, strings.Join(append(sentences, ctx.Err().Error()), "; "), ErrNoQuorum)
 		}
-	}
-	return lacking, nil
+		return false, nil
+	})
 }
 
 // KeepPublic removes the files for which keep is false and whose time of grace is
 // over.
 func (n *Node) KeepPublic(keep func(hash [32]byte) bool) error {
-	entries, err := os.ReadDir(filepath.Join(n.o.Dir, publicFolder))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	entries, err := disk.Entries(filepath.Join(n.o.Dir, publicFolder))
 	for _, e := range entries {
 		hash, failed := parsePublic(publicFolder + "/" + e.Name())
 		if failed != nil || keep(hash) {

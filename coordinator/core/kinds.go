@@ -58,8 +58,8 @@ func (c *Core) divide(speeds map[string]float64) map[string][]uint32 {
 	for name := range speeds {
 		kinds[name] = c.kinds[name]
 	}
-	staffed := func(l limit) bool { return slices.Contains(slices.Collect(maps.Values(kinds)), l.kind) }
-	if c.limits == nil || !all(c.limits, staffed) {
+	hasWorkers := func(l limit) bool { return slices.Contains(slices.Collect(maps.Values(kinds)), l.kind) }
+	if c.limits == nil || !all(c.limits, hasWorkers) {
 		c.limits = limitsOf(c.cfg.Kinds, kinds)
 	}
 	samples := map[string][]uint32{}

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // bundleMagic opens an exported checkpoint; its number is the version. Sections
@@ -140,9 +141,7 @@ func (b *Bundle) take(s checkpoint.Section) (err error) {
 	version, tagged := strings.CutPrefix(s.Name, tagsPrefix)
 	switch {
 	case s.Name == aboutSection:
-		d := json.NewDecoder(bytes.NewReader(s.Data))
-		d.DisallowUnknownFields()
-		err = d.Decode(&b.About)
+		err = jsonfile.DecodeStrict(s.Data, &b.About)
 	case s.Name == checkpointSection:
 		b.Checkpoint, err = decodeCheckpoint(s.Data)
 	case earlier:

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -34,12 +33,8 @@ func Restore(b *Bundle, stateDir string, lost Lost, reason string) ([]Counted, e
 	if err != nil {
 		return nil, err
 	}
-	entries, err := os.ReadDir(stateDir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s cannot be used for a restored state: %w", stateDir, err)
-	}
-	if len(entries) > 0 {
-		return nil, fmt.Errorf("%s holds other files; a restored state needs an empty or new folder (--state)", stateDir)
+	if err := disk.RefuseFull(stateDir, "--state"); err != nil {
+		return nil, err
 	}
 	partial, err := disk.BeginFolder(stateDir, 0o700)
 	if err != nil {
@@ -77,7 +72,7 @@ func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted
 	if err := coordinator.NewSecret(dir, b.Run().Admit.Run); err != nil {
 		return nil, err
 	}
-	return counted, syncTree(dir)
+	return counted, disk.SyncTree(dir)
 }
 
 // ledger proposes every entry again, then what was lost: of the run as counted,
@@ -201,14 +196,4 @@ func (b *Bundle) tags(dir string) error {
 		}
 	}
 	return nil
-}
-
-// syncTree makes everything below dir durable.
-func syncTree(dir string) error {
-	return filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return disk.SyncFolder(path) // works on files, too
-	})
 }

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -326,30 +325,19 @@ func TestShutdownClosesConnections(t *testing.T) {
 	}
 }
 
-func TestCredentialsTravelByFileOrPipe(t *testing.T) {
+func TestCredentialsTravelByPipe(t *testing.T) {
 	s := start(t, Options{Listen: Loopback})
 	creds := worker(t, s, "w")
-	path := filepath.Join(t.TempDir(), "w.creds")
-	if err := creds.WriteFile(path); err != nil {
+	var pipe strings.Builder
+	if err := creds.Write(&pipe); err != nil {
 		t.Fatal(err)
 	}
-	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("mode %v, %v", info.Mode(), err)
-	}
-	if err := creds.WriteFile(path); err == nil {
-		t.Error("an existing file was overwritten")
-	}
-	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	got, err := ReadCredentials(f)
+	got, err := ReadCredentials(strings.NewReader(pipe.String()))
 	if err != nil || got.Run != creds.Run || !slices.Equal(got.URLs, creds.URLs) || got.Worker() != "w" {
 		t.Errorf("got %v, %v", got, err)
 	}
 	dial(t, got.Dial, "data")
-	in := strings.NewReader(readFile(t, path) + "rest")
+	in := strings.NewReader(pipe.String() + "rest")
 	if _, err := ReadCredentials(in); err != nil || in.Len() != len("rest") {
 		t.Errorf("reading went %d bytes beyond the line: %v", len("rest")-in.Len(), err)
 	}

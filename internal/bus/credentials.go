@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 
 	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/wire"
@@ -58,15 +57,6 @@ func (c Credentials) Write(w io.Writer) error {
 	}
 	_, err = w.Write(append(b, '\n'))
 	return err
-}
-
-// WriteFile writes the credentials to a new file that only its owner can read.
-func (c Credentials) WriteFile(path string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return fmt.Errorf("worker credentials: %w", err)
-	}
-	return errors.Join(c.Write(f), f.Close())
 }
 
 // maxCredentials is far above any credentials' length.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // Refusal is why an application will never be admitted. Other errors of Admit are the authority's
@@ -27,7 +28,7 @@ const MaxMachineName = 48
 
 // CheckMachineName says why a machine cannot join under a name.
 func CheckMachineName(name string) error {
-	if !validName(name) || len(name) > MaxMachineName {
+	if !wire.ValidName(name) || len(name) > MaxMachineName {
 		return fmt.Errorf("%.80q cannot name a machine: use 1 to %d letters, digits, '-' or '_'", name, MaxMachineName)
 	}
 	return nil

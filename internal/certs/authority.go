@@ -13,6 +13,8 @@ import (
 	"net"
 	"net/url"
 	"time"
+
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // How long certificates last.
@@ -91,7 +93,7 @@ func (a *Authority) Issue(name string, role Role, hosts ...string) (*Identity, e
 
 // Certify signs a key that its owner made, and returns its chain.
 func (a *Authority) Certify(key ed25519.PublicKey, name string, role Role, hosts ...string) ([][]byte, error) {
-	if !validName(name) {
+	if !wire.ValidName(name) {
 		return nil, fmt.Errorf("%q cannot name a node: use 1 to 64 letters, digits, '-' or '_'", name)
 	}
 	switch role {

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"github.com/dploda/dploda/internal/disk"
 )
 
 // Names of files in a node's folder, the enroller's in a coordinator's; the authority's
@@ -211,12 +213,5 @@ func newFolder(dir string) error {
 }
 
 func writeNew(path string, content []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists; nothing is overwritten", path)
-	} else if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	return errors.Join(err, f.Sync(), f.Close())
+	return disk.Create(path, content, mode, "nothing is overwritten")
 }

@@ -16,6 +16,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // Role is what a node may be. A certificate has exactly one.
@@ -169,18 +171,8 @@ func readName(c *x509.Certificate) (Peer, string, error) {
 	default:
 		return Peer{}, "", fmt.Errorf("a certificate with the unknown role %q was shown", role)
 	}
-	if !validName(name) {
+	if !wire.ValidName(name) {
 		return Peer{}, "", errors.New("a certificate with a name that nothing may have was shown")
 	}
 	return Peer{Name: name, Role: Role(role), Key: key}, c.URIs[0].Host, nil
-}
-
-// validName is wire.ValidName's rule: a name is one token of a subject.
-func validName(s string) bool {
-	for _, c := range []byte(s) {
-		if !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || c == '-' || c == '_') {
-			return false
-		}
-	}
-	return 1 <= len(s) && len(s) <= 64
 }

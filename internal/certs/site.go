@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // Node is what a site asks a certificate for.
@@ -24,7 +26,7 @@ type Node struct {
 // certificates and a folder for each node.
 func Init(dir string, nodes []Node) error {
 	for i, n := range nodes {
-		if !validName(n.Name) {
+		if !wire.ValidName(n.Name) {
 			return fmt.Errorf("%q cannot name a node: use 1 to 64 letters, digits, '-' or '_'", n.Name)
 		}
 		if slices.ContainsFunc(nodes[:i], func(o Node) bool { return o.Name == n.Name }) {
@@ -113,7 +115,7 @@ func Revoke(dir, node string) (Peer, error) {
 		return Peer{}, err
 	}
 	path := node
-	if validName(node) {
+	if wire.ValidName(node) {
 		path = filepath.Join(dir, node, nodeCert)
 	}
 	certs, err := readCerts(path)

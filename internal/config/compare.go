@@ -1,8 +1,6 @@
 package config
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 )
@@ -77,16 +75,7 @@ const mostCells = 5000
 
 // LoadCompare reads a comparison's file, with the process's environment.
 func LoadCompare(path string) (*CompareSpec, error) {
-	content, err := read(path)
-	if err != nil {
-		return nil, err
-	}
-	c, err := ParseCompare(path, content, os.LookupEnv)
-	if err != nil {
-		return nil, err
-	}
-	c.Data.Beside = filepath.Dir(path)
-	return c, nil
+	return load(path, ParseCompare, func(c *CompareSpec) *Data { return &c.Data })
 }
 
 // ParseCompare is to LoadCompare what ParseRun is to LoadRun.

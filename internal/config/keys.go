@@ -49,7 +49,7 @@ func Defaults() (*RunSpec, *PretrainSpec, *CompareSpec) {
 // Unsaid lists, as YAML comments, the keys that Resolved leaves out for being at their defaults,
 // and the sections that the run does not have.
 func (r *RunSpec) Unsaid() string {
-	said := pathsIn("", r.text(sameRun))
+	said := KeyPaths("", r.text(sameRun))
 	var b strings.Builder
 	var absent []string
 	for _, k := range Keys(r) {
@@ -64,12 +64,13 @@ func (r *RunSpec) Unsaid() string {
 	return fmt.Sprintf("# further keys, at their defaults:\n%s# sections that are left out: %s\n", b.String(), strings.Join(absent, ", "))
 }
 
-func pathsIn(prefix string, text yaml.MapSlice) (paths []string) {
+// KeyPaths are the dotted paths of all keys and sections in a text, after a prefix.
+func KeyPaths(prefix string, text yaml.MapSlice) (paths []string) {
 	for _, item := range text {
-		path := prefix + item.Key.(string)
+		path := prefix + fmt.Sprint(item.Key)
 		paths = append(paths, path)
 		if inner, ok := item.Value.(yaml.MapSlice); ok {
-			paths = append(paths, pathsIn(path+".", inner)...)
+			paths = append(paths, KeyPaths(path+".", inner)...)
 		}
 	}
 	return paths

@@ -12,7 +12,7 @@ func TestResolvedAndUnsaidNameEveryKeyOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	said, unsaid := pathsIn("", r.text(sameRun)), r.Unsaid()
+	said, unsaid := KeyPaths("", r.text(sameRun)), r.Unsaid()
 	_, absent, _ := strings.Cut(unsaid, "left out: ")
 	all, _, _ := Defaults()
 	for _, k := range Keys(all) {

@@ -27,16 +27,7 @@ type Lookup func(name string) (string, bool)
 
 // LoadRun reads a run's file, with the process's environment.
 func LoadRun(path string) (*RunSpec, error) {
-	content, err := read(path)
-	if err != nil {
-		return nil, err
-	}
-	r, err := ParseRun(path, content, os.LookupEnv)
-	if err != nil {
-		return nil, err
-	}
-	r.Data.Beside = filepath.Dir(path)
-	return r, nil
+	return load(path, ParseRun, func(r *RunSpec) *Data { return &r.Data })
 }
 
 // ParseRun is LoadRun for a file's content; name stands for it in errors, and
@@ -48,16 +39,29 @@ func ParseRun(name string, content []byte, env Lookup) (*RunSpec, error) {
 
 // LoadPretrain reads a pre-training's file, with the process's environment.
 func LoadPretrain(path string) (*PretrainSpec, error) {
+	return load(path, ParsePretrain, func(p *PretrainSpec) *Data { return &p.Data })
+}
+
+// load parses a file, and notes in the spec's data where it lies.
+func load[S any](path string, parse func(string, []byte, Lookup) (*S, error), data func(*S) *Data) (*S, error) {
 	content, err := read(path)
 	if err != nil {
 		return nil, err
 	}
-	p, err := ParsePretrain(path, content, os.LookupEnv)
+	spec, err := parse(path, content, os.LookupEnv)
+	if err == nil {
+		data(spec).Beside = filepath.Dir(path)
+	}
+	return spec, err
+}
+
+// ReadRun is what a run's file says, whatever the environment does.
+func ReadRun(path string) (*RunSpec, error) {
+	content, err := read(path)
 	if err != nil {
 		return nil, err
 	}
-	p.Data.Beside = filepath.Dir(path)
-	return p, nil
+	return ParseRun(path, content, nil)
 }
 
 // ParsePretrain is to LoadPretrain what ParseRun is to LoadRun.

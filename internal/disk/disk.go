@@ -3,6 +3,7 @@
 package disk
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,31 @@ func Begin(path string, mode fs.FileMode) (*Pending, error) {
 	return renameio.NewPendingFile(path, beside(path), renameio.WithPermissions(mode))
 }
 
+// Stream stores what write writes at path: whole and durable, or not at all.
+func Stream(path string, write func(io.Writer) error) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("cannot write %s: %w", path, err)
+		}
+	}()
+	f, err := Begin(path, 0o644)
+	if err != nil {
+		return err
+	}
+	defer f.Cleanup()
+	w := bufio.NewWriterSize(f, 1<<16)
+	if err := write(w); err != nil {
+		return err
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	if err := f.CloseAtomicallyReplace(); err != nil {
+		return err
+	}
+	return SyncFolder(filepath.Dir(path))
+}
+
 // Replace stores content at path, whole or not at all; a file that is there keeps its mode.
 func Replace(path string, content []byte, mode fs.FileMode) error {
 	return renameio.WriteFile(path, content, mode, beside(path))
@@ -43,6 +69,25 @@ func Write(path string, content []byte) error {
 		return err
 	}
 	return SyncFolder(filepath.Dir(path))
+}
+
+// Create makes a durable file that was not there, or leaves none. remedy is what to do if it exists.
+func Create(path string, content []byte, mode fs.FileMode, remedy string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s exists; %s", path, remedy)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
+		err = SyncFolder(filepath.Dir(path))
+	}
+	if err != nil {
+		os.Remove(path)
+	}
+	return ExplainFull(err)
 }
 
 // PartialSuffix ends the name of a folder that is being written.
@@ -110,6 +155,14 @@ func ExplainFull(err error) error {
 		return fmt.Errorf("the disk is full; free some space and give the same command again: %w", err)
 	}
 	return err
+}
+
+// ReadRegular is ReadAtMost that also refuses pipes and devices, which would block.
+func ReadRegular(path string, limit int64) ([]byte, error) {
+	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > limit) {
+		return nil, fmt.Errorf("%s is no regular file of at most %d bytes", path, limit)
+	}
+	return os.ReadFile(path)
 }
 
 // ReadAtMost reads a file that has no business to be larger than limit bytes.
@@ -187,4 +240,22 @@ func Abs(path string) (string, error) {
 	}
 	here, err := os.Getwd()
 	return Join(here, path), err
+}
+
+// Entries is os.ReadDir for a folder that need not exist.
+func Entries(folder string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return entries, err
+}
+
+// RefuseFull refuses a folder that holds anything; flag is the one that names it.
+func RefuseFull(folder, flag string) error {
+	entries, err := Entries(folder)
+	if len(entries) > 0 {
+		return fmt.Errorf("%s holds other files; choose an empty or new folder with %s", folder, flag)
+	}
+	return err
 }

@@ -17,6 +17,8 @@ import (
 
 	"codeberg.org/sbinet/npyio"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/dploda/dploda/internal/arrays"
 )
 
 func scrambled(c, h, w int) Image {
@@ -275,7 +277,7 @@ func TestNPZHoldsProbabilities(t *testing.T) {
 
 func TestNPZHeaderIsAligned(t *testing.T) {
 	for n := 1; n < 1e9; n *= 7 {
-		h := npyHeader("|u1", n, 28, 28, 1)
+		h := arrays.NPYHeader("|u1", n, 28, 28, 1)
 		if len(h)%64 != 0 || h[len(h)-1] != '\n' || int(h[8])+int(h[9])<<8 != len(h)-10 {
 			t.Errorf("the header of %d images has %d bytes: %q", n, len(h), h)
 		}

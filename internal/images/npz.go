@@ -2,14 +2,13 @@ package images
 
 import (
 	"archive/zip"
-	"bufio"
 	"compress/flate"
 	"encoding/binary"
 	"fmt"
 	"io"
 	"math"
-	"strings"
 
+	"github.com/dploda/dploda/internal/arrays"
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/floatbits"
 	"github.com/dploda/dploda/internal/tensors"
@@ -86,11 +85,7 @@ func create(path string, l Layout, form form) (*NPZ, error) {
 	z.zip.RegisterCompressor(zip.Deflate, func(out io.Writer) (io.WriteCloser, error) {
 		return flate.NewWriter(out, flate.BestSpeed)
 	})
-	z.images, err = z.zip.Create(form.images + ".npy")
-	if err == nil {
-		_, err = z.images.Write(npyHeader(form.dtype, append([]int{l.Images}, form.shape...)...))
-	}
-	if err != nil {
+	if z.images, err = z.beginArray(form.images, form.dtype, append([]int{l.Images}, form.shape...)); err != nil {
 		z.Abort()
 		return nil, z.explain(err)
 	}
@@ -118,23 +113,8 @@ func (z *NPZ) Close() error {
 	if z.added != z.layout.Images {
 		return z.explain(fmt.Errorf("%d images came, not %d", z.added, z.layout.Images))
 	}
-	if err := z.writeLabels(); err != nil {
+	if err := z.writeOthers(); err != nil {
 		return z.explain(err)
-	}
-	if z.form.named {
-		if err := z.writeText("class_names", len(z.layout.Classes), func(i int) string { return z.layout.Classes[i] }); err != nil {
-			return z.explain(err)
-		}
-	}
-	if z.form.named && z.layout.Probabilities != nil {
-		if err := z.writeProbabilities(); err != nil {
-			return z.explain(err)
-		}
-	}
-	if z.form.named && z.layout.Origin != nil {
-		if err := z.writeText("origins", z.layout.Images, z.layout.Origin); err != nil {
-			return z.explain(err)
-		}
 	}
 	if err := z.zip.Close(); err != nil {
 		return z.explain(err)
@@ -142,39 +122,38 @@ func (z *NPZ) Close() error {
 	return z.explain(z.file.CloseAtomicallyReplace())
 }
 
-func (z *NPZ) writeLabels() error {
-	labels, err := z.zip.Create(z.form.labels + ".npy")
-	if err != nil {
+// writeOthers writes the arrays that follow the images.
+func (z *NPZ) writeOthers() error {
+	l := z.layout
+	err := z.writeArray(z.form.labels, "<i8", []int{l.Images}, func(i int) []byte { return binary.LittleEndian.AppendUint64(nil, uint64(l.Label(i))) })
+	if err != nil || !z.form.named {
 		return err
 	}
-	if _, err := labels.Write(npyHeader("<i8", z.layout.Images)); err != nil {
-		return err
+	err = z.writeText("class_names", len(l.Classes), func(i int) string { return l.Classes[i] })
+	if err == nil && l.Probabilities != nil {
+		err = z.writeArray("probabilities", "<f4", []int{l.Images, len(l.Classes)}, func(i int) []byte { return floatbits.Append(nil, l.Probabilities(i)) })
 	}
-	out := bufio.NewWriter(labels)
-	var word [8]byte
-	for i := range z.layout.Images {
-		binary.LittleEndian.PutUint64(word[:], uint64(z.layout.Label(i)))
-		if _, err := out.Write(word[:]); err != nil {
-			return err
-		}
+	if err == nil && l.Origin != nil {
+		err = z.writeText("origins", l.Images, l.Origin)
 	}
-	return out.Flush()
+	return err
 }
 
-func (z *NPZ) writeProbabilities() error {
-	file, err := z.zip.Create("probabilities.npy")
-	if err != nil {
-		return err
+// beginArray adds an entry, and returns where its values go.
+func (z *NPZ) beginArray(name, dtype string, shape []int) (io.Writer, error) {
+	entry, err := z.zip.Create(name + ".npy")
+	if err == nil {
+		_, err = entry.Write(arrays.NPYHeader(dtype, shape...))
 	}
-	if _, err := file.Write(npyHeader("<f4", z.layout.Images, len(z.layout.Classes))); err != nil {
-		return err
+	return entry, err
+}
+
+func (z *NPZ) writeArray(name, dtype string, shape []int, row func(i int) []byte) error {
+	entry, err := z.beginArray(name, dtype, shape)
+	for i := 0; i < shape[0] && err == nil; i++ {
+		_, err = entry.Write(row(i))
 	}
-	for i := range z.layout.Images {
-		if _, err := file.Write(floatbits.Append(nil, z.layout.Probabilities(i))); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 // writeText stores n texts as numpy does: each in as many code points of four bytes as the longest has.
@@ -183,40 +162,14 @@ func (z *NPZ) writeText(array string, n int, at func(i int) string) error {
 	for i := range n {
 		longest = max(longest, len([]rune(at(i))))
 	}
-	file, err := z.zip.Create(array + ".npy")
-	if err != nil {
-		return err
-	}
-	if _, err := file.Write(npyHeader(fmt.Sprintf("<U%d", longest), n)); err != nil {
-		return err
-	}
-	text := make([]byte, 4*longest)
-	for i := range n {
-		clear(text)
+	return z.writeArray(array, fmt.Sprintf("<U%d", longest), []int{n}, func(i int) []byte {
+		text := make([]byte, 4*longest)
 		for k, letter := range []rune(at(i)) {
 			binary.LittleEndian.PutUint32(text[4*k:], uint32(letter))
 		}
-		if _, err := file.Write(text); err != nil {
-			return err
-		}
-	}
-	return nil
+		return text
+	})
 }
 
 // Abort implements Writer.
 func (z *NPZ) Abort() { _ = z.file.Cleanup() } // what is left of a failure is a hidden file
-
-// npyHeader begins an array in version 1.0 of numpy's format
-// (numpy.lib.format): padded so that the data begin at a multiple of 64.
-func npyHeader(dtype string, shape ...int) []byte {
-	dims := strings.Trim(strings.ReplaceAll(fmt.Sprint(shape), " ", ", "), "[]")
-	if len(shape) == 1 {
-		dims += ","
-	}
-	dict := fmt.Sprintf("{'descr': '%s', 'fortran_order': False, 'shape': (%s), }", dtype, dims)
-	const prefix = 10 // magic, version and length
-	padding := 63 - (prefix+len(dict))%64
-	dict += strings.Repeat(" ", padding) + "\n"
-	header := append([]byte("\x93NUMPY\x01\x00"), byte(len(dict)), byte(len(dict)>>8))
-	return append(header, dict...)
-}

@@ -22,7 +22,10 @@ var layers = map[string][]string{
 	"dp/plan":              {},
 	"internal/safetensors": {"internal/disk"},
 	"internal/tensors":     {}, // shapes on slices; not of what
-	"internal/images":      {"internal/disk", "internal/tensors", "internal/floatbits"},
+	"internal/images":      {"internal/arrays", "internal/disk", "internal/tensors", "internal/floatbits"},
+	"internal/arrays":      {}, // npy and idx; not of what
+	"internal/clock":       {},
+	"internal/jsonfile":    {"internal/disk"},
 	"internal/wire":        {},
 	"internal/floatbits":   {},
 	"internal/buildinfo":   {},
@@ -30,11 +33,11 @@ var layers = map[string][]string{
 	"internal/logs":        {},
 	"internal/tfevents":    {}, // points and pictures; not of what
 	"internal/safeguard":   {},
-	"internal/disk":        {},                                                         // whole and durable files; not what is in them
-	"internal/terminal":    {},                                                         // text for people; not of what
-	"internal/certs":       {"internal/disk"},                                          // who a node is; not what it does
-	"checkpoint":           {"internal/disk"},                                          // named sections and blobs; neither training nor ranks
-	"dataset":              {"internal/disk", "internal/tensors", "internal/terminal"}, // never which example is sampled
+	"internal/disk":        {},                                                                            // whole and durable files; not what is in them
+	"internal/terminal":    {},                                                                            // text for people; not of what
+	"internal/certs":       {"internal/disk", "internal/wire"},                                            // who a node is; not what it does
+	"checkpoint":           {"internal/disk"},                                                             // named sections and blobs; neither training nor ranks
+	"dataset":              {"internal/arrays", "internal/disk", "internal/tensors", "internal/terminal"}, // never which example is sampled
 	"internal/hub":         {"internal/buildinfo", "internal/disk"},
 	"internal/reference":   {"internal/config"},
 	"internal/config":      {},
@@ -81,6 +84,10 @@ var layers = map[string][]string{
 	// The coordinator knows flat vectors; no layer, no image.
 	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/wire", "internal/tags", "internal/certs", "internal/disk", "internal/safeguard", "internal/terminal"},
 
+	// The loop of all phases, and pre-training's steps: no noise, no sampler, no replica of the ledger.
+	"coordinator/internal/driver":   {"coordinator/core", "dp/ledger", "worker/fleet", "internal/safeguard"},
+	"coordinator/internal/pretrain": {"coordinator/internal/driver", "coordinator/core", "dp/ledger", "dp/plan", "worker/fleet"},
+
 	// The cluster's part of the replicated state: pure, beside the ledger.
 	"coordinator/jobs": {},
 	// Operators and joining nodes speak with the cluster over it; what runs, it
@@ -89,7 +96,7 @@ var layers = map[string][]string{
 	// A port, a replica of a log and one of files know neither entries nor vectors.
 	"coordinator/peer":    {"internal/certs"},
 	"coordinator/replica": {"checkpoint", "internal/disk"},
-	"coordinator/bases":   {}, // hashes of a folder's files; neither models nor the network
+	"coordinator/bases":   {"internal/disk"}, // hashes of a folder's files; neither models nor the network
 	"coordinator/blobs":   {"coordinator/peer", "coordinator/replica", "checkpoint", "internal/certs", "internal/disk"},
 	"internal/faultproxy": {}, // breaks connections; not whose
 	"internal/freeport":   {},
@@ -119,6 +126,7 @@ var layers = map[string][]string{
 	"pipeline/internal/forecast": {"pipeline/internal", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/draft":    {"pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/evaluate": {"pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
+	"pipeline/internal/report":   {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/metrics":  {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.
 	"pipeline/sampling": {"pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
@@ -241,8 +249,11 @@ func layerOf(pkg string) string {
 	return best
 }
 
+// general are the helpers that all may use, except the DP mathematics.
+var general = []string{"internal/clock", "internal/jsonfile"}
+
 func allowed(layer, target string) bool {
-	if within(target, layer) {
+	if within(target, layer) || slices.Contains(general, target) && !within(layer, "dp") && layer != "coordinator/jobs" {
 		return true
 	}
 	for _, tree := range layers[layer] {

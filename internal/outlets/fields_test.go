@@ -475,7 +475,7 @@ var fields = map[string]map[string]string{
 		"NearestCentroidAccuracy *float64": declared,
 		"Prototypes *Prototypes":           "a results.Prototypes",
 		"Distilled *Distilled":             "a results.Distilled",
-		"Mixture *Mixture":                 "a results.Mixture",
+		"Phases map[string]*Phase":         "a results.Phase for each",
 		"Teacher *Teacher":                 "a results.Teacher",
 		"Direct bool":                      setting,
 		"Score *Score":                     "a results.Score",
@@ -544,11 +544,15 @@ var fields = map[string]map[string]string{
 		"Without []string":      "by the released counts",
 		"Accuracy *float64":     declared,
 	},
-	"pipeline/results.Mixture": {
-		"Components int":           "of the settings",
-		"EpsilonAlone *float64":    "a function of the ledger's charges",
-		"BaseAccuracy *float64":    declared,
-		"AdaptedAccuracy *float64": declared,
+	"pipeline/results.Phase": {
+		"Summary string":        "of the settings",
+		"EpsilonAlone *float64": "a function of the ledger's charges",
+		"Ablations []*Ablation": "a results.Ablation for each",
+	},
+	"pipeline/results.Ablation": {
+		"TrainedOn string":  "of the settings",
+		"Meaning string":    "a constant sentence",
+		"Accuracy *float64": declared,
 	},
 	"pipeline/results.Starts": {
 		"Hash string":   released,

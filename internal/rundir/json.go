@@ -2,8 +2,9 @@ package rundir
 
 import (
 	"encoding/json"
-	"fmt"
 	"os"
+
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // WriteJSON is WriteFile of a value, in one line.
@@ -21,8 +22,5 @@ func (f *Folder) ReadJSON(name string, v any) error {
 	if err != nil {
 		return err
 	}
-	if err := json.Unmarshal(content, v); err != nil {
-		return fmt.Errorf("%s is damaged: %w", f.Path(name), err)
-	}
-	return nil
+	return jsonfile.Decode(f.Path(name), content, v)
 }

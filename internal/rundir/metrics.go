@@ -28,21 +28,20 @@ type Metrics struct {
 // away first.
 func (f *Folder) Metrics() (*Metrics, error) {
 	path := f.Path(MetricsFile)
+	var last struct {
+		Step uint64 `json:"step"`
+	}
+	end, err := readLast(path, &last)
+	if err != nil {
+		return nil, err
+	}
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return nil, Explain(path, err)
 	}
-	end, err := cutPartialLine(file)
-	if err != nil {
+	if err := file.Truncate(end); err != nil {
 		file.Close()
 		return nil, fmt.Errorf("cannot repair %s: %w", path, err)
-	}
-	var last struct {
-		Step uint64 `json:"step"`
-	}
-	if err := f.LastMetrics(&last); err != nil {
-		file.Close()
-		return nil, err
 	}
 	return &Metrics{f: file, end: end, last: last.Step}, nil
 }
@@ -50,46 +49,30 @@ func (f *Folder) Metrics() (*Metrics, error) {
 // LastMetrics decodes the last whole line of the run's metrics into values. These stay as
 // they are if there is none.
 func (f *Folder) LastMetrics(values any) error {
-	path := f.Path(MetricsFile)
+	_, err := readLast(f.Path(MetricsFile), values)
+	return err
+}
+
+// readLast also returns where that line ends.
+func readLast(path string, values any) (end int64, err error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil
+		return 0, nil
 	}
 	whole := content[:bytes.LastIndexByte(content, '\n')+1]
 	if err != nil || len(whole) == 0 {
-		return err
+		return 0, err
 	}
-	lines := bytes.TrimSuffix(whole, []byte("\n"))
+	lines := whole[:len(whole)-1]
 	if err := json.Unmarshal(lines[bytes.LastIndexByte(lines, '\n')+1:], values); err != nil {
-		return fmt.Errorf("the last line of %s is damaged; remove it: %w", path, err)
+		return 0, fmt.Errorf("the last line of %s is damaged; remove it: %w", path, err)
 	}
-	return nil
+	return int64(len(whole)), nil
 }
 
 // Last is the step of the last line, by this process or an earlier one; 0 if
 // there is none.
 func (m *Metrics) Last() uint64 { return m.last }
-
-// cutPartialLine truncates the file after its last newline and returns its new end.
-func cutPartialLine(f *os.File) (int64, error) {
-	end, err := f.Seek(0, io.SeekEnd)
-	if err != nil {
-		return 0, err
-	}
-	block := make([]byte, 4096)
-	for end > 0 {
-		n := min(end, int64(len(block)))
-		if _, err := f.ReadAt(block[:n], end-n); err != nil {
-			return 0, err
-		}
-		if i := bytes.LastIndexByte(block[:n], '\n'); i >= 0 {
-			end += int64(i) + 1 - n
-			break
-		}
-		end -= n
-	}
-	return end, f.Truncate(end)
-}
 
 // Append writes one line: an object with "step" first and then the fields of
 // values, which must encode as a JSON object (a struct or a map). A line that the disk

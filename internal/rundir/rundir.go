@@ -30,7 +30,7 @@ import (
 // Folder is an open, locked run folder.
 type Folder struct {
 	path string
-	lock *Held
+	lock *disk.Lock
 }
 
 // identity is run.json.
@@ -95,10 +95,7 @@ func New(path string) (*Folder, error) {
 
 // refuseForeign keeps the run's files out of a folder with other content.
 func refuseForeign(path string) error {
-	entries, err := os.ReadDir(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	entries, err := disk.Entries(path)
 	if err != nil {
 		return fmt.Errorf("cannot use %s as the run's folder: %w", path, err)
 	}

@@ -1,7 +1,6 @@
 package safetensors
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/binary"
 	"encoding/json"
@@ -9,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"path/filepath"
 	"sort"
 
 	"github.com/dploda/dploda/internal/disk"
@@ -19,29 +17,7 @@ import (
 // be nil). The file appears whole or not at all and is durable on return.
 // Equal arguments, in any order, give equal bytes.
 func Write(path string, tensors []Tensor, metadata map[string]string) error {
-	if err := write(path, tensors, metadata); err != nil {
-		return fmt.Errorf("cannot write %s: %w", path, err)
-	}
-	return nil
-}
-
-func write(path string, tensors []Tensor, metadata map[string]string) error {
-	f, err := disk.Begin(path, 0o644)
-	if err != nil {
-		return err
-	}
-	defer f.Cleanup()
-	w := bufio.NewWriterSize(f, 1<<16)
-	if err := encode(w, tensors, metadata); err != nil {
-		return err
-	}
-	if err := w.Flush(); err != nil {
-		return err
-	}
-	if err := f.CloseAtomicallyReplace(); err != nil {
-		return err
-	}
-	return disk.SyncFolder(filepath.Dir(path))
+	return disk.Stream(path, func(w io.Writer) error { return encode(w, tensors, metadata) })
 }
 
 // entryRoom is about what a tensor takes in the header beside its name.

@@ -19,6 +19,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/disk"
 )
 
@@ -53,7 +54,7 @@ func Open(stateDir string, versions int) (*Store, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		key = make([]byte, 32)
 		rand.Read(key)
-		err = writeDurably(path, key)
+		err = checkpoint.WriteFile(path, key)
 	case err == nil && len(key) != 32:
 		err = fmt.Errorf("the key of the site's image tags is damaged (%s): it does not have 32 bytes", path)
 	}
@@ -88,7 +89,7 @@ func (s *Store) Prepare(version [16]byte, sorted []Tag) error {
 	if err := disk.SyncFolder(s.stateDir); err != nil {
 		return err
 	}
-	return writeDurably(s.path(version)+pending, encode(s.key, version, sorted))
+	return checkpoint.WriteFile(s.path(version)+pending, encode(s.key, version, sorted))
 }
 
 // Confirm says that the ledger holds the prepared version: from now on a ledger
@@ -242,20 +243,4 @@ func checksum(key, body []byte) []byte {
 	mac.Write([]byte("dploda tags file\x00"))
 	mac.Write(body)
 	return mac.Sum(nil)
-}
-
-// writeDurably puts a file of mode 0600 at path, whole or not at all.
-func writeDurably(path string, b []byte) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(b)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return fmt.Errorf("%s cannot be written: %w", path, err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		return err
-	}
-	return disk.SyncFolder(filepath.Dir(path))
 }

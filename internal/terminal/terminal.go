@@ -34,7 +34,7 @@ func Harmless(text string) string {
 func Quote(path string) string {
 	var b strings.Builder
 	for _, c := range path {
-		if !unicode.In(c, unicode.Letter, unicode.Mark, unicode.Digit) && !strings.ContainsRune("/._-", c) {
+		if !unicode.In(c, unicode.Letter, unicode.Mark, unicode.Digit) && !strings.ContainsRune("/._-:,+", c) {
 			b.WriteByte('\\')
 		}
 		b.WriteRune(c)

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/safetensors"
 )
 
@@ -51,7 +52,7 @@ type preprocessing struct {
 // normalisations into the convolutions before them. side is that to which images are scaled.
 func Load(folder string, side int) (*Network, error) {
 	path := filepath.Join(folder, configFile)
-	content, err := readSmall(path)
+	content, err := disk.ReadRegular(path, maxSmall)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w; an encoder is a ResNet's folder as the hub has it, with %s and %s, for example that of timm/resnet18.a1_in1k", err, configFile, weightsFile)
 	}
@@ -81,17 +82,6 @@ func Load(folder string, side int) (*Network, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return n, nil
-}
-
-func readSmall(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxSmall {
-		return nil, fmt.Errorf("%s is no regular file of at most %d bytes", path, maxSmall)
-	}
-	return os.ReadFile(path)
 }
 
 func parseConfig(content []byte) (*Network, error) {
@@ -130,7 +120,7 @@ var cardLicence = regexp.MustCompile(`(?m)^license: *([\w.+-]+) *\r?$`)
 
 // licence is what the head of a model's card says, or "".
 func licence(path string) string {
-	card, err := readSmall(path)
+	card, err := disk.ReadRegular(path, maxSmall)
 	if err != nil {
 		return ""
 	}

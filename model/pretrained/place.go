@@ -136,7 +136,7 @@ func coderOf(folder string) (string, error) {
 	if !disk.Exists(path) {
 		return partOf(folder, coders), nil
 	}
-	content, err := readBounded(path, maxSchedulerBytes)
+	content, err := disk.ReadRegular(path, maxSchedulerBytes)
 	if err != nil {
 		return "", err
 	}

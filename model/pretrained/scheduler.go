@@ -4,9 +4,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
+	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/model/diffusion"
 )
 
@@ -131,7 +131,7 @@ func saysNothing(path string) bool {
 
 // loadScheduler reads a scheduler_config.json into t.
 func loadScheduler(path string, t *Traits) error {
-	content, err := readBounded(path, maxSchedulerBytes)
+	content, err := disk.ReadRegular(path, maxSchedulerBytes)
 	if err != nil {
 		return err
 	}
@@ -139,15 +139,4 @@ func loadScheduler(path string, t *Traits) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	return nil
-}
-
-func readBounded(path string, limit int64) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > limit {
-		return nil, fmt.Errorf("%s is no regular file of at most %d bytes", path, limit)
-	}
-	return os.ReadFile(path)
 }

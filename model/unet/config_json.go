@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 )
@@ -31,7 +31,7 @@ func ParseConfig(content []byte) (c Config, notes []string, err error) {
 	fields := c.fields()
 	var wrong []error
 	var unknown []string
-	for _, key := range sortedKeys(keys) {
+	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		value, err := keys[key], error(nil)
 		if strings.HasPrefix(key, "_") || slices.Contains(averageKeys, key) {
 			continue
@@ -210,15 +210,6 @@ func brief(value json.RawMessage) string {
 		return strings.ToValidUTF8(string(value[:most]), "") + "..."
 	}
 	return string(value)
-}
-
-func sortedKeys(m map[string]json.RawMessage) []string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
-	return keys
 }
 
 // MarshalJSON writes every key that diffusers' UNet2DModel has, sorted, so

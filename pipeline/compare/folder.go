@@ -31,7 +31,7 @@ const (
 )
 
 // open makes the comparison's folder, and locks it.
-func (g *Grid) open() (*rundir.Held, error) {
+func (g *Grid) open() (*disk.Lock, error) {
 	entries, err := os.ReadDir(g.out)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("cannot use %s as the comparison's folder: %w", g.out, err)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
@@ -93,11 +94,7 @@ func Start(ctx context.Context, o Options, broken context.CancelCauseFunc) (_ *C
 		if o.Processes {
 			start = processWorker
 		}
-		c.group.Add(1)
-		go func() {
-			defer c.group.Done()
-			c.fail(start(ctx, c, credentials))
-		}()
+		c.group.Go(func() { c.fail(start(ctx, c, credentials)) })
 	}
 	return c, nil
 }
@@ -123,10 +120,8 @@ func processWorker(ctx context.Context, c *Crew, credentials bus.Credentials) er
 		if restart == mostRestarts {
 			return fmt.Errorf("%s ended %d times, the last time with: %w", credentials.Worker(), restart+1, err)
 		}
-		select {
-		case <-ctx.Done():
+		if clock.Sleep(ctx, restartAfter) != nil {
 			return nil
-		case <-time.After(restartAfter):
 		}
 	}
 }

@@ -1,12 +1,12 @@
 package inspect
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/internal/terminal"
 )
 
@@ -105,11 +105,5 @@ func (f *comparisonFacts) rows(t *terminal.Table) {
 
 func inspectComparison(path string, content []byte) (facts, error) {
 	f := &comparisonFacts{header: header{"comparison-results", path}}
-	if err := json.Unmarshal(content, &f.Results); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	if f.Results.Format != 1 {
-		return nil, fmt.Errorf("%s has format %d; this version reads format 1", path, f.Results.Format)
-	}
-	return f, nil
+	return f, jsonfile.DecodeFormat(path, content, 1, &f.Results)
 }

@@ -2,29 +2,22 @@ package inspect
 
 import (
 	"archive/zip"
-	"bufio"
 	"bytes"
-	"compress/gzip"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
+	"github.com/dploda/dploda/internal/arrays"
 	"github.com/dploda/dploda/internal/images"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/results"
 )
-
-// maxArrayBytes bounds what the header of an array may announce.
-const maxArrayBytes = 1 << 34
 
 // npzFacts are the arrays of a numpy archive.
 type npzFacts struct {
@@ -96,112 +89,43 @@ func readArray(file *zip.File) (arrayFacts, []classFacts, error) {
 		return a, nil, fmt.Errorf("cannot be opened: %w", err)
 	}
 	defer r.Close()
-	buffered := bufio.NewReaderSize(r, 1<<16)
-	var width, size int64
-	if a.DType, a.Shape, width, err = readArrayHeader(buffered); err != nil {
+	array, err := arrays.OpenNPY(r)
+	if err != nil {
 		return a, nil, err
 	}
-	if size, err = byteSize(width, a.Shape); err != nil {
-		return a, nil, err
-	}
-	values := io.LimitReader(buffered, size)
-	var counts []classFacts
-	if a.DType == "int64" && len(a.Shape) == 1 {
-		if counts, err = countLabels(values); err != nil {
-			return a, nil, err
-		}
-	}
-	if _, err := io.Copy(io.Discard, values); err != nil {
-		return a, nil, fmt.Errorf("is cut off or changed: %w", err)
-	}
-	rest, err := io.Copy(io.Discard, buffered)
-	switch {
-	case err != nil:
-		return a, nil, fmt.Errorf("is cut off or changed: %w", err)
-	case rest > 0:
-		return a, nil, fmt.Errorf("goes on after the %d bytes of its shape", size)
-	case values.(*io.LimitedReader).N > 0:
-		return a, nil, fmt.Errorf("is shorter than the %d bytes of its shape", size)
-	}
-	return a, counts, nil
-}
-
-// arrayDict is the header of numpy's format, as numpy itself writes it.
-var arrayDict = regexp.MustCompile(`^\{'descr': '([<>|=]?)([a-zA-Z])(\d{1,6})', 'fortran_order': (?:False|True), 'shape': \(([0-9, ]*)\), \} *\n?$`)
-
-// arrayTypes are numpy's names of dtypes.
-var arrayTypes = map[string]string{
-	"b1": "bool", "u1": "uint8", "i1": "int8", "u2": "uint16", "i2": "int16", "u4": "uint32", "i4": "int32",
-	"u8": "uint64", "i8": "int64", "f2": "float16", "f4": "float32", "f8": "float64",
-}
-
-// readArrayHeader reads up to an array's first value; width is in bytes.
-func readArrayHeader(r io.Reader) (dtype string, shape []int, width int64, err error) {
-	var start [10]byte // magic, version and length of version 1.0
-	if _, err := io.ReadFull(r, start[:]); err != nil || string(start[:8]) != "\x93NUMPY\x01\x00" {
-		return "", nil, 0, errors.New("is not an array of numpy's format 1.0")
-	}
-	dict := make([]byte, binary.LittleEndian.Uint16(start[8:]))
-	if _, err := io.ReadFull(r, dict); err != nil {
-		return "", nil, 0, errors.New("ends within its header")
-	}
-	m := arrayDict.FindSubmatch(dict)
-	if m == nil {
-		return "", nil, 0, errors.New("has a header that is not numpy's")
-	}
-	width, _ = strconv.ParseInt(string(m[3]), 10, 64) // six digits at most
-	if dtype = arrayTypes[string(m[2])+string(m[3])]; string(m[2]) == "U" {
-		dtype, width = "text", 4*width
-	}
-	if dtype == "" || string(m[1]) == ">" {
-		return "", nil, 0, fmt.Errorf("has values of type %q, which dploda does not write", m[2])
-	}
-	for _, d := range strings.FieldsFunc(string(m[4]), func(r rune) bool { return r == ',' || r == ' ' }) {
-		n, err := strconv.Atoi(d)
-		if err != nil {
-			return "", nil, 0, errors.New("has a header that is not numpy's")
-		}
-		shape = append(shape, n)
-	}
-	return dtype, shape, width, nil
-}
-
-// byteSize is the number of bytes of an array.
-func byteSize(width int64, shape []int) (int64, error) {
-	size := width
-	for _, n := range shape {
-		if n > 0 && size > maxArrayBytes/int64(n) {
-			return 0, fmt.Errorf("announces more than %d bytes", int64(maxArrayBytes))
-		}
-		size *= int64(n)
-	}
-	return size, nil
-}
-
-// maxClasses is how many different values still count as labels.
-const maxClasses = 1 << 12
-
-// countLabels counts 64-bit labels; nil if they are too many different ones.
-func countLabels(r io.Reader) ([]classFacts, error) {
+	a.DType, a.Shape = dtype(array), array.Shape
 	counts := map[int64]int{}
-	var word [8]byte
-	for {
-		if _, err := io.ReadFull(r, word[:]); err == io.EOF {
-			break
-		} else if err != nil {
-			return nil, fmt.Errorf("is cut off or changed: %w", err)
+	labels := a.DType == "int64" && len(a.Shape) == 1
+	err = array.Each(func(values []byte) error {
+		for ; labels && len(values) > 0; values = values[array.Width:] {
+			counts[int64(array.Number(values))]++
+			labels = len(counts) <= maxClasses
 		}
-		counts[int64(binary.LittleEndian.Uint64(word[:]))]++
-		if len(counts) > maxClasses {
-			return nil, nil
-		}
+		return nil
+	})
+	if err != nil || !labels {
+		return a, nil, err
 	}
 	var classes []classFacts
 	for _, label := range slices.Sorted(maps.Keys(counts)) {
 		classes = append(classes, classFacts{strconv.FormatInt(label, 10), counts[label]})
 	}
-	return classes, nil
+	return a, classes, nil
 }
+
+// dtype is numpy's name of the type of an array's values.
+func dtype(a *arrays.NPY) string {
+	switch a.Kind {
+	case 'b':
+		return "bool"
+	case 'U', 'S':
+		return "text"
+	}
+	return map[byte]string{'u': "uint", 'i': "int", 'f': "float"}[a.Kind] + strconv.Itoa(8*a.Width)
+}
+
+// maxClasses is how many different values still count as labels.
+const maxClasses = 1 << 12
 
 // pngFacts is a picture.
 type pngFacts struct {
@@ -303,20 +227,12 @@ func (f *idxFacts) title() string {
 
 func (f *idxFacts) rows(*terminal.Table) {}
 
-// idxTypes are the value types that dploda reads: name and bytes.
-var idxTypes = map[byte]struct {
-	name  string
-	width int64
-}{0x08: {"uint8", 1}, 0x0b: {"int16", 2}}
+var idxTypes = map[byte]string{arrays.IdxUint8: "uint8", arrays.IdxInt16: "int16"}
 
 func looksLikeIdx(head []byte) bool {
-	if beginsGzip(head) {
-		return true
-	}
-	return len(head) >= 4 && head[0] == 0 && head[1] == 0 && idxTypes[head[2]].width > 0 && head[3] >= 1 && head[3] <= 4
+	gzipped := bytes.HasPrefix(head, []byte("\x1f\x8b"))
+	return gzipped || len(head) >= 4 && head[0] == 0 && head[1] == 0 && idxTypes[head[2]] != "" && head[3] >= 1 && head[3] <= 4
 }
-
-func beginsGzip(head []byte) bool { return bytes.HasPrefix(head, []byte("\x1f\x8b")) }
 
 func inspectIdx(path string) (facts, error) {
 	f, err := os.Open(path)
@@ -324,59 +240,11 @@ func inspectIdx(path string) (facts, error) {
 		return nil, err
 	}
 	defer f.Close()
-	found := &idxFacts{header: header{Kind: "idx", Path: path}}
-	if err := found.read(bufio.NewReaderSize(f, 1<<16)); err != nil {
+	x, err := arrays.DecodeIdx(io.Discard, f)
+	if err != nil {
 		return nil, fmt.Errorf("%s is not a readable idx file: %w", path, err)
 	}
-	return found, nil
-}
-
-// read compares the length of the data with what the header announces; the
-// read past their end makes gzip verify its checksum.
-func (f *idxFacts) read(file *bufio.Reader) error {
-	r := io.Reader(file)
-	if magic, _ := file.Peek(2); beginsGzip(magic) {
-		z, err := gzip.NewReader(file)
-		if err != nil {
-			return err
-		}
-		r, f.Gzip = z, true
-	}
-	size, err := f.readHeader(r)
-	if err != nil {
-		return err
-	}
-	switch n, err := io.Copy(io.Discard, io.LimitReader(r, size+1)); {
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("it is truncated inside its gzip stream")
-	case err != nil:
-		return err
-	case n < size:
-		return fmt.Errorf("it is truncated: its header announces %d bytes and %d follow", size, n)
-	case n > size:
-		return fmt.Errorf("it goes on after the %d bytes that its header announces", size)
-	}
-	return nil
-}
-
-func (f *idxFacts) readHeader(r io.Reader) (size int64, err error) {
-	var magic [4]byte
-	if _, err := io.ReadFull(r, magic[:]); err != nil || !looksLikeIdx(magic[:]) || beginsGzip(magic[:]) {
-		return 0, errors.New("it does not begin with an idx header of bytes or 16-bit integers")
-	}
-	kind := idxTypes[magic[2]]
-	f.Type = kind.name
-	for range magic[3] {
-		var d [4]byte
-		if _, err := io.ReadFull(r, d[:]); err != nil {
-			return 0, errors.New("it is truncated inside its header")
-		}
-		f.Shape = append(f.Shape, int(binary.BigEndian.Uint32(d[:])))
-	}
-	if size, err = byteSize(kind.width, f.Shape); err != nil {
-		return 0, fmt.Errorf("its header %w", err)
-	}
-	return size, nil
+	return &idxFacts{header{"idx", path}, idxTypes[x.Type], x.Shape, x.Gzip}, nil
 }
 
 // sampledFacts is sample.json.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/terminal"
@@ -172,12 +173,7 @@ func readHead(path string) ([]byte, error) {
 
 func begins(magics ...string) func([]byte) bool {
 	return func(head []byte) bool {
-		for _, m := range magics {
-			if bytes.HasPrefix(head, []byte(m)) {
-				return true
-			}
-		}
-		return false
+		return slices.ContainsFunc(magics, func(m string) bool { return bytes.HasPrefix(head, []byte(m)) })
 	}
 }
 

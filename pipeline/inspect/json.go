@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
@@ -59,20 +60,11 @@ func inspectJSON(path string) (facts, error) {
 		return nil, fmt.Errorf("%s is damaged: it is not one whole JSON object", path)
 	}
 	for _, k := range jsonKinds {
-		if hasKeys(object, k.keys) {
+		if !slices.ContainsFunc(k.keys, func(key string) bool { return object[key] == nil }) {
 			return k.read(path, content)
 		}
 	}
 	return nil, fmt.Errorf("%s is JSON of no known kind: %w", path, errUnknown)
-}
-
-func hasKeys(object map[string]json.RawMessage, keys []string) bool {
-	for _, k := range keys {
-		if _, ok := object[k]; !ok {
-			return false
-		}
-	}
-	return true
 }
 
 // secretFacts is a file whose content is never shown.
@@ -126,14 +118,8 @@ func (f *statementFacts) rows(t *terminal.Table) {
 }
 
 func inspectStatement(path string, content []byte) (facts, error) {
-	var s privacy.Statement
-	if err := json.Unmarshal(content, &s); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	if s.Format != privacy.Format {
-		return nil, fmt.Errorf("%s has format %d; this version reads format %d", path, s.Format, privacy.Format)
-	}
-	return &statementFacts{header{"privacy-statement", path}, s}, nil
+	f := &statementFacts{header: header{"privacy-statement", path}}
+	return f, jsonfile.DecodeFormat(path, content, privacy.Format, &f.Statement)
 }
 
 // reportFacts is report.json.
@@ -162,10 +148,7 @@ func reportsRun(path string) string {
 
 func inspectReport(path string, content []byte) (facts, error) {
 	f := &reportFacts{header{"report", path}, &results.Report{}}
-	if err := json.Unmarshal(content, f.Report); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return f, nil
+	return f, jsonfile.Decode(path, content, f.Report)
 }
 
 // auditFacts is what 'dploda audit --json' prints.
@@ -185,13 +168,7 @@ func (f *auditFacts) rows(t *terminal.Table) { t.WriteString(f.Audit.Text()) }
 
 func inspectAudit(path string, content []byte) (facts, error) {
 	f := &auditFacts{header{"audit", path}, &audit.Report{}}
-	if err := json.Unmarshal(content, f.Audit); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	if f.Audit.Format != 1 {
-		return nil, fmt.Errorf("%s has format %d; this version reads format 1", path, f.Audit.Format)
-	}
-	return f, nil
+	return f, jsonfile.DecodeFormat(path, content, 1, f.Audit)
 }
 
 // pageTitle begins report.html: its name in words.
@@ -213,17 +190,14 @@ func inspectPage(path string) (facts, error) {
 	return note("report-page", about)(path)
 }
 
-// readReport is inspectReport for the report of a run folder.
-func readReport(path string) (*results.Report, error) {
+// inspectAs is inspectJSON of a file that must be of one kind; else its error says so in these words.
+func inspectAs[F facts](path, otherwise string) (F, error) {
 	found, err := inspectJSON(path)
-	if err != nil {
-		return nil, err
+	f, ok := found.(F)
+	if err == nil && !ok {
+		err = fmt.Errorf("%s is damaged: %s", path, otherwise)
 	}
-	f, ok := found.(*reportFacts)
-	if !ok {
-		return nil, fmt.Errorf("%s is damaged: it is not a run's report", path)
-	}
-	return f.Report, nil
+	return f, err
 }
 
 // runMarkFacts is run.json: which config a run folder belongs to.
@@ -248,18 +222,6 @@ func inspectRunMark(path string, content []byte) (facts, error) {
 	return &runMarkFacts{header{"run-mark", path}, 1, hash}, nil
 }
 
-func readRunMark(path string) (*runMarkFacts, error) {
-	found, err := inspectJSON(path)
-	if err != nil {
-		return nil, err
-	}
-	f, ok := found.(*runMarkFacts)
-	if !ok {
-		return nil, fmt.Errorf("%s is damaged: it does not say which config the run has", path)
-	}
-	return f, nil
-}
-
 // timingsFacts is private/timings.json.
 type timingsFacts struct {
 	header
@@ -276,8 +238,6 @@ func (f *timingsFacts) rows(t *terminal.Table) {
 
 func inspectTimings(path string, content []byte) (facts, error) {
 	var times rundir.Timings
-	if err := json.Unmarshal(content, &times); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return &timingsFacts{header{"timings", path}, times.Seconds}, nil
+	err := jsonfile.Decode(path, content, &times)
+	return &timingsFacts{header{"timings", path}, times.Seconds}, err
 }

@@ -64,8 +64,8 @@ func (f *publicFacts) rows(t *terminal.Table) {
 	}
 }
 
-// inspectKnowledge reads a file that a base has beside its network.
-func inspectKnowledge[T any, F facts](path string, parse func([]byte) (T, error), describe func(string, T) F) (facts, error) {
+// inspectParsed reads a file by the parser of its format.
+func inspectParsed[T any, F facts](path string, parse func([]byte) (T, error), describe func(string, T) F) (facts, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package inspect
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -15,6 +14,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/salvage"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/model/adapter"
@@ -163,8 +163,8 @@ func (f *traitsFacts) rows(t *terminal.Table) { traitsRows(t, &f.Traits) }
 
 func inspectTraits(path string, content []byte) (facts, error) {
 	f := &traitsFacts{header: header{"base-traits", path}}
-	if err := json.Unmarshal(content, &f.Traits); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
+	if err := jsonfile.Decode(path, content, &f.Traits); err != nil {
+		return nil, err
 	}
 	if err := f.Traits.CheckFormat(); err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
@@ -269,16 +269,16 @@ func inspectSafetensors(path string) (facts, error) {
 		return nil, err
 	}
 	if classifier.IsFeatures(metadata) {
-		return inspectFeatures(path)
+		return inspectParsed(path, classifier.ParseFeatures, describeFeatures)
 	}
 	list, values := describeTensors(tensors)
 	if _, ours := metadata["dploda.adapter"]; !ours {
 		var about facts
 		switch {
 		case encoder.IsEncoder(metadata):
-			about, err = inspectKnowledge(path, encoder.Parse, describeEncoder)
+			about, err = inspectParsed(path, encoder.Parse, describeEncoder)
 		case pretrained.IsPublicImages(metadata):
-			about, err = inspectKnowledge(path, pretrained.ParsePublicImages, describePublic)
+			about, err = inspectParsed(path, pretrained.ParsePublicImages, describePublic)
 		}
 		return &tensorsFacts{header{"safetensors", path}, values, metadata, list, about}, err
 	}
@@ -315,16 +315,8 @@ func (f *featuresFacts) rows(t *terminal.Table) {
 	t.Row("images", "%d x %d x %d (channels, height, width)", f.Image[0], f.Image[1], f.Image[2])
 }
 
-func inspectFeatures(path string) (facts, error) {
-	content, err := disk.ReadAtMost(path, classifier.MaxFeatures)
-	if err != nil {
-		return nil, err
-	}
-	f, err := classifier.ParseFeatures(content)
-	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	return &featuresFacts{header{"features", path}, f.PublicData, [3]int{f.Shape.C, f.Shape.H, f.Shape.W}, f.Dimensions()}, nil
+func describeFeatures(path string, f *classifier.Features) *featuresFacts {
+	return &featuresFacts{header{"features", path}, f.PublicData, [3]int{f.Shape.C, f.Shape.H, f.Shape.W}, f.Dimensions()}
 }
 
 // sectionsFacts is a checkpoint or a noised sum of the coordinator. Its values

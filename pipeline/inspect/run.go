@@ -57,12 +57,12 @@ func orNone(names []string) string {
 
 func inspectRun(path string) (facts, error) {
 	f := &runFacts{header: header{"run", path}, StagesDone: []string{}}
-	mark, err := readRunMark(filepath.Join(path, "run.json"))
+	mark, err := inspectAs[*runMarkFacts](filepath.Join(path, "run.json"), "it does not say which config the run has")
 	if err != nil {
 		return nil, err
 	}
 	f.ConfigHash = mark.ConfigHash
-	spec, err := readRunConfig(filepath.Join(path, "config.yaml"))
+	spec, err := config.ReadRun(filepath.Join(path, "config.yaml"))
 	if err != nil {
 		return nil, err
 	}
@@ -82,9 +82,13 @@ func inspectRun(path string) (facts, error) {
 		f.Metrics = &metricsFacts{header{"metrics", metrics}, m}
 	}
 	if report := filepath.Join(path, "share", "report.json"); disk.Exists(report) {
-		f.Report, err = readReport(report)
+		found, err := inspectAs[*reportFacts](report, "it is not a run's report")
+		if err != nil {
+			return nil, err
+		}
+		f.Report = found.Report
 	}
-	return f, err
+	return f, nil
 }
 
 // configFacts is the config of a run or of a pre-training.
@@ -135,7 +139,7 @@ func inspectConfig(path string) (facts, error) {
 		}
 		return &configFacts{header: header{"pretrain-config", path}, Name: p.Name, Hash: p.Hash(), Resolved: string(p.Resolved())}, nil
 	}
-	r, err := readRunConfig(path)
+	r, err := config.ParseRun(path, content, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -143,15 +147,6 @@ func inspectConfig(path string) (facts, error) {
 		header: header{"run-config", path}, Name: r.Name, Hash: r.Hash(), Base: r.Base,
 		Epsilon: r.Privacy.Epsilon, Delta: r.Privacy.Delta, Resolved: string(r.Resolved()),
 	}, nil
-}
-
-// readRunConfig reads what the file says: the environment is not asked.
-func readRunConfig(path string) (*config.RunSpec, error) {
-	content, err := disk.ReadAtMost(path, config.MaxFile)
-	if err != nil {
-		return nil, err
-	}
-	return config.ParseRun(path, content, nil)
 }
 
 // metricsFacts is metrics.jsonl.

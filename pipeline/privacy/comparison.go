@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // ComparisonFormat is the version of a comparison's privacy.json.
@@ -89,10 +90,7 @@ func (c *Comparison) Cover(results []byte) {
 }
 
 // JSON is the statement as privacy.json.
-func (c *Comparison) JSON() ([]byte, error) {
-	out, err := json.MarshalIndent(c, "", "  ")
-	return append(out, '\n'), err
-}
+func (c *Comparison) JSON() ([]byte, error) { return jsonfile.Encode(c) }
 
 var comparisonMarkdown = template.Must(template.New("PRIVACY.md").Funcs(template.FuncMap{"up": Up}).Parse(`# Privacy statement
 
@@ -140,28 +138,13 @@ func IsComparison(path string) bool {
 	return err == nil && json.Unmarshal(content, &keys) == nil && keys.Cells != nil
 }
 
-func readComparison(path string) (*Comparison, error) {
-	content, err := disk.ReadAtMost(path, maxStatementBytes)
-	if err != nil {
-		return nil, err
-	}
-	var c Comparison
-	strict := json.NewDecoder(bytes.NewReader(content))
-	strict.DisallowUnknownFields()
-	switch err := errors.Join(strict.Decode(&c), noKeyTwice(json.NewDecoder(bytes.NewReader(content)))); {
-	case err != nil:
-		return nil, fmt.Errorf("%s is damaged or was edited: %w", path, err)
-	case c.Format != ComparisonFormat:
-		return nil, fmt.Errorf("%s has format %d; this version reads format %d", path, c.Format, ComparisonFormat)
-	case c.Domain == nil || len(c.Cells) == 0:
-		return nil, fmt.Errorf("%s is damaged or was edited: it names no data domain or no cell", path)
-	}
-	return &c, nil
-}
-
 // VerifyComparison is Verify for a comparison's statement.
 func VerifyComparison(path, ledgerPath string) (*Verification, error) {
-	stated, err := readComparison(path)
+	stated := new(Comparison)
+	err := readStrict(path, ComparisonFormat, stated)
+	if err == nil && (stated.Domain == nil || len(stated.Cells) == 0) {
+		err = fmt.Errorf("%s is damaged or was edited: it names no data domain or no cell", path)
+	}
 	if err == nil && ledgerPath == "" {
 		ledgerPath, err = findExport(path)
 	}

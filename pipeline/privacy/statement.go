@@ -5,7 +5,6 @@
 package privacy
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // Format is the version of privacy.json. docs/privacy.schema.json
@@ -136,10 +136,7 @@ func (p StatementPhase) SideCoordinates() string {
 }
 
 // JSON is the statement as indented JSON.
-func (s *Statement) JSON() ([]byte, error) {
-	out, err := json.MarshalIndent(s, "", "  ")
-	return append(out, '\n'), err
-}
+func (s *Statement) JSON() ([]byte, error) { return jsonfile.Encode(s) }
 
 // What a statement says of every run of this version.
 var (

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/internal/terminal"
 )
 
@@ -58,14 +59,13 @@ const sameEpsilon = 1e-9
 // exported ledger and nothing else. An empty ledgerPath means ledger.export
 // beside the statement, or in the private folder beside its own.
 func Verify(path, ledgerPath string) (*Verification, error) {
-	stated, err := readStatement(path)
+	stated := new(Statement)
+	err := readStrict(path, Format, stated)
+	if err == nil && ledgerPath == "" {
+		ledgerPath, err = findExport(path)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if ledgerPath == "" {
-		if ledgerPath, err = findExport(path); err != nil {
-			return nil, err
-		}
 	}
 	then, now, err := replayTo(path, ledgerPath, stated.LedgerEntries, stated.LedgerHead)
 	if err != nil {
@@ -107,24 +107,19 @@ func (v *Verification) conclude() error {
 // maxStatementBytes bounds a privacy.json.
 const maxStatementBytes = 1 << 24
 
-func readStatement(path string) (*Statement, error) {
+// readStrict reads a statement's file into v. It refuses unknown and repeated keys.
+func readStrict(path string, format int, v any) error {
 	content, err := disk.ReadAtMost(path, maxStatementBytes)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var s Statement
-	strict := json.NewDecoder(bytes.NewReader(content))
-	strict.DisallowUnknownFields()
-	if err := strict.Decode(&s); err != nil {
-		return nil, fmt.Errorf("%s is not a privacy statement: %w", path, err)
+	if err := jsonfile.DecodeStrict(content, v); err != nil {
+		return fmt.Errorf("%s is not a privacy statement: %w", path, err)
 	}
 	if err := noKeyTwice(json.NewDecoder(bytes.NewReader(content))); err != nil {
-		return nil, fmt.Errorf("%s is damaged or was edited: %w", path, err)
+		return fmt.Errorf("%s is damaged or was edited: %w", path, err)
 	}
-	if s.Format != Format {
-		return nil, fmt.Errorf("%s has format %d; this version reads format %d", path, s.Format, Format)
-	}
-	return &s, nil
+	return jsonfile.DecodeFormat(path, content, format, v)
 }
 
 // noKeyTwice refuses a value with an object that has a key twice, in whatever case: Go takes

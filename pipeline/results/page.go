@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"html/template"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -170,9 +172,10 @@ func (r *Report) rows() (rows []pageRow) {
 		row(p.Accuracy, fmt.Sprintf("%d images, the prototypes alone", n), "Sampled with the private prototypes and no gradient step: what fine-tuning adds stands against it.")
 		row(p.AdapterAccuracy, fmt.Sprintf("%d images, the adapter without its prototypes", n), "It was fine-tuned with them: this is what it loses without, not what fine-tuning reaches that never had any.")
 	}
-	if m := r.Mixture; m != nil {
-		row(m.AdaptedAccuracy, fmt.Sprintf("%d of them", n), "As many as in the rows below: from the mixture, drawn by the adapted network.")
-		row(m.BaseAccuracy, fmt.Sprintf("%d images, the mixture and the frozen base", n), "Without a gradient step: what fine-tuning adds stands against it.")
+	for _, name := range slices.Sorted(maps.Keys(r.Phases)) {
+		for _, a := range r.Phases[name].Ablations {
+			row(a.Accuracy, a.TrainedOn, a.Meaning)
+		}
 	}
 	row(r.PublicOnlyAccuracy, fmt.Sprintf("%d images of the base's public classes", n), "Each public class counts as the class that it serves best, chosen on the test labels: about what public images alone give.")
 	row(r.BaseAccuracy, fmt.Sprintf("%d images before fine-tuning", n), "The base with a fresh class embedding: about what guessing gives.")

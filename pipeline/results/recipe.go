@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/model/diffusion"
 )
 
@@ -45,9 +45,7 @@ func ParseRecipe(text string) (*Recipe, error) {
 		return nil, errors.New("does not say how to sample from it: an earlier dploda wrote it; run that run again")
 	}
 	var r Recipe
-	decoder := json.NewDecoder(strings.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&r); err != nil {
+	if err := jsonfile.DecodeStrict([]byte(text), &r); err != nil {
 		return nil, fmt.Errorf("does not say how to sample from it: its metadata are damaged: %w", err)
 	}
 	if r.Format != RecipeFormat {
@@ -81,4 +79,10 @@ func (r *Recipe) validate() error {
 // Times is the time range.
 func (r *Recipe) Times() diffusion.Range {
 	return diffusion.Range{From: r.TimeRange[0], To: r.TimeRange[1]}
+}
+
+// Starts is the part of a Recipe that says how diffusion starts from a mixture.
+type Starts struct {
+	Hash  string  `json:"sha256"` // of mixture.safetensors
+	Noise float64 `json:"noise"`  // mixture.noise
 }

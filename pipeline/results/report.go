@@ -58,7 +58,8 @@ type Report struct {
 	Prototypes *Prototypes `json:"prototypes,omitempty"`
 	Teacher    *Teacher    `json:"teacher,omitempty"`
 	Distilled  *Distilled  `json:"distilled,omitempty"`
-	Mixture    *Mixture    `json:"mixture,omitempty"`
+	// Phases are the parts of the phases that have no field above, by their names.
+	Phases map[string]*Phase `json:"phases,omitempty"`
 	// PublicImages is there where some of SyntheticImages are public ones.
 	PublicImages *PublicImages `json:"public_images,omitempty"`
 
@@ -95,6 +96,20 @@ type Report struct {
 
 	// Loss is the training's curve for the page, which else shows the picture of it.
 	Loss charts.Chart `json:"-"`
+}
+
+// Phase is what a private phase says of itself.
+type Phase struct {
+	Summary      string      `json:"summary"`
+	EpsilonAlone *float64    `json:"epsilon_alone"`
+	Ablations    []*Ablation `json:"ablations,omitempty"` // on data declared public
+}
+
+// Ablation is the accuracy of the first classifier with another training set than the run's.
+type Ablation struct {
+	TrainedOn string   `json:"trained_on"`
+	Meaning   string   `json:"meaning"`
+	Accuracy  *float64 `json:"accuracy"`
 }
 
 // Classifier is one classifier trained on the synthetic images alone.

@@ -1,12 +1,11 @@
 package results
 
 import (
-	"encoding/json"
-	"fmt"
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 )
 
 // Sampled is sample.json: what was drawn, and from what. The images are a
@@ -53,20 +52,13 @@ func ReadSampled(path string) (*Sampled, error) {
 // ParseSampled is ReadSampled of the content of the file at path.
 func ParseSampled(path string, content []byte) (*Sampled, error) {
 	var s Sampled
-	if err := json.Unmarshal(content, &s); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	if s.Format != SampledFormat {
-		return nil, fmt.Errorf("%s has format %d; this version reads format %d", path, s.Format, SampledFormat)
+	if err := jsonfile.DecodeFormat(path, content, SampledFormat, &s); err != nil {
+		return nil, err
 	}
 	return &s, nil
 }
 
 // Save writes sample.json into a folder.
 func (s *Sampled) Save(folder string) error {
-	content, err := json.MarshalIndent(s, "", "  ")
-	if err != nil {
-		return err
-	}
-	return disk.Write(filepath.Join(folder, SampledFile), append(content, '\n'))
+	return jsonfile.Write(filepath.Join(folder, SampledFile), s)
 }

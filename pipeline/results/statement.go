@@ -1,11 +1,10 @@
 package results
 
 import (
-	"encoding/json"
-	"fmt"
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -26,11 +25,8 @@ func ReadStatement(share string) (*privacy.Statement, error) {
 		return nil, err
 	}
 	var s privacy.Statement
-	if err := json.Unmarshal(content, &s); err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
-	}
-	if s.Format != privacy.Format {
-		return nil, fmt.Errorf("%s has format %d; this version reads format %d", path, s.Format, privacy.Format)
+	if err := jsonfile.DecodeFormat(path, content, privacy.Format, &s); err != nil {
+		return nil, err
 	}
 	return &s, nil
 }

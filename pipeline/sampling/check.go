@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
@@ -14,7 +13,6 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/worker/task"
 )
 
 // CheckFile is what ExportCheck writes, all float32: sample [n, channels,
@@ -137,20 +135,12 @@ func newCheck(b *pretrained.Base, a *adapter.Adapter, times diffusion.Range) *ch
 
 // predict fills in the predictions of a base with an adapter, nil for none.
 func (c *checkBatch) predict(b *pretrained.Base, a *adapter.Adapter) error {
-	spec, set := adapter.Spec{Kind: adapter.None}, b.SetParams
+	spec, set := adapter.Spec{Kind: adapter.None}, setPlain
 	if a != nil {
-		spec = a.Spec
-		set = func(exe device.Executable, list *device.OpList) error { return a.SetParams(exe, list, b.Base) }
+		spec, set = a.Spec, a.SetParams
 	}
-	list, err := task.DenoiseList(b.Config, spec)
+	exe, err := (&Generator{Base: b, Device: deviceFor(a)}).compile(spec, set)
 	if err != nil {
-		return err
-	}
-	exe, err := deviceFor(a).Compile(list)
-	if err != nil {
-		return err
-	}
-	if err := set(exe, list); err != nil {
 		return err
 	}
 	stream, err := exe.NewStream()

@@ -2,11 +2,11 @@ package sampling
 
 import (
 	_ "embed"
-	"encoding/json"
 	"path/filepath"
 	"strconv"
 
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
@@ -29,11 +29,11 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 	if err != nil {
 		return err
 	}
-	index, err := json.MarshalIndent(pipelineIndex(b, run), "", "  ")
+	index, err := jsonfile.Encode(pipelineIndex(b, run))
 	if err != nil {
 		return err
 	}
-	files := map[string][]byte{pretrained.SchedulerFile: scheduler, pretrained.PipelineIndex: append(index, '\n')}
+	files := map[string][]byte{pretrained.SchedulerFile: scheduler, pretrained.PipelineIndex: index}
 	if !ownPipeline(b) {
 		files[pipelineFile], files["mixture.py"] = pipelineSource, mixtureSource
 	}

@@ -2,9 +2,7 @@ package sampling
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"strings"
 
@@ -144,12 +142,8 @@ func baseExporter(opts ExportOptions, report *ExportReport) (func(folder string)
 // newFolder lets write fill a folder that appears under its name when it is
 // whole.
 func newFolder(path string, write func(folder string) error) error {
-	entries, err := os.ReadDir(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("cannot use %s for an export: %w", path, err)
-	}
-	if len(entries) > 0 {
-		return fmt.Errorf("%s holds other files; choose an empty or new folder with --out", path)
+	if err := disk.RefuseFull(path, "--out"); err != nil {
+		return err
 	}
 	partial, err := disk.BeginFolder(path, 0o755)
 	if err != nil {

@@ -279,15 +279,12 @@ func (g *Generator) compilePlain() (device.Executable, error) {
 	if known := max(1, g.Base.PublicClasses()); known != len(g.Classes) {
 		return nil, fmt.Errorf("the base has %d public classes, not %d", known, len(g.Classes))
 	}
-	list, err := task.DenoiseList(g.Base.Config, adapter.Spec{Kind: adapter.None})
-	if err != nil {
-		return nil, err
-	}
-	exe, err := g.Device.Compile(list)
-	if err != nil {
-		return nil, err
-	}
-	return exe, g.Base.SetParams(exe, list)
+	return g.compile(adapter.Spec{Kind: adapter.None}, setPlain)
+}
+
+// setPlain loads a base's weights without an adapter.
+func setPlain(exe device.Executable, list *device.OpList, base *unet.Base) error {
+	return base.SetParams(exe, list)
 }
 
 // samplerKind is a config's sampler as package diffusion names it.

@@ -17,7 +17,6 @@ import (
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/floatbits"
 	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/model/teacher"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -30,8 +29,8 @@ type sampling struct {
 	*results.Sampled
 	path      string
 	complete  bool
-	labelSize int          // probabilities of an image
-	lock      *rundir.Held // nil when complete
+	labelSize int        // probabilities of an image
+	lock      *disk.Lock // nil when complete
 	store     *checkpoint.Store
 	parts     map[int]checkpoint.Ref
 }
@@ -126,6 +125,7 @@ func (f *sampling) find(obs watch.Observer) error {
 		known[ref.Label] = ref
 	}
 	f.parts = map[int]checkpoint.Ref{}
+	whole := map[checkpoint.Ref]bool{}
 	for part := range f.count() {
 		ref, ok := known[partLabel(part)]
 		if !ok {
@@ -135,16 +135,9 @@ func (f *sampling) find(obs watch.Observer) error {
 			obs.Note(fmt.Sprintf("%s is damaged: its images are drawn again", f.store.Path(ref)))
 			continue
 		}
-		f.parts[part] = ref
+		f.parts[part], whole[ref] = ref, true
 	}
-	return f.store.Keep(func(ref checkpoint.Ref) bool {
-		for _, ours := range f.parts {
-			if ours == ref {
-				return true
-			}
-		}
-		return false
-	})
+	return f.store.Keep(func(ref checkpoint.Ref) bool { return whole[ref] })
 }
 
 // read returns the pixels of a part, images one after another in CHW order, and their soft labels.

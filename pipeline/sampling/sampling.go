@@ -289,17 +289,12 @@ func (f *sampling) joined() bool {
 
 // refuseOthers keeps images out of a folder with other content.
 func refuseOthers(path string) error {
-	entries, err := os.ReadDir(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
+	entries, err := disk.Entries(path)
 	if err != nil {
 		return fmt.Errorf("cannot use %s for images: %w", path, err)
 	}
-	for _, e := range entries {
-		if e.Name() == results.SampledFile {
-			return nil
-		}
+	if disk.Exists(path, results.SampledFile) {
+		return nil
 	}
 	for _, e := range entries { // a start that was killed leaves the parts' folder and temporary files
 		if e.Name() != partsFolder && !strings.HasPrefix(e.Name(), ".") {

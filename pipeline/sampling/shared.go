@@ -173,7 +173,7 @@ func (f *SharedFiles) fromRun() (base string, err error) {
 		}
 		share = filepath.Join(f.Run, "share")
 		if f.Base == "" {
-			spec, err := readRunConfig(filepath.Join(f.Run, "config.yaml"))
+			spec, err := config.ReadRun(filepath.Join(f.Run, "config.yaml"))
 			if err != nil {
 				return "", err
 			}
@@ -218,15 +218,6 @@ func (m *sharedModel) key(seed *uint64) ([32]byte, error) {
 		return [32]byte{}, err
 	}
 	return Key(id, seed), nil
-}
-
-// readRunConfig reads what the file says: the environment is not asked.
-func readRunConfig(path string) (*config.RunSpec, error) {
-	content, err := disk.ReadAtMost(path, config.MaxFile)
-	if err != nil {
-		return nil, err
-	}
-	return config.ParseRun(path, content, nil)
 }
 
 func sha256Hex(content []byte) string {

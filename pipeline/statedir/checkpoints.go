@@ -1,7 +1,6 @@
 package statedir
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 	"github.com/dploda/dploda/coordinator/salvage"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/jsonfile"
 	"github.com/dploda/dploda/internal/rundir"
 	"github.com/dploda/dploda/internal/terminal"
 )
@@ -125,7 +125,7 @@ func ExportCheckpoint(o CheckpointExport) (*CheckpointFile, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := writeNew(o.Out, content, "choose another file"); err != nil {
+	if err := disk.Create(o.Out, content, 0o600, "choose another file"); err != nil {
 		return nil, err
 	}
 	p := b.Checkpoint.Position
@@ -147,30 +147,10 @@ func readIdentity(path string) (content []byte, run string, err error) {
 		return nil, "", err
 	}
 	var id rundir.Identity
-	if err := json.Unmarshal(content, &id); err != nil {
-		return nil, "", fmt.Errorf("%s is damaged: %w", path, err)
+	if err := jsonfile.Decode(path, content, &id); err != nil {
+		return nil, "", err
 	}
 	return content, ledger.RunID(id.RunID).String(), nil
-}
-
-// writeNew writes a file of mode 0600 that was not there, whole or not at all. remedy is what
-// to do where it was.
-func writeNew(path string, content []byte, remedy string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists; %s", path, remedy)
-	}
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(content)
-	if err = errors.Join(err, f.Sync(), f.Close()); err == nil {
-		err = disk.SyncFolder(filepath.Dir(path))
-	}
-	if err != nil {
-		os.Remove(path)
-	}
-	return disk.ExplainFull(err)
 }
 
 // CheckpointRestore says what to make of an exported checkpoint.
@@ -277,12 +257,8 @@ func restoreRunFolder(path string, identity []byte) error {
 	if old, err := os.ReadFile(target); err == nil && string(old) == string(identity) {
 		return nil // by a restore that went no further
 	}
-	entries, err := os.ReadDir(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := disk.RefuseFull(path, "--out"); err != nil {
 		return err
-	}
-	if len(entries) > 0 {
-		return fmt.Errorf("%s holds other files; choose an empty or new folder with --out", path)
 	}
 	f, err := rundir.New(path)
 	if err != nil {

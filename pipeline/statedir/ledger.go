@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -78,7 +79,7 @@ func ExportLedger(state, out string) error {
 
 // WriteLedger writes an export into a new file.
 func WriteLedger(export []byte, out string) error {
-	return writeNew(out, export, "choose another file with --out")
+	return disk.Create(out, export, 0o600, "choose another file with --out")
 }
 
 // LedgerVerification is what a verified ledger holds.

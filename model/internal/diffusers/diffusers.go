@@ -25,16 +25,7 @@ const (
 const maxConfigBytes = 1 << 20
 
 // ReadConfig returns the content of a config.json.
-func ReadConfig(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, err
-	}
-	if !info.Mode().IsRegular() || info.Size() > maxConfigBytes {
-		return nil, fmt.Errorf("%s is not a model's config: it is no regular file of at most %d bytes", path, maxConfigBytes)
-	}
-	return os.ReadFile(path)
-}
+func ReadConfig(path string) ([]byte, error) { return disk.ReadRegular(path, maxConfigBytes) }
 
 // ReadWeights returns the tensors of a folder and their file's metadata.
 func ReadWeights(folder string) ([]safetensors.Tensor, map[string]string, error) {

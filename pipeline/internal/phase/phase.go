@@ -126,8 +126,19 @@ type Ablation struct {
 	Untrained bool
 	Images    int
 	Hard      bool // without soft labels
-	// Accuracy is the field for its result; nil skips it.
+	// Row is its row in the phase's part of the report.
+	Row results.Ablation
+	// Accuracy, if set, is a field of the report that takes the result instead; nil skips it.
 	Accuracy func(*results.Report) **float64
+}
+
+// Field makes room in a report for the result of an ablation of the named phase.
+func (a Ablation) Field(r *results.Report, phase string) **float64 {
+	if a.Accuracy != nil {
+		return a.Accuracy(r)
+	}
+	r.Phases[phase].Ablations = append(r.Phases[phase].Ablations, &a.Row)
+	return &a.Row.Accuracy
 }
 
 // Worker is what a task computes on.

@@ -77,9 +77,10 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: sampling.MixtureFile,
 		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' low frequencies and texture amplitudes; drawn images start from these",
 		Ablations: []phase.Ablation{
-			{Title: "from the mixture, without adapters", Files: []string{sampling.MixtureFile}, Untrained: true, Images: n,
-				Accuracy: func(r *results.Report) **float64 { return &r.Mixture.BaseAccuracy }},
-			{Images: n, Hard: true, Accuracy: func(r *results.Report) **float64 { return &r.Mixture.AdaptedAccuracy }},
+			{Images: n, Hard: true, Row: results.Ablation{
+				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
+			{Title: "from the mixture, without adapters", Files: []string{sampling.MixtureFile}, Untrained: true, Images: n, Row: results.Ablation{
+				TrainedOn: fmt.Sprintf("%d images, the mixture and the frozen base", n), Meaning: "Without a gradient step: what fine-tuning adds stands against it."}},
 		},
 	}}, nil
 }
@@ -107,7 +108,11 @@ func (p *gaussians) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learn
 }
 
 func (p *gaussians) Report(_ context.Context, o *phase.Outcome) error {
-	o.Report.Mixture = &results.Mixture{Components: p.spec.Components, EpsilonAlone: o.EpsilonAlone}
+	summary := "Each image starts from a sample of its class's Gaussian."
+	if n := p.spec.Components; n > 1 {
+		summary = fmt.Sprintf("Each image starts from a sample of one of its class's %d Gaussians.", n)
+	}
+	o.Report.Phases[name] = &results.Phase{Summary: summary, EpsilonAlone: o.EpsilonAlone}
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
@@ -43,7 +44,7 @@ func checkTurns(t *testing.T, site *Site, f *fakeFleet, begin func(Learner) erro
 		if running && first.IsZero() {
 			first = at
 		}
-		if running && at.Sub(first) > turnEvery { // twice by the clock: nothing else happens
+		if running && at.Sub(first) > driver.BeatEvery { // twice by the clock: nothing else happens
 			break
 		}
 		if time.Now().After(late) {
@@ -53,7 +54,7 @@ func checkTurns(t *testing.T, site *Site, f *fakeFleet, begin func(Learner) erro
 	f.events <- fleet.Failed{Worker: "a", Generation: generation, Reason: "nothing came"}
 	<-l.inside
 	at, _ := site.SessionTurned()
-	time.Sleep(turnEvery + turnEvery/2)
+	time.Sleep(driver.BeatEvery + driver.BeatEvery/2)
 	if again, running := site.SessionTurned(); again != at || !running {
 		t.Error("a phase that hangs turns")
 	}

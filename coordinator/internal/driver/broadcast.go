@@ -1,4 +1,4 @@
-package coordinator
+package driver
 
 import (
 	"cmp"
@@ -17,11 +17,11 @@ type broadcast struct {
 	result chan error // nil also if it was given up
 }
 
-func (d *driver) release(ctx context.Context, e core.Release) ([]core.Event, error) {
-	if err := d.checkState(e.Commits, e.State); err != nil {
+func (d *Driver) release(ctx context.Context, e core.Release) ([]core.Event, error) {
+	if err := d.CheckState(e.Commits, e.State); err != nil {
 		return nil, err
 	}
-	if err := d.arrow("before release"); err != nil {
+	if err := d.Arrow("before release"); err != nil {
 		return nil, err
 	}
 	if err := d.awaitBroadcast(); err != nil {
@@ -29,8 +29,8 @@ func (d *driver) release(ctx context.Context, e core.Release) ([]core.Event, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	b := &broadcast{cancel, make(chan error, 1)}
-	forget := context.AfterFunc(d.tenure, cancel)
-	workers, r := d.fleet, fleet.Release{Phase: d.name, Step: uint64(e.Commits), StateHash: e.State, Parameters: d.steps.parameters()}
+	forget := context.AfterFunc(d.Tenure, cancel)
+	workers, r := d.Fleet, fleet.Release{Phase: d.Name, Step: uint64(e.Commits), StateHash: e.State, Parameters: d.Phase.Parameters()}
 	go func() {
 		defer cancel()
 		defer forget()
@@ -51,13 +51,13 @@ func (d *driver) release(ctx context.Context, e core.Release) ([]core.Event, err
 // readyWorkers tells a new core of the workers that the fleet has announced before. It waits
 // until they have the first release: some may still load what this term's last phase
 // released, and nothing announces them when they are ready again.
-func (d *driver) readyWorkers() (present []core.Event, err error) {
+func (d *Driver) readyWorkers() (present []core.Event, err error) {
 	if err := d.awaitBroadcast(); err != nil {
 		return nil, err
 	}
 	d.knowsWorkers = true
-	for _, name := range d.fleet.Workers() {
-		w := d.workers[name]
+	for _, name := range d.Fleet.Workers() {
+		w := d.Workers[name]
 		w.Worker = name // also of one whose event has not come yet
 		present = append(present, w)
 	}
@@ -65,24 +65,24 @@ func (d *driver) readyWorkers() (present []core.Event, err error) {
 }
 
 // awaitBroadcast waits for the broadcast under way, if there is one.
-func (d *driver) awaitBroadcast() error {
+func (d *Driver) awaitBroadcast() error {
 	if d.broadcast == nil {
 		return nil
 	}
 	err := <-d.broadcast.result
 	d.broadcast = nil
-	if d.tenure.Err() != nil {
+	if d.Tenure.Err() != nil {
 		return ErrDeposed
 	}
 	if err != nil {
-		return cmp.Or(replaced(d.fleet), fmt.Errorf("the released state cannot be handed to the workers: %w", err))
+		return cmp.Or(replaced(d.Fleet), fmt.Errorf("the released state cannot be handed to the workers: %w", err))
 	}
-	d.steps.report("")
-	return d.arrow("after release")
+	d.Phase.Report("")
+	return d.Arrow("after release")
 }
 
 // cancelBroadcast ends it where nobody needs it any more.
-func (d *driver) cancelBroadcast() {
+func (d *Driver) cancelBroadcast() {
 	if d.broadcast != nil {
 		d.broadcast.cancel()
 		<-d.broadcast.result

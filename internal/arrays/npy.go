@@ -1,4 +1,6 @@
-package dataset
+// Package arrays reads numpy's and MNIST's files of arrays. What a header claims is checked
+// against what follows it.
+package arrays
 
 import (
 	"bufio"
@@ -17,19 +19,19 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// npy is an array in numpy's format (numpy.lib.format), versions 1 to 3, whose
+// NPY is an array in numpy's format (numpy.lib.format), versions 1 to 3, whose
 // values are still to be read.
-type npy struct {
-	kind    byte // numpy's dtype.kind: b, i, u, f, U or S
-	width   int  // bytes of a value
+type NPY struct {
+	Kind    byte // numpy's dtype.kind: b, i, u, f, U or S
+	Width   int  // bytes of a value
 	big     bool // big-endian
-	fortran bool // the first index runs fastest
-	shape   []int
+	Fortran bool // the first index runs fastest
+	Shape   []int
 	values  *bufio.Reader
 }
 
-// maxArrayBytes bounds an array.
-const maxArrayBytes = 1 << 34
+// MaxBytes bounds what a header may announce.
+const MaxBytes = 1 << 34
 
 var (
 	npyKind    = regexp.MustCompile(`'descr':\s*'([<>|=]?)([a-zA-Z?])(\d*)'`)
@@ -41,10 +43,10 @@ var (
 // maxNPYHeader bounds the text of a header, which is 64 to some hundred bytes.
 const maxNPYHeader = 1 << 16
 
-// openNPY reads the header of an array. Objects are pickles, programs that run
+// OpenNPY reads the header of an array. Objects are pickles, programs that run
 // when they are read: they are refused.
-func openNPY(file io.Reader) (*npy, error) {
-	a := &npy{values: bufio.NewReaderSize(file, 1<<16)}
+func OpenNPY(file io.Reader) (*NPY, error) {
+	a := &NPY{values: bufio.NewReaderSize(file, 1<<16)}
 	dict, err := npyDict(a.values)
 	if err != nil {
 		return nil, err
@@ -58,21 +60,18 @@ func openNPY(file io.Reader) (*npy, error) {
 	case kind[2][0] == 'O':
 		return nil, errors.New("holds Python objects, which are programs and are not read: save images of equal shapes as uint8, and labels in words with .astype(str)")
 	}
-	a.kind, a.big, a.fortran = kind[2][0], string(kind[1]) == ">", string(fortran[1]) == "True"
-	if a.width, err = strconv.Atoi(string(kind[3])); err != nil || !a.known() {
+	a.Kind, a.big, a.Fortran = kind[2][0], string(kind[1]) == ">", string(fortran[1]) == "True"
+	if a.Width, err = strconv.Atoi(string(kind[3])); err != nil || !a.known() {
 		return nil, fmt.Errorf("has values of numpy's type %q; images are uint8 from 0 to 255, and labels whole numbers or text: convert it", string(kind[2])+string(kind[3]))
 	}
-	size := uint64(a.size())
+	size := uint64(a.Size())
 	for d := range strings.FieldsFuncSeq(string(shape[1]), func(c rune) bool { return c < '0' || c > '9' }) {
 		n, err := strconv.ParseUint(d, 10, 32)
 		hi, lo := bits.Mul64(size, n)
-		if err != nil || hi != 0 || lo > maxArrayBytes {
-			return nil, fmt.Errorf("announces more than %d bytes", uint64(maxArrayBytes))
+		if err != nil || hi != 0 || lo > MaxBytes {
+			return nil, fmt.Errorf("announces more than %d bytes", uint64(MaxBytes))
 		}
-		a.shape, size = append(a.shape, int(n)), lo
-	}
-	if len(a.shape) == 0 || len(a.shape) > 4 {
-		return nil, fmt.Errorf("has %d dimensions; images have 3 or 4 and labels 1", len(a.shape))
+		a.Shape, size = append(a.Shape, int(n)), lo
 	}
 	return a, nil
 }
@@ -83,19 +82,11 @@ func npyDict(r io.Reader) ([]byte, error) {
 	if _, err := io.ReadFull(r, start[:]); err != nil || string(start[:6]) != "\x93NUMPY" || start[6] < 1 || start[6] > 3 {
 		return nil, errors.New("is not an array in numpy's format")
 	}
-	length := make([]byte, 2)
-	if start[6] > 1 {
-		length = make([]byte, 4)
-	}
-	if _, err := io.ReadFull(r, length); err != nil {
+	var length [4]byte // of which version 1 has two
+	if _, err := io.ReadFull(r, length[:2*min(start[6], 2)]); err != nil {
 		return nil, errors.New("is truncated inside its header")
 	}
-	var n uint32
-	if len(length) == 2 {
-		n = uint32(binary.LittleEndian.Uint16(length))
-	} else {
-		n = binary.LittleEndian.Uint32(length)
-	}
+	n := binary.LittleEndian.Uint32(length[:])
 	if n > maxNPYHeader {
 		return nil, errors.New("has a header that is not numpy's")
 	}
@@ -107,18 +98,18 @@ func npyDict(r io.Reader) ([]byte, error) {
 }
 
 // known says whether values of this type are read. Text is that of labels.
-func (a *npy) known() bool {
-	switch a.kind {
+func (a *NPY) known() bool {
+	switch a.Kind {
 	case 'b':
-		return a.width == 1
+		return a.Width == 1
 	case 'i', 'u':
-		return a.width == 1 || a.width == 2 || a.width == 4 || a.width == 8
+		return a.Width == 1 || a.Width == 2 || a.Width == 4 || a.Width == 8
 	case 'f':
-		return a.width == 2 || a.width == 4 || a.width == 8
+		return a.Width == 2 || a.Width == 4 || a.Width == 8
 	case 'U':
-		return a.width > 0 && a.width <= maxLabelText
+		return a.Width > 0 && a.Width <= maxLabelText
 	case 'S':
-		return a.width > 0 && a.width <= 4*maxLabelText
+		return a.Width > 0 && a.Width <= 4*maxLabelText
 	}
 	return false
 }
@@ -126,32 +117,32 @@ func (a *npy) known() bool {
 // maxLabelText is how many characters a label in words may have.
 const maxLabelText = 1 << 12
 
-// count is the number of values.
-func (a *npy) count() int {
+// Count is the number of values.
+func (a *NPY) Count() int {
 	n := 1
-	for _, d := range a.shape {
+	for _, d := range a.Shape {
 		n *= d
 	}
 	return n
 }
 
-// size is the number of bytes of a value.
-func (a *npy) size() int {
-	if a.kind == 'U' {
-		return 4 * a.width // UTF-32
+// Size is the number of bytes of a value.
+func (a *NPY) Size() int {
+	if a.Kind == 'U' {
+		return 4 * a.Width // UTF-32
 	}
-	return a.width
+	return a.Width
 }
 
-// each calls f with the bytes of one value after another, some values at a time.
-func (a *npy) each(f func(values []byte) error) error {
-	size := a.size()
+// Each calls f with the bytes of one value after another, some values at a time.
+func (a *NPY) Each(f func(values []byte) error) error {
+	size := a.Size()
 	chunk := make([]byte, max(1, 1<<16/size)*size)
-	for left := a.count() * size; left > 0; {
+	for left := a.Count() * size; left > 0; {
 		part := chunk[:min(left, len(chunk))]
 		switch n, err := io.ReadFull(a.values, part); {
 		case errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF:
-			return fmt.Errorf("is truncated: its shape needs %d bytes and %d follow", a.count()*size, a.count()*size-left+n)
+			return fmt.Errorf("is truncated: its shape needs %d bytes and %d follow", a.Count()*size, a.Count()*size-left+n)
 		case err != nil:
 			return fmt.Errorf("is damaged: %w", err)
 		}
@@ -163,7 +154,7 @@ func (a *npy) each(f func(values []byte) error) error {
 	// The read past the end also makes an archive verify its checksum.
 	switch _, err := a.values.ReadByte(); err {
 	case nil:
-		return fmt.Errorf("goes on after the %d bytes of its shape", a.count()*size)
+		return fmt.Errorf("goes on after the %d bytes of its shape", a.Count()*size)
 	case io.EOF:
 		return nil
 	default:
@@ -171,26 +162,26 @@ func (a *npy) each(f func(values []byte) error) error {
 	}
 }
 
-// number is the value that b begins with. A float64 holds each that an image or a
+// Number is the value that b begins with. A float64 holds each that an image or a
 // label can have; of larger ones it says that they are.
-func (a *npy) number(b []byte) float64 {
+func (a *NPY) Number(b []byte) float64 {
 	var v uint64
-	for i := range a.width {
-		at := a.width - 1 - i
+	for i := range a.Width {
+		at := a.Width - 1 - i
 		if a.big {
 			at = i
 		}
 		v = v<<8 | uint64(b[at])
 	}
 	switch {
-	case a.kind == 'i':
-		unused := 64 - 8*a.width
+	case a.Kind == 'i':
+		unused := 64 - 8*a.Width
 		return float64(int64(v<<unused) >> unused)
-	case a.kind != 'f':
+	case a.Kind != 'f':
 		return float64(v)
-	case a.width == 2:
+	case a.Width == 2:
 		return half(uint16(v))
-	case a.width == 4:
+	case a.Width == 4:
 		return float64(math.Float32frombits(uint32(v)))
 	}
 	return math.Float64frombits(v)
@@ -208,16 +199,16 @@ func half(v uint16) float64 {
 	return sign * math.Ldexp(1024+fraction, exponent-25)
 }
 
-// text is the value that b begins with, which numpy fills up with zeros.
-func (a *npy) text(b []byte) (string, error) {
-	s := strings.TrimRight(string(b[:a.size()]), "\x00")
-	if a.kind == 'U' {
+// Text is the value that b begins with, which numpy fills up with zeros.
+func (a *NPY) Text(b []byte) (string, error) {
+	s := strings.TrimRight(string(b[:a.Size()]), "\x00")
+	if a.Kind == 'U' {
 		order := binary.ByteOrder(binary.LittleEndian)
 		if a.big {
 			order = binary.BigEndian
 		}
 		var runes []rune
-		for i := range a.width {
+		for i := range a.Width {
 			runes = append(runes, rune(order.Uint32(b[4*i:])))
 		}
 		s = strings.TrimRight(string(runes), "\x00")
@@ -226,4 +217,19 @@ func (a *npy) text(b []byte) (string, error) {
 		return "", errors.New("has labels that are empty or no text: in words each must be UTF-8 without control characters")
 	}
 	return norm.NFC.String(s), nil
+}
+
+// NPYHeader begins an array in version 1.0 of numpy's format
+// (numpy.lib.format): padded so that the data begin at a multiple of 64.
+func NPYHeader(dtype string, shape ...int) []byte {
+	dims := strings.Trim(strings.ReplaceAll(fmt.Sprint(shape), " ", ", "), "[]")
+	if len(shape) == 1 {
+		dims += ","
+	}
+	dict := fmt.Sprintf("{'descr': '%s', 'fortran_order': False, 'shape': (%s), }", dtype, dims)
+	const prefix = 10 // magic, version and length
+	padding := 63 - (prefix+len(dict))%64
+	dict += strings.Repeat(" ", padding) + "\n"
+	header := append([]byte("\x93NUMPY\x01\x00"), byte(len(dict)), byte(len(dict)>>8))
+	return append(header, dict...)
 }

@@ -1,4 +1,6 @@
-package coordinator
+// Package pretrain takes steps on public images. It can reach neither the noise, the sampler nor
+// the replicated ledger.
+package pretrain
 
 import (
 	"crypto/sha256"
@@ -6,32 +8,34 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
-// plainSteps are the steps of a public phase: nothing is sampled, noised or charged. In the
+// Steps are the steps of a public phase: nothing is sampled, noised or charged. In the
 // place of the ledger the core gets a view in memory, which lasts as long as a leader: a step
 // that it loses is computed again, with the same outcome.
-type plainSteps struct {
-	d       *driver
+type Steps struct {
+	d       *driver.Driver
 	job     [16]byte
 	parts   int // of a step
 	view    ledger.RunView
 	receipt ledger.ChargeID
-	sum     []int32 // of the newest generation; nil before it has come
+	Sum     []int32 // of the newest generation; nil before it has come
 }
 
-// newPlainSteps begins where the learner is; for the core, the phase ends after until steps.
-func newPlainSteps(d *driver, job [16]byte, parts, until int) *plainSteps {
-	return &plainSteps{d: d, job: job, parts: parts, view: ledger.RunView{Phases: []ledger.PhaseView{{
-		Mechanism: plan.Mechanism{Phase: d.name, Dim: d.dim, Steps: until},
-		Charges:   d.applied, Commits: d.applied, Started: true, State: d.state,
+// NewSteps begins where the learner is; for the core, the phase ends after until steps.
+func NewSteps(d *driver.Driver, job [16]byte, parts, until int) *Steps {
+	return &Steps{d: d, job: job, parts: parts, view: ledger.RunView{Phases: []ledger.PhaseView{{
+		Mechanism: plan.Mechanism{Phase: d.Name, Dim: d.Dim, Steps: until},
+		Charges:   d.Applied, Commits: d.Applied, Started: true, State: d.State,
 	}}}}
 }
 
-func (s *plainSteps) ledgerEvent() core.Event {
+// LedgerEvent implements driver.Interpreter.
+func (s *Steps) LedgerEvent() core.Event {
 	v := s.view
 	v.Phases = append([]ledger.PhaseView(nil), v.Phases...)
 	if v.Open != nil {
@@ -43,14 +47,14 @@ func (s *plainSteps) ledgerEvent() core.Event {
 
 // enter carries a proposal of the core out. Nothing refuses it: the core proposes
 // only what follows on what the view says.
-func (s *plainSteps) enter(effect core.Effect) {
+func (s *Steps) enter(effect core.Effect) {
 	p := &s.view.Phases[0]
 	switch e := effect.(type) {
 	case core.ProposePlan:
 		at := binary.BigEndian.AppendUint64([]byte("step of "+e.Phase), e.Step)
 		s.view.Open = &ledger.OpenPlan{ID: sha256.Sum256(append(at, p.State[:]...)), Plan: ledger.Plan{Phase: e.Phase, Step: e.Step, State: p.State}}
 	case core.ProposeCharge:
-		s.view.Open.Charged, s.view.Open.Charge = true, newChargeID()
+		s.view.Open.Charged, s.view.Open.Charge = true, ledger.ChargeID(s.view.Open.ID[:len(s.receipt)])
 		s.receipt = s.view.Open.Charge
 		p.Charges++
 	case core.ProposeCommit:
@@ -62,15 +66,15 @@ func (s *plainSteps) enter(effect core.Effect) {
 	}
 }
 
-// doPlain carries out the effects that store nothing.
-func (s *plainSteps) doPlain(effect core.Effect) ([]core.Event, error) {
+// Do carries out the effects that store nothing.
+func (s *Steps) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
 	case core.ProposePlan, core.ProposeCharge, core.ProposeCommit, core.ProposeComplete:
-		if s.d.steps.deposed() {
-			return nil, ErrDeposed
+		if s.d.Phase.Deposed() {
+			return nil, driver.ErrDeposed
 		}
 		s.enter(e)
-		return []core.Event{s.ledgerEvent()}, nil
+		return []core.Event{s.LedgerEvent()}, nil
 	case core.DrawSample: // of all parts
 		ids := make([]uint32, s.parts)
 		for i := range ids {
@@ -78,14 +82,16 @@ func (s *plainSteps) doPlain(effect core.Effect) ([]core.Event, error) {
 		}
 		return []core.Event{core.Sampled{Plan: e.Plan.ID, IDs: ids}}, nil
 	case core.StartGeneration:
-		return s.d.assign(e, fleet.Assignment{Run: s.job, Room: s.parts})
+		return s.d.Assign(e, fleet.Assignment{Run: s.job, Room: s.parts})
 	}
 	return nil, fmt.Errorf("a public phase has no %T", effect) // Resync and FindNoised: the view is never in doubt
 }
 
-func (s *plainSteps) holdSum(values []int32) error {
-	s.sum = values
+// HoldSum implements driver.Interpreter.
+func (s *Steps) HoldSum(values []int32) error {
+	s.Sum = values
 	return nil
 }
 
-func (s *plainSteps) dropSum() { s.sum = nil }
+// DropSum implements driver.Interpreter.
+func (s *Steps) DropSum() { s.Sum = nil }

@@ -1,4 +1,4 @@
-package pipeline
+package report
 
 import (
 	"errors"
@@ -18,7 +18,7 @@ import (
 )
 
 // writePage draws what is not drawn yet and writes the page.
-func (r *run) writePage(report *results.Report, statement *privacy.Statement) error {
+func (r *Run) writePage(report *results.Report, statement *privacy.Statement) error {
 	if err := r.drawConfusion(report); err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (r *run) writePage(report *results.Report, statement *privacy.Statement) er
 	}
 	pictures := map[string][]byte{}
 	for _, name := range []string{results.SamplesFile, results.ConfusionFile, results.CurveFile} {
-		content, err := os.ReadFile(r.folder.Share(name))
+		content, err := os.ReadFile(r.Folder.Share(name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -37,13 +37,13 @@ func (r *run) writePage(report *results.Report, statement *privacy.Statement) er
 	if err != nil {
 		return err
 	}
-	return r.folder.WriteFile(filepath.Join("share", results.PageFile), content)
+	return r.Folder.WriteFile(filepath.Join("share", results.PageFile), content)
 }
 
-// drawSamples writes share/samples.png: no private image is in it.
-func (r *run) drawSamples(m *model, before dataset.Dataset, origins results.Origins) error {
+// DrawSamples writes share/samples.png: no private image is in it.
+func (r *Run) DrawSamples(m *sampling.Generator, synthetic, before dataset.Dataset, origins results.Origins) error {
 	grid := images.Grid{
-		Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: r.train.Classes(), Scale: 2,
+		Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: synthetic.Classes(), Scale: 2,
 		Panels: []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, nil)}},
 	}
 	others := r.afterTitle()
@@ -53,34 +53,34 @@ func (r *run) drawSamples(m *model, before dataset.Dataset, origins results.Orig
 		others += ": public images, the surest"
 	}
 	for _, panel := range []images.Panel{
-		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(r.synthetic, m.IsDistilled)},
-		{Title: others, Rows: rowsOf(r.synthetic, func(i int) bool { return !m.IsDistilled(i) })},
+		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(synthetic, m.IsDistilled)},
+		{Title: others, Rows: rowsOf(synthetic, func(i int) bool { return !m.IsDistilled(i) })},
 	} {
 		if len(slices.Concat(panel.Rows...)) > 0 {
 			grid.Panels = append(grid.Panels, panel)
 		}
 	}
-	return grid.Write(r.folder.Share("samples.png"))
+	return grid.Write(r.Folder.Share("samples.png"))
 }
 
-func (r *run) afterTitle() string {
-	if r.opts.TestSeed != nil {
+func (r *Run) afterTitle() string {
+	if r.TestMode {
 		return "after (test mode, not private)"
 	}
 	return fmt.Sprintf("after, epsilon = %g", r.Spec.Privacy.Epsilon)
 }
 
-// drawComparison writes private/compare.png: real images beside synthetic
+// DrawComparison writes private/compare.png: real images beside synthetic
 // ones, for data declared public.
-func (r *run) drawComparison() error {
+func (r *Run) DrawComparison(train, synthetic dataset.Dataset) error {
 	grid := images.Grid{
-		Title: fmt.Sprintf("%s: real beside synthetic", r.Spec.Name), RowLabels: r.train.Classes(), Scale: 2,
+		Title: fmt.Sprintf("%s: real beside synthetic", r.Spec.Name), RowLabels: synthetic.Classes(), Scale: 2,
 		Panels: []images.Panel{
-			{Title: "real", Rows: rowsOf(r.train, nil)},
-			{Title: "synthetic", Rows: rowsOf(r.synthetic, nil)},
+			{Title: "real", Rows: rowsOf(train, nil)},
+			{Title: "synthetic", Rows: rowsOf(synthetic, nil)},
 		},
 	}
-	return grid.Write(r.folder.Private("compare.png"))
+	return grid.Write(r.Folder.Private("compare.png"))
 }
 
 // rowsOf takes the first images of each class that are shown; nil shows all.
@@ -103,7 +103,7 @@ func rowsOf(d dataset.Dataset, shown func(i int) bool) [][]images.Image {
 
 // drawConfusion writes share/confusion.png, of the first classifier: on real images
 // for data declared public, else on held-out synthetic ones.
-func (r *run) drawConfusion(report *results.Report) error {
+func (r *Run) drawConfusion(report *results.Report) error {
 	if len(report.Classifiers) == 0 {
 		return nil
 	}
@@ -122,12 +122,12 @@ func (r *run) drawConfusion(report *results.Report) error {
 	for _, class := range scores.Classes {
 		m.Labels = append(m.Labels, class.Name)
 	}
-	return m.Write(r.folder.Share(results.ConfusionFile))
+	return m.Write(r.Folder.Share(results.ConfusionFile))
 }
 
 // drawCurve gives the report its curve and writes share/curve.png, if the run released its losses.
-func (r *run) drawCurve(report *results.Report) error {
-	steps, losses, smoothed, err := metrics.Losses(r.folder.Path("metrics.jsonl"), r.Training().Phase)
+func (r *Run) drawCurve(report *results.Report) error {
+	steps, losses, smoothed, err := metrics.Losses(r.Folder.Path("metrics.jsonl"), r.Training().Phase)
 	if err != nil || len(steps) < 2 {
 		return err
 	}
@@ -135,5 +135,5 @@ func (r *run) drawCurve(report *results.Report) error {
 	return images.Chart{
 		Title: r.Spec.Name + ": " + report.Training(), X: "step", Y: "loss, as released",
 		Curves: []images.Curve{{Name: "each step", X: steps, Y: losses}, {Name: "smoothed", X: steps, Y: smoothed}},
-	}.Write(r.folder.Share(results.CurveFile))
+	}.Write(r.Folder.Share(results.CurveFile))
 }
