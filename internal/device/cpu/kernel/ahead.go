@@ -1,10 +1,10 @@
 package kernel
 
-// Memory gives one core a line in some 5 ns, in whatever order they are asked for, and a transform
-// can do little meanwhile. Products need no memory, so they ask for the lines of the transforms
+// Memory gives a core a cache line in some 5 ns, whatever the order of the loads, and a transform
+// can do little meanwhile. Products need no memory, so they prefetch the operands of the transforms
 // that follow them: with each run of 16 multiply-adds, for one row of a tile of pixels in one channel.
 
-// ahead is what remains to be asked for.
+// ahead is what remains to be prefetched.
 type ahead struct {
 	patches      [4*tiledBlock + 1]patch
 	first, end   int
