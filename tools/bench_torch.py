@@ -2,10 +2,12 @@
 
     python tools/bench_torch.py [--filter REGEXP] [--bfloat16] [--out FILE]   # from the repository's root
 
-needs Linux, Go, torch, diffusers and opacus. It builds dploda and runs `dploda bench
-step` and the same work in PyTorch (tools/torch_peer.py) in turn: DP fine-tuning,
-pre-training and sampling of U-Nets, on one thread and on two. First it checks
-that both sides compute as much, and picks PyTorch's fastest way of each work.
+needs Linux, Go, torch, diffusers, opacus, peft, onnx and onnxruntime. It builds dploda
+and runs `dploda bench step` and the same work in PyTorch (tools/torch_peer.py) in turn:
+DP fine-tuning, pre-training and sampling of U-Nets, on one thread and on --threads.
+PEFT's layers fine-tune and ONNX Runtime samples, too (tools/other_peers.py); ratios are
+to the fastest peer. First it checks that both sides compute as much, and picks PyTorch's
+fastest way of each work.
 With --bfloat16 the sides are `--device cpu-bf16` and PyTorch under autocast.
 
 A rate is of the median step of a measurement; the table and the record have the
@@ -20,25 +22,30 @@ import json
 import os
 import platform
 import re
+import shlex
 import statistics
 import subprocess
 import sys
 import tempfile
 import time
 import warnings
+from collections import namedtuple
 from importlib.metadata import version
 
+import other_peers
 import torch
 import torch_peer as peer
 
-# As in pipeline/bench.go. The images of a step come with dploda's rows.
-COPIES, RANK, EVALUATIONS = 4, 8, 10
-TRIAL = 16  # images of a step while PyTorch's ways are compared
-NETS = ("unet32@28", "unet64@28", "unet32@32", "unet64@32")
+Settings = namedtuple("Settings", "rank copies evaluations")
+# As in pipeline/bench.go. PyTorch's ways are compared on the first.
+NETS = {
+    "general": Settings(4, 1, 5),
+    "ddpm-cifar10": Settings(4, 1, 2),
+    **dict.fromkeys(("unet32@28", "unet64@28", "unet32@32", "unet64@32"), Settings(8, 4, 10)),
+}
+TRIAL_NET = next(iter(NETS))
 WORKS = ("finetune", "pretrain", "sample")
-THREADS = (1, 2)
 QUIET = 0.1  # processors that other programs may use beside a pair
-AGAIN = 2  # pairs more, where some were not quiet
 WAYS = {
     "finetune": list(peer.GRADIENTS),
     "pretrain": [(layout,) for layout in peer.LAYOUTS],
@@ -68,13 +75,25 @@ def dploda_rates(row):
     return {"wall": row["images_per_second"], "cpu": row["images_per_step"] / cpu}
 
 
-def prepare(work, config, images, way):
-    """A step in PyTorch, and how many images it is."""
+def prepare(work, net, config, images, way):
+    """A step in PyTorch, and how many images it is. Only pre-training needs dploda's whole batch."""
+    s, few = NETS[net], peer.AT_A_TIME
     if work == "finetune":
-        return peer.finetune(config, images, COPIES, RANK, *way), images
+        return peer.finetune(config, few, s.copies, s.rank, *way), few
     if work == "pretrain":
         return peer.pretrain(config, images, *way), images
-    return peer.evaluate(config, images, RANK, *way), images / EVALUATIONS
+    return peer.evaluate(config, few, s.rank, *way), few / s.evaluations
+
+
+def peers(work, net, config, images, way):
+    """What prepare returns, for each peer of a work. The others know no bfloat16."""
+    s, few = NETS[net], peer.AT_A_TIME
+    steps = {"torch": prepare(work, net, config, images, way)}
+    if work == "finetune" and not peer.AUTOCAST:
+        steps["peft"] = other_peers.peft_finetune(config, few, s.copies, s.rank), few
+    if work == "sample" and not peer.AUTOCAST:
+        steps["onnxruntime"] = other_peers.onnx_evaluate(config, few, s.rank), few / s.evaluations
+    return steps
 
 
 def torch_rates(step, images, threads, seconds):
@@ -93,7 +112,7 @@ def fastest_way(work, config, images):
     """PyTorch's fastest way of a work on one thread, and the figures of all."""
     tried = {}
     for way in WAYS[work]:
-        step, n = prepare(work, config, images, way)
+        step, n = prepare(work, TRIAL_NET, config, images, way)
         torch.set_num_threads(1)
         step()
         tried[way] = torch_rates(step, n, 1, 0.5)["cpu"]
@@ -103,11 +122,12 @@ def fastest_way(work, config, images):
 
 
 def check_gradients(config):
-    """All ways of per-example gradients must agree."""
+    """All ways of per-example gradients must agree. With one channel all layouts draw the same noise."""
+    config = {**config, "in_channels": 1, "out_channels": 1}
     results = {}
     for way in WAYS["finetune"]:
         torch.manual_seed(1)
-        model, batch = peer.adapted(config, RANK, way[1]), peer.Batch(config, 2, 2, way[1])
+        model, batch = peer.adapted(config, NETS[TRIAL_NET].rank, way[1]), peer.Batch(config, 2, 2, way[1])
         results[way] = peer.GRADIENTS[way](model, batch)
     want = results["vmap", "contiguous"]
     for way, got in results.items():
@@ -120,7 +140,7 @@ def check_gradients(config):
 def check_flops(document, work, net, threads):
     """Both sides must do the same work. Returns a network's counts."""
     config = document["networks"][net]
-    flops = peer.flops(config, RANK, COPIES, EVALUATIONS)[work]
+    flops = peer.flops(config, *NETS[net])[work]
     for row in document["rows"]:
         if abs(row["gflop_per_image"] * 1e9 - flops) > 1:
             sys.exit(f"{work}/{net}: dploda does {row['gflop_per_image']} GFLOP an image and PyTorch {flops / 1e9}")
@@ -144,25 +164,31 @@ def others():
 
 def compare(program, work, net, way, args):
     """The rows of a work on a network, one for each count of threads."""
-    most, pairs, step = max(THREADS), [], None
-    while len(pairs) < args.pairs + AGAIN and sum(p["others"] < QUIET for p in pairs) < args.pairs:
+    most, counts, pairs, steps = args.threads, sorted({1, args.threads}), [], None
+    while len(pairs) < args.pairs + args.again and sum(p["others"] < QUIET for p in pairs) < args.pairs:
         clock, busy = time.perf_counter(), others()
         document = dploda(program, work, net, most, args.seconds)
         ours = {row["threads"]: row for row in document["rows"]}
-        if step is None:
+        if steps is None:
             gflop = check_flops(document, work, net, most)
-            step, images = prepare(work, document["networks"][net], ours[1]["images_per_step"], way)
-            torch.set_num_threads(most)
-            step()
-        pair = {t: (dploda_rates(ours[t]), torch_rates(step, images, t, args.seconds)) for t in THREADS}
+            steps = peers(work, net, document["networks"][net], ours[1]["images_per_step"], way)
+            for t in counts:
+                torch.set_num_threads(t)
+                for step, _ in steps.values():
+                    step()
+        pair = {
+            t: {"dploda": dploda_rates(ours[t]), **{name: torch_rates(*s, t, args.seconds) for name, s in steps.items()}}
+            for t in counts
+        }
         pairs.append({"others": (others() - busy) / (time.perf_counter() - clock), **pair})
     pairs = sorted(pairs, key=lambda p: p["others"])[: args.pairs]
-    for t in THREADS:
-        row = {"work": work, "net": net, "threads": t, "gflop_per_image": gflop}
+    for t in counts:
+        row = {"work": work, "net": net, **NETS[net]._asdict(), "threads": t, "gflop_per_image": gflop}
         row["others"] = round(max(0, *(p["others"] for p in pairs)), 2)
         for clock, unit in (("wall", "images_per_second"), ("cpu", "images_per_cpu_second")):
-            a, b = ([p[t][side][clock] for p in pairs] for side in (0, 1))
-            row[unit] = {"dploda": spread(a), "torch": spread(b), "ratio": spread([x / y for x, y in zip(a, b)])}
+            row[unit] = {side: spread([p[t][side][clock] for p in pairs]) for side in ("dploda", *steps)}
+            ratios = [p[t]["dploda"][clock] / max(p[t][name][clock] for name in steps) for p in pairs]
+            row[unit]["ratio"] = spread(ratios)
         yield row
 
 
@@ -171,19 +197,22 @@ def line(row):
         return f"{s['median']:8.4g} ({s['min']:.4g}..{s['max']:.4g})"
 
     wall, cpu = row["images_per_second"], row["images_per_cpu_second"]
+    fastest = max(wall.keys() - {"dploda", "ratio"}, key=lambda name: wall[name]["median"])
     return (
-        f"{row['work']:9} {row['net']:10} {row['threads']:7}  {cell(wall['dploda']):26} {cell(wall['torch']):26}"
+        f"{row['work']:9} {row['net']:12} {row['threads']:7}  {cell(wall['dploda']):26} {fastest:11} {cell(wall[fastest]):26}"
         f" {cell(wall['ratio']):24} {cpu['ratio']['median']:6.3g} {row['others']:7}"
     )
 
 
-HEAD = f"{'work':9} {'net':10} threads  {'dploda, images/s':>18} {'PyTorch, images/s':>26} {'ratio':>17} {'by processor time':>31}  others"
+HEAD = f"{'work':9} {'net':12} threads  {'dploda, images/s':>18} {'fastest peer, images/s':>38} {'ratio':>17} {'by processor time':>31}  others"
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--filter", default="", help="compare only work/network, such as finetune/unet32@28, that this matches")
     parser.add_argument("--pairs", type=int, default=3, help="measurements of each side (3)")
+    parser.add_argument("--again", type=int, default=2, help="pairs more, at most, where other programs were busy (2)")
+    parser.add_argument("--threads", type=int, default=2, help="threads to measure on, besides one (2)")
     parser.add_argument("--seconds", type=float, default=1, help="least time of a measurement, at least one step (1)")
     parser.add_argument("--bfloat16", action="store_true", help="compare --device cpu-bf16 with PyTorch under autocast")
     parser.add_argument("--json", action="store_true", help="print the record instead of the table")
@@ -199,35 +228,38 @@ def main():
         parser.error(f"--pairs is {args.pairs}; it must be at least 1")
     if not args.seconds > 0:
         parser.error(f"--seconds is {args.seconds}; it must be above 0")
-    if os.cpu_count() < max(THREADS):
-        parser.error(f"the comparison needs {max(THREADS)} processors, and this machine has {os.cpu_count()}")
+    if args.again < 0:
+        parser.error(f"--again is {args.again}; it must be at least 0")
+    if not 1 <= args.threads <= os.cpu_count():
+        parser.error(f"--threads is {args.threads}; this machine can run 1 to {os.cpu_count()} at once")
 
     if not peer.GradSampleModule:
         parser.error("the comparison needs diffusers and opacus")
 
     peer.AUTOCAST = args.bfloat16
     warnings.simplefilter("ignore", UserWarning)  # vmap's and Opacus', about speed
+    warnings.simplefilter("ignore", torch.jit.TracerWarning)  # the exporter's, about other shapes
     torch.manual_seed(1)
     with tempfile.TemporaryDirectory() as folder:
         program = os.path.join(folder, "dploda")
         subprocess.run(["go", "build", "-o", program, "./cmd/dploda"], check=True)
-        first = dploda(program, "finetune", NETS[0], 1, 0.1)
-        config = first["networks"][NETS[0]]
+        first = dploda(program, "finetune", TRIAL_NET, 1, 0.1)
+        config = first["networks"][TRIAL_NET]
         check_gradients(config)
-        note(f"PyTorch's ways, {NETS[0]}, one thread:")
+        note(f"PyTorch's ways, {TRIAL_NET}, one thread:")
         ways, tried = {}, {}
         for work in WORKS:
             if any(w == work for w, _ in rows):
-                ways[work], tried[work] = fastest_way(work, config, TRIAL)
+                ways[work], tried[work] = fastest_way(work, config, 2 * peer.AT_A_TIME)
         record = {
-            "command": "python tools/bench_torch.py" + (" --bfloat16" if args.bfloat16 else "") + (f" --filter {args.filter!r}" if args.filter else ""),
-            "pairs": args.pairs, "seconds": args.seconds, "rank": RANK, "copies": COPIES, "evaluations": EVALUATIONS,
+            "command": shlex.join(["python", "tools/bench_torch.py", *("FILE" if a == args.out else a for a in sys.argv[1:])]),
+            "pairs": args.pairs, "seconds": args.seconds,
             "machine": first["machine"], "cpu": first["cpu"], "level": first["level"], "peak_gflops": first["peak_gflops"],
             "versions": {
                 "go": first["go"], "python": platform.python_version(),
-                **{p: version(p) for p in ("torch", "diffusers", "opacus")},
+                **{p: version(p) for p in ("torch", "diffusers", "opacus", "peft", "onnxruntime")},
             },
-            "torch_ways": {"net": NETS[0], "images": TRIAL, **tried},
+            "torch_ways": {"net": TRIAL_NET, **tried},
             "rows": [],
         }
         for work, net in rows:

@@ -320,6 +320,8 @@ def layer_flops(model, config):
             if isinstance(m, nn.Conv2d):
                 # Autocast would round a count in float32.
                 ones = torch.ones(1, 1, *x.shape[2:]).double(), torch.ones(1, 1, *m.kernel_size).double()
+                if m.stride == (2, 2) and m.padding == (0, 0):  # diffusers has padded the input
+                    ones[0][..., -1, :] = ones[0][..., -1] = 0
                 live = int(F.conv2d(*ones, None, m.stride, m.padding).sum())
                 flops[name] = 2 * m.in_channels * m.out_channels * live
             elif isinstance(m, nn.Linear):
