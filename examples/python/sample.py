@@ -103,7 +103,8 @@ class Model:
 def check(model, path):
     """Ends the program unless dploda's noise gives dploda's images, to a level of 255."""
     c = load_file(path)
-    images = model.sample(c["noise"], c["class"].long(), c.get("prototype"), c.get("start"), c.get("start_timestep"), 10, model.run["sample"]["guidance"])
+    start = from_mixture.Start(c["start"], c["start_edges"], c["start_palette"]) if "start" in c else None
+    images = model.sample(c["noise"], c["class"].long(), c.get("prototype"), start, c.get("start_timestep"), 10, model.run["sample"]["guidance"])
     difference = (images.float() - c["images"]).abs().max().item()
     print(f"largest difference to dploda's images: {difference:g} of 255")
     if difference > 1:
@@ -127,7 +128,8 @@ def main():
     request = model.request(args.n, torch.Generator().manual_seed(args.seed))
     parts = []
     for i in range(0, args.n, BATCH):
-        part = [None if values is None else values[i : i + BATCH] for values in request]
+        rows = slice(i, i + BATCH)
+        part = [values.part(rows) if isinstance(values, from_mixture.Start) else None if values is None else values[rows] for values in request]
         parts.append(model.sample(*part, args.steps, model.run["sample"]["guidance"]))
     images = torch.cat(parts)
     np.savez_compressed(args.out, images.permute(0, 2, 3, 1).numpy(), request[1].numpy())

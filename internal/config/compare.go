@@ -12,7 +12,7 @@ type CompareSpec struct {
 	Data     Data           `yaml:"data"`
 	Base     string         `yaml:"base"` // as in a run
 	Privacy  ComparePrivacy `yaml:"privacy"`
-	Methods  []string       `yaml:"methods"`  // direct, or loda, lora or full, optionally with +prototypes and then +teacher or +public-images
+	Methods  []string       `yaml:"methods"`  // direct, or loda, lora or full, optionally with +mixture or +prototypes, and then +teacher or +public-images
 	Epsilons []float64      `yaml:"epsilons"` // each a cell's whole budget
 	Shares   []float64      `yaml:"shares"`   // each a run's data_share
 	Seeds    int            `yaml:"seeds"`    // runs of each setting
@@ -50,6 +50,7 @@ type Training struct {
 // Method is a way to a private classifier.
 type Method struct {
 	Kind       string // MethodDirect, or an adapter.kind
+	Mixture    bool
 	Prototypes bool
 	Teacher    bool
 	Public     bool // the teacher may hand out the base's public images
@@ -58,7 +59,7 @@ type Method struct {
 // MethodDirect trains a classifier on the images themselves.
 const MethodDirect = "direct"
 
-// ParseMethod reads direct; or loda, lora or full, then +prototypes, then +teacher or
+// ParseMethod reads direct; or loda, lora or full, then +mixture or +prototypes, then +teacher or
 // +public-images.
 func ParseMethod(name string) (m Method, ok bool) {
 	rest, teacher := strings.CutSuffix(name, "+teacher")
@@ -66,7 +67,9 @@ func ParseMethod(name string) (m Method, ok bool) {
 		rest, m.Public = strings.CutSuffix(rest, "+public-images")
 	}
 	m.Teacher = teacher || m.Public
-	m.Kind, m.Prototypes = strings.CutSuffix(rest, "+prototypes")
+	if m.Kind, m.Prototypes = strings.CutSuffix(rest, "+prototypes"); !m.Prototypes {
+		m.Kind, m.Mixture = strings.CutSuffix(rest, "+mixture")
+	}
 	return m, name == MethodDirect || slices.Contains([]string{"loda", "lora", "full"}, m.Kind)
 }
 
@@ -128,7 +131,7 @@ func (s *CompareSpec) Validate() error {
 	c.name("name", s.Name)
 	for _, name := range s.Methods {
 		_, ok := ParseMethod(name)
-		c.require("methods", ok, "holds %q; a method is direct, or loda, lora or full, followed if you like by +prototypes and then by +teacher or +public-images", name)
+		c.require("methods", ok, "holds %q; a method is direct, or loda, lora or full, followed if you like by +mixture or +prototypes, and then by +teacher or +public-images", name)
 	}
 	checkAxis(&c, "methods", s.Methods)
 	checkNumbers(&c, "epsilons", s.Epsilons, 1000)

@@ -12,7 +12,7 @@ func TestAgainstTheDefinition(t *testing.T) {
 	basis := func(k, i, n int) float64 {
 		return math.Sqrt(float64(min(k+1, 2))/float64(n)) * math.Cos(math.Pi*float64(k)*(float64(i)+0.5)/float64(n))
 	}
-	for _, s := range []device.Shape{{C: 1, H: 1, W: 1}, {C: 3, H: 5, W: 8}, {C: 4, H: 7, W: 2}} {
+	for _, s := range []device.Shape{{C: 1, H: 1, W: 1}, {C: 3, H: 5, W: 8}, {C: 4, H: 7, W: 2}, {C: 1, H: 17, W: 33}} {
 		x := make([]float32, s.Len())
 		draws.New(draws.SeedKey(1, "dct")).Stream(0, 0, draws.Noise).Normals(x)
 		transform := New(s)

@@ -3,6 +3,7 @@ package mixture
 import (
 	"math"
 
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -12,6 +13,7 @@ type stage int
 const (
 	colourStage    stage = iota // as classStage, and the second moments of the channels
 	classStage                  // the residuals of each class
+	scaleStage                  // the size of each feature's residuals, over all classes
 	directionStage              // the second moments of all classes' residuals
 	clusterStage                // the residuals of each component: a step of k-means
 	momentStage                 // each component's second moments within the directions
@@ -19,9 +21,9 @@ const (
 
 // stage is that of a round. Without k-means more rounds are left for the second moments.
 func (s Spec) stage(round int) stage {
-	last := [...]int{colourStage: 0, classStage: 1, directionStage: 2, clusterStage: 6}
+	last := [...]int{colourStage: 0, classStage: 1, scaleStage: 2, directionStage: 3, clusterStage: 7}
 	if s.Components == 1 {
-		last = [...]int{colourStage: 0, classStage: 2, directionStage: 5, clusterStage: 6}
+		last = [...]int{colourStage: 0, classStage: 1, scaleStage: 2, directionStage: 5, clusterStage: 7}
 	}
 	for st, end := range last {
 		if round <= end {
@@ -40,11 +42,6 @@ const (
 	maxLogRadius   = 1.5 // by which a round can move a radius
 	colourWeight   = 0.3 // on top of these; clipping scales all alike
 
-	// A residual has these norms for an image at its component's radius, and for a band that is
-	// e times as strong as the component's, in all bands.
-	radiusNorm = 0.9
-	bandsNorm  = 0.5
-
 	// The last coordinate of the vector whose outer product is summed in momentStage. It makes count
 	// and mean part of the second moments.
 	constant = 0.4
@@ -62,14 +59,19 @@ func (s Spec) momentBlock() int   { return triangle(s.Directions + 1) }
 // which these are. values are its pixels from -1 to 1, or its latent. Blocks of a round are equal
 // or do not overlap.
 func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
-	coefficients := m.coefficientsOf(values)
-	features := m.featuresOf(coefficients)
+	features, coefficients := m.featuresOf(m.planesOf(values))
 	stage, k := m.stage(int(m.round[0])), class*m.Components
 	if stage >= clusterStage {
 		k = m.nearest(features, class)
 	}
 	r := m.residual(features, k)
 	switch stage {
+	case scaleStage:
+		clip(r, Norm)
+		for j, v := range r {
+			dst[j] += abs(v)
+		}
+		return 0, len(r)
 	case directionStage:
 		clip(r, Norm)
 		addOuter(dst, r)
@@ -86,8 +88,9 @@ func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
 	}
 	from = k * m.residualBlock()
 	block := dst[from:][:m.residualBlock()]
-	low := r[:m.Frequencies]
-	logRadius := fmath.Log(float64(sqrt(dot(low, low))/radiusNorm) + 1e-6)
+	low := m.group(features, lowGroup)
+	kernel.AddScaled(low, -1, m.group(m.mean(k), lowGroup))
+	logRadius := fmath.Log(float64(sqrt(dot(low, low))/m.radii[k]) + 1e-6)
 	clip(r, 1)
 	for j, v := range r {
 		block[j] += float32(residualWeight * v)
@@ -102,13 +105,14 @@ func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
 
 // addColours adds the second moments of the channels around their means, at a fixed norm.
 func (m *Mixture) addColours(dst, coefficients []float32) {
-	c, area := m.Shape[0], m.Shape[1]*m.Shape[2]
-	moments, pixel := make([]float32, triangle(c)), make([]float32, c)
-	for i := 1; i < area; i++ {
-		for j := range pixel {
-			pixel[j] = coefficients[j*area+i]
+	c, area := m.Shape[0], m.area()
+	var moments []float32 // packed
+	for i := range c {
+		plane := coefficients[i*area+1 : (i+1)*area]
+		moments = append(moments, dot(plane, plane))
+		for j := i + 1; j < c; j++ {
+			moments = append(moments, math.Sqrt2*dot(plane, coefficients[j*area+1:]))
 		}
-		addOuter(moments, pixel)
 	}
 	factor := colourWeight / max(sqrt(dot(moments, moments)), 1e-6)
 	for i, v := range moments {
@@ -116,42 +120,34 @@ func (m *Mixture) addColours(dst, coefficients []float32) {
 	}
 }
 
-// unit is the difference in feature j that a residual counts as 1, at a radius.
-func (m *Mixture) unit(j int, radius float32) float32 {
-	if j < m.Frequencies {
-		return radius / radiusNorm
-	}
-	return sqrt(float32(m.bands())) / bandsNorm
-}
-
-// residual is the difference of features from component k's mean, in units that make it about 1 long.
+// residual is the difference of features from component k's mean, in units; it is about 1 long.
 func (m *Mixture) residual(features []float32, k int) []float32 {
 	r := make([]float32, len(features))
 	for j, mean := range m.mean(k) {
-		r[j] = (features[j] - mean) / m.unit(j, m.radii[k])
+		r[j] = (features[j] - mean) / m.units[j]
 	}
 	return r
 }
 
-// move adds a residual of component k to features.
-func (m *Mixture) move(features, residual []float32, k int) {
+// move adds a residual to features.
+func (m *Mixture) move(features, residual []float32) {
 	for j, v := range residual {
-		features[j] += float32(v * m.unit(j, m.radii[k]))
+		features[j] += float32(v * m.units[j])
 	}
 }
 
-// project is where features lie along the directions, in the units of a class.
-func (m *Mixture) project(features []float32, class int) []float32 {
+// project is where features lie along the directions.
+func (m *Mixture) project(features []float32) []float32 {
 	scaled := make([]float32, len(features))
 	for j, v := range features {
-		scaled[j] = v / m.unit(j, m.classRadii[class])
+		scaled[j] = v / m.units[j]
 	}
 	return combine(m.basis, scaled)
 }
 
 // nearest is the component of a class that features belong to.
 func (m *Mixture) nearest(features []float32, class int) int {
-	x, first := m.project(features, class), class*m.Components
+	x, first := m.project(features), class*m.Components
 	best, least := first, float32(math.Inf(1))
 	for k := first; k < first+m.Components; k++ {
 		var distance float32

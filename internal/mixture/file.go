@@ -24,6 +24,7 @@ func (m *Mixture) tensors() []safetensors.Tensor {
 		{Name: "weights", Dims: []int{c, k}, Data: m.weights},
 		{Name: "means", Dims: []int{c, k, f}, Data: m.means},
 		{Name: "radii", Dims: []int{c, k}, Data: m.radii},
+		{Name: "units", Dims: []int{f}, Data: m.units},
 		{Name: "basis", Dims: []int{f, d}, Data: m.basis},
 		{Name: "factors", Dims: []int{c, k, d, d}, Data: m.factors},
 	}
@@ -31,12 +32,9 @@ func (m *Mixture) tensors() []safetensors.Tensor {
 
 // tables follow from the spec. They spare other programs the rules that make them.
 func (m *Mixture) tables() []safetensors.Tensor {
-	list := func(name string, indices []int) safetensors.Tensor {
-		t := safetensors.Tensor{Name: name, Dims: []int{len(indices)}}
-		for _, i := range indices {
-			t.Data = append(t.Data, float32(i))
-		}
-		return t
+	low := make([]float32, len(m.low))
+	for j, i := range m.low {
+		low[j] = float32(i)
 	}
 	bands := slices.Repeat([]float32{-1}, len(m.slope))
 	for b, band := range m.band {
@@ -45,7 +43,7 @@ func (m *Mixture) tables() []safetensors.Tensor {
 		}
 	}
 	return []safetensors.Tensor{
-		list("frequencies", m.low), list("guided", m.guided),
+		{Name: "frequencies", Dims: []int{len(low)}, Data: low},
 		{Name: "bands", Dims: m.Shape[:], Data: bands},
 		{Name: "slopes", Dims: m.Shape[:], Data: m.slope},
 	}

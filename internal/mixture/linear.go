@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -14,6 +15,7 @@ import (
 
 func sqrt(x float32) float32 { return float32(math.Sqrt(float64(x))) }
 func exp(x float32) float32  { return float32(fmath.Exp(float64(min(max(x, -80), 80)))) }
+func abs(x float32) float32  { return math.Float32frombits(math.Float32bits(x) &^ (1 << 31)) }
 
 func dot(a, b []float32) (sum float32) {
 	for i, v := range a {
@@ -25,6 +27,12 @@ func dot(a, b []float32) (sum float32) {
 func scale(x []float32, factor float32) {
 	for i := range x {
 		x[i] *= factor
+	}
+}
+
+func fill(x []float32, value float32) {
+	for i := range x {
+		x[i] = value
 	}
 }
 
@@ -57,11 +65,14 @@ func triangle(n int) int { return n * (n + 1) / 2 }
 
 // addOuter adds x xᵀ, packed, to dst. Its norm is that of x squared.
 func addOuter(dst, x []float32) {
-	for i, v := range x {
-		rest := x[i+1:]
+	n := len(x)
+	x = append(slices.Clip(x), make([]float32, kernel.Lanes)...)
+	for i, v := range x[:n] {
+		// The kernel is slow on part of a vector, and the zeros behind x change nothing.
+		rest := min((n-i-1+kernel.Lanes-1)/kernel.Lanes*kernel.Lanes, triangle(n-i)-1)
 		dst[0] += float32(v * v)
-		kernel.AddScaled(dst[1:][:len(rest)], math.Sqrt2*v, rest)
-		dst = dst[1+len(rest):]
+		kernel.AddScaled(dst[1:][:rest], math.Sqrt2*v, x[i+1:][:rest])
+		dst = dst[n-i:]
 	}
 }
 
@@ -98,7 +109,7 @@ func eigen(matrix []float32, n int) (values, vectors []float32) {
 		for p := range n {
 			for q := p + 1; q < n; q++ {
 				pp, qq, pq := a[p*n+p], a[q*n+q], a[p*n+q]
-				if !(max(pq, -pq) > negligible) {
+				if !(abs(pq) > negligible) {
 					continue
 				}
 				rotated = true
@@ -123,6 +134,37 @@ func eigen(matrix []float32, n int) (values, vectors []float32) {
 		values, vectors = append(values, a[i*n+i]), append(vectors, v[i*n:][:n]...)
 	}
 	return values, vectors
+}
+
+// principal is eigen for the largest count eigenvalues, by subspace iteration. None may lie far below
+// -floor. It is exact where they stand out, and as good as any among those that do not.
+func principal(matrix []float32, n, count int, floor float32) (values, vectors []float32) {
+	const iterations, spare = 24, 16
+	rank := min(count+spare, n)
+	basis := make([]float32, rank*n)
+	draws.New(draws.SeedKey(0, "principal")).Stream(0, 0, draws.Init).Normals(basis)
+	shift := floor + float32(1e-4*sqrt(dot(matrix, matrix))) + 1e-6 // makes it positive definite
+	for range iterations {
+		for i := range rank {
+			row := basis[i*n:][:n]
+			kernel.Combine(row, shift, row, 1, combine(matrix, row))
+			for range 2 { // once loses orthogonality in float32
+				if i > 0 {
+					kernel.AddScaled(row, -1, combine(basis[:i*n], apply(basis[:i*n], row)))
+				}
+				scale(row, 1/sqrt(dot(row, row)))
+			}
+		}
+	}
+	var projected []float32
+	for row := range slices.Chunk(basis, n) {
+		projected = append(projected, apply(basis, combine(matrix, row))...)
+	}
+	values, weights := eigen(projected, rank)
+	for w := range slices.Chunk(weights[:count*rank], rank) {
+		vectors = append(vectors, combine(basis, w)...)
+	}
+	return values[:count], vectors
 }
 
 // shrink returns prior plus what of estimate's difference from it stands out of noise. The noise is

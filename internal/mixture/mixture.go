@@ -1,9 +1,9 @@
 // Package mixture fits a mixture of Gaussians for each class to noised sums, and draws images from
-// it. They have the layout, colours and texture spectrum of the class, and diffusion starts from them.
+// it. They have the layout, colours and textures of the class, and diffusion starts from them.
 //
-// An image's features are its lowest DCT coefficients and the logarithm of its amplitude in each
-// band of frequencies. Each component is a Gaussian within the principal directions that all
-// classes share. The package knows no privacy: it says what an image contributes to a round, a
+// An image's features are its lowest DCT coefficients, its amplitude in each band of frequencies, its
+// edge amplitudes and its palette. Each component is a Gaussian within the principal directions that
+// all classes share. The package knows no privacy: it says what an image contributes to a round, a
 // vector no longer than Norm, and updates the mixture from the sum. Clipping radii follow from the
 // sums of earlier rounds. All results have the same bits on every machine.
 package mixture
@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/dploda/dploda/internal/dct"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/floatbits"
 	"github.com/dploda/dploda/model/fmath"
@@ -20,7 +21,7 @@ import (
 
 const (
 	// Rounds is the number of sums that a fit takes.
-	Rounds = 10
+	Rounds = 11
 	// Norm is the bound of a contribution's L2 norm.
 	Norm = 1
 )
@@ -30,6 +31,7 @@ const (
 	maxComponents  = 64
 	maxFrequencies = 320
 	maxDirections  = 64
+	maxCells       = 7
 	maxChannels    = 64
 	maxSide        = 4096
 	maxValues      = 1 << 24 // of a sum, and of an image
@@ -41,6 +43,7 @@ type Spec struct {
 	Classes     int    `json:"classes"`
 	Components  int    `json:"components"`  // of each class
 	Frequencies int    `json:"frequencies"` // DCT coefficients among the features
+	Cells       int    `json:"cells"`       // side of the grid of edge amplitudes
 	Directions  int    `json:"directions"`  // principal ones, in which the components vary
 }
 
@@ -56,6 +59,7 @@ func Choose(shape device.Shape, classes, components, units int, sigma float64) S
 	}
 	s.Components = cmp.Or(components, affordable)
 	s.Frequencies = min(max(int(4*math.Sqrt(signal)), 48), maxFrequencies, shape.Len())
+	s.Cells = min(max(int(math.Sqrt(signal/300)), 2), maxCells, max(min(shape.H, shape.W)/4, 1))
 	directions := 2.2 * fmath.Exp(0.6*fmath.Log(signal/float64(classes*s.Components)))
 	s.Directions = min(max(int(directions), 4), maxDirections, s.Frequencies)
 	return s
@@ -73,6 +77,8 @@ func (s Spec) Validate() error {
 		return fmt.Errorf("a mixture cannot have %d classes of %d components", s.Classes, s.Components)
 	case !within(s.Frequencies, min(maxFrequencies, i.Len())), !within(s.Directions, min(maxDirections, s.Frequencies)):
 		return fmt.Errorf("a mixture cannot have %d frequencies and %d directions", s.Frequencies, s.Directions)
+	case !within(s.Cells, maxCells):
+		return fmt.Errorf("a mixture cannot have a grid of %d cells", s.Cells)
 	case s.Dim() > maxValues:
 		return fmt.Errorf("a mixture of %d classes with %d components each is too large: lower mixture.components", s.Classes, s.Components)
 	}
@@ -80,42 +86,42 @@ func (s Spec) Validate() error {
 }
 
 // total is the number of components of all classes.
-func (s Spec) total() int    { return s.Classes * s.Components }
-func (s Spec) features() int { return s.Frequencies + s.bands() }
+func (s Spec) total() int { return s.Classes * s.Components }
 
 // Mixture is one under way or, after Rounds updates, fitted.
 type Mixture struct {
 	Spec
 	*spectrum
+	edges edges
 	sigma float32 // of the noise in a sum
 
 	state []float32 // holds all that follows
 	round []float32 // one value: the updates so far
 
-	colours []float32 // [channel][channel]: the principal colours, in the channels' DCT
+	colours []float32 // [channel][channel]: the principal colours, as rows
+	units   []float32 // [feature]: the difference that a residual counts as 1
 	weights []float32 // [component]: its number of units, and in the end its share of the class
 	means   []float32 // [component][feature]
 	radii   []float32 // [component]: the typical distance of its images' coefficients from its mean
-	basis   []float32 // [feature][direction], in the units of residual
+	basis   []float32 // [feature][direction], in units
 	factors []float32 // [component][direction][direction]: rows that standard normal numbers weigh
 
-	classRadii []float32 // [class]
-	variances  []float32 // [direction]
-	pending    []float32 // the sum of the rounds of a stage that takes several
+	variances []float32 // [direction]
+	pending   []float32 // the sum of the rounds of a stage that takes several
 
 	centres []float32 // [component][direction]: the means as nearest compares them
 }
 
 // New returns the mixture before its first round. The spec must be valid.
 func New(s Spec, sigma float64) *Mixture {
-	m := &Mixture{Spec: s, spectrum: newSpectrum(s), sigma: float32(sigma)}
+	m := &Mixture{Spec: s, spectrum: newSpectrum(s), edges: newEdges(s), sigma: float32(sigma)}
 	c, n, f, d := s.Shape[0], s.total(), s.features(), s.Directions
 	parts := []struct {
 		slice *[]float32
 		size  int
 	}{
 		{&m.round, 1}, {&m.colours, c * c}, {&m.weights, n}, {&m.means, n * f}, {&m.radii, n}, {&m.basis, f * d}, {&m.factors, n * d * d},
-		{&m.classRadii, s.Classes}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
+		{&m.units, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
 	}
 	size := 0
 	for _, p := range parts {
@@ -126,14 +132,19 @@ func New(s Spec, sigma float64) *Mixture {
 	for _, p := range parts {
 		*p.slice, rest = rest[:p.size:p.size], rest[p.size:]
 	}
-	for i := range c {
-		m.colours[i*c+i] = 1
+	for i := range m.colours {
+		m.colours[i] = dct.Basis(i/c, i%c, c)
 	}
+	// Any image is about one unit from these means.
+	radius := float32(0.8 * math.Sqrt(float64(s.area())))
+	for g, size := range s.groupSizes() {
+		root := sqrt(float32(size))
+		fill(s.group(m.units, g), [...]float32{lowGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
+	}
+	fill(m.radii, radius)
 	for k := range n {
-		m.radii[k] = float32(0.8 * math.Sqrt(float64(s.shape().Len())))
-		for b := range s.bands() {
-			m.mean(k)[s.Frequencies+b] = -2
-		}
+		fill(s.group(m.mean(k), bandGroup), -2.5)
+		fill(s.group(m.mean(k), edgeGroup), -2.5)
 	}
 	return m
 }

@@ -2,6 +2,7 @@ package mixture
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -104,20 +106,119 @@ func TestSamplesHaveTheClassesModesTexturesAndColours(t *testing.T) {
 	}
 }
 
-func TestGuideRestoresColourAndTexture(t *testing.T) {
-	start := fit(t, Choose(shape, 2, 1, 300, 1), 300, 1).Sample(1, random.Stream(0, 0, draws.Mixture))
+// distance is the root mean square of the difference between two vectors.
+func distance(a, b []float32) float64 {
+	d := slices.Clone(a)
+	kernel.AddScaled(d, -1, b)
+	return float64(sqrt(dot(d, d) / float32(len(d))))
+}
+
+func TestGuideRestoresPaletteAndEdges(t *testing.T) {
+	m := fit(t, Choose(shape, 2, 1, 300, 1), 300, 1)
+	start := m.Sample(1, random.Stream(0, 0, draws.Mixture))
 	estimate := slices.Clone(start.Values)
 	for i := range estimate {
-		estimate[i] = 0.7*estimate[i] + 0.2 // blurred and too light
+		estimate[i] = 0.6*estimate[i] + 0.2 // blurred and too light
 	}
-	wantMean, wantDeviation := meanAndDeviation(start.Values)
-	start.Guide(estimate, false)
-	if mean, deviation := meanAndDeviation(estimate); math.Abs(mean-wantMean) > 1e-4 || deviation > 0.75*wantDeviation {
-		t.Errorf("an estimate on the way has mean %.4f and deviation %.4f; the start %.4f and %.4f", mean, deviation, wantMean, wantDeviation)
+	before, _ := m.featuresOf(m.planesOf(estimate))
+	start.Guide(estimate)
+	after, _ := m.featuresOf(m.planesOf(estimate))
+	for g, want := range map[int][]float32{edgeGroup: start.Edges, paletteGroup: start.Palette} {
+		if from, to := distance(m.group(before, g), want), distance(m.group(after, g), want); to > from/2 {
+			t.Errorf("group %d is %.3f from the start's features, and was %.3f", g, to, from)
+		}
 	}
-	start.Guide(estimate, true)
-	if _, deviation := meanAndDeviation(estimate); math.Abs(deviation/wantDeviation-1) > 0.01 {
-		t.Errorf("the last has deviation %.4f, want %.4f", deviation, wantDeviation)
+}
+
+// stripes are vertical in the left half of a plane, and the right half is flat.
+func stripes(h, w int) (plane []float32) {
+	for i := range h * w {
+		plane = append(plane, []float32{0, 0.5}[i%w%2*(1-2*(i%w)/w)])
+	}
+	return plane
+}
+
+func TestEdgeAmplitudesAgainstTheirDefinition(t *testing.T) {
+	const h, w, cells = 9, 19, 3
+	plane := make([]float32, h*w)
+	random.Stream(0, 0, draws.Start).Normals(plane)
+	hat := func(i, n, cell int) float64 {
+		return max(1-math.Abs(min(max((float64(i)+0.5)/float64(n)*cells-0.5, 0), cells-1)-float64(cell)), 0)
+	}
+	_, got := newGrid(h, w, cells).measure(plane)
+	for i, amplitude := range got {
+		var sum, mass float64
+		for y := range h - 1 {
+			for x := range w - 1 {
+				a, b, c, d := plane[y*w+x], plane[y*w+x+1], plane[(y+1)*w+x], plane[(y+1)*w+x+1]
+				weight := hat(y, h-1, i/cells%cells) * hat(x, w-1, i%cells)
+				sum, mass = sum+weight*math.Abs(float64([]float32{d - c, d - b, d - a, c - b}[i/(cells*cells)])), mass+weight
+			}
+		}
+		if want := math.Log(sum/mass + minEdge); math.Abs(float64(amplitude)-want) > 1e-5 {
+			t.Fatalf("amplitude %d is %v, want %v", i, amplitude, want)
+		}
+	}
+}
+
+func TestMatchingTurnsNoiseIntoTheTargetsEdges(t *testing.T) {
+	e := newEdges(Spec{Shape: [3]int{1, 16, 32}, Cells: 4})
+	target, plane := e.appendFeatures(nil, stripes(16, 32)), make([]float32, 16*32)
+	random.Stream(0, 0, draws.Start).Normals(plane)
+	scale(plane, 0.2)
+	before := distance(e.appendFeatures(nil, plane), target)
+	e.match(plane, target, 4*startSteps)
+	if after := distance(e.appendFeatures(nil, plane), target); after > before/2 {
+		t.Errorf("the amplitudes are %.2f from the target's, and were %.2f", after, before)
+	}
+}
+
+func TestMatchingAPaletteKeepsTheRanks(t *testing.T) {
+	s := Spec{Shape: [3]int{2, 16, 16}}
+	planes, target := make([]float32, 2*s.area()), make([]float32, 2*maxQuantiles)
+	random.Stream(0, 0, draws.Start).Normals(planes[:s.area()])
+	scale(planes, 0.1)
+	for q := range maxQuantiles {
+		target[q], target[maxQuantiles+q] = float32(q)/8-1, float32(q)/-16 // the bright pixels get another hue
+	}
+	order := byBrightness(planes[:s.area()])
+	if !slices.IsSortedFunc(order, func(i, j int) int { return cmp.Compare(planes[i], planes[j]) }) {
+		t.Fatal("the pixels are not in the order of their brightness")
+	}
+	s.matchPalette(planes, target)
+	if d := distance(s.paletteOf(planes), target); d > 0.03 || !slices.Equal(order, byBrightness(planes[:s.area()])) {
+		t.Errorf("the palette is %.3f from the target, or pixels changed their ranks", d)
+	}
+}
+
+// A flat background must not turn into a gradient.
+func TestMatchingAPaletteKeepsEqualPixelsEqual(t *testing.T) {
+	s, plane, target := Spec{Shape: [3]int{1, 16, 16}}, stripes(16, 16), make([]float32, maxQuantiles)
+	for q := range target {
+		target[q] = float32(q) / 16
+	}
+	s.matchPalette(plane, target)
+	if levels := slices.Compact(slices.Sorted(slices.Values(plane))); len(levels) != 2 {
+		t.Errorf("two levels became %v", levels)
+	}
+}
+
+func TestPrincipalFindsWhatStandsOutOfTheNoise(t *testing.T) {
+	const n, count, sigma = 120, 5, 0.01
+	packed, x := make([]float32, triangle(n)), make([]float32, n)
+	random.Stream(0, 2, draws.Noise).Normals(packed)
+	scale(packed, sigma)
+	for i := range count {
+		random.Stream(uint64(i), 3, draws.Noise).Normals(x)
+		scale(x, 0.05*float32(i+1))
+		addOuter(packed, x)
+	}
+	wantValues, wantVectors := eigen(unpack(packed, n), n)
+	values, vectors := principal(unpack(packed, n), n, count, sigma*sqrt(2*n))
+	for k, value := range values {
+		if cosine := dot(vectors[k*n:][:n], wantVectors[k*n:]); abs(value/wantValues[k]-1) > 1e-3 || abs(cosine) < 0.999 {
+			t.Errorf("eigenvalue %d is %v, want %v; the vectors' cosine is %v", k, value, wantValues[k], cosine)
+		}
 	}
 }
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/dct"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -17,35 +17,32 @@ var (
 	otherEdges = []float64{0.2}
 )
 
-// The frequencies below which a start guides diffusion, in the first principal colour and in the others.
-const mainGuided, otherGuided = 0.12, 0.3
+// minAmplitude is added to a band's before the logarithm: a third of a grey level.
+const minAmplitude = 0.003
 
-// minAmplitude is added to a band's before the logarithm: half a grey level.
-const minAmplitude = 0.004
+// maxLogAmplitude keeps a sample finite where the mixture is all noise.
+const maxLogAmplitude = 4
 
 func (s Spec) bands() int { return len(mainEdges) + 1 + (s.Shape[0]-1)*(len(otherEdges)+1) }
 
 // spectrum says which DCT coefficients are features, and which make a band.
 type spectrum struct {
-	transform *dct.Transform
+	dct, idct *dct.Separable
 	low       []int     // the coefficients that are features
 	band      [][]int   // the coefficients of each band; the channels' means are in none
-	guided    []int     // the coefficients that diffusion takes from its start
 	slope     []float32 // a coefficient's amplitude against that of its band, by the 1/f law
 }
 
 func newSpectrum(s Spec) *spectrum {
 	shape := s.shape()
 	area := shape.H * shape.W
-	p := &spectrum{transform: dct.New(shape), low: make([]int, shape.Len()), band: make([][]int, s.bands()), slope: make([]float32, shape.Len())}
+	p := &spectrum{low: make([]int, shape.Len()), band: make([][]int, s.bands()), slope: make([]float32, shape.Len())}
+	p.dct, p.idct = dct.Planes(shape.H, shape.W)
 	rank := make([]float64, shape.Len())
 	for i := range rank {
 		channel, u, v := i/area, float64(i%area/shape.W)/float64(shape.H), float64(i%shape.W)/float64(shape.W)
 		frequency := math.Sqrt(float64(u*u) + float64(v*v))
 		p.low[i], rank[i], p.slope[i] = i, frequency*float64(4+3*min(channel, 2)), float32(1/(frequency+0.05))
-		if frequency < mainGuided || channel > 0 && frequency < otherGuided {
-			p.guided = append(p.guided, i)
-		}
 		if frequency == 0 {
 			continue
 		}
@@ -75,16 +72,15 @@ func power(coefficients []float32, band []int) (sum float32) {
 	return sum / float32(max(len(band), 1))
 }
 
-// featuresOf takes an image's coefficients in the principal colours.
-func (p *spectrum) featuresOf(coefficients []float32) []float32 {
-	f := make([]float32, 0, len(p.low)+len(p.band))
+// appendSpectrum appends the groups of features that are taken from an image's coefficients.
+func (p *spectrum) appendSpectrum(features, coefficients []float32) []float32 {
 	for _, i := range p.low {
-		f = append(f, coefficients[i])
+		features = append(features, coefficients[i])
 	}
 	for _, band := range p.band {
-		f = append(f, float32(fmath.Log(float64(power(coefficients, band))+minAmplitude*minAmplitude)/2))
+		features = append(features, float32(fmath.Log(float64(power(coefficients, band))+minAmplitude*minAmplitude)/2))
 	}
-	return f
+	return features
 }
 
 // scatter returns all coefficients of features; the higher ones are 0.
@@ -96,17 +92,19 @@ func (p *spectrum) scatter(features []float32) []float32 {
 	return coefficients
 }
 
-// mixChannels returns the planes that the rows of a matrix, or of its transpose, make of x's.
-func mixChannels(x, matrix []float32, channels int, transposed bool) []float32 {
-	area, mixed := len(x)/channels, make([]float32, len(x))
-	for i := range channels {
-		for j := range channels {
-			w := matrix[i*channels+j]
-			if transposed {
-				w = matrix[j*channels+i]
-			}
-			kernel.AddScaled(mixed[i*area:][:area], w, x[j*area:][:area])
+// matchBands gives each band an amplitude, named by its logarithm: by scaling if it has more, by
+// noise if less.
+func (p *spectrum) matchBands(coefficients, amplitudes []float32, random *draws.Stream) {
+	noise := make([]float32, len(p.slope))
+	random.Normals(noise)
+	for b, band := range p.band {
+		have, want := power(coefficients, band), max(exp(2*min(amplitudes[b], maxLogAmplitude))-minAmplitude*minAmplitude, 0)
+		keep, add := float32(1), sqrt(max(want-have, 0))
+		if have > want {
+			keep = sqrt(want / have)
+		}
+		for _, i := range band {
+			coefficients[i] = float32(keep*coefficients[i]) + float32(add*p.slope[i]*noise[i])
 		}
 	}
-	return mixed
 }

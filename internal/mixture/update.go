@@ -23,14 +23,20 @@ func (m *Mixture) Update(round int, sum []float32) error {
 	switch stage {
 	case colourStage, classStage:
 		for class := range m.Classes {
-			m.updateMean(class*m.Components, sum)
+			m.updateMean(class*m.Components, sum, 1)
 		}
 		if stage == colourStage {
 			m.findColours(sum)
 		}
+	case scaleStage:
+		m.findUnits(sum)
 	case clusterStage:
+		rate := float32(1)
+		if m.Components == 1 { // the same images in every round, so the noise averages out
+			rate /= float32(repeats)
+		}
 		for k := range m.total() {
-			m.updateMean(k, sum)
+			m.updateMean(k, sum, rate)
 		}
 		if m.stage(round+2) == clusterStage { // a new component needs two rounds
 			m.replaceSmall(round)
@@ -45,7 +51,7 @@ func (m *Mixture) Update(round int, sum []float32) error {
 		}
 		scale(m.pending, 1/float32(repeats))
 		if stage == directionStage {
-			m.findDirections()
+			m.findDirections(m.sigma / sqrt(float32(repeats)))
 		} else {
 			m.findFactors(m.sigma / sqrt(float32(repeats)))
 		}
@@ -53,7 +59,7 @@ func (m *Mixture) Update(round int, sum []float32) error {
 	}
 	if stage == directionStage || stage == clusterStage {
 		for k := range m.total() {
-			copy(m.centres[k*m.Directions:], m.project(m.mean(k), k/m.Components))
+			copy(m.centres[k*m.Directions:], m.project(m.mean(k)))
 		}
 	}
 	return nil
@@ -62,20 +68,21 @@ func (m *Mixture) Update(round int, sum []float32) error {
 // MinUnits is the size below which a component is lost in noise of sigma: three deviations of its count.
 func MinUnits(sigma float64) float64 { return 3 * sigma / countWeight }
 
-// units is component k's count, kept from values that noise would blow a mean up by.
-func (m *Mixture) units(k int) float32 {
+// count is component k's, kept from values that noise would blow a mean up by.
+func (m *Mixture) count(k int) float32 {
 	return max(m.weights[k], float32(MinUnits(float64(m.sigma))), 1)
 }
 
-// updateMean moves component k by its mean residual, and its radius to the residuals' geometric mean.
-func (m *Mixture) updateMean(k int, sum []float32) {
+// updateMean moves component k by a share of its mean residual, and its radius to the residuals' geometric mean.
+func (m *Mixture) updateMean(k int, sum []float32, rate float32) {
 	block, f := sum[k*m.residualBlock():], m.features()
 	m.weights[k] = block[f] / countWeight
 	step := slices.Clone(block[:f])
-	scale(step, 1/(residualWeight*m.units(k)))
+	scale(step, 1/(residualWeight*m.count(k)))
 	clip(step, 1)
-	m.move(m.mean(k), step, k)
-	m.radii[k] *= exp(maxLogRadius * min(max(block[f+1]/(radiusWeight*m.units(k)), -1), 1))
+	scale(step, rate)
+	m.move(m.mean(k), step)
+	m.radii[k] *= exp(maxLogRadius * min(max(block[f+1]/(radiusWeight*m.count(k)), -1), 1))
 	m.radii[k] = max(m.radii[k], minAmplitude*sqrt(float32(m.Frequencies)))
 }
 
@@ -87,22 +94,64 @@ func (m *Mixture) findColours(sum []float32) {
 		kernel.AddScaled(moments, 1, sum[(k+1)*m.residualBlock()-len(moments):][:len(moments)])
 	}
 	_, vectors := eigen(unpack(moments, c), c)
-	copy(m.colours, vectors)
+	if vectors[0] < 0 { // brightness keeps its order
+		scale(vectors[:c], -1)
+	}
+	before := slices.Clone(m.colours)
+	for i := range c {
+		copy(m.colours[i*c:], combine(before, vectors[i*c:][:c]))
+	}
+	turn := func(planes []float32) (turned []float32) {
+		for row := range slices.Chunk(vectors, c) {
+			turned = append(turned, combine(planes, row)...)
+		}
+		return turned
+	}
+	var radius float32
 	for k := 0; k < m.total(); k += m.Components {
-		turned := mixChannels(m.scatter(m.mean(k)), m.colours, c, false)
-		copy(m.mean(k), m.featuresOf(turned)[:m.Frequencies])
+		copy(m.group(m.mean(k), lowGroup), m.appendSpectrum(nil, turn(m.scatter(m.mean(k)))))
+		palette := m.group(m.mean(k), paletteGroup)
+		copy(palette, turn(palette))
 		m.radii[k] *= 0.6 // it was measured from zero, and is from the mean now
+		radius += m.radii[k] / float32(m.Classes)
+	}
+	factor := 1.5 * radius / m.units[0]
+	scale(m.group(m.units, lowGroup), factor)
+	scale(m.group(m.units, paletteGroup), factor)
+	scale(m.group(m.units, bandGroup), 0.7)
+	scale(m.group(m.units, edgeGroup), 0.7)
+}
+
+// totalCount is that of all classes, before they are split.
+func (m *Mixture) totalCount() (count float32) {
+	for k := 0; k < m.total(); k += m.Components {
+		count += m.count(k)
+	}
+	return count
+}
+
+// findUnits gives each group of features its share of the norm. Within a group it evens the
+// deviations out halfway: faint features, such as those of colour, would be lost in the noise, and
+// full whitening would spend the norm on features that never vary.
+func (m *Mixture) findUnits(sum []float32) {
+	const normal = 1.25 // a Gaussian's deviation over its mean absolute value
+	count := m.totalCount()
+	for g, share := range groupShares {
+		units := m.group(m.units, g)
+		var total float32
+		for j, v := range m.group(sum, g) {
+			deviation := normal * max(v, 2*m.sigma, 1e-4*count) / count
+			units[j] *= sqrt(deviation)
+			total += deviation
+		}
+		scale(units, sqrt(total/share))
 	}
 }
 
 // findDirections takes the principal ones, and splits each class along them.
-func (m *Mixture) findDirections() {
-	f, d := m.features(), m.Directions
-	var units float32
-	for k := 0; k < m.total(); k += m.Components {
-		units += m.units(k)
-	}
-	values, vectors := eigen(unpack(m.pending, f), f)
+func (m *Mixture) findDirections(sigma float32) {
+	f, d, units := m.features(), m.Directions, m.totalCount()
+	values, vectors := principal(unpack(m.pending, f), f, d, sigma*sqrt(float32(2*f)))
 	for i := range d {
 		m.variances[i] = max(values[i]/units, 1e-4)
 		for j := range f {
@@ -111,7 +160,6 @@ func (m *Mixture) findDirections() {
 	}
 	for class := range m.Classes {
 		first := class * m.Components
-		m.classRadii[class] = m.radii[first]
 		for k := first + 1; k < first+m.Components; k++ {
 			m.split(k, first, 0)
 		}
@@ -127,7 +175,7 @@ func (m *Mixture) split(k, other, round int) {
 	}
 	copy(m.mean(k), m.mean(other))
 	m.radii[k] = m.radii[other]
-	m.move(m.mean(k), apply(m.basis, step), k)
+	m.move(m.mean(k), apply(m.basis, step))
 }
 
 // replaceSmall lets each class's components of under a quarter of their share split the largest.
@@ -156,7 +204,7 @@ func (m *Mixture) shrinkMeans() {
 		shares := make([]float32, m.Components)
 		var total float32
 		for i := range shares {
-			shares[i] = m.units(first + i)
+			shares[i] = m.count(first + i)
 			total += shares[i]
 		}
 		scale(shares, 1/total)
@@ -164,9 +212,9 @@ func (m *Mixture) shrinkMeans() {
 		for k := first; k < first+m.Components; k++ {
 			outside := m.residual(classMean, k)
 			kernel.AddScaled(outside, -1, apply(m.basis, combine(m.basis, outside)))
-			noise := m.sigma / (residualWeight * m.units(k))
+			noise := m.sigma / (residualWeight * m.count(k))
 			scale(outside, min(1, noise*noise*float32(f-m.Directions)/(dot(outside, outside)+1e-12)))
-			m.move(m.mean(k), outside, k)
+			m.move(m.mean(k), outside)
 		}
 	}
 }
@@ -179,22 +227,22 @@ func (m *Mixture) findFactors(sigma float32) {
 		moments := unpack(m.pending[k*m.momentBlock():], d+1)
 		m.weights[k] = moments[len(moments)-1] / (constant * constant)
 		mean := moments[d*(d+1):][:d]
-		scale(mean, 1/(constant*m.units(k)))
+		scale(mean, 1/(constant*m.count(k)))
 		scatters[k] = make([]float32, d*d)
 		for i := range d {
-			kernel.Combine(scatters[k][i*d:][:d], 1, moments[i*(d+1):][:d], -m.units(k)*mean[i], mean)
+			kernel.Combine(scatters[k][i*d:][:d], 1, moments[i*(d+1):][:d], -m.count(k)*mean[i], mean)
 		}
 		for i, w := range whitening {
 			mean[i] /= w
 		}
-		m.move(m.mean(k), apply(m.basis, mean), k)
+		m.move(m.mean(k), apply(m.basis, mean))
 	}
 	pooled := func(first, n int) (covariance []float32, noise float32) {
 		covariance = make([]float32, d*d)
 		var units float32
 		for k := first; k < first+n; k++ {
 			kernel.AddScaled(covariance, 1, scatters[k])
-			units += m.units(k)
+			units += m.count(k)
 		}
 		scale(covariance, 1/units)
 		return covariance, sigma * sqrt(float32(n)) / units

@@ -200,7 +200,7 @@ func (g *group) advance(l *lane, r Request, i int) error {
 	if c := g.s.Codec; r.Guide != nil {
 		c.Shuffle(g.pixels, l.clean)
 		estimate := c.Reduce(g.pixels)
-		r.Guide(estimate, i == len(l.steps)-1)
+		r.Guide(estimate)
 		c.Expand(g.pixels, estimate)
 		c.Unshuffle(l.clean, g.pixels)
 	}

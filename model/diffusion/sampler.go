@@ -46,7 +46,7 @@ type Request struct {
 	Start []float32
 	From  int
 	// Guide, unless nil, changes each step's estimate of that image or latent in place.
-	Guide func(estimate []float32, last bool)
+	Guide func(estimate []float32)
 }
 
 // Decoder makes images of latents.

@@ -55,6 +55,9 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 	if m.Public { // the teacher is unsure of public images as it is
 		r.Teacher.PublicImages, r.Teacher.Temperature = config.PublicIfAlike, 1
 	}
+	if m.Mixture {
+		r.Mixture = config.DefaultMixture()
+	}
 	if m.Prototypes {
 		if r.Prototypes, err = pipeline.DraftPrototypes(r, base); err != nil {
 			return r, err

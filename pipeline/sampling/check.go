@@ -67,7 +67,7 @@ func (m *sharedModel) writeCheck(folder string) error {
 
 // sampled is a generator's first images: noise [n, channels, height, width]
 // in the network's grid, class [n], prototype [n, image channels, height, width] where there
-// are some, start and start_timestep where there is a mixture, and images [n, channels, height, width] as bytes, 0 to 255.
+// are some, start with its edges, palette and timestep where there is a mixture, and images [n, channels, height, width] as bytes, 0 to 255.
 func sampled(g *Generator) ([]safetensors.Tensor, error) {
 	images, err := g.Sample(context.Background(), checkExamples)
 	if err != nil {
@@ -81,13 +81,17 @@ func sampled(g *Generator) ([]safetensors.Tensor, error) {
 	grid, size := codec.Grid(), codec.Grid().Len()
 	noise, class := make([]float32, checkExamples*size), make([]float32, checkExamples)
 	pixels := make([]float32, checkExamples*codec.Size())
-	var prototypes, starts, from []float32
+	var prototypes, starts, edges, palettes, from []float32
 	random := draws.New(g.Key)
 	indices := slices.Collect(UpTo(checkExamples))
 	for i, r := range d.requests(indices) {
 		random.Stream(r.Index, 0, draws.Start).Normals(noise[i*size : (i+1)*size])
 		class[i] = float32(r.Class)
 		prototypes, starts, from = append(prototypes, r.Prototype...), append(starts, r.Start...), append(from, float32(r.From))
+		if r.Start != nil {
+			start := g.starts.of(&r, random)
+			edges, palettes = append(edges, start.Edges...), append(palettes, start.Palette...)
+		}
 		for p, b := range images.Image(i) {
 			pixels[i*codec.Size()+p] = float32(b)
 		}
@@ -103,6 +107,8 @@ func sampled(g *Generator) ([]safetensors.Tensor, error) {
 	if starts != nil {
 		shape := g.starts.Shape
 		tensors = append(tensors, safetensors.Tensor{Name: "start", Dims: []int{checkExamples, shape[0], shape[1], shape[2]}, Data: starts},
+			safetensors.Tensor{Name: "start_edges", Dims: []int{checkExamples, len(edges) / checkExamples}, Data: edges},
+			safetensors.Tensor{Name: "start_palette", Dims: []int{checkExamples, shape[0], len(palettes) / checkExamples / shape[0]}, Data: palettes},
 			safetensors.Tensor{Name: "start_timestep", Dims: []int{checkExamples}, Data: from})
 	}
 	return tensors, nil

@@ -20,6 +20,11 @@ type starts struct {
 	noise float64
 }
 
+// of is the sample that a request starts from.
+func (s *starts) of(r *diffusion.Request, random *draws.Draws) mixture.Start {
+	return s.Sample(r.Class, random.Stream(r.Index, 0, draws.Mixture))
+}
+
 // attachMixture makes the generator's images start from the mixture in a file.
 func (g *Generator) attachMixture(how results.Starts, file []byte) error {
 	if how.Hash != sha256Hex(file) {
@@ -40,7 +45,7 @@ func (g *Generator) attachMixture(how results.Starts, file []byte) error {
 // start gives a request a sample of the mixture, and the timestep whose noise is in proportion to
 // the spread of its component: a smooth image keeps its faint texture, a varied one gets new edges.
 func (d *Drawer) start(r *diffusion.Request, random *draws.Draws) {
-	start := d.starts.Sample(r.Class, random.Stream(r.Index, 0, draws.Mixture))
+	start := d.starts.of(r, random)
 	r.Start, r.Guide = start.Values, start.Guide
 	spread := start.Spread
 	if d.Sampler.Codec.Replicate {

@@ -2,11 +2,14 @@
 
 import math
 from collections.abc import Callable
+from typing import NamedTuple
 
 import torch
 from torch.nn import functional as F
 
-MIN_AMPLITUDE = 0.004  # was added to a band's before its logarithm was taken
+MIN_AMPLITUDE, MIN_EDGE = 0.003, 0.02  # were added to a band's and to an edge amplitude before the logarithm
+START_STEPS, GUIDE_STEPS, EDGE_RATE, OUTLINE = 16, 2, 0.08, 3
+QUANTILES = 16
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 
 
@@ -15,49 +18,104 @@ def dct_matrix(n: int) -> torch.Tensor:
     return torch.cos(math.pi * k * (2 * k.T + 1) / (2 * n)) * ((k + 1).clamp(max=2) / n).sqrt()
 
 
-def dct(mixture: dict[str, torch.Tensor], x: torch.Tensor, inverse: bool = False) -> torch.Tensor:
-    """Coefficients [n, all] in the principal colours of images [n, channels, height, width], or the reverse."""
-    channels, rows, columns = (dct_matrix(side) for side in mixture["bands"].shape)
-    matrices = mixture["colours"] @ channels, rows, columns
-    if inverse:
-        return torch.einsum("ncuv,cd,uy,vx->ndyx", x.reshape(-1, *mixture["bands"].shape), *matrices)
-    return torch.einsum("ndyx,cd,uy,vx->ncuv", x, *matrices).flatten(1)
+def bilinear(n: int, cells: int) -> torch.Tensor:
+    """The weights [n, cells] with which n positions interpolate between the centres of cells."""
+    at = ((torch.arange(n) + 0.5) * cells / n - 0.5).clamp(0, cells - 1)
+    return (1 - (at[:, None] - torch.arange(cells)).abs()).clamp(min=0)
 
 
-def guide(mixture: dict[str, torch.Tensor], start: torch.Tensor, estimate: torch.Tensor, last: bool) -> torch.Tensor:
-    """Gives an estimate the start's lowest frequencies; the last one the amplitudes of its bands."""
-    x, target, bands, guided = dct(mixture, estimate), dct(mixture, start), mixture["bands"].flatten(), mixture["guided"].long()
-    if last:
-        for band in range(int(bands.max()) + 1):
-            inside = bands == band
-            gain = target[:, inside].square().mean(1, keepdim=True) / (x[:, inside].square().mean(1, keepdim=True) + 1e-12)
-            x[:, inside] *= gain.sqrt().clamp(0.5, 2)
-    else:
-        x[:, guided] = target[:, guided]
-    return dct(mixture, x, inverse=True)
+def edge_correction(plane: torch.Tensor, target: torch.Tensor) -> torch.Tensor:
+    """One step of planes [n, height, width] toward the logarithms [n, 4, cells, cells] of edge amplitudes."""
+    if min(plane.shape[1:]) < 2:
+        return torch.zeros_like(plane)
+    a, b, c, d = plane[:, :-1, :-1], plane[:, :-1, 1:], plane[:, 1:, :-1], plane[:, 1:, 1:]
+    flux = torch.stack([d - c, d - b, d - a, c - b], 1)
+    rows, columns = (bilinear(n, target.shape[2]) for n in flux.shape[2:])
+    means = (rows / rows.sum(0).clamp(min=1e-6)).T @ flux.abs() @ (columns / columns.sum(0).clamp(min=1e-6))
+    gain = rows @ (target - (means + MIN_EDGE).log()).clamp(-1, 1) @ columns.T
+    limit = rows @ (OUTLINE * target.clamp(max=4).exp()) @ columns.T
+    h, v, p, q = (EDGE_RATE * gain * torch.where(gain < 0, flux.clamp(-limit, limit), flux)).unbind(1)
+    return F.pad(-p, (0, 1, 0, 1)) + F.pad(-v - q, (1, 0, 0, 1)) + F.pad(q - h, (0, 1, 1, 0)) + F.pad(h + v + p, (1, 0, 1, 0))
 
 
-def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Callable[..., torch.Tensor]) -> tuple[torch.Tensor, torch.Tensor]:
-    """Samples [n, channels, height, width] of the classes, and the standard deviation of each one's component.
+def match_edges(plane: torch.Tensor, edges: torch.Tensor, steps: int) -> torch.Tensor:
+    """Smooths and sharpens the brightness toward its edge amplitudes at full and at half resolution."""
+    n, height, width = plane.shape
+    cells = next(c for c in range(1, 8) if 4 * (c**2 + max(c // 2, 1) ** 2) == edges.shape[1])
+    fine, coarse = edges[:, : 4 * cells**2].reshape(n, 4, cells, -1), edges[:, 4 * cells**2 :].reshape(n, 4, max(cells // 2, 1), -1)
+    for _ in range(steps):
+        half = plane[:, : height // 2 * 2, : width // 2 * 2].reshape(n, height // 2, 2, width // 2, 2).mean((2, 4))
+        change = edge_correction(half, coarse).repeat_interleave(2, 1).repeat_interleave(2, 2)
+        plane = plane + edge_correction(plane, fine) + F.pad(change, (0, width % 2, 0, height % 2))
+    return plane
+
+
+def match_palette(planes: torch.Tensor, palette: torch.Tensor) -> torch.Tensor:
+    """Gives planes [n, channels, height, width] the mean colours [n, channels, quantiles] by rank of brightness."""
+    x = planes.flatten(2)
+    area, n = x.shape[2], palette.shape[2]
+    ranked = x.gather(2, x[:, :1].argsort(dim=2, stable=True).expand_as(x))
+    have = torch.stack([ranked[:, :, q * area // n : (q + 1) * area // n].mean(2) for q in range(n)], 2)
+    knots = have[:, 0] + ((have[:, 0, -1:] - have[:, 0, :1]) / (20 * n) + 1e-4) * (torch.arange(n) - (n - 1) / 2)
+    shifts = palette - have
+    shares = ((x[:, :1] - knots[:, :-1, None]) / knots.diff()[:, :, None]).clamp(0, 1)  # of each interval that lies below a pixel
+    return (x + shifts[:, :, :1] + shifts.diff() @ shares).reshape(planes.shape)
+
+
+class Start(NamedTuple):
+    """Samples of a mixture, and the features toward which they guide diffusion."""
+
+    values: torch.Tensor  # [n, channels, height, width]
+    edges: torch.Tensor
+    palette: torch.Tensor
+
+    def part(self, rows: slice) -> "Start":
+        return Start(*(tensor[rows] for tensor in self))
+
+
+def match(mixture: dict[str, torch.Tensor], planes: torch.Tensor, edges: torch.Tensor, palette: torch.Tensor, steps: int) -> torch.Tensor:
+    """The images of planes in the principal colours, moved toward these features."""
+    planes = torch.cat([match_edges(planes[:, 0], edges, steps)[:, None], planes[:, 1:]], 1)
+    return torch.einsum("ncyx,cd->ndyx", match_palette(planes, palette), mixture["colours"]) * math.sqrt(planes.shape[1])
+
+
+def guide(mixture: dict[str, torch.Tensor], start: Start, estimate: torch.Tensor) -> torch.Tensor:
+    """Moves the network's estimate toward the start's edge amplitudes and palette."""
+    planes = torch.einsum("ndyx,cd->ncyx", estimate, mixture["colours"]) / math.sqrt(estimate.shape[1])
+    return match(mixture, planes, start.edges, start.palette, GUIDE_STEPS)
+
+
+def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Callable[..., torch.Tensor]) -> tuple[Start, torch.Tensor]:
+    """Samples of the classes, and the standard deviation of each one's component.
 
     randn(*shape) gives standard normal numbers.
     """
     n, low, bands = len(classes), mixture["frequencies"].long(), mixture["bands"].flatten()
+    channels, height, width = mixture["bands"].shape
     weights = mixture["weights"][classes].cumsum(1)
     component = classes, (weights < torch.special.ndtr(randn(n, 1)) * weights[:, -1:]).sum(1)
-    factors, radius = mixture["factors"][component], mixture["radii"][component][:, None]
-    residual = (randn(n, 1, factors.shape[1]) @ factors)[:, 0] @ mixture["basis"].T
-    means, band_count = mixture["means"][component], residual.shape[1] - len(low)
+    factors = mixture["factors"][component]
+    features = mixture["means"][component] + (randn(n, 1, factors.shape[1]) @ factors)[:, 0] @ mixture["basis"].T * mixture["units"]
+    sizes = len(low), 3 + 2 * channels, channels * min(QUANTILES, height * width)
+    lowest, amplitudes, edges, palette = features.split([sizes[0], sizes[1], features.shape[1] - sum(sizes), sizes[2]], 1)
+
     x = torch.zeros(n, len(bands))
-    x[:, low] = means[:, : len(low)] + residual[:, : len(low)] * radius / 0.9
-    amplitudes = means[:, len(low) :] + residual[:, len(low) :] * math.sqrt(band_count) / 0.5
+    x[:, low] = lowest
     powers = ((2 * amplitudes.clamp(max=4)).exp() - MIN_AMPLITUDE**2).clamp(min=0)
     noise = randn(*x.shape) * mixture["slopes"].flatten()
-    for band in range(band_count):  # by scaling if it has more than its power, by noise if less
+    for band in range(powers.shape[1]):  # by scaling if it has more than its power, by noise if less
         inside = bands == band
         have, want = x[:, inside].square().mean(1, keepdim=True), powers[:, band, None]
         x[:, inside] = x[:, inside] * torch.where(have > want, want / have, 1).sqrt() + noise[:, inside] * (want - have).clamp(min=0).sqrt()
-    return dct(mixture, x, inverse=True), radius[:, 0] / math.sqrt(len(bands))
+    planes = dct_matrix(height).T @ x.reshape(n, channels, height, width) @ dct_matrix(width)
+
+    palette = palette.reshape(n, channels, -1)
+    palette[:, 0] = palette[:, 0].sort(1).values
+    mean, variance = palette.mean(2, keepdim=True), palette.var(2, correction=0, keepdim=True)
+    most = 2 * planes.flatten(2).var(2, correction=0, keepdim=True)  # a smooth class keeps a faint palette
+    palette = mean + (palette - mean) * torch.where(variance > most, most / variance, 1).sqrt()
+    values = match(mixture, match_palette(planes, palette), edges, palette, START_STEPS)
+    return Start(values, edges, palette), mixture["radii"][component] / math.sqrt(height * width)
 
 
 def timesteps_of(alpha_bar: torch.Tensor, noise: torch.Tensor) -> torch.Tensor:
@@ -68,7 +126,7 @@ def timesteps_of(alpha_bar: torch.Tensor, noise: torch.Tensor) -> torch.Tensor:
 def starts(
     mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Callable[..., torch.Tensor],
     alpha_bar: torch.Tensor, noise: float, end: int, replicated: bool,
-) -> tuple[torch.Tensor, torch.Tensor]:
+) -> tuple[Start, torch.Tensor]:
     """Samples, and the timestep below end to which each is noised; -1 where it stays as it is."""
     x, spread = sample(mixture, classes, randn)
     first = timesteps_of(alpha_bar, noise * spread * math.sqrt(3 if replicated else 1)).clamp(max=end - 1)
@@ -77,15 +135,15 @@ def starts(
 
 def denoise(
     mixture: dict[str, torch.Tensor], predict: Callable[[torch.Tensor, torch.Tensor], torch.Tensor],
-    start: torch.Tensor, first: torch.Tensor, noise: torch.Tensor, alpha_bar: torch.Tensor, steps: int, prediction_type: str, clip: bool,
+    start: Start, first: torch.Tensor, noise: torch.Tensor, alpha_bar: torch.Tensor, steps: int, prediction_type: str, clip: bool,
 ) -> torch.Tensor:
     """Noises each start to its first timestep and denoises it by DDIM. noise and the result are in the network's grid."""
-    unshuffle = start.shape[2] // noise.shape[2]
+    unshuffle = start.values.shape[2] // noise.shape[2]
 
     def to_grid(image: torch.Tensor) -> torch.Tensor:
         return F.pixel_unshuffle(image.expand(-1, noise.shape[1] // unshuffle**2, -1, -1), unshuffle).to(noise)
 
-    x = to_grid(start)
+    x = to_grid(start.values)
     if first[0] < 0:
         return x
     times = [first.clamp(min=steps - 1)]
@@ -100,6 +158,6 @@ def denoise(
         y = predict(noisy, t.to(x.device))
         x = (noisy - s * y) / a if prediction_type == "epsilon" else a * noisy - s * y
         estimate = F.pixel_shuffle(x.clamp(-1, 1) if clip else x, unshuffle).float().cpu()
-        x = to_grid(guide(mixture, start, estimate.mean(1, keepdim=True) if start.shape[1] == 1 else estimate, t is times[-1]))
+        x = to_grid(guide(mixture, start, estimate.mean(1, keepdim=True) if start.values.shape[1] == 1 else estimate))
         noise = (noisy - a * x) / s
     return x

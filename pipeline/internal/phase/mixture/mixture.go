@@ -75,7 +75,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	n := r.BaselineImages()
 	return &gaussians{run: r, spec: spec, Info: phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: sampling.MixtureFile,
-		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' low frequencies and texture amplitudes; drawn images start from these",
+		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
 			{Images: n, Hard: true, Row: results.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
@@ -167,9 +167,9 @@ func tune(r *phase.Run, s *phase.Settings) error {
 		return err
 	}
 	s.TimeRange[1] = math.Ceil(100*float64(tables.TimestepOf(maxNoise)+1)/float64(tables.Timesteps())) / 100
-	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 16_000
-	s.Finetune = "\n  time_power: 1.5 # its low noise more than its high\n  beta1: 0.8"
-	s.Sample = "\n  sampler: ddpm # its fresh noise cleans up what the mixture got wrong\n  steps: 5"
+	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 30_000
+	s.Finetune = "\n  time_power: 1.25 # its low noise more than its high\n  beta1: 0.8"
+	s.Sample = "\n  sampler: ddpm # its fresh noise cleans up what the mixture got wrong\n  steps: 3"
 	s.Evaluate = "\n  epochs: 6\n  batch: 32\n  learning_rate: 2e-3"
 	s.FitToNoise = fitRate
 	return nil
