@@ -46,6 +46,10 @@ owner of the images alone; the config holds no count but the declared one.`,
 			if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 				return err
 			}
+			o.Download = func(name string) (string, string, error) {
+				pinned, err := (output{}).download(cmd, &name, hub.Base)
+				return name, pinned, err
+			}
 			o.Beside = filepath.Dir(out)
 			read, end := readingAlone()
 			o.Known.Read = read
@@ -69,6 +73,7 @@ owner of the images alone; the config holds no count but the declared one.`,
 	flags.BoolVar(&o.Public, "public", false, "declare the images public: anybody may see them")
 	flags.IntVar(&o.Nominal, "nominal-size", 0, "about how many images there are, in a number that anybody may know (default with --public: the number found)")
 	flags.StringVar(&o.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general)")
+	flags.Float64Var(&o.Hours, "hours", 0, "how long the run should take on this machine; with enough and no --base, downloads and names hf:google/ddpm-cifar10-32")
 	flags.IntVar(&o.Size, "size", 0, "longer side of the synthetic images, in pixels (default: the base's)")
 	o.Known = new(inspect.Known)
 	layoutFlags(flags, o.Known)

@@ -3,6 +3,9 @@ package pretrained
 // General is the shipped base for images of any kind.
 const General = builtinPrefix + "general"
 
+// Published is a larger one on the hub, for those who have the time.
+const Published = "hf:google/ddpm-cifar10-32"
+
 // Entry describes a base that a config can name without a folder.
 type Entry struct {
 	Name       string  `json:"name"`
@@ -19,6 +22,6 @@ func Catalogue() []Entry {
 		{builtinPrefix + "omniglot", [3]int{1, 28, 28}, 911_236, 0.0895, "handwriting, light on dark"},
 		{builtinPrefix + "objects", [3]int{1, 28, 28}, 741_892, 0.0895, "silhouettes on a dark ground"},
 		{builtinPrefix + "demo", [3]int{1, 28, 28}, 729_092, 0.0895, "line drawings, light on dark"},
-		{"hf:google/ddpm-cifar10-32", [3]int{3, 32, 32}, 35_746_307, 11.6, "photographs, with hours to spare; not public for CIFAR-10, which it was made from"},
+		{Published, [3]int{3, 32, 32}, 35_746_307, 11.6, "photographs, with hours to spare; not public for CIFAR-10, which it was made from"},
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -29,7 +30,10 @@ type Options struct {
 	Size    int     // of the images' longer side, on a base that takes several; 0: the base's
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
-	Public  bool    // the images may be seen by anybody
+	Hours   float64 // that the run should take on this machine; 0: the default settings
+	// Download, unless nil, fetches a base that Hours allow: its folder, and its name with the revision.
+	Download func(name string) (folder, pinned string, err error)
+	Public   bool // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
 	BaseName string
 	// Nominal is how many images there are, in a number that anybody may know. Only of
@@ -74,12 +78,16 @@ type draft struct {
 	transform config.Transform
 	fitting   []string // how the images come to the base's shape
 	settings  settings
+	notes     []string // for the owner
 }
 
 // New surveys a folder and writes a config for it.
 func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if !(o.Epsilon > 0 && o.Epsilon <= 1000) {
 		return nil, terminal.Usage(fmt.Errorf("--epsilon must be more than 0 and at most 1000, not %v", o.Epsilon))
+	}
+	if !(o.Hours >= 0 && o.Hours <= 1e5) {
+		return nil, terminal.Usage(fmt.Errorf("--hours must lie from 0 to 100,000, not %v", o.Hours))
 	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.
@@ -89,29 +97,39 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := d.choose(); err != nil {
-		return nil, err
+	surveyed := *d
+	if err = d.decide(ctx); err == nil && o.Hours > 0 {
+		d, err = d.fitToHours(ctx, surveyed)
 	}
-	if err := d.ask(); err != nil {
-		return nil, err
-	}
-	spec, err := d.parse()
 	if err != nil {
 		return nil, err
 	}
-	r, err := runplan.Load(spec, spec.Base)
-	if err != nil {
-		return nil, err
-	}
-	if err := d.fitToNoise(ctx, r); err != nil {
-		return nil, err
-	}
-	out := &Draft{image: d.base.Traits.Image, Found: d.found, Problems: append(d.problems(), d.baseProblems()...)}
+	out := &Draft{image: d.base.Traits.Image, Found: d.found, Problems: slices.Concat(d.problems(), d.baseProblems(), d.notes)}
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}
 	out.Content = d.text()
 	return out, nil
+}
+
+// decide makes every choice that does not depend on the machine.
+func (d *draft) decide(ctx context.Context) error {
+	if err := d.choose(); err != nil {
+		return err
+	}
+	if err := d.ask(); err != nil {
+		return err
+	}
+	return d.fitToNoise(ctx)
+}
+
+// plan is that of the config as it stands.
+func (d *draft) plan() (*runplan.Plan, error) {
+	spec, err := d.parse()
+	if err != nil {
+		return nil, err
+	}
+	return runplan.Load(spec, spec.Base)
 }
 
 // fromConfig is how a config in a folder names a path that was given here.

@@ -28,7 +28,7 @@ const maxSampleBytes = 256 << 20
 // chooseSettings scales what worked on MNIST and the demo's images
 // (docs/results) to the nominal size and ε.
 func (d *draft) chooseSettings() (settings, error) {
-	n, classes := d.nominal, len(d.found.Classes)
+	n := d.nominal
 	s := settings{Settings: phase.Settings{
 		Batch: 512, Steps: stepChoices[0], Copies: 1, Rate: 0.03, Images: 10_000,
 		Sample:   "\n  sampler: dpm++\n  steps: 8 # more make slightly sharper images, and teach a classifier no more",
@@ -70,12 +70,20 @@ func (d *draft) chooseSettings() (settings, error) {
 			}
 		}
 	}
-	s.Images = max(min(s.Images, maxSampleBytes/d.base.Codec().Size()/100*100), 10*classes)
+	s.Images = d.boundImages(s.Images)
 	return s, nil
 }
 
+func (d *draft) boundImages(images int) int {
+	return max(min(images, maxSampleBytes/d.base.Codec().Size()/100*100), 10*len(d.found.Classes))
+}
+
 // fitToNoise chooses what depends on the calibrated noise of DP-SGD.
-func (d *draft) fitToNoise(ctx context.Context, r *runplan.Plan) error {
+func (d *draft) fitToNoise(ctx context.Context) error {
+	r, err := d.plan()
+	if err != nil {
+		return err
+	}
 	if fit := d.settings.FitToNoise; fit != nil {
 		if at, err := r.AtEpsilon(d.Epsilon); err == nil { // else the forecast says why there is no such run
 			fit(&d.settings.Settings, at.Training().NoiseMultiplier())
