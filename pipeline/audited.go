@@ -36,7 +36,7 @@ func Attacks() (attacks []audit.Attack, _ error) {
 // auditedRun has the method's phase last.
 func auditedRun(method phase.Method, canaries, steps int) (r *phase.Run, err error) {
 	r = &phase.Run{Classes: drawn.ShapeNames()}
-	if r.Spec, err = DemoSpec(); err != nil {
+	if r.Spec, err = prototypesSpec(); err != nil {
 		return nil, err
 	}
 	if r.Base, err = pretrained.Load(r.Spec.Base); err != nil {

@@ -187,7 +187,7 @@ func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	spec, err := DemoSpec()
+	spec, err := prototypesSpec()
 	if err != nil {
 		return nil, err
 	}

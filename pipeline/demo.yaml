@@ -1,49 +1,41 @@
-# What `dploda demo` runs.
+# What `dploda demo` runs: the method that `dploda init` writes, at a fifth of its length.
 name: demo
 data:
   kind: drawn-private
   public: true # drawn by code: real images may be shown, exact accuracies printed
-  train_images: 60000
+  train_images: 30000
   test_images: 2000
-  nominal_size: 60000
+  nominal_size: 30000
   seed: 11
-base: builtin:demo
+base: builtin:general
+image: [1, 28, 28]
 privacy:
   epsilon: 10
   delta: 1e-5
-prototypes:
-  clusters: 6
-  rounds: 4
-  noise_multiplier: 10
+mixture:
+  components: 12
+  noise: 1.5
 adapter:
   kind: loda
   rank: 4
   alpha: 4
-  nonlinearity: silu
   targets: [conv]
 finetune:
-  batch: 512
-  steps: 72
-  copies: 1
-  clip: 1e-3
-  optimizer: adam
+  batch: 192
+  steps: 50
   learning_rate: 0.03
   final_learning_rate: 0.003
-  beta1: 0.9
-  beta2: 0.99
-  ema: 0.97
-  time_range: [0.35, 0.95]
-  label_drop: 0.1
+  beta1: 0.8
+  ema: 0.8
+  time_range: [0, 0.5]
 sample:
-  images: 5000
-  sampler: dpm++
-  steps: 6
-  guidance: 0
+  images: 2000
+  sampler: ddpm
+  steps: 3
 evaluate:
   epochs: 5
   batch: 32
   learning_rate: 2e-3
-  augment: true
   features: builtin:demo
 workers:
   count: 2

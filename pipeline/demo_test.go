@@ -38,7 +38,7 @@ func TestDemoIsARealTask(t *testing.T) {
 	if spent := *report.EpsilonSpent; spent <= 0 || spent > report.EpsilonBudget {
 		t.Errorf("ε %.4f of %g", spent, report.EpsilonBudget)
 	}
-	for _, name := range []string{"samples.png", "samples.npz", "images", sampling.AdapterFile, sampling.PrototypesFile, "privacy.json", "PRIVACY.md", "report.json"} {
+	for _, name := range []string{"samples.png", "samples.npz", "images", sampling.AdapterFile, sampling.MixtureFile, "privacy.json", "PRIVACY.md", "report.json"} {
 		if _, err := os.Stat(filepath.Join(out, "share", name)); err != nil {
 			t.Error(err)
 		}
@@ -49,8 +49,8 @@ func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
 	for _, c := range []struct {
 		trained, sampled int
 		kept             bool
-	}{{85, 12, true}, {85, 6, true}, {85, 7, false}, {80, 6, false}} {
-		begun, err := DemoSpec()
+	}{{72, 6, true}, {85, 12, true}, {85, 6, true}, {85, 7, false}, {80, 6, false}} {
+		begun, err := prototypesSpec()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -144,7 +144,7 @@ workers: {threads: 1}
 // The demo's settings are worth their budget, a hundredth of its ε is not.
 func TestHopelessConfigsAreCalledSo(t *testing.T) {
 	t.Parallel()
-	spec, err := DemoSpec()
+	spec, err := prototypesSpec()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 // empty; the section prototypes is a choice, not a need.
 func TestPlainRunOnABaseWithAPrototypeChannel(t *testing.T) {
 	t.Parallel()
-	spec, err := DemoSpec()
+	spec, err := prototypesSpec()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +48,7 @@ func TestProbePassesEverySoundSetting(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			spec, err := DemoSpec()
+			spec, err := prototypesSpec()
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -8,13 +8,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	_ "embed"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
@@ -67,36 +64,6 @@ type RunOptions struct {
 	Spent func(ledger.View)
 
 	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
-}
-
-//go:embed demo.yaml
-var demoConfig []byte
-
-// DemoSpec is the config of `dploda demo`.
-func DemoSpec() (*config.RunSpec, error) {
-	return config.ParseRun("demo.yaml", demoConfig, os.LookupEnv)
-}
-
-// DemoSpecIn is the demo's config for a run folder. One that was begun when the demo trained,
-// sampled or judged at greater length keeps those settings, and so stays the same run.
-func DemoSpecIn(folder string) (*config.RunSpec, error) {
-	spec, err := DemoSpec()
-	if err != nil {
-		return nil, err
-	}
-	longer := *spec
-	longer.Finetune.Steps = 85
-	first := longer
-	first.Sample.Steps = 12
-	first.Evaluate.Epochs, first.Evaluate.Batch, first.Evaluate.LearningRate = 9, 64, 1e-3
-	if begun, err := config.LoadRun(filepath.Join(folder, "config.yaml")); err == nil {
-		for _, earlier := range []*config.RunSpec{&longer, &first} {
-			if begun.Hash() == earlier.Hash() {
-				return earlier, nil
-			}
-		}
-	}
-	return spec, nil
 }
 
 // run is one run under way.

@@ -231,7 +231,7 @@ prototypes:
 
 // unused speaks up only where `init` would have written the section.
 func unused(r *phase.Run) string {
-	if r.Spec.Prototypes != nil || !r.Base.PrototypeChannel() {
+	if r.Spec.Prototypes != nil || r.Spec.Mixture != nil || !r.Base.PrototypeChannel() {
 		return ""
 	}
 	if c, err := Choose(r); c == nil && err == nil {
