@@ -91,7 +91,6 @@ nav:
       - Reporting a fault: security.md
   - Results:
       - results/README.md
-      - results/compare.md
       - performance.md
       - results/cluster.md
   - Internals:

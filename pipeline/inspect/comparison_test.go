@@ -30,7 +30,7 @@ func TestComparisons(t *testing.T) {
 	for _, path := range configs {
 		says(t, path, "the config of comparison ", "methods")
 	}
-	share := filepath.Join(root, "docs", "results", "compare-mnist")
+	share := filepath.Join("testdata", "comparison")
 	says(t, filepath.Join(share, "results.json"), "the results of comparison mnist", "declared public", "ε 1, 60000 images: 9")
 	says(t, share, "the results of comparison", "a comparison as a page", "a comparison's table")
 }
