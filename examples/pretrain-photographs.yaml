@@ -2,8 +2,8 @@
 # (docs/teacher.md).
 #   dploda pretrain examples/pretrain-photographs.yaml --data DIR --out bases/photographs
 # DIR holds CIFAR-100: the images one below another, their labels, and classes.txt.
-# The network learns colours and layout, but on two cores no things. Runs that hand out only
-# distilled and public images do not need it: for them train.images: 25600 saves a quarter of an hour.
+# Runs that hand out only distilled and public images do not need the network: for them
+# train.images: 3200 saves ten minutes.
 name: cifar100
 data:
   kind: strip
@@ -17,22 +17,20 @@ knowledge:
   images: 30000
   source: CIFAR-100 (Krizhevsky, Nair, Hinton)
   licence: none stated
-codec:
-  unshuffle: 2
-unet:
-  sample_size: 16
-  block_out_channels: [32, 64]
+start: builtin:general
+unet: # that of the start
+  sample_size: 32
+  block_out_channels: [24, 48, 64]
   layers_per_block: 1
-  down_block_types: [DownBlock2D, AttnDownBlock2D]
-  up_block_types: [AttnUpBlock2D, UpBlock2D]
-  norm_num_groups: 8
-  attention_head_dim: 64 # one head
-prediction: v
-schedule: cosine
+  down_block_types: [DownBlock2D, DownBlock2D, DownBlock2D]
+  up_block_types: [UpBlock2D, UpBlock2D, UpBlock2D]
+  attention_head_dim: 64
 train:
-  images: 512000
-  batch: 64
+  images: 128000
+  batch: 32
+  optimizer: muon
   learning_rate: 2e-3
-  weight_decay: 0.01
+  weight_decay: 0.05
+  time_power: 1.5
+  warmup: 100
   ema: 0.998
-  warmup: 200

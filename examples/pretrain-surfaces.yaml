@@ -25,7 +25,10 @@ codec:
 prototype_channel: true
 train:
   images: 256000
-  batch: 64
-  learning_rate: 2e-3
+  batch: 32
+  optimizer: muon
+  learning_rate: 4e-3
+  weight_decay: 0.05
+  zero_init: true
   ema: 0.995
   prototype_clusters: 4
