@@ -58,9 +58,10 @@ func Choose(shape device.Shape, classes, components, units int, sigma float64) S
 		affordable = 1
 	}
 	s.Components = cmp.Or(components, affordable)
-	s.Frequencies = min(max(int(4*math.Sqrt(signal)), 48), maxFrequencies, shape.Len())
-	s.Cells = min(max(int(math.Sqrt(signal/300)), 2), maxCells, max(min(shape.H, shape.W)/4, 1))
+	s.Frequencies = min(max(int(6.4*math.Sqrt(signal)), 48), maxFrequencies, shape.Len())
+	s.Cells = min(max(int(math.Sqrt(signal/70)), 2), maxCells, max(min(shape.H, shape.W)/4, 1))
 	directions := 2.2 * fmath.Exp(0.6*fmath.Log(signal/float64(classes*s.Components)))
+	directions = min(directions, signal/35) // the others would be the noise's
 	s.Directions = min(max(int(directions), 4), maxDirections, s.Frequencies)
 	return s
 }
