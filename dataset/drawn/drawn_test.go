@@ -22,7 +22,7 @@ func TestSameBytesEverywhere(t *testing.T) {
 		{"characters", NewAlphabet(1, 50).Draw(200), "58fc5089355f0599"},
 		{"objects", NewObjects(1, 50).Draw(200), "cbf55fa8aab5c4e1"},
 		{"surfaces", Surfaces(1, 36, 36, Format{Side: 40, Colour: true}), "9d29a2390c9952ce"},
-		{"scenes", Scenes(1, 100, 100, Format{Side: 32, Colour: true}), "51a4e2e8f93b5fb1"},
+		{"scenes", Scenes(1, 100, 100, Format{Side: 32, Colour: true}), "e20223f724c38367"},
 		{"parts", Parts(1, 12, Format{Side: 40}), "1c218f7400ad18de"},
 	} {
 		h := sha256.New()

@@ -65,12 +65,12 @@ func (s *stream) shade(luma, chroma float64) colour {
 }
 
 func newScene(p *sheet, style *stream) *scene {
-	s := &scene{sheet: p, style: style, grey: style.chance(0.2), saturation: style.logUniform(0.12, 0.7)}
+	s := &scene{sheet: p, style: style, grey: style.chance(0.3), saturation: style.logUniform(0.12, 0.7)}
 	s.hasSubject = style.chance(0.6)
-	s.plain = s.hasSubject && style.chance(0.25)
-	s.contrast = style.logUniform(0.035, 0.3)
+	s.plain = s.hasSubject && style.chance(0.3)
+	s.contrast = style.logUniform(0.05, 0.35)
 	if s.hasSubject {
-		s.contrast = style.uniform(0.1, 0.3)
+		s.contrast = style.uniform(0.13, 0.33)
 	}
 	level := style.uniform(0.15, 0.9)
 	s.ground = colour{level, level, level}.plus(style.shade(0, 0.09), 1).plus(p.shade(0.04, 0.015), 1)
@@ -160,7 +160,7 @@ func (s *scene) newMaterial() material {
 		return 0
 	}
 	return material{
-		texture: s.newTexture(), wobble: sometimes(0.6, s.style.uniform(0.04, 0.3)), softness: 1 + sometimes(0.35, s.style.logUniform(0.2, 3)),
+		texture: s.newTexture(), wobble: sometimes(0.5, s.style.logUniform(0.03, 0.3)), softness: 1 + sometimes(0.35, s.style.logUniform(0.2, 3)),
 		dome: sometimes(0.5, s.style.normal(0.9)), rim: sometimes(0.2, s.style.normal(1)), slope: s.style.uniform(0, 0.6),
 		opacity: 1 - sometimes(0.25, s.style.uniform(0, 0.5)), variety: s.style.logUniform(0.1, 0.9),
 	}
@@ -254,13 +254,14 @@ func (s *scene) paintSubject() {
 	if !s.hasSubject {
 		return
 	}
-	glyph, m, loose := s.style.chance(0.25), s.newMaterial(), s.style.logUniform(0.03, 0.25)
+	glyph, m, loose := s.style.chance(0.3), s.newMaterial(), s.style.logUniform(0.03, 0.25)
 	scale := mul(s.style.uniform(0.45, 0.95), s.logUniform(0.8, 1.15))
 	angle, centre := s.normal(s.style.logUniform(0.005, 0.6)), s.place(s.style.logUniform(0.02, 0.4))
 	width, body := mul(s.style.uniform(0.05, 0.14), s.logUniform(0.7, 1.4)), s.inks[1]
 	parts, reach := 2+s.style.below(7), s.style.uniform(0.35, 0.75)
+	symmetric := !glyph && s.style.chance(0.3) // as many manufactured things and organisms are
 	if glyph {
-		parts, m.variety, m.opacity = 1+parts/3, 0, 1
+		parts, m.variety, m.opacity, m.wobble = 1+parts/3, 0, 1, m.wobble/8
 	}
 	if glyph && s.plain {
 		body = colour{1, 1, 1}.plus(s.ground, -1)
@@ -277,13 +278,29 @@ func (s *scene) paintSubject() {
 			m = s.newMaterial()
 		}
 		o := newOutline(s.style, kind, width/size)
-		at = at.plus(s.place(loose)).turned(polar(scale, angle)).plus(centre)
-		s.figure(o, at, mul(mul(size, scale), 1+s.normal(loose)), angle+turned+s.normal(loose/4), ink, m)
+		at, size, turned = at.plus(s.place(loose)), mul(mul(size, scale), 1+s.normal(loose)), turned+s.normal(loose/4)
+		if symmetric && i == 0 {
+			turned = 0.25
+		}
+		s.figure(o, at.turned(polar(scale, angle)).plus(centre), size, angle+turned, ink, m)
+		if symmetric && i > 0 {
+			s.figure(o, point{-at.x, at.y}.turned(polar(scale, angle)).plus(centre), size, angle+0.5-turned, ink, m)
+		}
 	}
 }
 
-// photograph blurs or sharpens the sheet, and adds grain.
+// photograph blurs or sharpens the sheet, and adds grain. Some get so much contrast that little
+// is left between black and white, as scans and masks are.
 func (s *scene) photograph() {
+	if gain := s.style.logUniform(1, 6) / s.contrast; s.style.chance(0.25) && s.grey {
+		mean := 0.0
+		for _, v := range s.values[:s.side*s.side] {
+			mean += v / float64(s.side*s.side)
+		}
+		for i, v := range s.values {
+			s.values[i] = clamp(0.5 + mul(gain, v-mean))
+		}
+	}
 	blur, grain := s.style.uniform(-0.12, 0.16)+s.normal(0.02), s.style.logUniform(0.0005, 0.01)
 	if s.plain {
 		grain = 0

@@ -18,7 +18,7 @@ type Entry struct {
 // Catalogue lists the shipped bases and the published ones that are known to work.
 func Catalogue() []Entry {
 	return []Entry{
-		{General, [3]int{3, 32, 32}, 1_822_083, 0.549, "any images, colour or grey, of 28 to 64 pixels"},
+		{General, [3]int{3, 32, 32}, 919_659, 0.291, "any images, colour or grey, of 28 to 64 pixels"},
 		{builtinPrefix + "omniglot", [3]int{1, 28, 28}, 911_236, 0.0895, "handwriting, light on dark"},
 		{builtinPrefix + "objects", [3]int{1, 28, 28}, 741_892, 0.0895, "silhouettes on a dark ground"},
 		{builtinPrefix + "demo", [3]int{1, 28, 28}, 729_092, 0.0895, "line drawings, light on dark"},
