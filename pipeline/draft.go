@@ -21,7 +21,12 @@ type Draft struct {
 	// Forecast is for the config's own ε, not measured.
 	Forecast *Forecast
 
-	draft *draft.Draft
+	image [3]int
+}
+
+// inner is made of the fields, which callers may have set or changed.
+func (d *Draft) inner() *draft.Draft {
+	return &draft.Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Image: d.image}
 }
 
 // NewDraft surveys a folder and writes a config for it.
@@ -31,14 +36,14 @@ func NewDraft(ctx context.Context, dir string, o DraftOptions) (*Draft, error) {
 		return nil, err
 	}
 	f, err := PlanAhead(ctx, d.Spec, ForecastOptions{Epsilons: []float64{o.Epsilon}})
-	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, draft: d}, err
+	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image}, err
 }
 
 // Owner is what only the owner of private images may read: it goes to the terminal.
-func (d *Draft) Owner() string { return d.draft.Owner() }
+func (d *Draft) Owner() string { return d.inner().Owner() }
 
 // Next is what to type after the config was written to path.
 func (d *Draft) Next(path string) string {
 	row := d.Forecast.Rows[0]
-	return d.draft.Next(path, label(row)+row.Advice)
+	return d.inner().Next(path, label(row)+row.Advice)
 }

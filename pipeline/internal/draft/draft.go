@@ -57,7 +57,7 @@ type Draft struct {
 	Found    *dataset.Found
 	Problems []string
 
-	image [3]int // of the run
+	Image [3]int // of the run; zero if unknown
 }
 
 // draft is the state of New.
@@ -104,7 +104,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Draft{image: d.base.Traits.Image, Found: d.found, Problems: slices.Concat(d.problems(), d.baseProblems(), d.notes)}
+	out := &Draft{Image: d.base.Traits.Image, Found: d.found, Problems: slices.Concat(d.problems(), d.baseProblems(), d.notes)}
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}

@@ -101,7 +101,9 @@ func yamlNames(names []string) string {
 func (d *Draft) Next(path, verdict string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, d.Spec.Base, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
-	fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[d.image[0]], d.image[1], d.image[2])
+	if i := d.Image; i[0] > 0 {
+		fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
+	}
 	fmt.Fprintf(&b, "at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
 	b.WriteString("\nRead it, then:\n\n")
 	if !d.Spec.Data.Public {
