@@ -46,11 +46,7 @@ owner of the images alone; the config holds no count but the declared one.`,
 			if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 				return err
 			}
-			o.Download = func(name string) (string, string, error) {
-				pinned, err := (output{}).download(cmd, &name, hub.Base)
-				return name, pinned, err
-			}
-			o.Beside = filepath.Dir(out)
+			o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(out)
 			read, end := readingAlone()
 			o.Known.Read = read
 			draft, err := pipeline.NewDraft(cmd.Context(), args[0], o)
@@ -81,6 +77,14 @@ owner of the images alone; the config holds no count but the declared one.`,
 	flags.StringVar(&o.UnitTag, "unit-tag", "", "PatientID: the DICOM files of one patient belong together (data.unit_tag)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd
+}
+
+// baseHub downloads a base with a progress bar.
+type baseHub struct{ cmd *cobra.Command }
+
+func (h baseHub) Download(name string) (folder, pinned string, err error) {
+	pinned, err = (output{}).download(h.cmd, &name, hub.Base)
+	return name, pinned, err
 }
 
 func isFolder(path string) bool {

@@ -79,7 +79,7 @@ func (s Spec) matchPalette(planes, target []float32) {
 	knots := slices.Clone(shifts[:n])
 	gap := (knots[n-1]-knots[0])/float32(20*n) + 1e-4
 	for q := range knots {
-		knots[q] += float32(gap * (float32(q) - float32(n-1)/2))
+		knots[q] += float32(gap * (float32(2*q-n+1) / 2))
 	}
 	kernel.Combine(shifts, 1, target, -1, shifts)
 	for i, brightness := range planes[:area] {

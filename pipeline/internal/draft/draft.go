@@ -31,9 +31,8 @@ type Options struct {
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
 	Hours   float64 // that the run should take on this machine; 0: the default settings
-	// Download, unless nil, fetches a base that Hours allow: its folder, and its name with the revision.
-	Download func(name string) (folder, pinned string, err error)
-	Public   bool // the images may be seen by anybody
+	Hub     Hub     // nil: Hours never lead to the published base
+	Public  bool    // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
 	BaseName string
 	// Nominal is how many images there are, in a number that anybody may know. Only of
@@ -47,6 +46,12 @@ type Options struct {
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string
+}
+
+// Hub fetches published bases.
+type Hub interface {
+	// Download returns the folder of one, and its name with the revision.
+	Download(name string) (folder, pinned string, err error)
 }
 
 // Draft is a config for a folder of images, made without a question.

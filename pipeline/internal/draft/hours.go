@@ -52,9 +52,9 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft) (*draft, error) 
 	if err != nil {
 		return nil, err
 	}
-	if d.Base == "" && d.Download != nil && hoursOnPublished(h) <= d.Hours {
+	if d.Base == "" && d.Hub != nil && hoursOnPublished(h) <= d.Hours {
 		larger := &surveyed
-		if larger.Base, larger.BaseName, err = d.Download(pretrained.Published); err == nil {
+		if larger.Base, larger.BaseName, err = d.Hub.Download(pretrained.Published); err == nil {
 			err = larger.decide(ctx)
 		}
 		if err != nil {

@@ -47,16 +47,21 @@ func twoClasses(t *testing.T) string {
 	return dir
 }
 
+// fakeHub has a shipped base stand in for the published one.
+type fakeHub struct{ failure error }
+
+func (h fakeHub) Download(name string) (folder, pinned string, err error) {
+	if name != pretrained.Published {
+		return "", "", fmt.Errorf("there is no %s", name)
+	}
+	return "builtin:objects", "", h.failure
+}
+
 // A year is enough for the published base on any machine.
 func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 	t.Parallel()
 	for want, failure := range map[string]error{"builtin:objects": nil, pretrained.General: errors.New("no network")} {
-		d, err := New(t.Context(), twoClasses(t), Options{Epsilon: 8, Nominal: 300, Hours: 9000, Download: func(name string) (string, string, error) {
-			if name != pretrained.Published {
-				t.Errorf("downloads %s", name)
-			}
-			return "builtin:objects", "", failure // stands in for it
-		}})
+		d, err := New(t.Context(), twoClasses(t), Options{Epsilon: 8, Nominal: 300, Hours: 9000, Hub: fakeHub{failure}})
 		if err != nil {
 			t.Fatal(err)
 		}
