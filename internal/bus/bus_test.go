@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -371,15 +370,6 @@ func TestBadCredentialsAreRefusedWithoutQuotingThem(t *testing.T) {
 			t.Errorf("%s prints %s", verb, s)
 		}
 	}
-}
-
-func readFile(t *testing.T, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
 }
 
 // syncBuffer is a log that can be waited for.
