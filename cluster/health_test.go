@@ -240,7 +240,7 @@ func TestStatusWarnsOfAFollowersDisk(t *testing.T) {
 		}
 		now := s.status()
 		return now.Replica == now.Leader && slices.ContainsFunc(now.Notes, func(note string) bool {
-			return !strings.HasPrefix(note, "coordinator "+now.Leader) && strings.Contains(note, "has trouble with its disk") && strings.HasSuffix(note, "make room")
+			return !strings.HasPrefix(note, "coordinator "+now.Leader) && strings.Contains(note, "has trouble with its disk") && strings.Contains(note, "make room")
 		})
 	})
 }

@@ -35,9 +35,9 @@ func (s *site) unwritable(name string) (writable func()) {
 	}
 }
 
-// says waits until a coordinator that knows of no leader tells a sentence in its
+// says waits until a coordinator that knows of no leader tells one of the sentences in its
 // status.
-func (s *site) says(name, sentence string) {
+func (s *site) says(name string, sentences ...string) {
 	s.t.Helper()
 	id, err := certs.Load(filepath.Join(s.folder, "op"))
 	if err != nil {
@@ -46,7 +46,7 @@ func (s *site) says(name, sentence string) {
 	http := peer.NewClient(id, "")
 	defer http.CloseIdleConnections()
 	args := s.args[name]
-	s.wait(name+" says: "+sentence, func() bool {
+	s.wait(name+" says: "+strings.Join(sentences, ", or "), func() bool {
 		// A new one each time: it learns of the others.
 		c, err := api.NewClient(api.ClientOptions{Addresses: []string{args[slices.Index(args, "--listen")+1]}, HTTP: http})
 		if err != nil {
@@ -55,7 +55,8 @@ func (s *site) says(name, sentence string) {
 		ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
 		defer cancel()
 		st, err := c.Status(ctx)
-		return err == nil && st.Replica == name && strings.Contains(strings.Join(st.Notes, "\n"), sentence)
+		notes := strings.Join(st.Notes, "\n")
+		return err == nil && st.Replica == name && slices.ContainsFunc(sentences, func(s string) bool { return strings.Contains(notes, s) })
 	})
 }
 
@@ -109,7 +110,7 @@ func TestSiteSurvivesFullDisks(t *testing.T) {
 					defer room()
 				}
 			}
-			s.says(leads, "cannot write its ledger")
+			s.says(leads, "cannot write its ledger", "waits for room on its disk") // by which write fails first
 			p := s.running[follows] // it ends in order all the same
 			delete(s.running, follows)
 			if code := p.strike(syscall.SIGTERM); code != 0 {
