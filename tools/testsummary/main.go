@@ -63,6 +63,7 @@ func read(r io.Reader) (*summary, error) {
 	var s summary
 	s.longer.tests, s.longer.packages = map[string]bool{}, map[string]bool{}
 	output := map[string][]string{}
+	running := map[string]string{} // the package of each test that has not ended
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<24)
 	for lines.Scan() {
@@ -75,6 +76,12 @@ func read(r io.Reader) (*summary, error) {
 			name += "." + e.Test
 		}
 		res := result{name, e.Elapsed, output[name]}
+		switch e.Action {
+		case "run":
+			running[name] = e.Package
+		case "pass", "skip", "fail":
+			delete(running, name)
+		}
 		switch e.Action {
 		case "output", "build-output":
 			output[name] = append(output[name], e.Output)
@@ -94,6 +101,12 @@ func read(r io.Reader) (*summary, error) {
 			if e.Test != "" {
 				s.failed = append(s.failed, res)
 			} else {
+				// A time-out's stacks are the output of a test that never ends.
+				for _, test := range slices.Sorted(maps.Keys(running)) {
+					if running[test] == name {
+						res.output = append(res.output, output[test]...)
+					}
+				}
 				s.packages = append(s.packages, res)
 			}
 		}

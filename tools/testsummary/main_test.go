@@ -25,3 +25,22 @@ func TestLongerTier(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 }
+
+func TestATimeOutShowsItsStacks(t *testing.T) {
+	s, err := read(strings.NewReader(`
+{"Action":"run","Package":"p","Test":"TestEnds"}
+{"Action":"output","Package":"p","Test":"TestEnds","Output":"all is well"}
+{"Action":"pass","Package":"p","Test":"TestEnds"}
+{"Action":"run","Package":"p","Test":"TestHangs"}
+{"Action":"output","Package":"p","Test":"TestHangs","Output":"panic: test timed out"}
+{"Action":"fail","Package":"p","Elapsed":600}
+`[1:]))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var printed strings.Builder
+	s.print(&printed)
+	if text := printed.String(); !strings.Contains(text, "test timed out") || strings.Contains(text, "all is well") {
+		t.Error(text)
+	}
+}
