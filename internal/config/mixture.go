@@ -10,7 +10,7 @@ type Mixture struct {
 }
 
 // DefaultMixture is the section before its keys are read, if there is one.
-func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 2} }
+func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 3} }
 
 // MaxMixtureNoise bounds mixture.noise.
 const MaxMixtureNoise = 100

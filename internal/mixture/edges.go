@@ -90,7 +90,7 @@ func (g *grid) measure(plane []float32) (differences, amplitudes []float32) {
 }
 
 // correction is one step of anisotropic diffusion: it smooths the plane where its amplitudes exceed
-// the target's, and sharpens it where they fall short. limits are those of the target.
+// the target's, and sharpens it where they fall short. limits are those of the target; with nil it only sharpens.
 func (g *grid) correction(plane, target, limits []float32) []float32 {
 	change := make([]float32, len(plane))
 	if g.flat() {
@@ -101,7 +101,11 @@ func (g *grid) correction(plane, target, limits []float32) []float32 {
 		gains[i] = min(max(target[i]-have, -1), 1)
 	}
 	for i, gain := range g.interpolate.Apply(gains) {
-		if size := abs(flux[i]); size > limits[i] && gain < 0 {
+		switch size := abs(flux[i]); {
+		case gain >= 0:
+		case limits == nil:
+			gain = 0
+		case size > limits[i]:
 			gain *= limits[i] / size
 		}
 		flux[i] *= gain
@@ -152,10 +156,14 @@ func (e edges) appendFeatures(features, brightness []float32) []float32 {
 	return append(append(features, fine...), coarse...)
 }
 
-// match moves the brightness toward the target's amplitudes by some steps, in place.
-func (e edges) match(brightness, target []float32, steps int) {
+// match moves the brightness toward the target's amplitudes by some steps, in place. Unless smooth,
+// it leaves those that exceed the target's.
+func (e edges) match(brightness, target []float32, steps int, smooth bool) {
 	coarseTarget := target[e.fine.features():]
-	fineLimits, coarseLimits := e.fine.limits(target), e.coarse.limits(coarseTarget)
+	var fineLimits, coarseLimits []float32
+	if smooth {
+		fineLimits, coarseLimits = e.fine.limits(target), e.coarse.limits(coarseTarget)
+	}
 	for range steps {
 		coarse := e.coarse.correction(e.fine.halve(brightness), coarseTarget, coarseLimits)
 		kernel.AddScaled(brightness, 1, e.fine.correction(brightness, target, fineLimits))

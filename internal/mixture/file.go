@@ -27,6 +27,7 @@ func (m *Mixture) tensors() []safetensors.Tensor {
 		{Name: "units", Dims: []int{f}, Data: m.units},
 		{Name: "basis", Dims: []int{f, d}, Data: m.basis},
 		{Name: "factors", Dims: []int{c, k, d, d}, Data: m.factors},
+		{Name: "stretch", Dims: []int{c, k, 2, m.quantiles()}, Data: m.stretch},
 	}
 }
 
@@ -46,6 +47,7 @@ func (m *Mixture) tables() []safetensors.Tensor {
 		{Name: "frequencies", Dims: []int{len(low)}, Data: low},
 		{Name: "bands", Dims: m.Shape[:], Data: bands},
 		{Name: "slopes", Dims: m.Shape[:], Data: m.slope},
+		{Name: "limit", Dims: []int{1}, Data: []float32{m.limit()}},
 	}
 }
 

@@ -45,6 +45,7 @@ type Spec struct {
 	Frequencies int    `json:"frequencies"` // DCT coefficients among the features
 	Cells       int    `json:"cells"`       // side of the grid of edge amplitudes
 	Directions  int    `json:"directions"`  // principal ones, in which the components vary
+	Latent      bool   `json:"latent"`      // its values have no bounds, unlike pixels
 }
 
 // Choose returns the largest mixture that so many units support, if each round's sum has noise of
@@ -106,6 +107,7 @@ type Mixture struct {
 	radii   []float32 // [component]: the typical distance of its images' coefficients from its mean
 	basis   []float32 // [feature][direction], in units
 	factors []float32 // [component][direction][direction]: rows that standard normal numbers weigh
+	stretch []float32 // [component][gain, offset][quantile] of the brightness
 
 	variances []float32 // [direction]
 	pending   []float32 // the sum of the rounds of a stage that takes several
@@ -122,7 +124,7 @@ func New(s Spec, sigma float64) *Mixture {
 		size  int
 	}{
 		{&m.round, 1}, {&m.colours, c * c}, {&m.weights, n}, {&m.means, n * f}, {&m.radii, n}, {&m.basis, f * d}, {&m.factors, n * d * d},
-		{&m.units, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
+		{&m.stretch, n * 2 * s.quantiles()}, {&m.units, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
 	}
 	size := 0
 	for _, p := range parts {

@@ -130,6 +130,53 @@ func TestGuideRestoresPaletteAndEdges(t *testing.T) {
 	}
 }
 
+func TestACensoredGaussianKeepsMeanAndVariance(t *testing.T) {
+	z := make([]float32, 100_000)
+	random.Stream(0, 4, draws.Noise).Normals(z)
+	for _, want := range [][2]float32{{0, 0.1}, {0.3, 0.8}, {-0.9, 0.2}, {0.6, 0.65}} {
+		gain, centre := uncensor(want[0], want[1], want[1]*want[1])
+		x := make([]float32, len(z))
+		for i := range x {
+			x[i] = min(max(centre+gain*want[1]*z[i], -1), 1)
+		}
+		if mean, deviation := meanAndDeviation(x); math.Abs(mean-float64(want[0])) > 0.01 || math.Abs(deviation/float64(want[1])-1) > 0.03 {
+			t.Errorf("mean %.3f and deviation %.3f, want %v", mean, deviation, want)
+		}
+	}
+}
+
+// Two-tone images with a varying share of white give a Gaussian of greys.
+func TestTwoTonesStayTwoTones(t *testing.T) {
+	greys := func(latent bool) (share float64) {
+		const n, drawn = 2000, 200
+		s := Choose(device.Shape{C: 1, H: 8, W: 8}, 1, 1, n, 1)
+		s.Latent = latent
+		m := New(s, 0)
+		for round := range Rounds {
+			sum := make([]float32, s.Dim())
+			for i := range n {
+				x := slices.Repeat([]float32{-1}, 64)
+				fill(x[:4*(3+i%11)], 1)
+				m.Contribute(sum, x, 0)
+			}
+			if err := m.Update(round, sum); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i := range drawn {
+			for _, v := range m.Sample(0, random.Stream(uint64(i), 0, draws.Mixture)).Palette {
+				if abs(v) < 0.7 {
+					share += 1.0 / drawn / maxQuantiles
+				}
+			}
+		}
+		return share
+	}
+	if bounded, plain := greys(false), greys(true); bounded > plain/2 {
+		t.Errorf("%.2f of the palettes is grey, and %.2f without bounds", bounded, plain)
+	}
+}
+
 // stripes are vertical in the left half of a plane, and the right half is flat.
 func stripes(h, w int) (plane []float32) {
 	for i := range h * w {
@@ -167,9 +214,21 @@ func TestMatchingTurnsNoiseIntoTheTargetsEdges(t *testing.T) {
 	random.Stream(0, 0, draws.Start).Normals(plane)
 	scale(plane, 0.2)
 	before := distance(e.appendFeatures(nil, plane), target)
-	e.match(plane, target, 4*startSteps)
+	e.match(plane, target, 4*startSteps, true)
 	if after := distance(e.appendFeatures(nil, plane), target); after > before/2 {
 		t.Errorf("the amplitudes are %.2f from the target's, and were %.2f", after, before)
+	}
+}
+
+func TestSharpeningAloneKeepsOutlines(t *testing.T) {
+	e := newEdges(Spec{Shape: [3]int{1, 16, 32}, Cells: 4})
+	flat := e.appendFeatures(nil, make([]float32, 16*32))
+	for _, smooth := range []bool{false, true} {
+		plane := stripes(16, 32)
+		e.match(plane, flat, guideSteps, smooth)
+		if changed := distance(plane, stripes(16, 32)) > 1e-4; changed != smooth {
+			t.Errorf("smooth %v: changed %v", smooth, changed)
+		}
 	}
 }
 

@@ -35,24 +35,25 @@ func (m *Mixture) Sample(class int, random *draws.Stream) Start {
 
 	coefficients := m.scatter(features)
 	m.matchBands(coefficients, m.group(features, bandGroup), random)
-	slices.Sort(s.Palette[:m.quantiles()]) // a Gaussian does not know that quantiles rise
+	m.bound(s.Palette, k)
 	m.limitContrast(s.Palette, coefficients)
 	planes := m.idct.Apply(coefficients)
 	m.matchPalette(planes, s.Palette)
-	s.Values = s.match(planes, startSteps)
+	s.Values = s.match(planes, startSteps, true)
 	return s
 }
 
 // Guide moves a network's estimate of the image toward the start's edge amplitudes and palette, in
-// place. Faint differences in these tell classes apart, and the noise of diffusion drowns them.
+// place. Faint differences in these tell classes apart, and the noise of diffusion drowns them. It only
+// adds texture: the network errs on the smooth side, and its outlines are better than the mixture's.
 func (s Start) Guide(estimate []float32) {
-	copy(estimate, s.match(s.mixture.planesOf(estimate), guideSteps))
+	copy(estimate, s.match(s.mixture.planesOf(estimate), guideSteps, false))
 }
 
 // match changes planes, and returns them as an image.
-func (s Start) match(planes []float32, steps int) []float32 {
+func (s Start) match(planes []float32, steps int, smooth bool) []float32 {
 	m := s.mixture
-	m.edges.match(planes[:m.area()], s.Edges, steps)
+	m.edges.match(planes[:m.area()], s.Edges, steps, smooth)
 	m.matchPalette(planes, s.Palette)
 	return m.valuesOf(planes)
 }

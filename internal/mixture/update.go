@@ -257,6 +257,7 @@ func (m *Mixture) findFactors(sigma float32) {
 			for i, v := range vectors {
 				m.factor(k)[i] = v * sqrt(max(values[i/d], 0)) / whitening[i%d]
 			}
+			m.findStretch(k)
 		}
 		m.normaliseWeights(m.weights[first:][:m.Components])
 	}

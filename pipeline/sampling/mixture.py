@@ -24,7 +24,7 @@ def bilinear(n: int, cells: int) -> torch.Tensor:
     return (1 - (at[:, None] - torch.arange(cells)).abs()).clamp(min=0)
 
 
-def edge_correction(plane: torch.Tensor, target: torch.Tensor) -> torch.Tensor:
+def edge_correction(plane: torch.Tensor, target: torch.Tensor, smooth: bool) -> torch.Tensor:
     """One step of planes [n, height, width] toward the logarithms [n, 4, cells, cells] of edge amplitudes."""
     if min(plane.shape[1:]) < 2:
         return torch.zeros_like(plane)
@@ -33,20 +33,20 @@ def edge_correction(plane: torch.Tensor, target: torch.Tensor) -> torch.Tensor:
     rows, columns = (bilinear(n, target.shape[2]) for n in flux.shape[2:])
     means = (rows / rows.sum(0).clamp(min=1e-6)).T @ flux.abs() @ (columns / columns.sum(0).clamp(min=1e-6))
     gain = rows @ (target - (means + MIN_EDGE).log()).clamp(-1, 1) @ columns.T
-    limit = rows @ (OUTLINE * target.clamp(max=4).exp()) @ columns.T
+    limit = rows @ (smooth * OUTLINE * target.clamp(max=4).exp()) @ columns.T
     h, v, p, q = (EDGE_RATE * gain * torch.where(gain < 0, flux.clamp(-limit, limit), flux)).unbind(1)
     return F.pad(-p, (0, 1, 0, 1)) + F.pad(-v - q, (1, 0, 0, 1)) + F.pad(q - h, (0, 1, 1, 0)) + F.pad(h + v + p, (1, 0, 1, 0))
 
 
-def match_edges(plane: torch.Tensor, edges: torch.Tensor, steps: int) -> torch.Tensor:
-    """Smooths and sharpens the brightness toward its edge amplitudes at full and at half resolution."""
+def match_edges(plane: torch.Tensor, edges: torch.Tensor, steps: int, smooth: bool) -> torch.Tensor:
+    """Sharpens the brightness, and may smooth it, toward its edge amplitudes at full and at half resolution."""
     n, height, width = plane.shape
     cells = next(c for c in range(1, 8) if 4 * (c**2 + max(c // 2, 1) ** 2) == edges.shape[1])
     fine, coarse = edges[:, : 4 * cells**2].reshape(n, 4, cells, -1), edges[:, 4 * cells**2 :].reshape(n, 4, max(cells // 2, 1), -1)
     for _ in range(steps):
         half = plane[:, : height // 2 * 2, : width // 2 * 2].reshape(n, height // 2, 2, width // 2, 2).mean((2, 4))
-        change = edge_correction(half, coarse).repeat_interleave(2, 1).repeat_interleave(2, 2)
-        plane = plane + edge_correction(plane, fine) + F.pad(change, (0, width % 2, 0, height % 2))
+        change = edge_correction(half, coarse, smooth).repeat_interleave(2, 1).repeat_interleave(2, 2)
+        plane = plane + edge_correction(plane, fine, smooth) + F.pad(change, (0, width % 2, 0, height % 2))
     return plane
 
 
@@ -73,16 +73,18 @@ class Start(NamedTuple):
         return Start(*(tensor[rows] for tensor in self))
 
 
-def match(mixture: dict[str, torch.Tensor], planes: torch.Tensor, edges: torch.Tensor, palette: torch.Tensor, steps: int) -> torch.Tensor:
+def match(
+    mixture: dict[str, torch.Tensor], planes: torch.Tensor, edges: torch.Tensor, palette: torch.Tensor, steps: int, smooth: bool,
+) -> torch.Tensor:
     """The images of planes in the principal colours, moved toward these features."""
-    planes = torch.cat([match_edges(planes[:, 0], edges, steps)[:, None], planes[:, 1:]], 1)
+    planes = torch.cat([match_edges(planes[:, 0], edges, steps, smooth)[:, None], planes[:, 1:]], 1)
     return torch.einsum("ncyx,cd->ndyx", match_palette(planes, palette), mixture["colours"]) * math.sqrt(planes.shape[1])
 
 
 def guide(mixture: dict[str, torch.Tensor], start: Start, estimate: torch.Tensor) -> torch.Tensor:
     """Moves the network's estimate toward the start's edge amplitudes and palette."""
     planes = torch.einsum("ndyx,cd->ncyx", estimate, mixture["colours"]) / math.sqrt(estimate.shape[1])
-    return match(mixture, planes, start.edges, start.palette, GUIDE_STEPS)
+    return match(mixture, planes, start.edges, start.palette, GUIDE_STEPS, smooth=False)
 
 
 def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Callable[..., torch.Tensor]) -> tuple[Start, torch.Tensor]:
@@ -110,11 +112,12 @@ def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Calla
     planes = dct_matrix(height).T @ x.reshape(n, channels, height, width) @ dct_matrix(width)
 
     palette = palette.reshape(n, channels, -1)
-    palette[:, 0] = palette[:, 0].sort(1).values
+    gain, offset = mixture["stretch"][component].unbind(1)  # of a Gaussian that is censored at black and white
+    palette[:, 0] = (gain * palette[:, 0] + offset).clamp(-mixture["limit"], mixture["limit"]).sort(1).values
     mean, variance = palette.mean(2, keepdim=True), palette.var(2, correction=0, keepdim=True)
     most = 2 * planes.flatten(2).var(2, correction=0, keepdim=True)  # a smooth class keeps a faint palette
     palette = mean + (palette - mean) * torch.where(variance > most, most / variance, 1).sqrt()
-    values = match(mixture, match_palette(planes, palette), edges, palette, START_STEPS)
+    values = match(mixture, match_palette(planes, palette), edges, palette, START_STEPS, smooth=True)
     return Start(values, edges, palette), mixture["radii"][component] / math.sqrt(height * width)
 
 

@@ -47,6 +47,7 @@ func design(r *phase.Run, epsilon float64, batch int) (spec mixture.Spec, m plan
 	}
 	codec := r.Base.Codec()
 	spec = mixture.Choose(cmp.Or(codec.Latent, codec.Image), len(r.Classes), r.Spec.Mixture.Components, batch, z*mixture.Norm)
+	spec.Latent = r.Base.Autoencoder != nil
 	if err := spec.Validate(); err != nil {
 		return spec, m, err
 	}
@@ -167,10 +168,10 @@ func tune(r *phase.Run, s *phase.Settings) error {
 		return err
 	}
 	s.TimeRange[1] = math.Ceil(100*float64(tables.TimestepOf(maxNoise)+1)/float64(tables.Timesteps())) / 100
-	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 30_000
+	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 50_000
 	s.Finetune = "\n  time_power: 1.25 # its low noise more than its high\n  beta1: 0.8"
 	s.Sample = "\n  sampler: ddpm # its fresh noise cleans up what the mixture got wrong\n  steps: 3"
-	s.Evaluate = "\n  epochs: 6\n  batch: 32\n  learning_rate: 2e-3"
+	s.Evaluate = "\n  epochs: 8\n  batch: 32\n  learning_rate: 2e-3"
 	s.FitToNoise = fitRate
 	return nil
 }
