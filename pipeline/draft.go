@@ -21,12 +21,13 @@ type Draft struct {
 	// Forecast is for the config's own ε, not measured.
 	Forecast *Forecast
 
-	image [3]int
+	image    [3]int
+	baseName string
 }
 
 // inner is made of the fields, which callers may have set or changed.
 func (d *Draft) inner() *draft.Draft {
-	return &draft.Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Image: d.image}
+	return &draft.Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Image: d.image, BaseName: d.baseName}
 }
 
 // NewDraft surveys a folder and writes a config for it.
@@ -36,7 +37,7 @@ func NewDraft(ctx context.Context, dir string, o DraftOptions) (*Draft, error) {
 		return nil, err
 	}
 	f, err := PlanAhead(ctx, d.Spec, ForecastOptions{Epsilons: []float64{o.Epsilon}})
-	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image}, err
+	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image, baseName: d.BaseName}, err
 }
 
 // Owner is what only the owner of private images may read: it goes to the terminal.

@@ -33,8 +33,8 @@ func TestABaseByItsName(t *testing.T) {
 		" --revision main --local-dir FOLDER', bring that folder here and name it instead", "plan", config)
 
 	t.Setenv("HF_HUB_OFFLINE", "")
-	code, _, stderr := run(t, "init", privateImages(t, 11), "--nominal-size", "300", "--base", name, "--out", drafted)
-	if code != 0 || !strings.Contains(stderr, "download "+name+": 1/1 MB") || !bytes.Contains(read(t, drafted), []byte(pinned)) {
+	code, stdout, stderr := run(t, "init", privateImages(t, 11), "--nominal-size", "300", "--base", name, "--out", drafted)
+	if code != 0 || !strings.Contains(stderr, "download "+name+": 1/1 MB") || !strings.Contains(stdout, "base "+name) || !bytes.Contains(read(t, drafted), []byte(pinned)) {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
 	h.Close()

@@ -62,7 +62,8 @@ type Draft struct {
 	Found    *dataset.Found
 	Problems []string
 
-	Image [3]int // of the run; zero if unknown
+	Image    [3]int // of the run; zero if unknown
+	BaseName string // as Options has it
 }
 
 // draft is the state of New.
@@ -109,7 +110,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Draft{Image: d.base.Traits.Image, Found: d.found, Problems: slices.Concat(d.problems(), d.baseProblems(), d.notes)}
+	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Found: d.found, Problems: slices.Concat(d.problems(), d.baseProblems(), d.notes)}
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}

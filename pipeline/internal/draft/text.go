@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"math"
@@ -100,7 +101,7 @@ func yamlNames(names []string) string {
 // Next is what to type after the config was written to path; verdict is the forecast's.
 func (d *Draft) Next(path, verdict string) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, d.Spec.Base, (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, cmp.Or(d.BaseName, d.Spec.Base), (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	if i := d.Image; i[0] > 0 {
 		fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
