@@ -88,7 +88,7 @@ func audited(method phase.Method, mechanism, canaries, steps int) (audit.Trainin
 				if before == attacked {
 					return add(p, m)
 				}
-				if p.About().HeldOut == last.About().HeldOut {
+				if p.About().HeldOut() == last.About().HeldOut() {
 					if err := add(p, before); err != nil {
 						return err
 					}

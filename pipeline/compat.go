@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"errors"
+	"maps"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/internal/config"
@@ -15,6 +16,8 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/score"
 	"github.com/dploda/dploda/pipeline/internal/phase/teacher"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // What single phases cost and give, whatever the run's ε.
@@ -36,6 +39,25 @@ func (f *Forecast) setDetails(name string, details any) {
 	default:
 		f.Phases[name] = d
 	}
+}
+
+// releasedSampling is where workers of released versions look for three files and a part of the recipe.
+type releasedSampling struct {
+	Centers  []byte            `json:"centers,omitempty"`
+	Teacher  []byte            `json:"teacher,omitempty"`
+	Clusters []byte            `json:"clusters,omitempty"`
+	Teaching *results.Teaching `json:"teaching,omitempty"`
+}
+
+// swapReleased moves them there before encoding, and back after decoding.
+func (s *samplingFrom) swapReleased() {
+	s.Teaching, s.Recipe.Teacher = s.Recipe.Teacher, s.Teaching
+	files := map[string][]byte{}
+	maps.Copy(files, s.Files)
+	for name, field := range map[string]*[]byte{sampling.PrototypesFile: &s.Centers, sampling.TeacherFile: &s.Teacher, sampling.ClustersFile: &s.Clusters} {
+		*field, files[name] = files[name], *field
+	}
+	s.Files = files
 }
 
 // otherPlan is the run without its prototypes or, where the base could take some and the config has

@@ -225,7 +225,7 @@ func TestPhasesCostWhatTheyDeclare(t *testing.T) {
 			}
 			for p, m := range r.Releases() {
 				i, nominal := p.About(), spec.Nominal()
-				if i.HeldOut {
+				if i.HeldOut() {
 					nominal = spec.NominalHeldOut()
 				}
 				if m.Nominal() != int64(nominal) {

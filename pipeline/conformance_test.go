@@ -55,7 +55,7 @@ func eachMethod(t *testing.T, test func(*testing.T, *specimen)) {
 		for _, p := range r.Phases {
 			s.own = len(s.mechanisms)
 			for _, m := range p.About().Mechanisms {
-				if p.About().HeldOut != last.About().HeldOut {
+				if p.About().HeldOut() != last.About().HeldOut() {
 					continue
 				}
 				spec := plan.Spec{Phase: m.Phase, SampleRate: 1, Nominal: specimenImages, NoiseMultiplier: 1e-3, ClipNorm: m.ClipNorm, Dim: m.Dim, Steps: m.Steps}

@@ -21,7 +21,6 @@ import (
 	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
@@ -142,7 +141,9 @@ func TestNeighboursHaveNeighbouringParts(t *testing.T) {
 		for i := from; i < all.Len(); i++ {
 			d.IDs = append(d.IDs, i)
 		}
-		r := &runplan.Plan{Run: phase.Run{Spec: &config.RunSpec{Seed: seed, DataShare: share, Score: config.DefaultScore()}}}
+		r, err := runplan.Resolve(directSpec(t))
+		must(t, err)
+		r.Spec.Seed, r.Spec.DataShare = seed, share
 		training, heldOut := r.Split(d, dataset.EachImage(d.Len()))
 		for k, units := range []*dataset.Units{training, heldOut} {
 			for u := range units.Len() {

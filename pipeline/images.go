@@ -57,7 +57,7 @@ func KeptIn(folder string) dataset.Kept {
 func (r *run) checkUnits() error {
 	training, heldOut := r.Split(r.train, r.units)
 	for p, m := range r.Releases() {
-		if held := p.About().HeldOut; held && heldOut.Len() > m.MostExamples() || !held && training.Len() > m.MostExamples() {
+		if held := p.About().HeldOut(); held && heldOut.Len() > m.MostExamples() || !held && training.Len() > m.MostExamples() {
 			return fmt.Errorf("there are more than %d times as many %ss as data.nominal_size declares, and the run might stop at any step: declare about how many there are", plan.SlackNominal, r.LedgerUnit())
 		}
 	}

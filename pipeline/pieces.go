@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"runtime/debug"
 	"slices"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/teacher"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -49,27 +47,16 @@ type samplingFrom struct {
 	Weights []byte            `json:"weights,omitempty"` // of the adapter, as little-endian bits
 	Recipe  results.Recipe    `json:"recipe"`
 	Files   map[string][]byte `json:"files"`
-	// Earlier versions look for these files, and this part of the recipe, here.
-	Centers  []byte            `json:"centers,omitempty"`
-	Teacher  []byte            `json:"teacher,omitempty"`
-	Clusters []byte            `json:"clusters,omitempty"`
-	Teaching *results.Teaching `json:"teaching,omitempty"`
-}
-
-func (s *samplingFrom) legacyFiles() map[string]*[]byte {
-	return map[string]*[]byte{sampling.PrototypesFile: &s.Centers, sampling.TeacherFile: &s.Teacher, sampling.ClustersFile: &s.Clusters}
+	releasedSampling
 }
 
 // encodeSampling is what m draws from, for the workers.
 func encodeSampling(m *model) ([]byte, error) {
-	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: maps.Clone(m.files), Teaching: m.recipe.Teacher}
+	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files}
 	if m.Adapter != nil {
 		from.Weights = floatbits.Append(nil, m.Adapter.Flat())
 	}
-	for name, field := range from.legacyFiles() {
-		*field = from.Files[name]
-		delete(from.Files, name)
-	}
+	from.swapReleased()
 	return json.Marshal(from)
 }
 
@@ -89,13 +76,9 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampling.Generator, err e
 	if g.Adapter, err = f.Generative.Start(); err != nil {
 		return nil, err
 	}
-	weights, files := g.Adapter.Flat(), map[string][]byte{}
-	maps.Copy(files, from.Files)
-	for name, field := range from.legacyFiles() {
-		files[name] = *field
-	}
-	from.Recipe.Teacher = from.Teaching
-	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), g.Attach(&from.Recipe, files))
+	weights := g.Adapter.Flat()
+	from.swapReleased()
+	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), g.Attach(&from.Recipe, from.Files))
 }
 
 // SetParameters implements worker.Task.
@@ -234,6 +217,6 @@ func (r *run) drawImages(ctx context.Context, g *model, n int, show func(dataset
 	if err != nil || diverged || labelSize == 0 {
 		return set, err
 	}
-	teacher.Balance(soft, g.LabelSize(), g.Class)
+	g.Balance(soft)
 	return dataset.NewSoft(set, slices.Collect(slices.Chunk(soft, g.LabelSize())))
 }

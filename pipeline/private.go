@@ -132,7 +132,7 @@ func (r *run) endPhases(c *coordinator.Coordinator, stage string) error {
 	if err := r.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	if stage == stageScore || !r.HoldsOut() { // the last one
+	if stage == stageHeldOut || r.HoldOut() == 0 { // the last one
 		c.ResultsKept()
 		r.closeCoordinator()
 	}
@@ -243,13 +243,13 @@ func (r *run) ledgerView(ctx context.Context) (ledger.View, error) {
 // The stages of a run that holds units out, and what the first leaves for the report.
 const (
 	stageClassifier = "classifier"
-	stageScore      = "score"
+	stageHeldOut    = "score" // as run folders name it
 	trainedFile     = "share/classifier.json"
 )
 
 // heldOutStages take the phases that test the run's classifier on held-out units, if there are any.
 func (r *run) heldOutStages(ctx context.Context, m *model) error {
-	if !r.HoldsOut() {
+	if r.HoldOut() == 0 {
 		return nil
 	}
 	if m != nil {
@@ -257,14 +257,14 @@ func (r *run) heldOutStages(ctx context.Context, m *model) error {
 			return err
 		}
 	}
-	if r.folder.Done(stageScore) {
+	if r.folder.Done(stageHeldOut) {
 		return nil
 	}
 	file, err := os.ReadFile(r.folder.Share(results.ClassifierFile))
 	if err != nil {
 		return err
 	}
-	return r.privateStage(ctx, stageScore, file)
+	return r.privateStage(ctx, stageHeldOut, file)
 }
 
 // classifierStage trains the first classifier on the synthetic images and keeps it in share/, so

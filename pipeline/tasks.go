@@ -45,7 +45,7 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 	var earlier []worker.Task
 	for p, m := range f.Releases() {
 		w := &phase.Worker{Data: f.data, Latents: f.latents, Units: training, Device: f.dev, Threads: f.threads, Earlier: earlier}
-		if p.About().HeldOut {
+		if p.About().HeldOut() {
 			w.Units = heldOut
 		} else if f.Base.Autoencoder != nil && f.latents == nil {
 			continue // the run is trained

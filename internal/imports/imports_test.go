@@ -150,7 +150,7 @@ var layers = map[string][]string{
 	"internal/outlets": {},
 	"tools":            {},
 	"tools/ablation":   {"pipeline", "model", "dataset", "internal"},
-	"tools/samplers":   {"pipeline/inputs", "pipeline/sampling", "model/classifier", "dataset", "internal"},
+	"tools/samplers":   {"pipeline/inputs", "pipeline/results", "pipeline/sampling", "model", "dataset", "internal"},
 }
 
 // TestImportDirections reads every non-test Go file and checks its imports
@@ -207,6 +207,9 @@ func check(t *testing.T, rel, path string) {
 		target, ours := strings.CutPrefix(imported, module+"/")
 		if ours && !allowed(layer, target) {
 			t.Errorf("%s imports %s: %s may import only %v", rel, target, layer, layers[layer])
+		}
+		if ours && namesAPhase(rel, target) {
+			t.Errorf("%s imports the phase %s: the run walks runplan.Methods, and names none", rel, target)
 		}
 		if !ours {
 			checkOutside(t, rel, pkg, imported)
@@ -266,8 +269,19 @@ func allowed(layer, target string) bool {
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
+// namesAPhase allows a phase's package to other phases, to the registry, and to what keeps released names.
+func namesAPhase(file, target string) bool {
+	const phases = "pipeline/internal/phase/"
+	file = filepath.ToSlash(file)
+	return strings.HasPrefix(target, phases) && target != phases+"dpsgd" && !strings.HasPrefix(file, phases) &&
+		file != "pipeline/internal/runplan/phases.go" && !strings.HasSuffix(file, "/compat.go")
+}
+
 // TestLayersCanFail proves that the check refuses what it should.
 func TestLayersCanFail(t *testing.T) {
+	if !namesAPhase("pipeline/run.go", "pipeline/internal/phase/teacher") {
+		t.Error("the run may import a phase")
+	}
 	for _, c := range []struct {
 		layer, target string
 		want          bool

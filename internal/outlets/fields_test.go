@@ -187,14 +187,17 @@ var fields = map[string]map[string]string{
 	},
 	// What a worker is told of a sampling and of an evaluation.
 	"pipeline.samplingFrom": {
-		"Key []byte":                 "of the run's id, which privacy.json holds",
-		"Public bool":                setting,
-		"Weights []byte":             released,
+		"Key []byte":              "of the run's id, which privacy.json holds",
+		"Public bool":             setting,
+		"Weights []byte":          released,
+		"Recipe results.Recipe":   "as in the adapter's file",
+		"Files map[string][]byte": "files of share/",
+		"releasedSampling":        "a releasedSampling",
+	},
+	"pipeline.releasedSampling": {
 		"Centers []byte":             released,
 		"Teacher []byte":             released,
 		"Clusters []byte":            released,
-		"Recipe results.Recipe":      "as in the adapter's file",
-		"Files map[string][]byte":    "files of share/",
 		"Teaching *results.Teaching": "a results.Teaching",
 	},
 	"pipeline/internal/evaluate.trainingSet": {

@@ -17,7 +17,6 @@ import (
 	"github.com/dploda/dploda/internal/disk"
 	"github.com/dploda/dploda/internal/floatbits"
 	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/model/teacher"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -302,7 +301,7 @@ func (f *sampling) joinInto(ctx context.Context, format string, g *Generator) er
 		}
 	}
 	if f.labelSize > 0 {
-		teacher.Balance(soft, f.labelSize, g.Class)
+		g.Balance(soft)
 	}
 	return w.Close()
 }

@@ -102,8 +102,11 @@ func (g *Generator) LabelSize() int {
 	return len(g.Classes)
 }
 
+// Balance corrects the soft labels of a whole set, in place, as teacher.Balance does.
+func (g *Generator) Balance(soft []float32) { teacher.Balance(soft, g.LabelSize(), g.Class) }
+
 // Label returns the soft labels, one after another, of the images from index first on, whose
-// pixels are given. Those of a whole set are then to be given to teacher.Balance.
+// pixels are given. Those of a whole set are then to be given to Balance.
 func (d *Drawer) Label(ctx context.Context, first int, pixels []uint8) (labels []float32, err error) {
 	if d.Teaching == nil {
 		return nil, nil

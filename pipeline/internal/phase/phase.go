@@ -96,9 +96,8 @@ type Info struct {
 	Mechanisms []plan.Mechanism // its releases, in order
 	Epsilon    float64          // what they cost by themselves, reserves included
 	Cheaper    string           // how to lower that, such as "lower teacher.epsilon"
-	// HeldOut phases read the held-out units, after the run's classifier is trained.
-	HeldOut bool
-	Note    string // shown when it begins
+	HoldOut    float64          // the share of the units that no other phase may read; one phase of a run has it
+	Note       string           // shown when it begins
 
 	// Releases tells the privacy statement which noised statistics it leaves in share/, and Assumes
 	// what the promise needs of its public inputs.
@@ -113,6 +112,9 @@ type Info struct {
 
 // About implements Phase.
 func (i Info) About() Info { return i }
+
+// HeldOut phases read the held-out units, after the run's classifier is trained.
+func (i Info) HeldOut() bool { return i.HoldOut > 0 }
 
 // Forecast implements Phase, for one that has nothing to say beside the forecast's table.
 func (Info) Forecast() Forecast { return Forecast{} }

@@ -45,7 +45,7 @@ func (r *Plan) Releases() iter.Seq2[phase.Phase, plan.Mechanism] {
 // Learners are those of the phases on the held-out units, or of all others, in their initial state.
 func (r *Plan) Learners(heldOut bool, c phase.Coordinator) (mechanisms []plan.Mechanism, _ []phase.Learner, _ error) {
 	for p, m := range r.Releases() {
-		if p.About().HeldOut == heldOut {
+		if p.About().HeldOut() == heldOut {
 			l, err := p.Learner(m, new(c))
 			if err != nil {
 				return nil, nil, err
@@ -56,9 +56,12 @@ func (r *Plan) Learners(heldOut bool, c phase.Coordinator) (mechanisms []plan.Me
 	return mechanisms, c.Earlier, nil
 }
 
-// HoldsOut reports that a phase reads held-out units.
-func (r *Plan) HoldsOut() bool {
-	return slices.ContainsFunc(r.Phases, func(p phase.Phase) bool { return p.About().HeldOut })
+// HoldOut is the share of the units that a phase holds out; 0 if none does.
+func (r *Plan) HoldOut() (share float64) {
+	for _, p := range r.Phases {
+		share = max(share, p.About().HoldOut)
+	}
+	return share
 }
 
 // Training is the mechanism of DP-SGD, which every run has.

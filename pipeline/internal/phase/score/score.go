@@ -63,7 +63,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if err != nil {
 		return nil, fmt.Errorf("score: %w", err)
 	}
-	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower score.epsilon", HeldOut: true}
+	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower score.epsilon", HoldOut: c.HeldOut}
 	return p, nil
 }
 
