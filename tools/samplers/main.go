@@ -1,14 +1,16 @@
-// Command samplers compares solvers and numbers of steps on a finished run of public images.
+// Command samplers compares ways to draw from a finished run of public images.
 //
-//	go run ./tools/samplers -run run/demo -features FILE dpm++:32 dpm++:6 ddim:6 ddpm:6
+//	go run ./tools/samplers -run RUN -resnet FOLDER mixture frozen/ddpm:3 ddpm:3 dpm++:8
 //
-// Each setting draws the same requests from the same noise. A row has the Fréchet distance to
-// real training images and to the first setting's images, and the accuracy on those real images
-// of a CNN trained on the drawn ones. Test images are not read, so a setting may be chosen by it.
+// A setting is SAMPLER:STEPS; with frozen/ before it, without the adapters; or mixture, for the
+// samples that diffusion starts from. A row has the Fréchet distance to real images in the ResNet's
+// features, and the accuracy on them of a CNN that is trained on the drawn ones as the run's was.
+// The real ones are training images unless -test is given, so that a setting may be chosen by it.
 package main
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
@@ -20,73 +22,67 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
+var (
+	run    = flag.String("run", "", "the run's folder")
+	data   = flag.String("data", "", "the folder of its images, unless its config names it")
+	resnet = flag.String("resnet", "", "the folder of a ResNet")
+	images = flag.Int("images", 5000, "to draw for each setting")
+	test   = flag.Bool("test", false, "measure on the held-out images")
+)
+
+// A distance is that of so many images on each side, scaled to this size.
+const distanceImages, distanceSide = 2000, 64
+
 func main() {
-	run := flag.String("run", "", "the run's folder")
-	data := flag.String("data", "", "the folder of its images, unless they are drawn by code")
-	features := flag.String("features", "", "a file of 'dploda features'")
-	images := flag.Int("images", 3000, "to draw for each setting, and of the real ones")
 	flag.Parse()
-	s, err := open(*run, *data, *features, *images)
-	if err == nil {
-		err = s.table(context.Background(), flag.Args())
-	}
-	if err != nil {
+	if err := table(context.Background(), flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "samplers:", err)
 		os.Exit(1)
 	}
 }
 
-// study is what all rows have in common.
-type study struct {
-	generator *sampling.Generator
-	features  *classifier.Features
-	real      prefix
-	others    []*classifier.Gaussian // of the real images, then of the first setting
-}
-
-type prefix struct {
+// spread is n images of a set, at a prime stride, since classes may come in blocks or in turn.
+type spread struct {
 	dataset.Dataset
 	n int
 }
 
-func (p prefix) Len() int { return p.n }
+func (s spread) at(i int) int        { return i * 104_729 % s.Dataset.Len() }
+func (s spread) Len() int            { return min(s.n, s.Dataset.Len()) }
+func (s spread) Image(i int) []uint8 { return s.Dataset.Image(s.at(i)) }
+func (s spread) Label(i int) int     { return s.Dataset.Label(s.at(i)) }
 
-func open(run, data, features string, images int) (*study, error) {
-	spec, err := config.LoadRun(filepath.Join(run, "config.yaml"))
+func table(ctx context.Context, settings []string) error {
+	spec, err := config.LoadRun(filepath.Join(*run, "config.yaml"))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if !spec.Data.Public {
-		return nil, errors.New("the run's images are not declared public, and these figures are exact")
+		return errors.New("the run's images are not declared public, and these figures are exact")
 	}
-	train, err := inputs.Train(spec.Data, data)
+	open := inputs.Train
+	if *test {
+		open = inputs.Test
+	}
+	real, err := open(spec.Data, *data)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s := &study{real: prefix{train, min(images, train.Len())}}
-	content, err := os.ReadFile(features)
+	network, err := encoder.Load(*resnet, distanceSide)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if s.features, err = classifier.ParseFeatures(content); err != nil {
-		return nil, err
-	}
-	if s.generator, err = sampling.Open(sampling.SharedFiles{Run: run}); err != nil {
-		return nil, err
-	}
-	real, err := s.features.Gaussian(context.Background(), cpu.New(), runtime.NumCPU(), s.real)
-	s.others = append(s.others, real)
-	return s, err
-}
-
-func (s *study) table(ctx context.Context, settings []string) error {
-	fmt.Println("sampler  steps  to real  to first  accuracy")
+	s := &study{evaluate: spec.Evaluate, network: network, real: spread{real, 10_000}}
+	fmt.Println("setting         distance  accuracy")
 	for _, setting := range settings {
 		if err := s.row(ctx, setting); err != nil {
 			return fmt.Errorf("%s: %w", setting, err)
@@ -95,37 +91,58 @@ func (s *study) table(ctx context.Context, settings []string) error {
 	return nil
 }
 
-// row prints the figures of a setting, SAMPLER:STEPS.
-func (s *study) row(ctx context.Context, setting string) (err error) {
-	sampler, steps, _ := strings.Cut(setting, ":")
-	settings := &s.generator.Settings
-	settings.Sampler, settings.Eta = sampler, 0
-	if settings.Steps, err = strconv.Atoi(steps); err != nil {
-		return err
-	}
-	if err := settings.Validate(); err != nil {
-		return err
-	}
-	drawn, err := s.generator.Sample(ctx, s.real.n)
+// study is what all rows have in common.
+type study struct {
+	evaluate config.Evaluate
+	network  *encoder.Network
+	real     dataset.Dataset
+	gaussian *classifier.Gaussian // of real; nil before the first row
+}
+
+func generator(setting string) (*sampling.Generator, error) {
+	g, err := sampling.Open(sampling.SharedFiles{Run: *run})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	gaussian, err := s.features.Gaussian(ctx, cpu.New(), runtime.NumCPU(), drawn)
-	if err != nil {
-		return err
-	}
-	if len(s.others) == 1 {
-		s.others = append(s.others, gaussian)
-	}
-	line := fmt.Sprintf("%-7s  %5d", sampler, settings.Steps)
-	for _, other := range s.others {
-		distance, err := classifier.Frechet(gaussian, other)
+	if setting == "mixture" {
+		file, err := os.ReadFile(filepath.Join(*run, "share", sampling.MixtureFile))
 		if err != nil {
-			return err
+			return nil, err
 		}
-		line += fmt.Sprintf("  %7.2f", distance)
+		unnoised := &results.Recipe{Mixture: &results.Starts{Hash: fmt.Sprintf("%x", sha256.Sum256(file))}}
+		return g, g.Attach(unnoised, map[string][]byte{sampling.MixtureFile: file})
 	}
-	trained, err := classifier.Train(ctx, cpu.New(), drawn, classifier.DefaultConfig(len(drawn.Classes()), runtime.NumCPU()))
+	setting, frozen := strings.CutPrefix(setting, "frozen/")
+	if frozen {
+		none := adapter.Spec{Kind: adapter.None, Classes: len(g.Classes)}
+		if g.Adapter, err = adapter.Start(g.Base.Base, none, draws.New(g.Key)); err != nil {
+			return nil, err
+		}
+	}
+	sampler, steps, _ := strings.Cut(setting, ":")
+	g.Settings.Sampler, g.Settings.Eta = sampler, 0
+	if g.Settings.Steps, err = strconv.Atoi(steps); err != nil {
+		return nil, err
+	}
+	return g, g.Settings.Validate()
+}
+
+func (s *study) row(ctx context.Context, setting string) error {
+	g, err := generator(setting)
+	if err != nil {
+		return err
+	}
+	drawn, err := g.Sample(ctx, *images)
+	if err != nil {
+		return err
+	}
+	distance, err := s.distance(ctx, g, drawn)
+	if err != nil {
+		return err
+	}
+	c := classifier.DefaultConfig(len(drawn.Classes()), runtime.NumCPU())
+	c.Epochs, c.Batch, c.LR = s.evaluate.Epochs, s.evaluate.Batch, s.evaluate.LearningRate
+	trained, err := classifier.Train(ctx, g.Device, drawn, c)
 	if err != nil {
 		return err
 	}
@@ -133,6 +150,24 @@ func (s *study) row(ctx context.Context, setting string) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%s  %7.1f %%\n", line, 100*classifier.Accuracy(s.real, predicted))
+	fmt.Printf("%-14s  %8.1f  %6.1f %%\n", setting, distance, 100*classifier.Accuracy(s.real, predicted))
 	return nil
+}
+
+func (s *study) distance(ctx context.Context, g *sampling.Generator, drawn dataset.Dataset) (float64, error) {
+	fit := func(d dataset.Dataset) (*classifier.Gaussian, error) {
+		rows, err := s.network.Table(ctx, g.Device, g.Threads, spread{d, distanceImages})
+		if err != nil {
+			return nil, err
+		}
+		return classifier.NewGaussian(rows), nil
+	}
+	own, err := fit(drawn)
+	if err == nil && s.gaussian == nil {
+		s.gaussian, err = fit(s.real)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return classifier.Frechet(own, s.gaussian)
 }
