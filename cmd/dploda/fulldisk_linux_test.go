@@ -111,7 +111,7 @@ func TestSiteSurvivesFullDisks(t *testing.T) {
 				}
 			}
 			s.says(leads, "cannot write its ledger", "waits for room on its disk") // by which write fails first
-			p := s.running[follows] // it ends in order all the same
+			p := s.running[follows]                                                // it ends in order all the same
 			delete(s.running, follows)
 			if code := p.strike(syscall.SIGTERM); code != 0 {
 				s.t.Errorf("exit code %d\n%s", code, lastLines(p.stderr.String(), 20))
