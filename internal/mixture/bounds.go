@@ -9,11 +9,7 @@ import (
 // draws greys, and around a black background a haze. So each quantile of the palette is a censored
 // Gaussian, stretched and shifted until it has the fitted mean and variance within the bounds.
 
-const (
-	maxGain = 10
-	// Clipping and the few directions lose about a quarter of a quantile's variance.
-	lostVariance = 1.35
-)
+const maxGain = 10
 
 // limit bounds the brightness.
 func (s Spec) limit() float32 {
@@ -39,7 +35,7 @@ func (m *Mixture) findStretch(k int) {
 	for q := range gains {
 		weights := apply(m.factor(k), m.basis[(first+q)*m.Directions:][:m.Directions])
 		mean, deviation := m.mean(k)[first+q], float32(sqrt(dot(weights, weights))*m.units[first+q])
-		gain, centre := uncensor(mean, deviation, float32(lostVariance*deviation*deviation))
+		gain, centre := uncensor(mean, deviation)
 		gains[q], offsets[q] = gain, centre-float32(gain*mean)
 	}
 }
@@ -54,8 +50,8 @@ func (m *Mixture) bound(palette []float32, k int) {
 }
 
 // uncensor returns the gain on a deviation, and the centre, of the Gaussian that has this mean and
-// variance when it is clamped to ±1, or comes nearest.
-func uncensor(mean, deviation, variance float32) (gain, centre float32) {
+// deviation when it is clamped to ±1, or comes nearest.
+func uncensor(mean, deviation float32) (gain, centre float32) {
 	gain = bisect(1, maxGain, func(gain float32) bool {
 		width := float32(gain * deviation)
 		reach := 1 + float32(3*width)
@@ -64,7 +60,7 @@ func uncensor(mean, deviation, variance float32) (gain, centre float32) {
 			return have < mean
 		})
 		_, have := censoredMoments(centre, width)
-		return have < variance
+		return have < deviation*deviation
 	})
 	return gain, centre
 }

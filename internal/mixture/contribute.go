@@ -12,7 +12,7 @@ type stage int
 
 const (
 	colourStage    stage = iota // as classStage, and the second moments of the channels
-	classStage                  // the residuals of each class
+	classStage                  // the residuals of each class, and how much of them poses explain
 	scaleStage                  // the size of each feature's residuals, over all classes
 	directionStage              // the second moments of all classes' residuals
 	clusterStage                // the residuals of each component: a step of k-means
@@ -36,11 +36,12 @@ func (s Spec) stage(round int) stage {
 // How a contribution's norm is shared out. In the stages that sum residuals, the squares of the
 // first three make up Norm.
 const (
-	residualWeight = 0.92
-	countWeight    = 0.26
-	radiusWeight   = 0.27
-	maxLogRadius   = 1.5 // by which a round can move a radius
-	colourWeight   = 0.3 // on top of these; clipping scales all alike
+	residualWeight  = 0.92
+	countWeight     = 0.26
+	radiusWeight    = 0.27
+	maxLogRadius    = 1.5 // by which a round can move a radius
+	colourWeight    = 0.3 // on top of these; clipping scales all alike
+	explainedWeight = 0.2 // likewise
 
 	// The last coordinate of the vector whose outer product is summed in momentStage. It makes count
 	// and mean part of the second moments.
@@ -59,7 +60,9 @@ func (s Spec) momentBlock() int   { return triangle(s.Directions + 1) }
 // which these are. values are its pixels from -1 to 1, or its latent. Blocks of a round are equal
 // or do not overlap.
 func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
-	features, coefficients := m.featuresOf(m.planesOf(values))
+	planes := m.planesOf(values)
+	pose, explained := m.register(planes, class)
+	features, coefficients := m.featuresOf(planes, pose)
 	stage, k := m.stage(int(m.round[0])), class*m.Components
 	if stage >= clusterStage {
 		k = m.nearest(features, class)
@@ -88,8 +91,8 @@ func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
 	}
 	from = k * m.residualBlock()
 	block := dst[from:][:m.residualBlock()]
-	low := m.group(features, lowGroup)
-	kernel.AddScaled(low, -1, m.group(m.mean(k), lowGroup))
+	low := features[:m.Frequencies]
+	kernel.AddScaled(low, -1, m.mean(k)[:m.Frequencies])
 	logRadius := fmath.Log(float64(sqrt(dot(low, low))/m.radii[k]) + 1e-6)
 	clip(r, 1)
 	for j, v := range r {
@@ -97,8 +100,11 @@ func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
 	}
 	block[len(r)] += countWeight
 	block[len(r)+1] += float32(radiusWeight * min(max(logRadius/maxLogRadius, -1), 1))
-	if stage == colourStage {
+	switch stage {
+	case colourStage:
 		m.addColours(block[len(r)+2:], coefficients)
+	case classStage:
+		block[len(r)+2] += float32(explainedWeight * explained)
 	}
 	return from, from + len(block)
 }

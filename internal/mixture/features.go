@@ -5,7 +5,7 @@ import "github.com/dploda/dploda/internal/dct"
 // An image's features are four groups, in this order. All are taken in the principal colours, of
 // which the first is called brightness.
 const (
-	lowGroup     = iota // the lowest DCT coefficients
+	layoutGroup  = iota // the lowest DCT coefficients after registration, and the pose
 	bandGroup           // the logarithm of the amplitude in each band of frequencies
 	edgeGroup           // the logarithms of the edge amplitudes
 	paletteGroup        // the palette
@@ -17,7 +17,7 @@ const (
 var groupShares = [groups]float32{0.4, 0.09, 0.27, 0.14}
 
 func (s Spec) groupSizes() [groups]int {
-	return [...]int{s.Frequencies, s.bands(), s.edgeFeatures(), s.Shape[0] * s.quantiles()}
+	return [...]int{s.Frequencies + poseSize, s.bands(), s.edgeFeatures(), s.Shape[0] * s.quantiles()}
 }
 
 func (s Spec) features() (n int) {
@@ -37,9 +37,9 @@ func (s Spec) group(features []float32, g int) []float32 {
 }
 
 // featuresOf returns the features of planes, and all their DCT coefficients.
-func (m *Mixture) featuresOf(planes []float32) (features, coefficients []float32) {
+func (m *Mixture) featuresOf(planes []float32, pose affine) (features, coefficients []float32) {
 	coefficients = m.dct.Apply(planes)
-	features = m.appendSpectrum(make([]float32, 0, m.features()), coefficients)
+	features = m.appendBands(m.layoutOf(planes, coefficients, pose), coefficients)
 	features = m.edges.appendFeatures(features, planes[:m.area()])
 	return append(features, m.paletteOf(planes)...), coefficients
 }

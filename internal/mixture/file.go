@@ -13,7 +13,7 @@ import (
 const (
 	keyFormat = "dploda.mixture"
 	keySpec   = "dploda.spec"
-	format    = "1"
+	format    = "2"
 )
 
 // tensors are what Sample reads, in the mixture's own memory.

@@ -1,8 +1,8 @@
 // Package mixture fits a mixture of Gaussians for each class to noised sums, and draws images from
 // it. They have the layout, colours and textures of the class, and diffusion starts from them.
 //
-// An image's features are its lowest DCT coefficients, its amplitude in each band of frequencies, its
-// edge amplitudes and its palette. Each component is a Gaussian within the principal directions that
+// An image's features are its pose, its lowest DCT coefficients, its amplitude in each band of frequencies,
+// its edge amplitudes and its palette. Each component is a Gaussian within the principal directions that
 // all classes share. The package knows no privacy: it says what an image contributes to a round, a
 // vector no longer than Norm, and updates the mixture from the sum. Clipping radii follow from the
 // sums of earlier rounds. All results have the same bits on every machine.
@@ -94,8 +94,9 @@ func (s Spec) total() int { return s.Classes * s.Components }
 type Mixture struct {
 	Spec
 	*spectrum
-	edges edges
-	sigma float32 // of the noise in a sum
+	edges     edges
+	thumbnail *dct.Separable
+	sigma     float32 // of the noise in a sum
 
 	state []float32 // holds all that follows
 	round []float32 // one value: the updates so far
@@ -109,6 +110,7 @@ type Mixture struct {
 	factors []float32 // [component][direction][direction]: rows that standard normal numbers weigh
 	stretch []float32 // [component][gain, offset][quantile] of the brightness
 
+	templates []float32 // [class][pixel of a thumbnail], to which images are registered
 	variances []float32 // [direction]
 	pending   []float32 // the sum of the rounds of a stage that takes several
 
@@ -117,7 +119,7 @@ type Mixture struct {
 
 // New returns the mixture before its first round. The spec must be valid.
 func New(s Spec, sigma float64) *Mixture {
-	m := &Mixture{Spec: s, spectrum: newSpectrum(s), edges: newEdges(s), sigma: float32(sigma)}
+	m := &Mixture{Spec: s, spectrum: newSpectrum(s), edges: newEdges(s), thumbnail: newThumbnail(s.Shape[1], s.Shape[2]), sigma: float32(sigma)}
 	c, n, f, d := s.Shape[0], s.total(), s.features(), s.Directions
 	parts := []struct {
 		slice *[]float32
@@ -125,6 +127,7 @@ func New(s Spec, sigma float64) *Mixture {
 	}{
 		{&m.round, 1}, {&m.colours, c * c}, {&m.weights, n}, {&m.means, n * f}, {&m.radii, n}, {&m.basis, f * d}, {&m.factors, n * d * d},
 		{&m.stretch, n * 2 * s.quantiles()}, {&m.units, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
+		{&m.templates, s.Classes * thumbArea},
 	}
 	size := 0
 	for _, p := range parts {
@@ -142,7 +145,7 @@ func New(s Spec, sigma float64) *Mixture {
 	radius := float32(0.8 * math.Sqrt(float64(s.area())))
 	for g, size := range s.groupSizes() {
 		root := sqrt(float32(size))
-		fill(s.group(m.units, g), [...]float32{lowGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
+		fill(s.group(m.units, g), [...]float32{layoutGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
 	}
 	fill(m.radii, radius)
 	for k := range n {

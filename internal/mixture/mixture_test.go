@@ -120,9 +120,9 @@ func TestGuideRestoresPaletteAndEdges(t *testing.T) {
 	for i := range estimate {
 		estimate[i] = 0.6*estimate[i] + 0.2 // blurred and too light
 	}
-	before, _ := m.featuresOf(m.planesOf(estimate))
+	before, _ := m.featuresOf(m.planesOf(estimate), affine{})
 	start.Guide(estimate)
-	after, _ := m.featuresOf(m.planesOf(estimate))
+	after, _ := m.featuresOf(m.planesOf(estimate), affine{})
 	for g, want := range map[int][]float32{edgeGroup: start.Edges, paletteGroup: start.Palette} {
 		if from, to := distance(m.group(before, g), want), distance(m.group(after, g), want); to > from/2 {
 			t.Errorf("group %d is %.3f from the start's features, and was %.3f", g, to, from)
@@ -134,7 +134,7 @@ func TestACensoredGaussianKeepsMeanAndVariance(t *testing.T) {
 	z := make([]float32, 100_000)
 	random.Stream(0, 4, draws.Noise).Normals(z)
 	for _, want := range [][2]float32{{0, 0.1}, {0.3, 0.8}, {-0.9, 0.2}, {0.6, 0.65}} {
-		gain, centre := uncensor(want[0], want[1], want[1]*want[1])
+		gain, centre := uncensor(want[0], want[1])
 		x := make([]float32, len(z))
 		for i := range x {
 			x[i] = min(max(centre+gain*want[1]*z[i], -1), 1)

@@ -33,7 +33,7 @@ func (m *Mixture) Sample(class int, random *draws.Stream) Start {
 	m.move(features, apply(m.basis, combine(m.factor(k), z)))
 	s := Start{Spread: float64(m.radii[k] / sqrt(float32(m.area()))), mixture: m, Edges: m.group(features, edgeGroup), Palette: m.group(features, paletteGroup)}
 
-	coefficients := m.scatter(features)
+	coefficients := m.posed(features)
 	m.matchBands(coefficients, m.group(features, bandGroup), random)
 	m.bound(s.Palette, k)
 	m.limitContrast(s.Palette, coefficients)

@@ -72,18 +72,24 @@ func power(coefficients []float32, band []int) (sum float32) {
 	return sum / float32(max(len(band), 1))
 }
 
-// appendSpectrum appends the groups of features that are taken from an image's coefficients.
-func (p *spectrum) appendSpectrum(features, coefficients []float32) []float32 {
-	for _, i := range p.low {
-		features = append(features, coefficients[i])
+// lowest returns the coefficients that are features.
+func (p *spectrum) lowest(coefficients []float32) []float32 {
+	low := make([]float32, len(p.low))
+	for j, i := range p.low {
+		low[j] = coefficients[i]
 	}
+	return low
+}
+
+// appendBands appends the logarithms of the bands' amplitudes.
+func (p *spectrum) appendBands(features, coefficients []float32) []float32 {
 	for _, band := range p.band {
 		features = append(features, float32(fmath.Log(float64(power(coefficients, band))+minAmplitude*minAmplitude)/2))
 	}
 	return features
 }
 
-// scatter returns all coefficients of features; the higher ones are 0.
+// scatter is the inverse of lowest; the higher coefficients are 0.
 func (p *spectrum) scatter(features []float32) []float32 {
 	coefficients := make([]float32, len(p.slope))
 	for j, i := range p.low {

@@ -28,6 +28,9 @@ func (m *Mixture) Update(round int, sum []float32) error {
 		if stage == colourStage {
 			m.findColours(sum)
 		}
+		if clear(m.templates); stage == colourStage || m.posesPay(sum) {
+			m.findTemplates()
+		}
 	case scaleStage:
 		m.findUnits(sum)
 	case clusterStage:
@@ -56,6 +59,9 @@ func (m *Mixture) Update(round int, sum []float32) error {
 			m.findFactors(m.sigma / sqrt(float32(repeats)))
 		}
 		clear(m.pending)
+	}
+	if m.withoutPoses() {
+		m.clearPoses()
 	}
 	if stage == directionStage || stage == clusterStage {
 		for k := range m.total() {
@@ -109,14 +115,14 @@ func (m *Mixture) findColours(sum []float32) {
 	}
 	var radius float32
 	for k := 0; k < m.total(); k += m.Components {
-		copy(m.group(m.mean(k), lowGroup), m.appendSpectrum(nil, turn(m.scatter(m.mean(k)))))
+		copy(m.mean(k), m.lowest(turn(m.scatter(m.mean(k)))))
 		palette := m.group(m.mean(k), paletteGroup)
 		copy(palette, turn(palette))
 		m.radii[k] *= 0.6 // it was measured from zero, and is from the mean now
 		radius += m.radii[k] / float32(m.Classes)
 	}
 	factor := 1.5 * radius / m.units[0]
-	scale(m.group(m.units, lowGroup), factor)
+	scale(m.group(m.units, layoutGroup), factor)
 	scale(m.group(m.units, paletteGroup), factor)
 	scale(m.group(m.units, bandGroup), 0.7)
 	scale(m.group(m.units, edgeGroup), 0.7)
@@ -219,6 +225,9 @@ func (m *Mixture) shrinkMeans() {
 	}
 }
 
+// Clipping, the few directions and the borders between components lose about a third of the variance.
+const lostVariance = 1.44
+
 // findFactors ends the fit. Each covariance is shrunk toward its class's, and that toward the one of all.
 func (m *Mixture) findFactors(sigma float32) {
 	d, whitening := m.Directions, m.whitening()
@@ -255,7 +264,7 @@ func (m *Mixture) findFactors(sigma float32) {
 			covariance, noise = pooled(k, 1)
 			values, vectors := eigen(shrink(covariance, ofClass, d, noise), d)
 			for i, v := range vectors {
-				m.factor(k)[i] = v * sqrt(max(values[i/d], 0)) / whitening[i%d]
+				m.factor(k)[i] = v * sqrt(lostVariance*max(values[i/d], 0)) / whitening[i%d]
 			}
 			m.findStretch(k)
 		}

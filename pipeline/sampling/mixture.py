@@ -10,6 +10,7 @@ from torch.nn import functional as F
 MIN_AMPLITUDE, MIN_EDGE = 0.003, 0.02  # were added to a band's and to an edge amplitude before the logarithm
 START_STEPS, GUIDE_STEPS, EDGE_RATE, OUTLINE = 16, 2, 0.08, 3
 QUANTILES = 16
+POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 
 
@@ -62,6 +63,13 @@ def match_palette(planes: torch.Tensor, palette: torch.Tensor) -> torch.Tensor:
     return (x + shifts[:, :, :1] + shifts.diff() @ shares).reshape(planes.shape)
 
 
+def posed(planes: torch.Tensor, pose: torch.Tensor) -> torch.Tensor:
+    """Moves planes [n, channels, height, width] from their class's template into the poses [n, 6]."""
+    affine = (pose / (2 * math.sqrt(planes[0, 0].numel()))).clamp(-MAX_AFFINE, MAX_AFFINE)
+    inverse = torch.linalg.inv(torch.eye(3) + F.pad(affine, (0, 3)).reshape(-1, 3, 3))[:, :2]
+    return F.grid_sample(planes, F.affine_grid(inverse, list(planes.shape), False), "bicubic", "border", False)
+
+
 class Start(NamedTuple):
     """Samples of a mixture, and the features toward which they guide diffusion."""
 
@@ -98,18 +106,20 @@ def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Calla
     component = classes, (weights < torch.special.ndtr(randn(n, 1)) * weights[:, -1:]).sum(1)
     factors = mixture["factors"][component]
     features = mixture["means"][component] + (randn(n, 1, factors.shape[1]) @ factors)[:, 0] @ mixture["basis"].T * mixture["units"]
-    sizes = len(low), 3 + 2 * channels, channels * min(QUANTILES, height * width)
-    lowest, amplitudes, edges, palette = features.split([sizes[0], sizes[1], features.shape[1] - sum(sizes), sizes[2]], 1)
+    bands_size, palette_size = 3 + 2 * channels, channels * min(QUANTILES, height * width)
+    lowest, pose, amplitudes, rest = features.tensor_split([len(low), len(low) + POSE, len(low) + POSE + bands_size], 1)
+    edges, palette = rest[:, :-palette_size], rest[:, -palette_size:]
 
-    x = torch.zeros(n, len(bands))
+    x, down, across = torch.zeros(n, len(bands)), dct_matrix(height), dct_matrix(width)
     x[:, low] = lowest
+    x = (down @ posed(down.T @ x.reshape(n, channels, height, width) @ across, pose) @ across.T).flatten(1)
     powers = ((2 * amplitudes.clamp(max=4)).exp() - MIN_AMPLITUDE**2).clamp(min=0)
     noise = randn(*x.shape) * mixture["slopes"].flatten()
     for band in range(powers.shape[1]):  # by scaling if it has more than its power, by noise if less
         inside = bands == band
         have, want = x[:, inside].square().mean(1, keepdim=True), powers[:, band, None]
         x[:, inside] = x[:, inside] * torch.where(have > want, want / have, 1).sqrt() + noise[:, inside] * (want - have).clamp(min=0).sqrt()
-    planes = dct_matrix(height).T @ x.reshape(n, channels, height, width) @ dct_matrix(width)
+    planes = down.T @ x.reshape(n, channels, height, width) @ across
 
     palette = palette.reshape(n, channels, -1)
     gain, offset = mixture["stretch"][component].unbind(1)  # of a Gaussian that is censored at black and white

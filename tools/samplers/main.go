@@ -2,13 +2,14 @@
 //
 //	go run ./tools/samplers -run RUN -resnet FOLDER mixture frozen/ddpm:3 ddpm:3 dpm++:8
 //
-// A setting is SAMPLER:STEPS; with frozen/ before it, without the adapters; or mixture, for the
-// samples that diffusion starts from. A row has the Fréchet distance to real images in the ResNet's
+// A setting is SAMPLER:STEPS[:GUIDANCE]; with frozen/ before it, without the adapters; or mixture, for
+// the samples that diffusion starts from. A row has the Fréchet distance to real images in the ResNet's
 // features, and the accuracy on them of a CNN that is trained on the drawn ones as the run's was.
 // The real ones are training images unless -test is given, so that a setting may be chosen by it.
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -120,7 +121,11 @@ func generator(setting string) (*sampling.Generator, error) {
 		}
 	}
 	sampler, steps, _ := strings.Cut(setting, ":")
+	steps, guidance, _ := strings.Cut(steps, ":")
 	g.Settings.Sampler, g.Settings.Eta = sampler, 0
+	if g.Settings.Guidance, err = strconv.ParseFloat(cmp.Or(guidance, "0"), 64); err != nil {
+		return nil, err
+	}
 	if g.Settings.Steps, err = strconv.Atoi(steps); err != nil {
 		return nil, err
 	}
