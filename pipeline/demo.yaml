@@ -3,9 +3,9 @@ name: demo
 data:
   kind: drawn-private
   public: true # drawn by code: real images may be shown, exact accuracies printed
-  train_images: 30000
+  train_images: 15000
   test_images: 2000
-  nominal_size: 30000
+  nominal_size: 15000
   seed: 11
 base: builtin:general
 image: [1, 28, 28]
@@ -13,7 +13,7 @@ privacy:
   epsilon: 10
   delta: 1e-5
 mixture:
-  components: 12
+  components: 6
   noise: 1.5
 adapter:
   kind: loda
@@ -22,7 +22,7 @@ adapter:
   targets: [conv]
 finetune:
   batch: 192
-  steps: 50
+  steps: 40
   learning_rate: 0.03
   final_learning_rate: 0.003
   beta1: 0.8
@@ -40,4 +40,4 @@ evaluate:
 workers:
   count: 2
   threads: 1
-checkpoint_every: 25
+checkpoint_every: 20

@@ -1,7 +1,11 @@
 package mixture
 
 import (
+	"bytes"
+	"encoding/json"
 	"math"
+	"os"
+	"os/exec"
 	"slices"
 	"testing"
 
@@ -39,6 +43,33 @@ func TestWarpAgainstTheDrawnPose(t *testing.T) {
 		if d := distance(a.inverse().warp(ring(a), ringHeight, ringWidth), ring(affine{})); d > 0.03 {
 			t.Errorf("%v: its inverse leaves %.3f", a, d)
 		}
+	}
+}
+
+const posedInPyTorch = `
+import json, sys, torch, mixture
+plane, pose, want = map(torch.tensor, json.load(sys.stdin))
+torch.testing.assert_close(mixture.posed(plane.reshape(1, 1, 24, 28), pose[None]).flatten(), want, atol=1e-4, rtol=0)
+`
+
+func TestPyTorchPosesAlike(t *testing.T) {
+	python := os.Getenv("DPLODA_PYTHON")
+	if python == "" {
+		t.Skip("set DPLODA_PYTHON to a Python with torch to run this test")
+	}
+	m := New(Choose(device.Shape{C: 1, H: ringHeight, W: ringWidth}, 1, 1, 1000, 1), 0)
+	layout := make([]float32, m.Frequencies+poseSize)
+	random.Stream(0, 6, draws.Noise).Normals(layout)
+	pose := layout[m.Frequencies:]
+	scale(pose, 0.3*m.poseUnit()) // some exceed the bound
+	input, err := json.Marshal([][]float32{m.idct.Apply(m.scatter(layout)), pose, m.idct.Apply(m.posed(layout))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(python, "-B", "-c", posedInPyTorch)
+	cmd.Env, cmd.Stdin = append(os.Environ(), "PYTHONPATH=../../pipeline/sampling"), bytes.NewReader(input)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, output)
 	}
 }
 
