@@ -225,7 +225,8 @@ func (m *Mixture) shrinkMeans() {
 	}
 }
 
-// Clipping, the few directions and the borders between components lose about a third of the variance.
+// Clipping, the few directions and the borders between components lose variance. The factor was chosen
+// by accuracy on digits and clothes.
 const lostVariance = 1.44
 
 // findFactors ends the fit. Each covariance is shrunk toward its class's, and that toward the one of all.
