@@ -3,6 +3,7 @@ package kernel
 // Memory gives a core a cache line in some 5 ns, whatever the order of the loads, and a transform
 // can do little meanwhile. Products need no memory, so they prefetch the operands of the transforms
 // that follow them: with each run of 16 multiply-adds, for one row of a tile of pixels in one channel.
+// Products whose factors outgrow the caches prefetch the next ones instead.
 
 // ahead is what remains to be prefetched.
 type ahead struct {
@@ -16,6 +17,9 @@ type patch struct {
 	View
 	channels, rows int
 }
+
+// reset forgets what remains.
+func (a *ahead) reset() { a.first, a.end, a.row, a.channel = 0, 0, 0, 0 }
 
 // add leaves out a view without data, and what there is no room for.
 func (a *ahead) add(v View, channels, rows int) {

@@ -29,11 +29,14 @@ const tiledBlock = 4
 // block is the tiles that go together. Two fill the registers of AVX-512, and leave more of the
 // second-level cache to weights that are few enough to come from there or from the third.
 func (c TiledConv) block() int {
-	const fewWeights = 1 << 20 // floats
-	return min(len(c.tiles), choose(vectorLanes() == Lanes && c.PackedLen() <= fewWeights, 2, tiledBlock))
+	return min(len(c.tiles), choose(vectorLanes() == Lanes && c.fewWeights(), 2, tiledBlock))
 }
 
-// longestChain of multiply-adds keeps the error under 5e-6 of the results' root mean square.
+// fewWeights reports whether the caches keep the weights from one block to the next, and a block's
+// positions from their transform to their product.
+func (c TiledConv) fewWeights() bool { return c.PackedLen() <= 1<<20 }
+
+// longestChain of multiply-adds keeps the error to about 5e-6 of the results' root mean square.
 const longestChain = 128
 
 // chain is the input channels of one, in whole lines.
@@ -59,7 +62,7 @@ func (c TiledConv) ScratchLen() int {
 // order. The sum of Bias and Vector is added to that of one position.
 func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []float32, share Share) {
 	c.check(results, inputs, len(w), len(scratch))
-	size := c.block()
+	size, few := c.block(), c.fewWeights()
 	step := c.step(size)
 	half, rest := cut(scratch, halfLen)
 	offsets, out := cut(rest, c.Cout*Lanes)
@@ -76,12 +79,14 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 	for start := from; start < to; start += size {
 		block, later := cut(c.tiles[start:to], min(size, to-start))
 		var lines ahead
-		if start == from {
-			lines.addAll(w[matrixLen:c.PackedLen()])
-		}
-		expectResults(&lines, block, results)
-		for _, tile := range later[:min(size, len(later))] {
-			c.expect(&lines, tile, inputs[0])
+		if few {
+			if start == from {
+				lines.addAll(w[matrixLen:c.PackedLen()])
+			}
+			expectResults(&lines, block, results)
+			for _, tile := range later[:min(size, len(later))] {
+				c.expect(&lines, tile, inputs[0])
+			}
 		}
 		for i, tile := range block {
 			at := in[i*tileLen:]
@@ -91,6 +96,12 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 			}
 		}
 		c.eachPosition(block, func(p, first, n int) {
+			if !few { // both factors of the next position come from afar
+				next := (p + 1) % c.positions()
+				lines.reset()
+				lines.addAll(w[next*matrixLen:][:matrixLen])
+				lines.addAll(in[next*step:][:len(block)*tileLen])
+			}
 			at := p*step + first*tileLen
 			for k := 0; k < c.Cin; k += chain {
 				left := min(chain, c.Cin-k)

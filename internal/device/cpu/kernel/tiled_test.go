@@ -82,7 +82,8 @@ func TestTiledReference(t *testing.T) {
 	cases := append(tiledCases(),
 		convCase{cin: longestChain, cout: 4, kernel: 3, stride: 1, rows: 12, cols: 12, bias: true},
 		convCase{cin: mostTiledInputs, cout: 4, kernel: 3, stride: 1, rows: 6, cols: 6},
-		convCase{cin: mostTiledInputs, cout: 4, kernel: 3, stride: 1, rows: 8, cols: 8})
+		convCase{cin: mostTiledInputs, cout: 4, kernel: 3, stride: 1, rows: 8, cols: 8},
+		convCase{cin: 1, cout: 1030, kernel: 3, stride: 1, rows: 6, cols: 11}) // not fewWeights
 	for i, c := range cases {
 		dst, x, w, bias, _, _ := c.build(uint64(i), normal)
 		before := slices.Clone(dst.data)
