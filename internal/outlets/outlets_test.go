@@ -258,11 +258,9 @@ func (p *program) tells(pkg string, function ast.Expr) bool {
 	case *ast.Ident:
 		return f.Name == "print" || f.Name == "println"
 	case *ast.SelectorExpr:
-		if slices.Contains(innocent, p.text(f.X)) {
-			return false
-		}
 		observing := pkg == "pipeline" || strings.HasPrefix(pkg, "pipeline/") || pkg == "cmd/dploda" || pkg == "internal/device/choice"
-		return slices.Contains(logs, f.Sel.Name) || observing && slices.Contains(show, f.Sel.Name)
+		named := slices.Contains(logs, f.Sel.Name) || observing && slices.Contains(show, f.Sel.Name)
+		return named && !slices.Contains(innocent, p.text(f.X))
 	}
 	return false
 }
