@@ -19,11 +19,17 @@ const (
 	momentStage                 // each component's second moments within the directions
 )
 
-// stage is that of a round. Without k-means more rounds are left for the second moments.
-func (s Spec) stage(round int) stage {
+// stage is that of a round. Without k-means more rounds are left for the second moments. Rotated
+// images need one more for their means.
+func (m *Mixture) stage(round int) stage {
 	last := [...]int{colourStage: 0, classStage: 1, scaleStage: 2, directionStage: 3, clusterStage: 7}
-	if s.Components == 1 {
+	if m.Components == 1 {
 		last = [...]int{colourStage: 0, classStage: 1, scaleStage: 2, directionStage: 5, clusterStage: 7}
+	}
+	if m.isOriented() {
+		for st := classStage; st <= directionStage; st++ {
+			last[st]++
+		}
 	}
 	for st, end := range last {
 		if round <= end {

@@ -1,6 +1,10 @@
 package mixture
 
-import "github.com/dploda/dploda/internal/dct"
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/dct"
+)
 
 // An image's features are four groups, in this order. All are taken in the principal colours, of
 // which the first is called brightness.
@@ -39,9 +43,13 @@ func (s Spec) group(features []float32, g int) []float32 {
 // featuresOf returns the features of planes, and all their DCT coefficients.
 func (m *Mixture) featuresOf(planes []float32, pose affine) (features, coefficients []float32) {
 	coefficients = m.dct.Apply(planes)
-	features = m.appendBands(m.layoutOf(planes, coefficients, pose), coefficients)
-	features = m.edges.appendFeatures(features, planes[:m.area()])
-	return append(features, m.paletteOf(planes)...), coefficients
+	var layout, edges []float32
+	if m.isOriented() {
+		layout, edges = m.orientedFeatures(planes, coefficients)
+	} else {
+		layout, edges = m.layoutOf(planes, coefficients, pose), m.edges.appendFeatures(nil, planes[:m.area()])
+	}
+	return slices.Concat(m.appendBands(layout, coefficients), edges, m.paletteOf(planes)), coefficients
 }
 
 // planesOf turns an image's channels into principal colours. They are scaled so that the brightness

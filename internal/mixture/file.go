@@ -13,7 +13,7 @@ import (
 const (
 	keyFormat = "dploda.mixture"
 	keySpec   = "dploda.spec"
-	format    = "2"
+	format    = "3"
 )
 
 // tensors are what Sample reads, in the mixture's own memory.
@@ -21,6 +21,7 @@ func (m *Mixture) tensors() []safetensors.Tensor {
 	c, k, f, d := m.Classes, m.Components, m.features(), m.Directions
 	return []safetensors.Tensor{
 		{Name: "colours", Dims: []int{m.Shape[0], m.Shape[0]}, Data: m.colours},
+		{Name: "oriented", Dims: []int{1}, Data: m.oriented},
 		{Name: "weights", Dims: []int{c, k}, Data: m.weights},
 		{Name: "means", Dims: []int{c, k, f}, Data: m.means},
 		{Name: "radii", Dims: []int{c, k}, Data: m.radii},

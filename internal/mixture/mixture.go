@@ -101,6 +101,8 @@ type Mixture struct {
 	state []float32 // holds all that follows
 	round []float32 // one value: the updates so far
 
+	oriented []float32 // one value: 1 if images are rotated to their dominant orientation
+
 	colours []float32 // [channel][channel]: the principal colours, as rows
 	units   []float32 // [feature]: the difference that a residual counts as 1
 	weights []float32 // [component]: its number of units, and in the end its share of the class
@@ -127,7 +129,7 @@ func New(s Spec, sigma float64) *Mixture {
 	}{
 		{&m.round, 1}, {&m.colours, c * c}, {&m.weights, n}, {&m.means, n * f}, {&m.radii, n}, {&m.basis, f * d}, {&m.factors, n * d * d},
 		{&m.stretch, n * 2 * s.quantiles()}, {&m.units, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
-		{&m.templates, s.Classes * thumbArea},
+		{&m.templates, s.Classes * thumbArea}, {&m.oriented, 1},
 	}
 	size := 0
 	for _, p := range parts {

@@ -311,7 +311,7 @@ func TestContributionsStayInTheirBlockAndNorm(t *testing.T) {
 			x, own := image(i), make([]float32, s.Dim())
 			scale(x, []float32{1, 1, 1e3, 0}[i%4])
 			from, to := m.Contribute(own, x, i%2)
-			extra := map[stage]float32{colourStage: colourWeight, classStage: explainedWeight}[s.stage(round)] // the worker clips it
+			extra := map[stage]float32{colourStage: colourWeight, classStage: explainedWeight}[m.stage(round)] // the worker clips it
 			limit := sqrt(Norm+extra*extra) * 1.0001
 			if norm := sqrt(dot(own, own)); !(norm <= limit) || dot(own[from:to], own[from:to]) != dot(own, own) {
 				t.Fatalf("round %d, image %d: norm %v, of which %v in its block", round, i, norm, sqrt(dot(own[from:to], own[from:to])))

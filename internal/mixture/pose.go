@@ -51,17 +51,24 @@ func (m *Mixture) findTemplates() {
 	}
 }
 
-// posesPay says whether the sum of classStage shows, beyond its noise, that poses explain much.
-func (m *Mixture) posesPay(sum []float32) bool {
+// chooseRegistration decides by the first sum of classStage, and beyond its noise, whether images get
+// poses, rotations or neither.
+func (m *Mixture) chooseRegistration(sum []float32) {
 	var explained float32
 	for k := 0; k < m.total(); k += m.Components {
 		explained += sum[k*m.residualBlock()+m.features()+2]
 	}
-	return explained-float32(m.sigma*sqrt(float32(m.Classes))) > minExplained*explainedWeight*m.totalCount()
+	noise, whole := float32(m.sigma*sqrt(float32(m.Classes))), explainedWeight*m.totalCount()
+	switch clear(m.templates); {
+	case explained-noise > minExplained*whole:
+		m.findTemplates()
+	case explained+noise < maxExplained*whole && m.isotropic():
+		m.oriented[0] = 1
+	}
 }
 
-// withoutPoses says that the templates were dropped: every pose is then the identity.
-func (m *Mixture) withoutPoses() bool { return slices.Max(m.templates) == 0 }
+// withoutPoses says that every pose is the identity.
+func (m *Mixture) withoutPoses() bool { return slices.Max(m.templates) == 0 && !m.isOriented() }
 
 // clearPoses removes what noise put into the poses of a mixture that has none.
 func (m *Mixture) clearPoses() {

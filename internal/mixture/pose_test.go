@@ -52,25 +52,31 @@ plane, pose, want = map(torch.tensor, json.load(sys.stdin))
 torch.testing.assert_close(mixture.posed(plane.reshape(1, 1, 24, 28), pose[None]).flatten(), want, atol=1e-4, rtol=0)
 `
 
-func TestPyTorchPosesAlike(t *testing.T) {
+// inPyTorch runs a script that may import mixture.py, with the JSON of input as its standard input.
+func inPyTorch(t *testing.T, script string, input any) {
+	t.Helper()
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with torch to run this test")
 	}
+	text, err := json.Marshal(input)
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(python, "-B", "-c", script)
+	cmd.Env, cmd.Stdin = append(os.Environ(), "PYTHONPATH=../../pipeline/sampling"), bytes.NewReader(text)
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v: %s", err, output)
+	}
+}
+
+func TestPyTorchPosesAlike(t *testing.T) {
 	m := New(Choose(device.Shape{C: 1, H: ringHeight, W: ringWidth}, 1, 1, 1000, 1), 0)
 	layout := make([]float32, m.Frequencies+poseSize)
 	random.Stream(0, 6, draws.Noise).Normals(layout)
 	pose := layout[m.Frequencies:]
 	scale(pose, 0.3*m.poseUnit()) // some exceed the bound
-	input, err := json.Marshal([][]float32{m.idct.Apply(m.scatter(layout)), pose, m.idct.Apply(m.posed(layout))})
-	if err != nil {
-		t.Fatal(err)
-	}
-	cmd := exec.Command(python, "-B", "-c", posedInPyTorch)
-	cmd.Env, cmd.Stdin = append(os.Environ(), "PYTHONPATH=../../pipeline/sampling"), bytes.NewReader(input)
-	if output, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v: %s", err, output)
-	}
+	inPyTorch(t, posedInPyTorch, [][]float32{m.idct.Apply(m.scatter(layout)), pose, m.idct.Apply(m.posed(layout))})
 }
 
 func TestRegistrationUndoesAPoseAtAnyContrast(t *testing.T) {

@@ -27,20 +27,32 @@ func (m *Mixture) Sample(class int, random *draws.Stream) Start {
 			break
 		}
 	}
-	z := make([]float32, m.Directions)
-	random.Normals(z)
 	features := slices.Clone(m.mean(k))
-	m.move(features, apply(m.basis, combine(m.factor(k), z)))
+	m.move(features, apply(m.basis, combine(m.factor(k), normals(random, m.Directions))))
 	s := Start{Spread: float64(m.radii[k] / sqrt(float32(m.area()))), mixture: m, Edges: m.group(features, edgeGroup), Palette: m.group(features, paletteGroup)}
 
-	coefficients := m.posed(features)
-	m.matchBands(coefficients, m.group(features, bandGroup), random)
 	m.bound(s.Palette, k)
+	var coefficients []float32
+	if m.isOriented() {
+		coefficients = m.outlined(features, s.Palette, random)
+	} else {
+		coefficients = m.posed(features)
+		m.matchBands(coefficients, m.group(features, bandGroup), normals(random, len(coefficients)), 1)
+	}
 	m.limitContrast(s.Palette, coefficients)
 	planes := m.idct.Apply(coefficients)
 	m.matchPalette(planes, s.Palette)
 	s.Values = s.match(planes, startSteps, true)
+	if m.isOriented() {
+		s.rotate(m.drawRotation(k, random))
+	}
 	return s
+}
+
+func normals(random *draws.Stream, n int) []float32 {
+	z := make([]float32, n)
+	random.Normals(z)
+	return z
 }
 
 // Guide moves a network's estimate of the image toward the start's edge amplitudes and palette, in

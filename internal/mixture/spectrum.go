@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/dct"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -99,13 +98,11 @@ func (p *spectrum) scatter(features []float32) []float32 {
 }
 
 // matchBands gives each band an amplitude, named by its logarithm: by scaling if it has more, by
-// noise if less.
-func (p *spectrum) matchBands(coefficients, amplitudes []float32, random *draws.Stream) {
-	noise := make([]float32, len(p.slope))
-	random.Normals(noise)
+// noise if it has less even at surplus times its power.
+func (p *spectrum) matchBands(coefficients, amplitudes, noise []float32, surplus float32) {
 	for b, band := range p.band {
 		have, want := power(coefficients, band), max(exp(2*min(amplitudes[b], maxLogAmplitude))-minAmplitude*minAmplitude, 0)
-		keep, add := float32(1), sqrt(max(want-have, 0))
+		keep, add := float32(1), sqrt(max(want-float32(surplus*have), 0))
 		if have > want {
 			keep = sqrt(want / have)
 		}

@@ -27,9 +27,9 @@ func (m *Mixture) Update(round int, sum []float32) error {
 		}
 		if stage == colourStage {
 			m.findColours(sum)
-		}
-		if clear(m.templates); stage == colourStage || m.posesPay(sum) {
 			m.findTemplates()
+		} else if repeats == 1 {
+			m.chooseRegistration(sum)
 		}
 	case scaleStage:
 		m.findUnits(sum)

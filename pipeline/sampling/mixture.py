@@ -11,6 +11,7 @@ MIN_AMPLITUDE, MIN_EDGE = 0.003, 0.02  # were added to a band's and to an edge a
 START_STEPS, GUIDE_STEPS, EDGE_RATE, OUTLINE = 16, 2, 0.08, 3
 QUANTILES = 16
 POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
+AXIS_GAIN, OUTLINE_SURPLUS = 2, 3  # of a mixture whose images were rotated
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 
 
@@ -25,28 +26,52 @@ def bilinear(n: int, cells: int) -> torch.Tensor:
     return (1 - (at[:, None] - torch.arange(cells)).abs()).clamp(min=0)
 
 
+def measure_edges(plane: torch.Tensor, cells: int) -> tuple[torch.Tensor, torch.Tensor]:
+    """The differences of planes [n, height, width] in four orientations, and the logarithms [n, 4, cells, cells] of their amplitudes."""
+    a, b, c, d = plane[:, :-1, :-1], plane[:, :-1, 1:], plane[:, 1:, :-1], plane[:, 1:, 1:]
+    flux = torch.stack([d - c, d - b, d - a, c - b], 1)
+    rows, columns = (weights / weights.sum(0).clamp(min=1e-6) for weights in (bilinear(n, cells) for n in flux.shape[2:]))
+    return flux, (rows.T @ flux.abs() @ columns + MIN_EDGE).log()
+
+
 def edge_correction(plane: torch.Tensor, target: torch.Tensor, smooth: bool) -> torch.Tensor:
     """One step of planes [n, height, width] toward the logarithms [n, 4, cells, cells] of edge amplitudes."""
     if min(plane.shape[1:]) < 2:
         return torch.zeros_like(plane)
-    a, b, c, d = plane[:, :-1, :-1], plane[:, :-1, 1:], plane[:, 1:, :-1], plane[:, 1:, 1:]
-    flux = torch.stack([d - c, d - b, d - a, c - b], 1)
+    flux, have = measure_edges(plane, target.shape[2])
     rows, columns = (bilinear(n, target.shape[2]) for n in flux.shape[2:])
-    means = (rows / rows.sum(0).clamp(min=1e-6)).T @ flux.abs() @ (columns / columns.sum(0).clamp(min=1e-6))
-    gain = rows @ (target - (means + MIN_EDGE).log()).clamp(-1, 1) @ columns.T
+    gain = rows @ (target - have).clamp(-1, 1) @ columns.T
     limit = rows @ (smooth * OUTLINE * target.clamp(max=4).exp()) @ columns.T
     h, v, p, q = (EDGE_RATE * gain * torch.where(gain < 0, flux.clamp(-limit, limit), flux)).unbind(1)
     return F.pad(-p, (0, 1, 0, 1)) + F.pad(-v - q, (1, 0, 0, 1)) + F.pad(q - h, (0, 1, 1, 0)) + F.pad(h + v + p, (1, 0, 1, 0))
 
 
+def halve(plane: torch.Tensor) -> torch.Tensor:
+    n, height, width = plane.shape
+    return plane[:, : height // 2 * 2, : width // 2 * 2].reshape(n, height // 2, 2, width // 2, 2).mean((2, 4))
+
+
+def edge_grids(edges: torch.Tensor) -> tuple[torch.Tensor, torch.Tensor]:
+    """Edge amplitudes [n, 4, cells, cells] at full and at half resolution."""
+    n, cells = len(edges), next(c for c in range(1, 8) if 4 * (c**2 + max(c // 2, 1) ** 2) == edges.shape[1])
+    return edges[:, : 4 * cells**2].reshape(n, 4, cells, -1), edges[:, 4 * cells**2 :].reshape(n, 4, max(cells // 2, 1), -1)
+
+
+def edges_at_level(plane: torch.Tensor, before: torch.Tensor) -> torch.Tensor:
+    """The edge amplitudes of a rotated brightness, with the mean of those from before at each resolution."""
+    parts = []
+    for level, old in zip((plane, halve(plane)), edge_grids(before), strict=True):
+        new = measure_edges(level, old.shape[2])[1].flatten(1)
+        parts.append(new + (old.flatten(1) - new).mean(1, keepdim=True))
+    return torch.cat(parts, 1)
+
+
 def match_edges(plane: torch.Tensor, edges: torch.Tensor, steps: int, smooth: bool) -> torch.Tensor:
     """Sharpens the brightness, and may smooth it, toward its edge amplitudes at full and at half resolution."""
-    n, height, width = plane.shape
-    cells = next(c for c in range(1, 8) if 4 * (c**2 + max(c // 2, 1) ** 2) == edges.shape[1])
-    fine, coarse = edges[:, : 4 * cells**2].reshape(n, 4, cells, -1), edges[:, 4 * cells**2 :].reshape(n, 4, max(cells // 2, 1), -1)
+    _, height, width = plane.shape
+    fine, coarse = edge_grids(edges)
     for _ in range(steps):
-        half = plane[:, : height // 2 * 2, : width // 2 * 2].reshape(n, height // 2, 2, width // 2, 2).mean((2, 4))
-        change = edge_correction(half, coarse, smooth).repeat_interleave(2, 1).repeat_interleave(2, 2)
+        change = edge_correction(halve(plane), coarse, smooth).repeat_interleave(2, 1).repeat_interleave(2, 2)
         plane = plane + edge_correction(plane, fine, smooth) + F.pad(change, (0, width % 2, 0, height % 2))
     return plane
 
@@ -63,11 +88,33 @@ def match_palette(planes: torch.Tensor, palette: torch.Tensor) -> torch.Tensor:
     return (x + shifts[:, :, :1] + shifts.diff() @ shares).reshape(planes.shape)
 
 
+def match_bands(x: torch.Tensor, bands: torch.Tensor, amplitudes: torch.Tensor, noise: torch.Tensor, surplus: float) -> torch.Tensor:
+    """Scales each band of coefficients down to its amplitude, or adds noise if it has less even at surplus times its power."""
+    x, powers = x.clone(), ((2 * amplitudes.clamp(max=4)).exp() - MIN_AMPLITUDE**2).clamp(min=0)
+    for band in range(powers.shape[1]):
+        inside = bands == band
+        have, want = x[:, inside].square().mean(1, keepdim=True), powers[:, band, None]
+        keep, add = torch.where(have > want, want / have, 1).sqrt(), (want - surplus * have).clamp(min=0).sqrt()
+        x[:, inside] = keep * x[:, inside] + add * noise[:, inside]
+    return x
+
+
+def warp(planes: torch.Tensor, maps: torch.Tensor) -> torch.Tensor:
+    return F.grid_sample(planes, F.affine_grid(maps, list(planes.shape), False), "bicubic", "border", False)
+
+
+def rotations(axial: torch.Tensor, z: torch.Tensor) -> torch.Tensor:
+    """Random ones [n, 2, 3] from normal numbers [n, 4]; axial is the share along the axes or, below 0, the diagonals."""
+    free = z[:, :2]
+    snapped = torch.where(axial[:, None] < 0, free.sign(), free * (free.abs() >= free.flip(1).abs()))
+    x, y = F.normalize(torch.where(((-z[:, 2:].square().sum(1) / 2).exp() < axial.abs())[:, None], snapped, free)).unbind(1)
+    return F.pad(torch.stack([y, x, -x, y], 1).reshape(-1, 2, 2), (0, 1))
+
+
 def posed(planes: torch.Tensor, pose: torch.Tensor) -> torch.Tensor:
     """Moves planes [n, channels, height, width] from their class's template into the poses [n, 6]."""
     affine = (pose / (2 * math.sqrt(planes[0, 0].numel()))).clamp(-MAX_AFFINE, MAX_AFFINE)
-    inverse = torch.linalg.inv(torch.eye(3) + F.pad(affine, (0, 3)).reshape(-1, 3, 3))[:, :2]
-    return F.grid_sample(planes, F.affine_grid(inverse, list(planes.shape), False), "bicubic", "border", False)
+    return warp(planes, torch.linalg.inv(torch.eye(3) + F.pad(affine, (0, 3)).reshape(-1, 3, 3))[:, :2])
 
 
 class Start(NamedTuple):
@@ -89,10 +136,13 @@ def match(
     return torch.einsum("ncyx,cd->ndyx", match_palette(planes, palette), mixture["colours"]) * math.sqrt(planes.shape[1])
 
 
+def planes_of(mixture: dict[str, torch.Tensor], images: torch.Tensor) -> torch.Tensor:
+    return torch.einsum("ndyx,cd->ncyx", images, mixture["colours"]) / math.sqrt(images.shape[1])
+
+
 def guide(mixture: dict[str, torch.Tensor], start: Start, estimate: torch.Tensor) -> torch.Tensor:
     """Moves the network's estimate toward the start's edge amplitudes and palette."""
-    planes = torch.einsum("ndyx,cd->ncyx", estimate, mixture["colours"]) / math.sqrt(estimate.shape[1])
-    return match(mixture, planes, start.edges, start.palette, GUIDE_STEPS, smooth=False)
+    return match(mixture, planes_of(mixture, estimate), start.edges, start.palette, GUIDE_STEPS, smooth=False)
 
 
 def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Callable[..., torch.Tensor]) -> tuple[Start, torch.Tensor]:
@@ -110,24 +160,31 @@ def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Calla
     lowest, pose, amplitudes, rest = features.tensor_split([len(low), len(low) + POSE, len(low) + POSE + bands_size], 1)
     edges, palette = rest[:, :-palette_size], rest[:, -palette_size:]
 
-    x, down, across = torch.zeros(n, len(bands)), dct_matrix(height), dct_matrix(width)
-    x[:, low] = lowest
-    x = (down @ posed(down.T @ x.reshape(n, channels, height, width) @ across, pose) @ across.T).flatten(1)
-    powers = ((2 * amplitudes.clamp(max=4)).exp() - MIN_AMPLITUDE**2).clamp(min=0)
-    noise = randn(*x.shape) * mixture["slopes"].flatten()
-    for band in range(powers.shape[1]):  # by scaling if it has more than its power, by noise if less
-        inside = bands == band
-        have, want = x[:, inside].square().mean(1, keepdim=True), powers[:, band, None]
-        x[:, inside] = x[:, inside] * torch.where(have > want, want / have, 1).sqrt() + noise[:, inside] * (want - have).clamp(min=0).sqrt()
-    planes = down.T @ x.reshape(n, channels, height, width) @ across
-
     palette = palette.reshape(n, channels, -1)
     gain, offset = mixture["stretch"][component].unbind(1)  # of a Gaussian that is censored at black and white
     palette[:, 0] = (gain * palette[:, 0] + offset).clamp(-mixture["limit"], mixture["limit"]).sort(1).values
+
+    x, down, across = torch.zeros(n, len(bands)), dct_matrix(height), dct_matrix(width)
+    x[:, low] = lowest
+    oriented = bool(mixture["oriented"])
+    if oriented:  # the palette gives the layout outlines, and with them high frequencies
+        x = match_bands(x, bands, amplitudes, torch.zeros_like(x), 1)
+        brightness = match_palette(down.T @ x.reshape(n, channels, height, width) @ across, palette)[:, 0]
+        x[:, : height * width] = (down @ brightness @ across.T).flatten(1)
+    else:
+        x = (down @ posed(down.T @ x.reshape(n, channels, height, width) @ across, pose) @ across.T).flatten(1)
+    x = match_bands(x, bands, amplitudes, randn(*x.shape) * mixture["slopes"].flatten(), OUTLINE_SURPLUS if oriented else 1)
+    planes = down.T @ x.reshape(n, channels, height, width) @ across
+
     mean, variance = palette.mean(2, keepdim=True), palette.var(2, correction=0, keepdim=True)
     most = 2 * planes.flatten(2).var(2, correction=0, keepdim=True)  # a smooth class keeps a faint palette
     palette = mean + (palette - mean) * torch.where(variance > most, most / variance, 1).sqrt()
     values = match(mixture, match_palette(planes, palette), edges, palette, START_STEPS, smooth=True)
+    if oriented:
+        axial = AXIS_GAIN * mixture["means"][component][:, len(low)] * 32 / height
+        planes = warp(planes_of(mixture, values), rotations(axial, randn(n, 4)))
+        edges = edges_at_level(planes[:, 0], edges)
+        values = match(mixture, planes, edges, palette, GUIDE_STEPS, smooth=False)
     return Start(values, edges, palette), mixture["radii"][component] / math.sqrt(height * width)
 
 
