@@ -2,9 +2,10 @@
 //
 //	go run ./tools/samplers -run RUN -resnet FOLDER mixture frozen/ddpm:3 ddpm:3 dpm++:8
 //
-// A setting is SAMPLER:STEPS[:GUIDANCE]; with frozen/ before it, without the adapters; or mixture, for
-// the samples that diffusion starts from. A row has the Fréchet distance to real images in the ResNet's
-// features, and the accuracy on them of a CNN that is trained on the drawn ones as the run's was.
+// A setting is SAMPLER:STEPS[:GUIDANCE]; with frozen/ before it, without the adapters; mixture, for
+// the samples that diffusion starts from; or real, for the run's training images. A row has the Fréchet
+// distance to real images in the ResNet's features, and the accuracy on them of a CNN that is trained on
+// the drawn ones as the run's was.
 // The real ones are training images unless -test is given, so that a setting may be chosen by it.
 package main
 
@@ -23,6 +24,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/draws"
@@ -82,7 +84,7 @@ func table(ctx context.Context, settings []string) error {
 	if err != nil {
 		return err
 	}
-	s := &study{evaluate: spec.Evaluate, network: network, real: spread{real, 10_000}}
+	s := &study{run: spec, network: network, real: spread{real, 10_000}}
 	fmt.Println("setting         distance  accuracy")
 	for _, setting := range settings {
 		if err := s.row(ctx, setting); err != nil {
@@ -94,7 +96,7 @@ func table(ctx context.Context, settings []string) error {
 
 // study is what all rows have in common.
 type study struct {
-	evaluate config.Evaluate
+	run      *config.RunSpec
 	network  *encoder.Network
 	real     dataset.Dataset
 	gaussian *classifier.Gaussian // of real; nil before the first row
@@ -132,22 +134,30 @@ func generator(setting string) (*sampling.Generator, error) {
 	return g, g.Settings.Validate()
 }
 
-func (s *study) row(ctx context.Context, setting string) error {
+func (s *study) images(ctx context.Context, setting string) (dataset.Dataset, error) {
+	if setting == "real" {
+		train, err := inputs.Train(s.run.Data, *data)
+		return spread{train, *images}, err
+	}
 	g, err := generator(setting)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	drawn, err := g.Sample(ctx, *images)
+	return g.Sample(ctx, *images)
+}
+
+func (s *study) row(ctx context.Context, setting string) error {
+	drawn, err := s.images(ctx, setting)
 	if err != nil {
 		return err
 	}
-	distance, err := s.distance(ctx, g, drawn)
+	distance, err := s.distance(ctx, drawn)
 	if err != nil {
 		return err
 	}
 	c := classifier.DefaultConfig(len(drawn.Classes()), runtime.NumCPU())
-	c.Epochs, c.Batch, c.LR = s.evaluate.Epochs, s.evaluate.Batch, s.evaluate.LearningRate
-	trained, err := classifier.Train(ctx, g.Device, drawn, c)
+	c.Epochs, c.Batch, c.LR = s.run.Evaluate.Epochs, s.run.Evaluate.Batch, s.run.Evaluate.LearningRate
+	trained, err := classifier.Train(ctx, choice.Current(), drawn, c)
 	if err != nil {
 		return err
 	}
@@ -159,9 +169,9 @@ func (s *study) row(ctx context.Context, setting string) error {
 	return nil
 }
 
-func (s *study) distance(ctx context.Context, g *sampling.Generator, drawn dataset.Dataset) (float64, error) {
+func (s *study) distance(ctx context.Context, drawn dataset.Dataset) (float64, error) {
 	fit := func(d dataset.Dataset) (*classifier.Gaussian, error) {
-		rows, err := s.network.Table(ctx, g.Device, g.Threads, spread{d, distanceImages})
+		rows, err := s.network.Table(ctx, choice.Current(), runtime.NumCPU(), spread{d, distanceImages})
 		if err != nil {
 			return nil, err
 		}
