@@ -1,0 +1,37 @@
+# DP-LoDA as published: a frozen class-conditional base, adapters on its convolutions, DP-SGD, and
+# sampling from pure noise. No mixture, prototypes, teacher or public images.
+#   dploda run examples/mnist-plain.yaml --data DIR
+name: mnist-plain
+data:
+  kind: idx
+  public: true
+  class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]
+  nominal_size: 60000
+base: builtin:omniglot
+privacy:
+  epsilon: 10
+  delta: 1e-5
+adapter:
+  kind: loda
+  rank: 8
+  alpha: 8
+  targets: [conv]
+finetune:
+  batch: 2048 # the noise of DP-SGD outweighs that of sampling, so a large batch beats more steps
+  steps: 280
+  learning_rate: 0.04
+  final_learning_rate: 0.004
+  ema: 0.93
+  beta1: 0.8
+  time_range: [0, 0.97]
+  time_power: 0.6 # the class is decided at high noise
+  label_drop: 0
+sample:
+  images: 20000
+  sampler: ddpm
+  steps: 12
+evaluate:
+  epochs: 8
+  batch: 32
+  learning_rate: 2e-3
+  baselines: false
