@@ -80,7 +80,7 @@ func orientationOf(plane []float32, side int) (a affine, axial float32) {
 	var cos2, sin2, slopeX, slopeY float32
 	for y := 1; y < side-1; y++ {
 		for x := 1; x < side-1; x++ {
-			i, weight := y*side+x, window[x]*window[y]
+			i, weight := y*side+x, float32(window[x]*window[y])
 			dx, dy := plane[i+1]-plane[i-1], plane[i+side]-plane[i-side]
 			cos2, sin2 = cos2+float32(weight*(dx+dy)*(dx-dy)), sin2+float32(weight*2*dx*dy)
 			slopeX, slopeY = slopeX+float32(weight*dx), slopeY+float32(weight*dy)
