@@ -18,7 +18,7 @@ const (
 
 	minOrientedSide   = 16  // a smaller image loses too much to interpolation
 	orientationWindow = 0.7 // a Gaussian's deviation; an image reaches from -1 to 1
-	// Measured angles scatter around the true ones, which halves the mean of cos 4θ.
+	// Measured angles scatter around the true ones, which lowers the mean of cos 4θ. The factor is a guess.
 	axisGain = 2
 	// Outlines have more high frequencies than a sample's, and noise in their place frays them.
 	outlineSurplus = 3
