@@ -14,7 +14,7 @@ import (
 
 // Choice is what --device says. The zero value is "auto".
 type Choice struct {
-	name      string // "", cpu, cpu-bf16, a kind of a processor, or cuda
+	name      string // "", cpu, cpu-bf16, cpu-i16, a kind of a processor, or cuda
 	gpu       int
 	batch     int    // examples of a micro-batch
 	precision string // of products; "": the fastest that passes the self-check
@@ -30,13 +30,13 @@ const (
 	maxBatch = 4096
 )
 
-// Parse reads "auto", "cpu", "cpu-bf16", a processor's kind such as "cpu-f32-2", "cuda", "cuda:1"
+// Parse reads "auto", "cpu", "cpu-bf16", "cpu-i16", a processor's kind such as "cpu-f32-2", "cuda", "cuda:1"
 // or "cuda:1,batch=512,precision=f32". The text "" is "auto". Its errors are one clause that follows the text.
 func Parse(text string) (Choice, error) {
 	first, rest, options := strings.Cut(text, ",")
 	name, ordinal, numbered := strings.Cut(first, ":")
 	switch {
-	case name == "" || name == "auto" || name == "cpu" || name == bfloat16 || processorKind.MatchString(name):
+	case name == "" || name == "auto" || name == "cpu" || name == bfloat16 || name == integers || processorKind.MatchString(name):
 		if numbered || options || name == "" && text != "" {
 			return Choice{}, fmt.Errorf("only cuda takes a number and options, for example cuda:0,batch=256,precision=bf16")
 		}
@@ -45,7 +45,7 @@ func Parse(text string) (Choice, error) {
 		}
 		return Choice{name: name}, nil
 	case name != "cuda":
-		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, one kind of a processor such as cpu-f32-2, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
+		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, one kind of a processor such as cpu-f32-2, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
 	}
 	c := Choice{name: "cuda", batch: defaultBatch}
 	if numbered {

@@ -20,8 +20,11 @@ import (
 // bfloat16 chooses all of a processor's kinds that multiply in 16 bits.
 const bfloat16 = "cpu-bf16"
 
+// integers chooses the kinds that multiply frozen weights in int16.
+const integers = "cpu-i16"
+
 // processorKind matches those of all machines and versions.
-var processorKind = regexp.MustCompile(`^cpu-(f32|bf16(-[0-9a-z]+)*)-[1-9][0-9]*$`)
+var processorKind = regexp.MustCompile(`^cpu-(f32|i16|bf16(-[0-9a-z]+)*)-[1-9][0-9]*$`)
 
 // GPU reports whether a kind of device is a GPU's, and not a processor's.
 func GPU(kind string) bool { return strings.HasPrefix(kind, "cuda-") }
@@ -45,7 +48,7 @@ func Named(kind string) string {
 // Drawing is the kind on which d draws the images of an adapter that names one, or none. Float32 is
 // no reason to leave a GPU.
 func (d *Device) Drawing(named string) string {
-	if !BFloat16(named) && !Float32(d.Kind()) {
+	if !BFloat16(named) && !isInt16(named) && !Float32(d.Kind()) {
 		return d.Kind()
 	}
 	return cmp.Or(named, unnamed)
@@ -53,6 +56,8 @@ func (d *Device) Drawing(named string) string {
 
 // BFloat16 reports whether a kind is that of a processor which multiplies in bfloat16.
 func BFloat16(kind string) bool { return strings.HasPrefix(kind, bfloat16+"-") }
+
+func isInt16(kind string) bool { return strings.HasPrefix(kind, integers+"-") }
 
 // Lanes is the micro-batch of a kind of device, which this machine need not have. Processors
 // of any arithmetic are taken to have this one's.
@@ -69,9 +74,10 @@ func Lanes(kind string) (int, error) {
 
 // allowed are those of a processor's kinds that the choice leaves, the fastest first.
 func (c Choice) allowed(offered []string) (kinds []string) {
-	for _, is := range []func(string) bool{BFloat16, Float32} {
+	for _, family := range []string{integers, bfloat16, "cpu-f32"} {
+		whole := c.name == family || c.name == "" || c.name == "cpu" && family == "cpu-f32"
 		for _, kind := range offered {
-			if is(kind) && (c.name == "" || c.name == kind || c.name == "cpu" && Float32(kind) || c.name == bfloat16 && BFloat16(kind)) {
+			if strings.HasPrefix(kind, family+"-") && (whole || c.name == kind) {
 				kinds = append(kinds, kind)
 			}
 		}
@@ -98,12 +104,13 @@ func (c Choice) processor(offered []string) (*Device, error) {
 	return &Device{Device: dev, Choice: c, name: kernel.Level(), allowed: kinds}, nil
 }
 
-// Kinds are those that a cluster's worker offers, the fastest first.
+// Kinds are those that a cluster's worker offers, the fastest first. It offers int16 only if that was
+// chosen: earlier coordinators would take it for the newest float32.
 func (d *Device) Kinds() []string {
-	if !slices.Contains(d.allowed, d.Kind()) {
+	if !slices.Contains(d.allowed, d.Kind()) || isInt16(d.Kind()) {
 		return []string{d.Kind()}
 	}
-	return d.allowed
+	return slices.DeleteFunc(slices.Clone(d.allowed), isInt16)
 }
 
 // For is the device for work that belongs on a kind: the processor as that kind, where it has it

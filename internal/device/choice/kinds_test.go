@@ -21,10 +21,10 @@ func parse(t *testing.T, text string) Choice {
 // TestWhatAChoiceAllows of a processor with all instructions: the fastest first, and last the one
 // that coordinators of every version know.
 func TestWhatAChoiceAllows(t *testing.T) {
-	offered := []string{"cpu-f32-3", "cpu-f32-2", "cpu-bf16-amx-1", "cpu-bf16-1"}
+	offered := []string{"cpu-f32-3", "cpu-f32-2", "cpu-bf16-amx-1", "cpu-bf16-1", "cpu-i16-1"}
 	for text, want := range map[string]string{
-		"auto": "cpu-bf16-amx-1 cpu-bf16-1 cpu-f32-3 cpu-f32-2", "cpu": "cpu-f32-3 cpu-f32-2", "cpu-bf16": "cpu-bf16-amx-1 cpu-bf16-1",
-		"cpu-f32-2": "cpu-f32-2", "cpu-bf16-1": "cpu-bf16-1", "cpu-f32-1": "", "cuda": "",
+		"auto": "cpu-i16-1 cpu-bf16-amx-1 cpu-bf16-1 cpu-f32-3 cpu-f32-2", "cpu": "cpu-f32-3 cpu-f32-2", "cpu-bf16": "cpu-bf16-amx-1 cpu-bf16-1",
+		"cpu-f32-2": "cpu-f32-2", "cpu-bf16-1": "cpu-bf16-1", "cpu-i16": "cpu-i16-1", "cpu-f32-1": "", "cuda": "",
 	} {
 		if got := strings.Join(parse(t, text).allowed(offered), " "); got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
@@ -45,6 +45,21 @@ func TestAProcessorWithoutBFloat16(t *testing.T) {
 	d, err := Choice{}.processor(append(slices.Clone(float32s), "cpu-bf16-1"))
 	if err != nil || d.Kind() != cpu.New().Kind() || d.Kinds()[0] != "cpu-bf16-1" {
 		t.Errorf("auto is %v, %v", d, err)
+	}
+}
+
+// TestInt16IsAskedFor by new work and by workers; work that began on it goes on unasked.
+func TestInt16IsAskedFor(t *testing.T) {
+	const kind = "cpu-i16-1"
+	if !slices.Contains(cpu.Kinds(), kind) {
+		t.Skip("this processor has no int16 kind")
+	}
+	auto, err := Choice{}.processor(cpu.Kinds())
+	if err != nil || auto.Kind() != cpu.New().Kind() || slices.Contains(auto.Kinds(), kind) || auto.For(kind).Kind() != kind {
+		t.Errorf("auto is %v, %v", auto, err)
+	}
+	if d, err := parse(t, "cpu-i16").Open(); err != nil || !slices.Equal(d.Kinds(), []string{kind}) {
+		t.Errorf("cpu-i16 is %v, %v", d, err)
 	}
 }
 
@@ -96,7 +111,7 @@ func (r renamed) Kind() string { return r.kind }
 func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
 	const kind = "cuda-sm90-bf16-16"
 	gpu := &Device{Device: renamed{cpu.New(), kind}}
-	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": "cpu-bf16-2"} {
+	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": "cpu-bf16-2", "cpu-i16-1": "cpu-i16-1"} {
 		if got := gpu.Drawing(named); got != want {
 			t.Errorf("an adapter that names %q is drawn on %s, want %s", named, got, want)
 		}

@@ -130,12 +130,13 @@ func TestBF16Choices(t *testing.T) {
 
 func TestBF16Kinds(t *testing.T) {
 	t.Setenv(emulationVariable, "")
-	own := Kinds()
+	kinds := func() []string { return slices.DeleteFunc(Kinds(), func(k string) bool { return k == int16Kind.kind }) }
+	own := kinds()
 	if own[0] != New().Kind() || len(own) != len(float32Kinds)+2*len(kernel.Multipliers()) {
 		t.Errorf("the kinds are %v, the multipliers %+v", own, kernel.Multipliers())
 	}
 	t.Setenv(emulationVariable, "emulated")
-	if got, want := Kinds(), append(own[:len(float32Kinds)], "cpu-bf16-2", "cpu-bf16-1"); !slices.Equal(got, want) {
+	if got, want := kinds(), append(own[:len(float32Kinds)], "cpu-bf16-2", "cpu-bf16-1"); !slices.Equal(got, want) {
 		t.Errorf("with the emulation the kinds are %v, want %v", got, want)
 	}
 	if dev, err := OfKind("cpu-bf16-1"); err != nil || *dev.(processor).bf16 != kernel.Emulation() {

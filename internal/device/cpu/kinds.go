@@ -21,6 +21,8 @@ type arithmetic struct {
 	rewrites bool
 	// base2: softmax, and the SiLU of a group norm, take powers of two.
 	base2 bool
+	// int16: frozen convolutions by Winograd's transforms multiply in 16-bit integers.
+	int16 bool
 	// bf16 takes the products that it makes faster; nil if all are in float32.
 	bf16 *kernel.Multiplier
 }
@@ -31,6 +33,9 @@ var float32Kinds = []arithmetic{
 	{kind: "cpu-f32-3", winogradGradients: true},
 	{kind: "cpu-f32-2"},
 }
+
+// int16Kind is cpu-f32-4 but for its integers.
+var int16Kind = arithmetic{kind: "cpu-i16-1", winogradGradients: true, rewrites: true, base2: true, int16: true}
 
 // bfloat16Kinds are the arithmetics of a multiplier, the newest first. Processors that round in a
 // way of their own have kinds of their own.
@@ -59,7 +64,7 @@ func CheckEnvironment() error {
 }
 
 // offered lists the arithmetics of this machine: those of float32, then those of bfloat16,
-// the fastest first.
+// the fastest first, then that of int16.
 func offered() []arithmetic {
 	multipliers := kernel.Multipliers()
 	if os.Getenv(emulationVariable) != "" {
@@ -69,6 +74,9 @@ func offered() []arithmetic {
 	for _, m := range multipliers {
 		newest, earlier := bfloat16Kinds(m)
 		kinds = append(kinds, newest, earlier)
+	}
+	if kernel.HasInt16() {
+		kinds = append(kinds, int16Kind)
 	}
 	return kinds
 }

@@ -142,6 +142,9 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 	for _, l := range o.layers {
 		conv.Cin, conv.Cout = max(conv.Cin, l.Column+l.Cin), max(conv.Cout, l.Row+l.Cout)
 	}
+	if l := o.layers[0]; c.int16 && !c.store.params[l.w].Trainable && kernel.Int16Pays(l.Cin, l.Cout) {
+		conv.Quantized = l.Cin
+	}
 	c.scratch = max(c.scratch, conv.ScratchLen())
 	w := c.store.room(conv.PackedLen())
 	for _, l := range o.layers {

@@ -11,6 +11,7 @@ import (
 type convCase struct {
 	cin, cout, kernel, stride, rows, cols int
 	bias, accumulate                      bool
+	quantized                             int // see TiledConv
 }
 
 func (c convCase) String() string {

@@ -360,6 +360,45 @@ func summed6x2AVX512(a *summedArgs)
 func winogradGradientAVX512(a *winogradGradientArgs)
 
 //go:noescape
+func int16Product1x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product1x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product2x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product2x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product3x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product3x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product4x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product4x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product5x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product5x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product6x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product6x2AVX512(a *summedArgs)
+
+//go:noescape
+func toInt16AVX512(a *toInt16Args)
+
+//go:noescape
 func combineAVX512(a *flatArgs)
 
 //go:noescape
@@ -697,6 +736,37 @@ func summedAVX512(rows, cols int, a *summedArgs) {
 	}
 }
 
+func int16ProductAVX512(rows, cols int, a *summedArgs) {
+	switch [2]int{rows, cols} {
+	case [2]int{1, 1}:
+		int16Product1x1AVX512(a)
+	case [2]int{1, 2}:
+		int16Product1x2AVX512(a)
+	case [2]int{2, 1}:
+		int16Product2x1AVX512(a)
+	case [2]int{2, 2}:
+		int16Product2x2AVX512(a)
+	case [2]int{3, 1}:
+		int16Product3x1AVX512(a)
+	case [2]int{3, 2}:
+		int16Product3x2AVX512(a)
+	case [2]int{4, 1}:
+		int16Product4x1AVX512(a)
+	case [2]int{4, 2}:
+		int16Product4x2AVX512(a)
+	case [2]int{5, 1}:
+		int16Product5x1AVX512(a)
+	case [2]int{5, 2}:
+		int16Product5x2AVX512(a)
+	case [2]int{6, 1}:
+		int16Product6x1AVX512(a)
+	case [2]int{6, 2}:
+		int16Product6x2AVX512(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
 func flatAVX512(op flatOp, a *flatArgs) {
 	switch op {
 	case opCombine:
@@ -1004,6 +1074,27 @@ func winogradGradientAVX2(a *winogradGradientArgs)
 func transposeAVX2(a *transposeArgs)
 
 //go:noescape
+func int16Product1x1AVX2(a *summedArgs)
+
+//go:noescape
+func int16Product2x1AVX2(a *summedArgs)
+
+//go:noescape
+func int16Product3x1AVX2(a *summedArgs)
+
+//go:noescape
+func int16Product4x1AVX2(a *summedArgs)
+
+//go:noescape
+func int16Product5x1AVX2(a *summedArgs)
+
+//go:noescape
+func int16Product6x1AVX2(a *summedArgs)
+
+//go:noescape
+func toInt16AVX2(a *toInt16Args)
+
+//go:noescape
 func combineAVX2(a *flatArgs)
 
 //go:noescape
@@ -1289,6 +1380,25 @@ func summedAVX2(rows, cols int, a *summedArgs) {
 		summed5x1AVX2(a)
 	case [2]int{6, 1}:
 		summed6x1AVX2(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func int16ProductAVX2(rows, cols int, a *summedArgs) {
+	switch [2]int{rows, cols} {
+	case [2]int{1, 1}:
+		int16Product1x1AVX2(a)
+	case [2]int{2, 1}:
+		int16Product2x1AVX2(a)
+	case [2]int{3, 1}:
+		int16Product3x1AVX2(a)
+	case [2]int{4, 1}:
+		int16Product4x1AVX2(a)
+	case [2]int{5, 1}:
+		int16Product5x1AVX2(a)
+	case [2]int{6, 1}:
+		int16Product6x1AVX2(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}

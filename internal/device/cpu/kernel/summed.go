@@ -163,6 +163,7 @@ type summedArgs struct {
 	runs, tail       int
 	tiles            int
 	accumulate       bool
+	quantized        bool // see int16ProductPortable
 	// The first fetches runs, tails included, prefetch 8 lines each, a step apart from fetch on. The
 	// assembly counts them down.
 	fetch              *float32
@@ -194,7 +195,11 @@ func (a *summedArgs) multiplyCut(rows rowTiles, groups int, lines *ahead) {
 			if a.tiles = run.tiles; a.tiles > 0 {
 				a.dst, a.x, a.dy = offset(dst, (row*a.dstRow+group*a.dstGroup)/4), offset(x, row*a.xRow/4), offset(dy, group*a.dyGroup/4)
 				lines.share(a)
-				runSummed(run.rows, min(most, groups-group), a)
+				if a.quantized {
+					runInt16Product(run.rows, min(most, groups-group), a)
+				} else {
+					runSummed(run.rows, min(most, groups-group), a)
+				}
 				row += run.rows * run.tiles
 			}
 		}

@@ -11,6 +11,9 @@ import (
 type TiledConv struct {
 	*Tiling
 	Cin, Cout int // of all values
+	// Quantized is the number of the first input channels, those of one layer, that are multiplied in
+	// int16. Each example has its own step sizes, one for each position of a tile.
+	Quantized int
 }
 
 // TiledResult is some channels of the result, and what is added to them if it has data: a number
@@ -103,11 +106,19 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 				lines.addAll(in[next*step:][:len(block)*tileLen])
 			}
 			at := p*step + first*tileLen
-			for k := 0; k < c.Cin; k += chain {
-				left := min(chain, c.Cin-k)
-				product.dst, product.x, product.dy = &out[at], &w[p*matrixLen+k], &in[at+k*Lanes]
-				product.runs, product.tail, product.accumulate = left/Lanes, left%Lanes, k > 0
+			multiply := func(k, words int) {
+				product.dst, product.x, product.dy = &out[at], &w[p*matrixLen+c.column(k)], &in[at+k*Lanes]
+				product.runs, product.tail, product.accumulate, product.quantized = words/Lanes, words%Lanes, k > 0, k < c.Quantized
 				product.multiplyCut(rows, n, &lines)
+			}
+			if c.Quantized > 0 {
+				for i := range n {
+					lanesToInt16(in[at+i*tileLen:], c.Quantized)
+				}
+				multiply(0, c.Quantized/2)
+			}
+			for k := c.Quantized; k < c.Cin; k += chain {
+				multiply(k, min(chain, c.Cin-k))
 			}
 		})
 		for i, tile := range block {

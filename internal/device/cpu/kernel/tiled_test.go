@@ -41,7 +41,7 @@ func (c convCase) madeUp() int { return 15 &^ (c.rows * c.cout % 16 & c.cin) }
 // tiled computes a case from buffers made for Conv.
 func (c convCase) tiled(t *testing.T, dst, x buffer, w, bias []float32, backward bool) {
 	t.Helper()
-	conv := TiledConv{NewTiling(c.rows, c.cols, c.cin*c.cout), c.cin, c.cout}
+	conv := TiledConv{NewTiling(c.rows, c.cols, c.cin*c.cout), c.cin, c.cout, c.quantized}
 	packed, checkPacked := fenced(conv.PackedLen()) // of NaN
 	conv.Pack(packed, slices.Clip(w), TiledPart{Cout: c.cout, Cin: c.cin, Backward: backward})
 	scratch, checkScratch := fenced(conv.ScratchLen())
@@ -54,9 +54,11 @@ func (c convCase) tiled(t *testing.T, dst, x buffer, w, bias []float32, backward
 	checkScratch(t)
 }
 
-func TestTiledLevelsAgree(t *testing.T) {
+func TestTiledLevelsAgree(t *testing.T) { tiledLevelsAgree(t, tiledCases()) }
+
+func tiledLevelsAgree(t *testing.T, cases []convCase) {
 	levels := fastLevels(t)
-	for i, c := range tiledCases() {
+	for i, c := range cases {
 		value := choose(i%4 == 3, special, normal)
 		run := func(level string) buffer {
 			use(t, level)
@@ -85,21 +87,26 @@ func TestTiledReference(t *testing.T) {
 		convCase{cin: mostTiledInputs, cout: 4, kernel: 3, stride: 1, rows: 8, cols: 8},
 		convCase{cin: 1, cout: 1030, kernel: 3, stride: 1, rows: 6, cols: 11}) // not fewWeights
 	for i, c := range cases {
-		dst, x, w, bias, _, _ := c.build(uint64(i), normal)
-		before := slices.Clone(dst.data)
-		c.tiled(t, dst, x, w, bias, false)
-		var noise, signal float64
-		dst.each(func(o, y, xx, l int, got *float32) {
-			sum, _ := c.exact(x, dst, before, w, bias, o, y, xx, l)
-			noise += (float64(*got) - sum) * (float64(*got) - sum)
-			signal += sum * sum
-		})
-		rms := math.Sqrt(noise / signal)
-		t.Logf("%v: relative RMS error %.1e", c, rms)
-		if !(rms <= 5e-6) {
+		if rms := c.tiledError(t, uint64(i)); !(rms <= 5e-6) {
 			t.Errorf("%v: relative RMS error %.1e", c, rms)
 		}
 	}
+}
+
+// tiledError is the relative RMS error against the sum in float64.
+func (c convCase) tiledError(t *testing.T, seed uint64) float64 {
+	dst, x, w, bias, _, _ := c.build(seed, normal)
+	before := slices.Clone(dst.data)
+	c.tiled(t, dst, x, w, bias, false)
+	var noise, signal float64
+	dst.each(func(o, y, xx, l int, got *float32) {
+		sum, _ := c.exact(x, dst, before, w, bias, o, y, xx, l)
+		noise += (float64(*got) - sum) * (float64(*got) - sum)
+		signal += sum * sum
+	})
+	rms := math.Sqrt(noise / signal)
+	t.Logf("%v: relative RMS error %.1e", c, rms)
+	return rms
 }
 
 // TestTiledBackward compares with the direct convolution of the reversed taps.
@@ -145,7 +152,7 @@ func TestTilesCover(t *testing.T) {
 func TestTiledMisusePanics(t *testing.T) {
 	c := convCase{cin: 2, cout: 3, kernel: 3, stride: 1, rows: 4, cols: 4, bias: true}
 	dst, x, w, bias, _, _ := c.build(1, normal)
-	conv := TiledConv{NewTiling(4, 4, 6), 2, 3}
+	conv := TiledConv{NewTiling(4, 4, 6), 2, 3, 0}
 	packed, scratch := make([]float32, conv.PackedLen()), make([]float32, conv.ScratchLen())
 	short := View{Data: dst.data[:Lanes], Chan: dst.chanStride(), Row: dst.rowStride()}
 	run := func(y TiledResult, x TiledInput, packed, scratch []float32) func() {

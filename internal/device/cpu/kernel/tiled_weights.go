@@ -2,9 +2,20 @@ package kernel
 
 import "fmt"
 
-// The weights of a TiledConv are a matrix [Cout][Cin] for each position. Rows are whole lines.
-func (c TiledConv) rowLen() int    { return (c.Cin + Lanes - 1) / Lanes * Lanes }
+// The weights of a TiledConv are a matrix [Cout][Cin] for each position. A row's quantized columns
+// come first; the others fill whole lines.
+func (c TiledConv) rowLen() int    { return c.column(c.Quantized) + wholeLines(c.Cin-c.Quantized) }
 func (c TiledConv) matrixLen() int { return c.Cout*c.rowLen() | Lanes }
+
+func wholeLines(floats int) int { return (floats + Lanes - 1) / Lanes * Lanes }
+
+// column is where an input channel's weight lies in a row. Of quantized ones, only the first has a place.
+func (c TiledConv) column(k int) int {
+	if c.Quantized == 0 || k == 0 {
+		return k
+	}
+	return quantizedLen(c.Quantized) + k - c.Quantized
+}
 
 // PackedLen is the length of all packed weights.
 func (c TiledConv) PackedLen() int { return c.positions() * c.matrixLen() }
@@ -21,7 +32,8 @@ type TiledPart struct {
 // Pack transforms a part's weights into dst.
 func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
 	const taps = 9
-	if p.Column%Lanes != 0 || min(p.Row, p.Column) < 0 || p.Row+p.Cout > c.Cout || p.Column+p.Cin > c.Cin {
+	if p.Column%Lanes != 0 || min(p.Row, p.Column) < 0 || p.Row+p.Cout > c.Cout || p.Column+p.Cin > c.Cin ||
+		p.Column < c.Quantized && p.Cin != c.Quantized {
 		panic(fmt.Sprintf("kernel: a convolution of %d to %d channels has no part %+v", c.Cin, c.Cout, p))
 	}
 	checkLen("packed weights", len(dst), c.PackedLen())
@@ -33,7 +45,16 @@ func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
 		outStep, inStep, first, next = taps, p.Cout*taps, square-Lanes, -Lanes
 	}
 	plane := View{Data: kernels[min(first, square-taps*Lanes):], Row: 3 * Lanes}
+	var exact []float32 // a row at all positions, before it is quantized
+	if p.Column < c.Quantized {
+		exact = make([]float32, c.positions()*wholeLines(p.Cin))
+	}
 	for o := range p.Cout {
+		row := dst[(p.Row+o)*c.rowLen()+c.column(p.Column):]
+		to, step := row, c.matrixLen()
+		if exact != nil {
+			to, step = exact, wholeLines(p.Cin)
+		}
 		for i := 0; i < p.Cin; i += Lanes {
 			from := w[o*outStep+i*inStep:]
 			if i+Lanes <= p.Cin && len(from) >= (Lanes-1)*inStep+Lanes {
@@ -46,7 +67,10 @@ func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
 					}
 				}
 			}
-			c.between(c.whole(), plane, dst[(p.Row+o)*c.rowLen()+p.Column+i:], c.matrixLen(), 1, half[:]).run(transformWeights)
+			c.between(c.whole(), plane, to[i:], step, 1, half[:]).run(transformWeights)
+		}
+		for position := range len(exact) / step {
+			toInt16(&row[position*c.matrixLen()], &exact[position*step], p.Cin, 1)
 		}
 	}
 }

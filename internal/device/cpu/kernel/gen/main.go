@@ -73,6 +73,7 @@ func (t *target) emit() {
 		t.transform(k)
 	}
 	t.summed()
+	t.int16s()
 	t.flats()
 	t.addRows()
 	if t == avx512 {

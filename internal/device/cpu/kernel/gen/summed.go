@@ -6,7 +6,7 @@ import "fmt"
 func (t *target) summed() {
 	for rows := 1; rows <= 6; rows++ {
 		for groups := 1; groups <= t.width/32; groups++ {
-			t.summedProduct(rows, groups)
+			t.summedProduct("summed", rows, groups)
 		}
 	}
 	t.winogradGradient()
@@ -18,8 +18,10 @@ func (t *target) summed() {
 // summedProduct writes tiles of rows by groups of 16 output channels. Each lane of a run
 // loads two registers of the gradient, or one, and multiplies them by an input of each row.
 // R8 addresses a tile's inputs and R9 its results, AX and DX a run's inputs and gradients.
-func (t *target) summedProduct(rows, groups int) {
-	t.begin("summed", fmt.Sprintf("summed%dx%d", rows, groups), fmt.Sprintf("[2]int{%d, %d}", rows, groups), "summedArgs")
+// In the family int16Product, both factors are pairs, and end with their step sizes.
+func (t *target) summedProduct(family string, rows, groups int) {
+	quantized := family == "int16Product"
+	t.begin(family, fmt.Sprintf("%s%dx%d", family, rows, groups), fmt.Sprintf("[2]int{%d, %d}", rows, groups), "summedArgs")
 	n := groups * 64 / t.width // registers of a row
 	acc := func(i, j int) string { return t.v(i*n + j) }
 	gradient := func(j int) string { return t.v(rows*n + j) }
@@ -72,7 +74,11 @@ func (t *target) summedProduct(rows, groups int) {
 			x := gradient(n + i%2)
 			t.p("VBROADCASTSS %d%s, %s", 4*lane, place("AX", i), x)
 			for j := range n {
-				t.p("VFMADD231PS %s, %s, %s", gradient(j), x, acc(i, j))
+				if quantized {
+					t.multiplyPairs(gradient(j), x, acc(i, j), gradient(n+1-i%2))
+				} else {
+					t.p("VFMADD231PS %s, %s, %s", gradient(j), x, acc(i, j))
+				}
 			}
 		}
 	}
@@ -109,16 +115,27 @@ func (t *target) summedProduct(rows, groups int) {
 	t.p("JNZ lane")
 
 	t.label("summed")
-	t.p("CMPB summedArgs_accumulate(DI), $0")
-	t.p("JEQ store")
-	t.p("MOVQ R9, AX")
-	for i := range rows {
-		for j := range n {
-			t.p("VADDPS %s, %[2]s, %[2]s", part(j, 0, "AX", "R11"), acc(i, j))
+	if quantized {
+		for i := range rows {
+			t.p("VBROADCASTSS %s, %s", place("AX", i), gradient(0))
+			for j := range n {
+				t.p("VCVTDQ2PS %[1]s, %[1]s", acc(i, j))
+				t.p("VMULPS %s, %[2]s, %[2]s", gradient(0), acc(i, j))
+				t.p("VMULPS %s, %[2]s, %[2]s", part(j, 0, "DX", "R10"), acc(i, j))
+			}
 		}
-		t.p("ADDQ summedArgs_dstRow(DI), AX")
+	} else {
+		t.p("CMPB summedArgs_accumulate(DI), $0")
+		t.p("JEQ store")
+		t.p("MOVQ R9, AX")
+		for i := range rows {
+			for j := range n {
+				t.p("VADDPS %s, %[2]s, %[2]s", part(j, 0, "AX", "R11"), acc(i, j))
+			}
+			t.p("ADDQ summedArgs_dstRow(DI), AX")
+		}
+		t.label("store")
 	}
-	t.label("store")
 	for i := range rows {
 		for j := range n {
 			t.p("VMOVUPS %s, %s", acc(i, j), part(j, 0, "R9", "R11"))
