@@ -2,6 +2,7 @@ package mixture
 
 import (
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/model/fmath"
@@ -66,10 +67,26 @@ func (s Spec) momentBlock() int   { return triangle(s.Directions + 1) }
 // which these are. values are its pixels from -1 to 1, or its latent. Blocks of a round are equal
 // or do not overlap.
 func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
+	return m.add(dst, m.observe(values, class), class)
+}
+
+// An observation is what rounds take of an image. After classStage they need only its features.
+type observation struct {
+	features, coefficients []float32
+	explained              float32 // by its pose
+}
+
+func (m *Mixture) observe(values []float32, class int) (o observation) {
 	planes := m.planesOf(values)
 	pose, explained := m.register(planes, class)
-	features, coefficients := m.featuresOf(planes, pose)
-	stage, k := m.stage(int(m.round[0])), class*m.Components
+	o.features, o.coefficients = m.featuresOf(planes, pose)
+	o.explained = explained
+	return o
+}
+
+// add is Contribute, and leaves the observation as it is.
+func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
+	features, stage, k := o.features, m.stage(int(m.round[0])), class*m.Components
 	if stage >= clusterStage {
 		k = m.nearest(features, class)
 	}
@@ -97,7 +114,7 @@ func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
 	}
 	from = k * m.residualBlock()
 	block := dst[from:][:m.residualBlock()]
-	low := features[:m.Frequencies]
+	low := slices.Clone(features[:m.Frequencies])
 	kernel.AddScaled(low, -1, m.mean(k)[:m.Frequencies])
 	logRadius := fmath.Log(float64(sqrt(dot(low, low))/m.radii[k]) + 1e-6)
 	clip(r, 1)
@@ -108,9 +125,9 @@ func (m *Mixture) Contribute(dst, values []float32, class int) (from, to int) {
 	block[len(r)+1] += float32(radiusWeight * min(max(logRadius/maxLogRadius, -1), 1))
 	switch stage {
 	case colourStage:
-		m.addColours(block[len(r)+2:], coefficients)
+		m.addColours(block[len(r)+2:], o.coefficients)
 	case classStage:
-		block[len(r)+2] += float32(explainedWeight * explained)
+		block[len(r)+2] += float32(explainedWeight * o.explained)
 	}
 	return from, from + len(block)
 }

@@ -91,14 +91,17 @@ func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error)
 }
 
 func blocks(fit *mixture.Mixture, m plan.Mechanism, w *phase.Worker) *task.Blocks {
-	return &task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: fit.SetState, Contribute: func(dst []float32, i int) (from, to int) {
-		if w.Latents != nil {
-			return fit.Contribute(dst, w.Latents.Values[i], w.Data.Label(i))
-		}
-		pixels := w.Data.Image(i)
-		values := make([]float32, len(pixels))
-		diffusion.Levels(values, pixels)
-		return fit.Contribute(dst, values, w.Data.Label(i))
+	cache := mixture.NewCache(fit, w.Data.Len())
+	return &task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: cache.SetState, Contribute: func(dst []float32, i int) (from, to int) {
+		return cache.Contribute(dst, i, w.Data.Label(i), func() []float32 {
+			if w.Latents != nil {
+				return w.Latents.Values[i]
+			}
+			pixels := w.Data.Image(i)
+			values := make([]float32, len(pixels))
+			diffusion.Levels(values, pixels)
+			return values
+		})
 	}}
 }
 
@@ -132,8 +135,8 @@ func (p *gaussians) Forecast() phase.Forecast {
 			p.run.Spec.Mixture.Share, p.run.Spec.Privacy.Epsilon, terminal.Count(p.spec.Components, "Gaussian"), p.spec.Directions),
 		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
 		ClassSignal: float64(n) / float64(p.spec.Classes) / m.NoiseMultiplier(),
-		// Rounds of second moments take a few times as long as the first, which is timed.
-		Work: []phase.Work{{Name: name, Images: n * mixture.Rounds, Repeat: 2, Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+		// The first round is timed. Later ones sum more, but find the features cached.
+		Work: []phase.Work{{Name: name, Images: n * mixture.Rounds, Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
 			return phase.Step(blocks(mixture.New(p.spec, phase.Sigma(m)), m, w), m, w.Data.Len()/4), nil
 		}}},
 	}
