@@ -53,6 +53,19 @@ func main() {
 	}
 }
 
+// useDevice opens what DPLODA_DEVICE names.
+func useDevice() error {
+	c, err := choice.Parse(os.Getenv(choice.Variable))
+	if err != nil {
+		return err
+	}
+	d, err := c.Open()
+	if err == nil {
+		choice.Use(d)
+	}
+	return err
+}
+
 // spread is n images of a set, at a prime stride, since classes may come in blocks or in turn.
 type spread struct {
 	dataset.Dataset
@@ -65,6 +78,9 @@ func (s spread) Image(i int) []uint8 { return s.Dataset.Image(s.at(i)) }
 func (s spread) Label(i int) int     { return s.Dataset.Label(s.at(i)) }
 
 func table(ctx context.Context, settings []string) error {
+	if err := useDevice(); err != nil {
+		return err
+	}
 	spec, err := config.LoadRun(filepath.Join(*run, "config.yaml"))
 	if err != nil {
 		return err

@@ -58,18 +58,24 @@ func design(r *phase.Run, epsilon float64, batch int) (spec mixture.Spec, m plan
 	return spec, m, err
 }
 
-func newPhase(r *phase.Run) (phase.Phase, error) {
-	c := r.Spec.Mixture
-	if c == nil {
-		return nil, nil
-	}
-	epsilon := c.Share * r.Spec.Privacy.Epsilon
+// largestDesign is that of the largest batch that has one.
+func largestDesign(r *phase.Run, epsilon float64) (mixture.Spec, plan.Mechanism, error) {
 	batch := min(r.Spec.Nominal(), maxBatch)
 	spec, m, err := design(r, epsilon, batch)
 	for err != nil && batch > minBatch { // a smaller sum leaves each unit a finer grid
 		batch /= 2
 		spec, m, err = design(r, epsilon, batch)
 	}
+	return spec, m, err
+}
+
+func newPhase(r *phase.Run) (phase.Phase, error) {
+	c := r.Spec.Mixture
+	if c == nil {
+		return nil, nil
+	}
+	epsilon := c.Share * r.Spec.Privacy.Epsilon
+	spec, m, err := largestDesign(r, epsilon)
 	if err != nil {
 		return nil, fmt.Errorf("mixture: %w", err)
 	}
@@ -142,12 +148,19 @@ func (p *gaussians) Forecast() phase.Forecast {
 	}
 }
 
+// manyComponents of a class halve the noise of a draft.
+const manyComponents = 8
+
 // draft leaves bases that bring another way to a class's layout to that.
 func draft(r *phase.Run) (string, error) {
 	if r.Base.PrototypeChannel() || r.Base.Encoder != nil {
 		return "", nil
 	}
 	r.Spec.Mixture = config.DefaultMixture()
+	// Many components leave the network less to mend, and more to lose. An error is the plan's to report.
+	if spec, _, err := largestDesign(r, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon); err == nil && spec.Components >= manyComponents {
+		r.Spec.Mixture.Noise /= 2
+	}
 	return fmt.Sprintf(`
 # A private mixture of Gaussians gives each image its layout, colours and class; the adapted
 # network then draws it (docs/mixture.md).
@@ -162,9 +175,10 @@ func tune(r *phase.Run, s *phase.Settings) error {
 	if r.Spec.Mixture == nil {
 		return nil
 	}
-	maxNoise := 1.0 // of a start, for a signal of 1
+	const maxSpread = 1.0 / 3 // of a component, for a signal of 1; wider ones get no more noise
+	maxNoise := r.Spec.Mixture.Noise * maxSpread
 	if r.Base.Codec().Replicate {
-		maxNoise = math.Sqrt(3) // it averages out over the channels
+		maxNoise *= math.Sqrt(3) // it averages out over the channels
 	}
 	tables, err := r.Base.Traits.Tables()
 	if err != nil {
