@@ -149,7 +149,7 @@ var layers = map[string][]string{
 	"internal/imports": {},
 	"internal/outlets": {},
 	"tools":            {},
-	"tools/ablation":   {"pipeline", "model", "dataset", "internal"},
+	"tools/results":    {"pipeline/results"},
 	"tools/samplers":   {"pipeline/inputs", "pipeline/results", "pipeline/sampling", "model", "dataset", "internal"},
 }
 
