@@ -7,7 +7,8 @@ import (
 
 // A Gaussian over straight edges at all angles draws blobs. So where images have no upright, as those
 // from above, each is rotated until its dominant edges are horizontal, and a sample is rotated back by a
-// random angle. In the place of a pose stands cos 4θ, which says how often edges lie along the axes.
+// random angle. In the place of a pose stand cos 4θ, which says how often edges lie along the axes, and
+// the image's rectilinearity.
 
 const (
 	// Poses that explain more than this show a centred object, which needs no rotation.
@@ -105,7 +106,7 @@ func orientationOf(plane []float32, side int) (a affine, axial float32) {
 func (m *Mixture) orientedFeatures(planes, coefficients []float32) (layout, edges []float32) {
 	side := m.Shape[1]
 	a, axial := orientationOf(m.idct.Apply(m.scatter(m.lowest(coefficients))[:m.area()]), side)
-	turned, pose := a.warp(planes, side, side), affine{float32(axial * m.axisUnit())}
+	turned, pose := a.warp(planes, side, side), affine{axial * m.axisUnit(), rectilinearity(planes, side) * m.rectilinearityUnit()}
 	return append(m.lowest(m.dct.Apply(turned)), pose[:]...), m.edgesAtLevel(turned, m.edges.appendFeatures(nil, planes[:m.area()]))
 }
 

@@ -111,11 +111,12 @@ const orientedInPyTorch = `
 import json, sys, torch, mixture
 tensors, samples = json.load(sys.stdin)
 fitted = {t["Name"]: torch.tensor(t["Data"]).reshape(t["Dims"]) for t in tensors}
-for *normals, values, edges in samples:
+for *normals, values, edges, spread in samples:
     queue = iter([[0.0], *normals])
-    start, _ = mixture.sample(fitted, torch.tensor([0]), lambda *shape: torch.tensor(next(queue)).reshape(shape))
+    start, own = mixture.sample(fitted, torch.tensor([0]), lambda *shape: torch.tensor(next(queue)).reshape(shape))
     torch.testing.assert_close(start.values.flatten(), torch.tensor(values), atol=5e-3, rtol=0)
     torch.testing.assert_close(start.edges.flatten(), torch.tensor(edges), atol=5e-3, rtol=0)
+    torch.testing.assert_close(own, torch.tensor(spread))
 `
 
 func TestPyTorchRotatesAlike(t *testing.T) {
@@ -126,7 +127,7 @@ func TestPyTorchRotatesAlike(t *testing.T) {
 		for i := range uint64(8) {
 			start, s := m.Sample(0, random.Stream(i, 0, draws.Mixture)), random.Stream(i, 0, draws.Mixture)
 			s.Float64() // chose the component
-			samples = append(samples, [][]float32{normals(s, m.Directions), normals(s, m.area()), normals(s, 4), start.Values, start.Edges})
+			samples = append(samples, [][]float32{normals(s, m.Directions), normals(s, m.area()), normals(s, 4), start.Values, start.Edges, {float32(start.Spread)}})
 		}
 		inPyTorch(t, orientedInPyTorch, []any{append(m.tensors(), m.tables()...), samples})
 	}

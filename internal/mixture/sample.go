@@ -9,7 +9,7 @@ import (
 // Start is a sample of a mixture, from which diffusion makes an image.
 type Start struct {
 	Values []float32
-	Spread float64 // about the standard deviation of a value within its component
+	Spread float64 // about the standard deviation of a value within its component; less for a mosaic
 	// The features that were drawn, toward which it guides.
 	Edges, Palette []float32
 
@@ -44,6 +44,7 @@ func (m *Mixture) Sample(class int, random *draws.Stream) Start {
 	m.matchPalette(planes, s.Palette)
 	s.Values = s.match(planes, startSteps, true)
 	if m.isOriented() {
+		s.straighten(k)
 		s.rotate(m.drawRotation(k, random))
 	}
 	return s

@@ -12,6 +12,8 @@ START_STEPS, GUIDE_STEPS, EDGE_RATE, OUTLINE = 16, 2, 0.08, 3
 QUANTILES = 16
 POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
 AXIS_GAIN, OUTLINE_SURPLUS = 2, 3  # of a mixture whose images were rotated
+MIN_RECTILINEARITY, FULL_RECTILINEARITY = 0.12, 0.27  # between which a sample turns into a mosaic
+MOSAIC_RECTANGLES, MAX_MOSAIC_SHARE, MOSAIC_SPREAD = 16, 0.8, 0.25
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 
 
@@ -111,6 +113,31 @@ def rotations(axial: torch.Tensor, z: torch.Tensor) -> torch.Tensor:
     return F.pad(torch.stack([y, x, -x, y], 1).reshape(-1, 2, 2), (0, 1))
 
 
+def best_split(planes: torch.Tensor) -> tuple[float, tuple[torch.Tensor, ...]]:
+    """The most squared error that one cut of planes [channels, height, width] saves in the first, and views of both halves."""
+    best: tuple[float, tuple[torch.Tensor, ...]] = (0.0, (planes,))
+    for axis in (1, 2):
+        means = planes[0].mean(2 - axis)
+        if (n := len(means)) > 1:
+            before, sums = torch.arange(1, n), means.cumsum(0)[:-1]
+            gains = (sums / before - (means.sum() - sums) / (n - before)).square() * before * (n - before) * planes[0].numel() / n**2
+            if gains.max() > best[0]:
+                best = float(gains.max()), planes.tensor_split([int(gains.argmax()) + 1], axis)
+    return best
+
+
+def blend_mosaic(planes: torch.Tensor, share: float) -> None:
+    """Moves planes [channels, height, width], in place, toward their means over the leaves of a regression tree of the first."""
+    leaves = [best_split(planes)]
+    while len(leaves) < MOSAIC_RECTANGLES and max(gain for gain, _ in leaves) > 0:
+        _, halves = leaves.pop(max(range(len(leaves)), key=lambda i: leaves[i][0]))
+        leaves += map(best_split, halves)
+    for _, parts in leaves:
+        mean = torch.cat([part.flatten(1) for part in parts], 1).mean(1)[:, None, None]
+        for part in parts:
+            part.lerp_(mean, share)
+
+
 def posed(planes: torch.Tensor, pose: torch.Tensor) -> torch.Tensor:
     """Moves planes [n, channels, height, width] from their class's template into the poses [n, 6]."""
     affine = (pose / (2 * math.sqrt(planes[0, 0].numel()))).clamp(-MAX_AFFINE, MAX_AFFINE)
@@ -180,12 +207,17 @@ def sample(mixture: dict[str, torch.Tensor], classes: torch.Tensor, randn: Calla
     most = 2 * planes.flatten(2).var(2, correction=0, keepdim=True)  # a smooth class keeps a faint palette
     palette = mean + (palette - mean) * torch.where(variance > most, most / variance, 1).sqrt()
     values = match(mixture, match_palette(planes, palette), edges, palette, START_STEPS, smooth=True)
+    spread = mixture["radii"][component] / math.sqrt(height * width)
     if oriented:
-        axial = AXIS_GAIN * mixture["means"][component][:, len(low)] * 32 / height
-        planes = warp(planes_of(mixture, values), rotations(axial, randn(n, 4)))
+        axial, rectilinearity = (mixture["means"][component][:, len(low) : len(low) + 2] * 32 / height).unbind(1)
+        degree = ((rectilinearity / 3 - MIN_RECTILINEARITY) / (FULL_RECTILINEARITY - MIN_RECTILINEARITY)).clamp(0, 1)
+        planes, spread = planes_of(mixture, values), spread * (1 - (1 - MOSAIC_SPREAD) * degree)
+        for i in degree.nonzero()[:, 0]:
+            blend_mosaic(planes[i], MAX_MOSAIC_SHARE * float(degree[i]))
+        planes = warp(planes, rotations(AXIS_GAIN * axial, randn(n, 4)))
         edges = edges_at_level(planes[:, 0], edges)
         values = match(mixture, planes, edges, palette, GUIDE_STEPS, smooth=False)
-    return Start(values, edges, palette), mixture["radii"][component] / math.sqrt(height * width)
+    return Start(values, edges, palette), spread
 
 
 def timesteps_of(alpha_bar: torch.Tensor, noise: torch.Tensor) -> torch.Tensor:

@@ -82,7 +82,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	n := r.BaselineImages()
 	return &gaussians{run: r, spec: spec, Info: phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: sampling.MixtureFile,
-		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
+		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
 			{Images: n, Hard: true, Row: results.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
