@@ -93,11 +93,15 @@ func TestTiledReference(t *testing.T) {
 	}
 }
 
-// tiledError is the relative RMS error against the sum in float64.
 func (c convCase) tiledError(t *testing.T, seed uint64) float64 {
+	return c.rmsError(t, seed, func(t *testing.T, dst, x buffer, w, bias []float32) { c.tiled(t, dst, x, w, bias, false) })
+}
+
+// rmsError is that of an algorithm, relative to the sum in float64.
+func (c convCase) rmsError(t *testing.T, seed uint64, run func(t *testing.T, dst, x buffer, w, bias []float32)) float64 {
 	dst, x, w, bias, _, _ := c.build(seed, normal)
 	before := slices.Clone(dst.data)
-	c.tiled(t, dst, x, w, bias, false)
+	run(t, dst, x, w, bias)
 	var noise, signal float64
 	dst.each(func(o, y, xx, l int, got *float32) {
 		sum, _ := c.exact(x, dst, before, w, bias, o, y, xx, l)

@@ -2,7 +2,6 @@ package kernel
 
 import (
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"testing"
 )
@@ -71,18 +70,7 @@ func TestWinogradReference(t *testing.T) {
 		convCase{cin: 128, cout: 8, kernel: 3, stride: 1, rows: 16, cols: 16, bias: true},
 		convCase{cin: 512, cout: 8, kernel: 3, stride: 1, rows: 8, cols: 8})
 	for i, c := range cases {
-		dst, x, w, bias, _, _ := c.build(uint64(i), normal)
-		before := append([]float32(nil), dst.data...)
-		c.winograd(t, dst, x, w, bias)
-		var noise, signal float64
-		dst.each(func(o, y, xx, l int, got *float32) {
-			sum, _ := c.exact(x, dst, before, w, bias, o, y, xx, l)
-			noise += (float64(*got) - sum) * (float64(*got) - sum)
-			signal += sum * sum
-		})
-		rms := math.Sqrt(noise / signal)
-		t.Logf("%v: relative RMS error %.1e", c, rms)
-		if !(rms <= 5e-6) {
+		if rms := c.rmsError(t, uint64(i), c.winograd); !(rms <= 5e-6) {
 			t.Errorf("%v: relative RMS error %.1e", c, rms)
 		}
 	}
