@@ -86,6 +86,7 @@ type node struct {
 
 	outside    atomic.Pointer[error] // see outsider
 	admitting  sync.Mutex            // one machine at a time
+	changing   sync.Map              // replica's id → *sync.Mutex, see lockReplica
 	attempt    attempt
 	heard      answers // by one that leads
 	health     health

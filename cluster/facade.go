@@ -10,6 +10,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -103,7 +104,17 @@ func (n *node) File(ctx context.Context, id jobs.ID, f jobs.File) (io.ReadCloser
 // membership is how long a change of the replicas may take in one request.
 const membership = 20 * time.Second
 
+// lockReplica keeps a replica's joining and its removal apart. Each changes raft's configuration and then
+// the state: a join in between would leave a voter that the state has removed for good.
+func (n *node) lockReplica(id string) (unlock func()) {
+	v, _ := n.changing.LoadOrStore(id, new(sync.Mutex))
+	mu := v.(*sync.Mutex)
+	mu.Lock()
+	return mu.Unlock
+}
+
 func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
+	defer n.lockReplica(r.ID)()
 	if err := n.Current(ctx); err != nil {
 		return err
 	}
@@ -147,6 +158,7 @@ func (n *node) membershipError(err error) error {
 }
 
 func (n *node) RemoveReplica(_ context.Context, id string) error {
+	defer n.lockReplica(id)()
 	if _, leads := n.site.Leads(); !leads {
 		return n.notLeader()
 	}

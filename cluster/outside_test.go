@@ -1,8 +1,12 @@
 package cluster
 
 import (
+	"context"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
 )
@@ -45,4 +49,33 @@ func TestACoordinatorThatWasRemovedRefusesClients(t *testing.T) {
 	remove(id)
 	_, _ = s.coordinator("c3", func(other *CoordinatorOptions) { *other = o[2] })
 	s.eventually("c3 refuses clients after a restart", refuses)
+}
+
+// A coordinator asks to join as soon as its own log drops it, which may be before its removal is complete.
+func TestAJoinDuringARemovalDoesNotUndoIt(t *testing.T) {
+	t.Parallel()
+	s := newTestSite(t)
+	_, o := s.three()
+	third := api.NewReplica{ID: s.id("c3"), Name: "c3", Address: o[2].Listen, Bus: o[2].Bus, Routes: o[2].Routes}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	defer cancel()
+	for range 4 {
+		asking.Go(func() {
+			for ctx.Err() == nil {
+				if err := s.client.AddReplica(ctx, third); err != nil && strings.Contains(err.Error(), "for good") {
+					return
+				}
+			}
+		})
+	}
+	s.eventually("c3 is removed", func() bool { return s.client.RemoveReplica(ctx, third.ID) == nil })
+	asking.Wait()
+	if ctx.Err() != nil {
+		t.Error("its joins are not refused")
+	}
+	if now := s.status().Replicas; slices.ContainsFunc(now, func(r api.Replica) bool { return r.ID == third.ID }) {
+		t.Errorf("it is a replica again: %+v", now)
+	}
 }
