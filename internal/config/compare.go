@@ -40,11 +40,16 @@ type ComparePrivacy struct {
 type Training struct {
 	Batch int `yaml:"batch"` // at most; never more than a third of a run's units
 	Steps int `yaml:"steps"` // of DP-SGD, for methods that generate images
+	// FullSteps are those of full fine-tuning, which take about three times as long; 0: as Steps.
+	FullSteps int `yaml:"full_steps"`
 	// DirectSteps are those of the direct classifier, which take a fortieth of the time.
 	DirectSteps int       `yaml:"direct_steps"`
 	Copies      int       `yaml:"copies"`     // each run's finetune.copies
 	Rank        int       `yaml:"rank"`       // each run's adapter.rank
 	TimeRange   []float64 `yaml:"time_range"` // each run's finetune.time_range
+	TimePower   float64   `yaml:"time_power"` // each generator's finetune.time_power
+	LabelDrop   float64   `yaml:"label_drop"` // each generator's finetune.label_drop
+	Beta1       float64   `yaml:"beta1"`      // each generator's finetune.beta1
 }
 
 // Method is a way to a private classifier.
@@ -93,8 +98,11 @@ func defaultCompare() CompareSpec {
 	return CompareSpec{
 		Name: "comparison", Base: r.Base, Privacy: ComparePrivacy{Delta: r.Privacy.Delta, Adjacency: r.Privacy.Adjacency},
 		Methods: []string{MethodDirect, "loda", "lora", "full"}, Epsilons: []float64{1, 10}, Shares: []float64{1}, Seeds: 3,
-		Training: Training{Batch: 512, Steps: 200, DirectSteps: 1000, Copies: 1, Rank: r.Adapter.Rank, TimeRange: r.Finetune.TimeRange},
-		Direct:   *DefaultDirect(), Score: *DefaultScore(), Sample: r.Sample, Evaluate: r.Evaluate, Workers: r.Workers,
+		Training: Training{
+			Batch: 512, Steps: 200, DirectSteps: 1000, Copies: 1, Rank: r.Adapter.Rank,
+			TimeRange: r.Finetune.TimeRange, TimePower: r.Finetune.TimePower, LabelDrop: r.Finetune.LabelDrop, Beta1: r.Finetune.Beta1,
+		},
+		Direct: *DefaultDirect(), Score: *DefaultScore(), Sample: r.Sample, Evaluate: r.Evaluate, Workers: r.Workers,
 	}
 }
 
@@ -120,6 +128,10 @@ func (s *CompareSpec) Run(m Method) *RunSpec {
 	r.Base, r.Sample, r.Evaluate = s.Base, s.Sample, s.Evaluate
 	r.Adapter.Kind, r.Adapter.Rank, r.Adapter.Alpha = m.Kind, t.Rank, float64(t.Rank)
 	r.Finetune.Steps, r.Finetune.TimeRange = t.Steps, t.TimeRange
+	if m.Kind == "full" && t.FullSteps > 0 {
+		r.Finetune.Steps = t.FullSteps
+	}
+	r.Finetune.TimePower, r.Finetune.LabelDrop, r.Finetune.Beta1 = t.TimePower, t.LabelDrop, t.Beta1
 	r.fill()
 	return &r
 }
@@ -158,10 +170,14 @@ func (s *CompareSpec) Validate() error {
 func (t Training) check(c *checker) {
 	c.positive("training.batch", t.Batch, maxImages)
 	c.positive("training.steps", t.Steps, maxSteps)
+	c.within("training.full_steps", t.FullSteps, 0, maxSteps)
 	c.positive("training.direct_steps", t.DirectSteps, maxSteps)
 	c.within("training.copies", t.Copies, 1, 256)
 	c.within("training.rank", t.Rank, 1, 4096)
 	checkTimeRange(c, "training.time_range", t.TimeRange)
+	c.timePower("training.time_power", t.TimePower)
+	c.decay("training.label_drop", t.LabelDrop)
+	c.decay("training.beta1", t.Beta1)
 }
 
 func checkAxis[T comparable](c *checker, key string, values []T) {

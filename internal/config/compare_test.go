@@ -36,10 +36,45 @@ func TestBadComparisons(t *testing.T) {
 		"score: {epsilon: 1}":                                     "score is for private images and for tune",
 		"evaluate: {classifiers: []}":                             "evaluate.classifiers must name a classifier",
 		"training: {time_range: [1, 0]}":                          "training.time_range must be two numbers",
+		"training: {beta1: 1}":                                    "training.beta1 must be at least 0",
 		"direct: {image: [28, 28]}":                               "direct.image must be [CHANNELS, HEIGHT, WIDTH]",
 	} {
 		if _, err := ParseCompare("c.yaml", []byte(publicDigits+text), nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestTrainingIsForGeneratorsAlone(t *testing.T) {
+	spec, err := ParseCompare("c.yaml", []byte(publicDigits+"training: {time_power: 0.6, label_drop: 0, beta1: 0.8}"), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	usual := defaultRun().Finetune
+	for kind, want := range map[string][3]float64{
+		"full":       {0.6, 0, 0.8},
+		MethodDirect: {usual.TimePower, usual.LabelDrop, usual.Beta1},
+	} {
+		f := spec.Run(Method{Kind: kind}).Finetune
+		if got := [3]float64{f.TimePower, f.LabelDrop, f.Beta1}; got != want {
+			t.Errorf("%s: time_power, label_drop and beta1 are %v, want %v", kind, got, want)
+		}
+	}
+}
+
+func TestStepsOfEachMethod(t *testing.T) {
+	for text, want := range map[string][3]int{
+		"training: {steps: 30, direct_steps: 50}":                 {30, 30, 50},
+		"training: {steps: 30, direct_steps: 50, full_steps: 10}": {30, 10, 50},
+	} {
+		spec, err := ParseCompare("c.yaml", []byte(publicDigits+text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, kind := range []string{"loda", "full", MethodDirect} {
+			if got := spec.Run(Method{Kind: kind}).Finetune.Steps; got != want[i] {
+				t.Errorf("%s: %s takes %d steps, want %d", text, kind, got, want[i])
+			}
 		}
 	}
 }

@@ -30,7 +30,7 @@ const ample = 60_000
 const directLossBound = 3
 
 // byRule is the run of a setting, but for its seed and name. Nothing in it depends on the method
-// but what is trained, the scale of the rate and the direct classifier's steps. base is nil
+// but what is trained, the scale of the rate and the steps that the file gives it. base is nil
 // where no method has one.
 func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool) (_ *config.RunSpec, err error) {
 	m, _ := config.ParseMethod(s.Method)
