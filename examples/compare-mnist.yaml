@@ -1,4 +1,5 @@
-# Methods compared on MNIST. Each of its 24 generators trains for minutes; --dry-run prints the time.
+# The paper's claims on MNIST, with generators of the length of mnist-plain.yaml: about half an hour of
+# one core each. --dry-run prints the time.
 #   dploda compare examples/compare-mnist.yaml --data DIR
 name: mnist
 data:
@@ -7,18 +8,25 @@ data:
   class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]
   nominal_size: 60000
 base: builtin:omniglot
-methods: [direct, loda, loda+mixture, full+mixture]
-epsilons: [1, 10]
-shares: [1, 0.1]
-seeds: 2
+methods: [direct, loda, full]
+epsilons: [10]
+shares: [0.1, 1]
+seeds: 1
 training:
-  batch: 512
-  steps: 400
-  direct_steps: 1000
+  batch: 2048
+  steps: 280
+  full_steps: 180 # in the same time
+  direct_steps: 700
+  rank: 8
+  time_range: [0, 0.97]
+  time_power: 0.6
+  label_drop: 0
+  beta1: 0.8
 sample:
-  images: 10000
-  steps: 8
+  images: 20000
+  sampler: ddpm
+  steps: 12
 evaluate:
-  epochs: 6
+  epochs: 8
   batch: 32
   learning_rate: 2e-3

@@ -40,7 +40,7 @@ type ComparePrivacy struct {
 type Training struct {
 	Batch int `yaml:"batch"` // at most; never more than a third of a run's units
 	Steps int `yaml:"steps"` // of DP-SGD, for methods that generate images
-	// FullSteps are those of full fine-tuning, which take about three times as long; 0: as Steps.
+	// FullSteps are those of full fine-tuning, which take longer; 0: as Steps.
 	FullSteps int `yaml:"full_steps"`
 	// DirectSteps are those of the direct classifier, which take a fortieth of the time.
 	DirectSteps int       `yaml:"direct_steps"`
