@@ -31,7 +31,7 @@ sample:
   sampler: dpm++
   steps: 10
 evaluate:
-  augment: false # shifts by fractions of a pixel blur images that are too smooth already
+  augment: false # it costs accuracy on these images
   epochs: 8
   batch: 32
   learning_rate: 2e-3

@@ -31,7 +31,7 @@ sample:
   sampler: dpm++
   steps: 12
 evaluate:
-  augment: false # shifts by fractions of a pixel blur the texture that tells coats from shirts
+  augment: false # it costs accuracy on these images
   epochs: 8
   batch: 32
   learning_rate: 2e-3
