@@ -50,6 +50,8 @@ type Training struct {
 	TimePower   float64   `yaml:"time_power"` // each generator's finetune.time_power
 	LabelDrop   float64   `yaml:"label_drop"` // each generator's finetune.label_drop
 	Beta1       float64   `yaml:"beta1"`      // each generator's finetune.beta1
+
+	ClassInitStd float64 `yaml:"class_init_std"` // each generator's adapter.class_init_std
 }
 
 // Method is a way to a private classifier.
@@ -127,6 +129,7 @@ func (s *CompareSpec) Run(m Method) *RunSpec {
 	}
 	r.Base, r.Sample, r.Evaluate = s.Base, s.Sample, s.Evaluate
 	r.Adapter.Kind, r.Adapter.Rank, r.Adapter.Alpha = m.Kind, t.Rank, float64(t.Rank)
+	r.Adapter.ClassInitStd = t.ClassInitStd
 	r.Finetune.Steps, r.Finetune.TimeRange = t.Steps, t.TimeRange
 	if m.Kind == "full" && t.FullSteps > 0 {
 		r.Finetune.Steps = t.FullSteps
@@ -178,6 +181,7 @@ func (t Training) check(c *checker) {
 	c.timePower("training.time_power", t.TimePower)
 	c.decay("training.label_drop", t.LabelDrop)
 	c.decay("training.beta1", t.Beta1)
+	c.initStd("training.class_init_std", t.ClassInitStd)
 }
 
 func checkAxis[T comparable](c *checker, key string, values []T) {

@@ -64,6 +64,9 @@ type Adapter struct {
 	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
 	// starts from the base's, not from its row for "no label".
 	BaseClasses bool `yaml:"base_classes"`
+	// ClassInitStd is the standard deviation of public noise added to each class's first embedding,
+	// so that classes differ from the first step.
+	ClassInitStd float64 `yaml:"class_init_std"`
 }
 
 // Finetune configures DP-SGD.
@@ -275,6 +278,11 @@ func (a Adapter) check(c *checker) {
 		c.oneOf("adapter.nonlinearity", a.Nonlinearity, "silu", "identity", "relu")
 	}
 	c.require("adapter.targets", a.Kind == "none" || len(a.Targets) > 0, "must name what is trained: conv, attention, time, all or module names")
+	c.initStd("adapter.class_init_std", a.ClassInitStd)
+}
+
+func (c *checker) initStd(key string, std float64) {
+	c.require(key, std >= 0 && std <= 10, "must lie from 0 to 10, not %v", std)
 }
 
 func (f Finetune) check(c *checker, size int) {

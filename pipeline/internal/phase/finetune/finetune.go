@@ -54,11 +54,18 @@ func (p *finetune) List() (*device.OpList, error) {
 }
 
 func (p *finetune) Start() (*adapter.Adapter, error) {
-	a, err := adapter.Start(p.run.Base.Base, p.adapter, draws.New(draws.SeedKey(p.run.Spec.Seed, "adapter")))
-	if err == nil && p.run.Spec.Adapter.BaseClasses {
+	c, d := p.run.Spec.Adapter, draws.New(draws.SeedKey(p.run.Spec.Seed, "adapter"))
+	a, err := adapter.Start(p.run.Base.Base, p.adapter, d)
+	if err != nil {
+		return nil, err
+	}
+	if c.BaseClasses {
 		a.KeepClasses(p.run.Base.Base)
 	}
-	return a, err
+	if c.ClassInitStd > 0 {
+		a.PerturbClasses(c.ClassInitStd, d)
+	}
+	return a, nil
 }
 
 func (p *finetune) Times() diffusion.Range {
