@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"gonum.org/v1/gonum/stat/distuv"
-
-	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
@@ -33,42 +33,30 @@ func TestClassesStartFromTheBasesOnRequest(t *testing.T) {
 	}
 }
 
-func TestClassesStartApartOnRequest(t *testing.T) {
-	const table, std = unet.ClassEmbedding + ".weight", 0.5
-	spec := tinySpec(t)
-	spec.Base = tinyBase(t, true)
-	start := func() *adapter.Adapter {
-		r, err := runplan.Resolve(spec)
-		must(t, err)
-		a, err := r.Generative.Start()
-		must(t, err)
-		return a
-	}
-	plain := start()
-	spec.Adapter.ClassInitStd = std
-	apart := start()
-	if !slices.Equal(apart.Flat(), start().Flat()) {
-		t.Error("two workers would start from different weights")
+func TestClassMultiplierReachesWorkerAndOptimizer(t *testing.T) {
+	r := tinyRun(t, "batch: 16", everyone, "rank: 2,", "rank: 2, class_multiplier: 9,")
+	list, err := r.Trainer.List()
+	must(t, err)
+	if !slices.ContainsFunc(list.Ops, func(op device.Op) bool { s, ok := op.(*device.Scale); return ok && s.S == 3 }) {
+		t.Error("no gradient is scaled by the multiplier's root")
 	}
 
-	classes := plain.Spec.Classes
-	width := len(plain.Tensor(table)) / (classes + 1)
-	rows, was := apart.Tensor(table)[:classes*width], plain.Tensor(table)
-	if slices.Equal(rows[:width], rows[width:2*width]) {
-		t.Error("two classes have one embedding")
-	}
-	var squares float64
-	for i := range rows {
-		squares += math.Pow(float64(rows[i]-was[i])/std, 2)
-	}
-	// Right noise fails once in 10^6 seeds; none, or twice as much, must fail.
-	chi := distuv.ChiSquared{K: float64(len(rows))}
-	fits := func(x float64) bool { return x > chi.Quantile(5e-7) && x < chi.Quantile(1-5e-7) }
-	if !fits(squares) || fits(0) || fits(4*squares) {
-		t.Errorf("the noise's squares sum to %.1f over %d values", squares, len(rows))
-	}
-	copy(rows, was)
-	if !slices.Equal(apart.Flat(), plain.Flat()) {
-		t.Error("the row for no label, or another tensor, has changed")
+	m := r.Training()
+	learner, err := r.Trainer.Learner(m, new(phase.Coordinator))
+	must(t, err)
+	must(t, learner.Apply(0, slices.Repeat([]int32{1 << 16}, m.Dim)))
+	start, err := r.Generative.Start()
+	must(t, err)
+	before, after := start.Flat(), learner.(*dpsgd.Learner).Weights
+	for _, p := range start.Parameters() {
+		want := r.Spec.Finetune.LearningRate // Adam's first step
+		if p.Name == unet.ClassEmbedding+".weight" {
+			want *= 9
+		}
+		for _, i := range []int{p.Offset, p.Offset + p.Len() - 1} {
+			if got := float64(before[i] - after[i]); math.Abs(got/want-1) > 0.01 {
+				t.Errorf("%s moved by %v, want %v", p.Name, got, want)
+			}
+		}
 	}
 }

@@ -51,7 +51,9 @@ type Training struct {
 	LabelDrop   float64   `yaml:"label_drop"` // each generator's finetune.label_drop
 	Beta1       float64   `yaml:"beta1"`      // each generator's finetune.beta1
 
-	ClassInitStd float64 `yaml:"class_init_std"` // each generator's adapter.class_init_std
+	// ClassRate is the class embedding's learning rate, such as 0.32. Each generator's
+	// adapter.class_multiplier is this over the method's own rate, and at least 1.
+	ClassRate float64 `yaml:"class_rate"`
 }
 
 // Method is a way to a private classifier.
@@ -129,7 +131,6 @@ func (s *CompareSpec) Run(m Method) *RunSpec {
 	}
 	r.Base, r.Sample, r.Evaluate = s.Base, s.Sample, s.Evaluate
 	r.Adapter.Kind, r.Adapter.Rank, r.Adapter.Alpha = m.Kind, t.Rank, float64(t.Rank)
-	r.Adapter.ClassInitStd = t.ClassInitStd
 	r.Finetune.Steps, r.Finetune.TimeRange = t.Steps, t.TimeRange
 	if m.Kind == "full" && t.FullSteps > 0 {
 		r.Finetune.Steps = t.FullSteps
@@ -181,7 +182,7 @@ func (t Training) check(c *checker) {
 	c.timePower("training.time_power", t.TimePower)
 	c.decay("training.label_drop", t.LabelDrop)
 	c.decay("training.beta1", t.Beta1)
-	c.initStd("training.class_init_std", t.ClassInitStd)
+	c.decay("training.class_rate", t.ClassRate)
 }
 
 func checkAxis[T comparable](c *checker, key string, values []T) {

@@ -46,18 +46,18 @@ func TestBadComparisons(t *testing.T) {
 }
 
 func TestTrainingIsForGeneratorsAlone(t *testing.T) {
-	spec, err := ParseCompare("c.yaml", []byte(publicDigits+"training: {time_power: 0.6, label_drop: 0, beta1: 0.8, class_init_std: 0.5}"), nil)
+	spec, err := ParseCompare("c.yaml", []byte(publicDigits+"training: {time_power: 0.6, label_drop: 0, beta1: 0.8}"), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	usual := defaultRun().Finetune
-	for kind, want := range map[string][4]float64{
-		"full":       {0.6, 0, 0.8, 0.5},
-		MethodDirect: {usual.TimePower, usual.LabelDrop, usual.Beta1, 0},
+	for kind, want := range map[string][3]float64{
+		"full":       {0.6, 0, 0.8},
+		MethodDirect: {usual.TimePower, usual.LabelDrop, usual.Beta1},
 	} {
-		r := spec.Run(Method{Kind: kind})
-		if got := [4]float64{r.Finetune.TimePower, r.Finetune.LabelDrop, r.Finetune.Beta1, r.Adapter.ClassInitStd}; got != want {
-			t.Errorf("%s: time_power, label_drop, beta1 and class_init_std are %v, want %v", kind, got, want)
+		f := spec.Run(Method{Kind: kind}).Finetune
+		if got := [3]float64{f.TimePower, f.LabelDrop, f.Beta1}; got != want {
+			t.Errorf("%s: time_power, label_drop and beta1 are %v, want %v", kind, got, want)
 		}
 	}
 }

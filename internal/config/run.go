@@ -64,9 +64,9 @@ type Adapter struct {
 	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
 	// starts from the base's, not from its row for "no label".
 	BaseClasses bool `yaml:"base_classes"`
-	// ClassInitStd is the standard deviation of public noise added to each class's first embedding,
-	// so that classes differ from the first step.
-	ClassInitStd float64 `yaml:"class_init_std"`
+	// ClassMultiplier multiplies the class embedding's learning rate, and by its square root the
+	// gradient before clipping. At 1 the embedding hardly learns.
+	ClassMultiplier float64 `yaml:"class_multiplier"`
 }
 
 // Finetune configures DP-SGD.
@@ -167,7 +167,7 @@ func defaultRun() RunSpec {
 		DataShare: 1,
 		Base:      "builtin:demo",
 		Privacy:   Privacy{Epsilon: 10, Delta: 1e-5, Adjacency: AddRemove},
-		Adapter:   Adapter{Kind: "loda", Rank: 4, Alpha: 4, Nonlinearity: "silu", Targets: []string{"conv"}},
+		Adapter:   Adapter{Kind: "loda", Rank: 4, Alpha: 4, Nonlinearity: "silu", Targets: []string{"conv"}, ClassMultiplier: 1},
 		Finetune: Finetune{
 			Batch: 512, Steps: 200, Copies: 1, Clip: 1e-3, Optimizer: "adam",
 			LearningRate: 0.03, FinalLearningRate: 0.003, Beta1: 0.9, Beta2: 0.99, EMA: 0.98,
@@ -278,11 +278,7 @@ func (a Adapter) check(c *checker) {
 		c.oneOf("adapter.nonlinearity", a.Nonlinearity, "silu", "identity", "relu")
 	}
 	c.require("adapter.targets", a.Kind == "none" || len(a.Targets) > 0, "must name what is trained: conv, attention, time, all or module names")
-	c.initStd("adapter.class_init_std", a.ClassInitStd)
-}
-
-func (c *checker) initStd(key string, std float64) {
-	c.require(key, std >= 0 && std <= 10, "must lie from 0 to 10, not %v", std)
+	c.require("adapter.class_multiplier", a.ClassMultiplier >= 1 && a.ClassMultiplier <= 1000, "must lie from 1 to 1000, not %v", a.ClassMultiplier)
 }
 
 func (f Finetune) check(c *checker, size int) {

@@ -57,21 +57,6 @@ func Start(base *unet.Base, s Spec, d *draws.Draws) (*Adapter, error) {
 // KeepClasses starts the classes' embeddings from the base's, whose classes are the adapter's.
 func (a *Adapter) KeepClasses(base *unet.Base) { copy(a.Tensor(classWeight), base.Tensor(classWeight)) }
 
-// PerturbClasses adds Gaussian noise to each class's embedding, but not to the row for no label.
-// Equal rows leave the layers after them nothing to tell classes by, and part only as fast as the
-// learning rate lets them.
-func (a *Adapter) PerturbClasses(std float64, d *draws.Draws) {
-	for i, p := range a.params {
-		if p.Name != classWeight {
-			continue
-		}
-		rows, noise := a.values(p)[:a.Spec.Classes*p.Dims[1]], d.Stream(uint64(i), 0, draws.Init)
-		for j := range rows {
-			rows[j] += float32(std * noise.Normal())
-		}
-	}
-}
-
 // repeatLastRow sets every row of dst to the last row of table.
 func repeatLastRow(dst, table []float32, width int) {
 	if len(table) < width {

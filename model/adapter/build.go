@@ -20,7 +20,7 @@ func Build(b *device.Builder, base unet.Config, s Spec) (*unet.Net, error) {
 	if err := s.checkTargets(modules); err != nil {
 		return nil, err
 	}
-	opts := unet.Options{TruncateClassGradient: slices.Contains(s.Targets, TargetUp)}
+	opts := unet.Options{TruncateClassGradient: slices.Contains(s.Targets, TargetUp), ClassGradientScale: s.ClassGradientScale}
 	if s.Classes > 0 {
 		opts.ClassRows = s.Classes + 1
 	}

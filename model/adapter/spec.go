@@ -65,6 +65,8 @@ type Spec struct {
 	// Classes > 0 gives the network a fresh trainable class embedding of
 	// Classes+1 rows, the last for "no label". 0 keeps the base's own.
 	Classes int
+	// ClassGradientScale is unet.Options'. It matters only in training, and is not stored.
+	ClassGradientScale float32
 }
 
 const (

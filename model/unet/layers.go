@@ -73,9 +73,19 @@ func (g *graph) embed() {
 		m := Module{Name: ClassEmbedding, Role: RoleClass, In: rows, Out: c.TimeDim(), Kernel: 1}
 		table, _ := g.declare(m, fresh)
 		g.net.Class, g.net.Conditional = g.b.Index(InputClass, rows), true
-		t = g.b.Add(t, g.b.Embedding(table, g.net.Class))
+		t = g.b.Add(t, scaleGradient(g.b, g.b.Embedding(table, g.net.Class), g.opts.ClassGradientScale))
 	}
 	g.temb = g.b.SiLU(t) // every residual block begins with it
+}
+
+// scaleGradient returns x, bit for bit, with its gradient multiplied by s; 0 stands for 1.
+func scaleGradient(b *device.Builder, x device.Value, s float32) device.Value {
+	if s == 0 || s == 1 {
+		return x
+	}
+	fixed := b.Detach(x)
+	zero := b.Add(x, b.Scale(fixed, -1))
+	return b.Add(fixed, b.Scale(zero, s))
 }
 
 // ClassEmbedding is the module name of the class embedding.

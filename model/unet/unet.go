@@ -83,6 +83,8 @@ type Options struct {
 	// TruncateClassGradient takes the class embedding's gradient only through the residual blocks from
 	// the first trained or adapted layer on, so that the backward pass ends there. All blocks still use it.
 	TruncateClassGradient bool
+	// ClassGradientScale, unless 0, multiplies the class embedding's gradient. The prediction stays.
+	ClassGradientScale float32
 }
 
 // Net is a network in a Builder.

@@ -158,6 +158,22 @@ func TestTheRuleIsOneForAllMethods(t *testing.T) {
 	}
 }
 
+func TestClassesLearnAtOneRateInAllGenerators(t *testing.T) {
+	for training, want := range map[string][2]float64{
+		"direct_steps: 2":  {1, 1},
+		"class_rate: 0.01": {1, 5},
+		"class_rate: 0.08": {4, 40},
+	} {
+		for i, method := range []string{"loda", "full"} {
+			r, err := byRule(parsed(t, "direct_steps: 2", training), nil, Setting{method, 1, 1}, false)
+			must(t, err)
+			if got := r.Adapter.ClassMultiplier; got != want[i] {
+				t.Errorf("%s: %s has the multiplier %v, want %v", training, method, got, want[i])
+			}
+		}
+	}
+}
+
 // TestTestImagesChooseNoRate: they prefer the smaller one, the held-out count the larger.
 func TestTestImagesChooseNoRate(t *testing.T) {
 	g := grid(t, parsed(t, "shares: [1, 0.001]", "tune: [0.1, 10]"))

@@ -232,6 +232,9 @@ func (g *Grid) protocol() (lines []string) {
 		}
 		say("Generators fine-tune the base %s for %d steps, adapters at rank %d, and draw %d images in %d steps of %s. These train %s for %d epochs.",
 			base, t.Steps, t.Rank, s.Sample.Images, s.Sample.Steps, s.Sample.Sampler, strings.Join(judges, " and "), s.Evaluate.Epochs)
+		if t.FullSteps > 0 {
+			say("Full fine-tuning takes %d steps instead.", t.FullSteps)
+		}
 	}
 	if len(s.Tune) > 0 {
 		say("Each method's learning rate is the best of %d at its setting, by a noisy count on held-out training images.", len(s.Tune))

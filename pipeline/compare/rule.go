@@ -47,6 +47,8 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 	setRate(r, rates[m.Kind]*math.Sqrt(min(1, float64(max(n, 1))*s.Epsilon/ample)))
 	if r.Direct != nil {
 		f.LossBound = directLossBound
+	} else {
+		r.Adapter.ClassMultiplier = max(1, digits(c.Training.ClassRate/rates[m.Kind], 2))
 	}
 	if m.Teacher {
 		r.Teacher = config.DefaultTeacher()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/plan"
@@ -22,6 +23,13 @@ type Model struct {
 	Save   func(out *phase.Output, weights []float32) error
 	// Conditions, unless nil, are the prototypes that go to the workers with the weights.
 	Conditions func() []byte
+	Group      Group
+}
+
+// Group is a part of the weights whose learning rate is a multiple of the others'.
+type Group struct {
+	Offset, Len int
+	RateScale   float32
 }
 
 // Learner turns released sums into weights: the mean gradient, one optimizer step, the moving
@@ -122,10 +130,24 @@ func (l *Learner) Apply(step uint64, noised []int32) error {
 		l.mechanism.ClipNorm = l.adaptive.next(l.mechanism.ClipNorm, l.curve.clipped)
 	}
 	l.history.set(int(step)+1, l.Stats())
-	if err := l.optimizer.Step(l.Weights, l.gradient, l.rates[step]); err != nil {
+	if err := l.step(l.rates[step]); err != nil {
 		return err
 	}
 	return l.average.Update(l.Weights)
+}
+
+// step moves the weights. An optimizer's step is linear in its rate, so the group's is stretched.
+func (l *Learner) step(rate float32) error {
+	g := l.model.Group
+	group := l.Weights[g.Offset : g.Offset+g.Len]
+	before := slices.Clone(group)
+	if err := l.optimizer.Step(l.Weights, l.gradient, rate); err != nil || g.RateScale == 1 {
+		return err
+	}
+	for i, w := range before {
+		group[i] = w + float32(g.RateScale*(group[i]-w))
+	}
+	return nil
 }
 
 // Parameters implements coordinator.Learner.

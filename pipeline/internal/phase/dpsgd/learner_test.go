@@ -3,6 +3,7 @@ package dpsgd
 import (
 	"bytes"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
@@ -138,6 +139,31 @@ func TestLearnerDividesByThePublicConstant(t *testing.T) {
 	}
 	if math.Abs(l.curve.updateNorm/want-1) > 1e-9 {
 		t.Errorf("the released norm is %v, want %v", l.curve.updateNorm, want)
+	}
+}
+
+func TestAGroupHasItsOwnRate(t *testing.T) {
+	for _, optimizer := range []string{"adam", "sgd"} {
+		at := func(rate string) *Learner {
+			return newLearner(t, "clip: 0.1,", "clip: 0.1, final_learning_rate: 0, optimizer: "+optimizer+", learning_rate: "+rate+",")
+		}
+		slow, fast, mixed := at("0.01"), at("0.04"), at("0.01")
+		mixed.model.Group = Group{Offset: 100, Len: 50, RateScale: 4}
+		for step, sum := range learnerSums(t) {
+			for _, l := range []*Learner{slow, fast, mixed} {
+				must(t, l.Apply(uint64(step), sum))
+			}
+		}
+		tolerance := 1e-5 * float64(slices.Max(fast.Weights))
+		for i, got := range mixed.Weights {
+			want := slow.Weights[i]
+			if i >= 100 && i < 150 {
+				want = fast.Weights[i]
+			}
+			if !(math.Abs(float64(got-want)) < tolerance) {
+				t.Fatalf("%s: weight %d is %v, want %v", optimizer, i, got, want)
+			}
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ package finetune
 import (
 	"context"
 	"fmt"
+	"math"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dataset"
@@ -15,6 +16,7 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
@@ -50,22 +52,19 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 }
 
 func (p *finetune) List() (*device.OpList, error) {
-	return task.TrainList(p.run.Base.Config, p.adapter, device.PerExample)
+	s := p.adapter
+	// The root, as if the embedding were that multiple of its parameter: more would leave the other
+	// weights too little of the clipping norm.
+	s.ClassGradientScale = float32(math.Sqrt(p.run.Spec.Adapter.ClassMultiplier))
+	return task.TrainList(p.run.Base.Config, s, device.PerExample)
 }
 
 func (p *finetune) Start() (*adapter.Adapter, error) {
-	c, d := p.run.Spec.Adapter, draws.New(draws.SeedKey(p.run.Spec.Seed, "adapter"))
-	a, err := adapter.Start(p.run.Base.Base, p.adapter, d)
-	if err != nil {
-		return nil, err
-	}
-	if c.BaseClasses {
+	a, err := adapter.Start(p.run.Base.Base, p.adapter, draws.New(draws.SeedKey(p.run.Spec.Seed, "adapter")))
+	if err == nil && p.run.Spec.Adapter.BaseClasses {
 		a.KeepClasses(p.run.Base.Base)
 	}
-	if c.ClassInitStd > 0 {
-		a.PerturbClasses(c.ClassInitStd, d)
-	}
-	return a, nil
+	return a, err
 }
 
 func (p *finetune) Times() diffusion.Range {
@@ -114,6 +113,11 @@ func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learne
 		a.Device = out.Device
 		return a.Save(out.Folder.Share(sampling.AdapterFile))
 	}}
+	for _, q := range a.Parameters() {
+		if q.Name == unet.ClassEmbedding+".weight" {
+			model.Group = dpsgd.Group{Offset: q.Offset, Len: q.Len(), RateScale: float32(p.run.Spec.Adapter.ClassMultiplier)}
+		}
+	}
 	if conditions, ok := phase.Find[*prototypes.Learner](c.Earlier); ok {
 		model.Conditions = conditions.Parameters
 	}
