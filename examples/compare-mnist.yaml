@@ -1,5 +1,4 @@
-# The paper's claims on MNIST, with generators of the length of mnist-plain.yaml: about half an hour of
-# one core each. --dry-run prints the time.
+# The paper's claims on MNIST. A generator takes a quarter of an hour of one core; --dry-run prints the time.
 #   dploda compare examples/compare-mnist.yaml --data DIR
 name: mnist
 data:
@@ -8,22 +7,24 @@ data:
   class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]
   nominal_size: 60000
 base: builtin:omniglot
-methods: [direct, loda, full]
-epsilons: [10]
+methods: [direct, loda, lora, full]
+epsilons: [1, 10]
 shares: [0.1, 1]
 seeds: 1
 training:
-  batch: 2048
-  steps: 280
-  full_steps: 180 # in the same time
+  batch: 1024
+  copies: 2 # where noise limits a run, copies gain more than a larger batch
+  steps: 140
+  full_steps: 90 # in the same time
   direct_steps: 700
   rank: 8
+  class_rate: 0.32
   time_range: [0, 0.97]
   time_power: 0.6
   label_drop: 0
   beta1: 0.8
 sample:
-  images: 20000
+  images: 10000
   sampler: ddpm
   steps: 12
 evaluate:

@@ -16,12 +16,13 @@ adapter:
   rank: 8
   alpha: 8
   targets: [conv]
+  class_multiplier: 12
 finetune:
   batch: 2048 # the noise of DP-SGD outweighs that of sampling, so a large batch beats more steps
-  steps: 400
+  steps: 200
   learning_rate: 0.03
   final_learning_rate: 0.004
-  ema: 0.95
+  ema: 0.93
   beta1: 0.8
   time_range: [0, 1]
   time_power: 0.6 # the class is decided at high noise

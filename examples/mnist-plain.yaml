@@ -16,18 +16,20 @@ adapter:
   rank: 8
   alpha: 8
   targets: [conv]
+  class_multiplier: 16
 finetune:
-  batch: 2048 # the noise of DP-SGD outweighs that of sampling, so a large batch beats more steps
-  steps: 280
-  learning_rate: 0.04
-  final_learning_rate: 0.004
-  ema: 0.93
+  batch: 1024
+  copies: 2
+  steps: 140
+  learning_rate: 0.02
+  final_learning_rate: 0.002
+  ema: 0.9286
   beta1: 0.8
   time_range: [0, 0.97]
   time_power: 0.6 # the class is decided at high noise
   label_drop: 0
 sample:
-  images: 20000
+  images: 10000
   sampler: ddpm
   steps: 12
 evaluate:
