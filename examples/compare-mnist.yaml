@@ -13,7 +13,7 @@ shares: [0.1, 1]
 seeds: 1
 training:
   batch: 1024
-  copies: 2 # where noise limits a run, copies gain more than a larger batch
+  copies: 2
   steps: 140
   full_steps: 90 # in the same time
   direct_steps: 700

@@ -53,8 +53,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 
 func (p *finetune) List() (*device.OpList, error) {
 	s := p.adapter
-	// The root, as if the embedding were that multiple of its parameter: more would leave the other
-	// weights too little of the clipping norm.
+	// Only the root: what the embedding takes of the clipping norm, the other weights lose.
 	s.ClassGradientScale = float32(math.Sqrt(p.run.Spec.Adapter.ClassMultiplier))
 	return task.TrainList(p.run.Base.Config, s, device.PerExample)
 }
