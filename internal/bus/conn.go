@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,6 +38,10 @@ type Conn struct {
 	way    *way // below it; nil in process
 
 	identity *certs.Identity // of this side; nil in process
+	// The server's, kept from the dial: TLSConnectionState of nats.go 1.55 races with a
+	// connection that closes, and ConnectedUrl is empty afterwards.
+	url       string
+	handshake tls.ConnectionState
 
 	mu    sync.Mutex
 	cause error
@@ -83,11 +88,7 @@ func (c *Conn) Revoked() error {
 	if c.identity == nil {
 		return nil
 	}
-	state, err := c.TLSConnectionState()
-	if err != nil {
-		return nil // closed, or closing
-	}
-	if _, err = c.identity.ConnectionPeer(state); errors.Is(err, certs.ErrRevoked) {
+	if _, err := c.identity.ConnectionPeer(c.handshake); errors.Is(err, certs.ErrRevoked) {
 		return fmt.Errorf("message bus: %w", err)
 	}
 	return nil

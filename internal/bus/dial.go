@@ -2,6 +2,7 @@ package bus
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -136,7 +137,8 @@ func isRefusal(err error) bool { return errors.As(err, new(refusal)) }
 
 func (c Credentials) dialOne(ctx context.Context, url, name string, key nkeys.KeyPair) (*Conn, error) {
 	way := &way{ctx: ctx}
-	conn, err := connect(url, name, key, append(c.secure(), nats.SetCustomDialer(way))...)
+	var handshake tls.ConnectionState
+	conn, err := connect(url, name, key, append(c.secure(), keepHandshake(&handshake), nats.SetCustomDialer(way))...)
 	stays := way.release()
 	switch {
 	// The other side of TLS tells only that it refuses.
@@ -148,8 +150,20 @@ func (c Credentials) dialOne(ctx context.Context, url, name string, key nkeys.Ke
 		conn.Close()
 		return nil, ctx.Err()
 	}
-	conn.way, conn.identity = way, c.Identity
+	conn.way, conn.identity, conn.url, conn.handshake = way, c.Identity, url, handshake
 	return conn, nil
+}
+
+// keepHandshake stores what the server showed. It goes after the options of secure.
+func keepHandshake(to *tls.ConnectionState) nats.Option {
+	return func(o *nats.Options) error {
+		verify := o.TLSConfig.VerifyConnection
+		o.TLSConfig.VerifyConnection = func(s tls.ConnectionState) error {
+			*to = s
+			return verify(s)
+		}
+		return nil
+	}
 }
 
 // secure is TLS as these credentials' owner.

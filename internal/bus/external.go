@@ -163,16 +163,12 @@ func (c Credentials) Probe() error {
 	if err != nil {
 		return err
 	}
-	state, err := first.TLSConnectionState()
-	url := first.ConnectedUrl()
 	first.Close()
 	<-first.Closed()
-	if err != nil {
+	if peer, err := c.Identity.ConnectionPeer(first.handshake); err != nil || peer.Role != certs.Broker {
 		return err
 	}
-	if peer, err := c.Identity.ConnectionPeer(state); err != nil || peer.Role != certs.Broker {
-		return err
-	}
+	url := first.url
 	n, err := c.calm(url)
 	if err != nil {
 		return err

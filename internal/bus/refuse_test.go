@@ -263,3 +263,26 @@ func TestSlowHandshakesAreWaitedFor(t *testing.T) {
 		})
 	}
 }
+
+// TestRevokedWhileTheServerStops is for the race detector: a worker asks every second, whatever
+// happens to its connection.
+func TestRevokedWhileTheServerStops(t *testing.T) {
+	s := start(t, Options{Listen: Loopback})
+	c := dial(t, worker(t, s, "w").Dial, "data")
+	answer := make(chan error)
+	go func() {
+		for {
+			select {
+			case <-c.Closed():
+				answer <- c.Revoked()
+				return
+			default:
+				_ = c.Revoked()
+			}
+		}
+	}()
+	s.Shutdown()
+	if err := <-answer; err != nil {
+		t.Errorf("a server that stopped counts as revoked: %v", err)
+	}
+}
