@@ -3,7 +3,7 @@
 #   dploda pretrain examples/pretrain-photographs.yaml --data DIR --out bases/photographs
 # DIR holds CIFAR-100: the images one below another, their labels, and classes.txt.
 # Runs that hand out only distilled and public images do not need the network: for them
-# train.images: 3200 saves ten minutes.
+# train.images: 6400 saves ten minutes.
 name: cifar100
 data:
   kind: strip
