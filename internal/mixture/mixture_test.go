@@ -67,6 +67,7 @@ func meanAndDeviation(x []float32) (mean, deviation float64) {
 }
 
 func TestSamplesHaveTheClassesModesTexturesAndColours(t *testing.T) {
+	t.Parallel()
 	const n, drawn = 3000, 400
 	file, err := fit(t, Choose(shape, 2, 2, n, 1), n, 1).Encode()
 	if err != nil {
@@ -147,6 +148,7 @@ func TestACensoredGaussianKeepsMeanAndVariance(t *testing.T) {
 
 // Two-tone images with a varying share of white give a Gaussian of greys.
 func TestTwoTonesStayTwoTones(t *testing.T) {
+	t.Parallel()
 	greys := func(latent bool) (share float64) {
 		const n, drawn = 2000, 200
 		s := Choose(device.Shape{C: 1, H: 8, W: 8}, 1, 1, n, 1)

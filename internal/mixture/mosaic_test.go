@@ -46,6 +46,7 @@ func TestAMosaicFindsRectangles(t *testing.T) {
 
 // TestOnlyStraightImagesGetMosaics, and with them less noise.
 func TestOnlyStraightImagesGetMosaics(t *testing.T) {
+	t.Parallel()
 	m := fitBars(t, anyAngle)
 	draw := func() (straightness, spread float64) {
 		const n = 20

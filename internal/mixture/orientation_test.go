@@ -80,6 +80,7 @@ func crookedness(plane []float32) (share float64, axial float32) {
 }
 
 func TestBarsStayStraightAndKeepTheirAngles(t *testing.T) {
+	t.Parallel()
 	const drawn = 200 // the mean of cos 4θ has a deviation of 0.05 at most
 	for name, c := range map[string]struct {
 		angle func(float64) float64

@@ -95,6 +95,7 @@ func TestRegistrationUndoesAPoseAtAnyContrast(t *testing.T) {
 }
 
 func TestMovingObjectsKeepOneOutline(t *testing.T) {
+	t.Parallel()
 	const n, drawn = 500, 100
 	m := New(Choose(device.Shape{C: 1, H: ringHeight, W: ringWidth}, 1, 1, n, 0.2), 0)
 	for round := range Rounds {

@@ -15,6 +15,7 @@ import (
 
 // TestConformance runs the suite with the fastest kernels of this machine.
 func TestConformance(t *testing.T) {
+	t.Parallel()
 	kinds := float32Kinds[:1]
 	if testtier.Full(t) { // the golden bits hold the earlier ones to what has passed
 		kinds = float32Kinds

@@ -123,6 +123,7 @@ func TestWhatIsRewritten(t *testing.T) {
 }
 
 func TestRewritingsConform(t *testing.T) {
+	t.Parallel()
 	for name, build := range map[string]func(w *wide) device.Value{
 		"trained":            func(w *wide) device.Value { w.all = true; return w.unet(5, 4) },
 		"adapted":            func(w *wide) device.Value { w.rank = 3; return w.unet(4, 7) },

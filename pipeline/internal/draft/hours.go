@@ -20,6 +20,9 @@ const (
 	maxCopies     = 16
 )
 
+// measureTime is how long this machine is benchmarked. Tests shorten it.
+var measureTime = 4 * time.Second
+
 // measure is the time of the draft's run on this machine.
 func (d *draft) measure(ctx context.Context) (*forecast.Hours, error) {
 	r, err := d.plan()
@@ -29,7 +32,7 @@ func (d *draft) measure(ctx context.Context) (*forecast.Hours, error) {
 	if r, err = r.AtEpsilon(d.Epsilon); err != nil {
 		return nil, terminal.Usage(err)
 	}
-	rates, err := forecast.Measure(ctx, r, 4*time.Second)
+	rates, err := forecast.Measure(ctx, r, measureTime)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
@@ -59,7 +60,8 @@ func (h fakeHub) Download(name string) (folder, pinned string, err error) {
 
 // A year is enough for the published base on any machine.
 func TestAmpleHoursNameThePublishedBase(t *testing.T) {
-	t.Parallel()
+	defer func(before time.Duration) { measureTime = before }(measureTime)
+	measureTime = 100 * time.Millisecond
 	for want, failure := range map[string]error{"builtin:objects": nil, pretrained.General: errors.New("no network")} {
 		d, err := New(t.Context(), twoClasses(t), Options{Epsilon: 8, Nominal: 300, Hours: 9000, Hub: fakeHub{failure}})
 		if err != nil {

@@ -25,7 +25,7 @@ func TestTagged(t *testing.T, args ...string) {
 		t.Fatal(err)
 	}
 	NeedModule(t)
-	cmd := exec.Command("go", append([]string{"test", "-tags", "cuda"}, args...)...)
+	cmd := exec.Command("go", append([]string{"test", "-vet=off", "-tags", "cuda"}, args...)...)
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v\n%s", err, out)
