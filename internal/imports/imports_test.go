@@ -149,7 +149,7 @@ var layers = map[string][]string{
 	"internal/imports": {},
 	"internal/outlets": {},
 	"tools":            {},
-	"tools/results":    {"pipeline/results"},
+	"tools/results":    {"internal/charts"},
 	"tools/samplers":   {"pipeline/inputs", "pipeline/results", "pipeline/sampling", "model", "dataset", "internal"},
 }
 

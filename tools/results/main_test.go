@@ -4,16 +4,19 @@ import (
 	"bytes"
 	"io/fs"
 	"os"
+	"slices"
 	"testing"
 	"testing/fstest"
+
+	"github.com/dploda/dploda/internal/charts"
 )
 
 func TestThePagesAgreeWithTheReports(t *testing.T) {
 	root := os.DirFS("../..")
-	for _, page := range pages {
-		have, _ := fs.ReadFile(root, page)
-		if want, err := fill(root, page); err != nil || !bytes.Equal(have, want) || !figure.Match(have) {
-			t.Errorf("%s has no figures, or others than its reports (%v): go run ./tools/results", page, err)
+	for name, generate := range outputs {
+		have, _ := fs.ReadFile(root, name)
+		if want, err := generate(root, name); err != nil || !bytes.Equal(have, want) {
+			t.Errorf("%s has other figures than its reports (%v): go run ./tools/results", name, err)
 		}
 	}
 }
@@ -30,5 +33,29 @@ func TestFill(t *testing.T) {
 		if (err != nil) != (want == "") || err == nil && string(got) != want {
 			t.Errorf("%s gives %q, %v", report, got, err)
 		}
+	}
+}
+
+func TestFillFollowsPointers(t *testing.T) {
+	for pointer, want := range map[string]string{"/rows/1/x": "[25.0 %](a.json#/rows/1/x)", "/rows/2/x": "", "/rows": "", "/other": ""} {
+		got, err := fill(fstest.MapFS{
+			"page.md": {Data: []byte("[1 %](a.json#" + pointer + ")")},
+			"a.json":  {Data: []byte(`{"classifier_accuracy": 0.9, "rows": [{"x": 0.5}, {"x": 0.25}]}`)},
+		}, "page.md")
+		if (err != nil) != (want == "") || err == nil && string(got) != want {
+			t.Errorf("%s gives %q, %v", pointer, got, err)
+		}
+	}
+}
+
+func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
+	got, err := curve(fstest.MapFS{
+		"loda.json":           {Data: []byte(`{"steps": 140, "classifier_accuracy": 0.5}`)},
+		"loda-280.json":       {Data: []byte(`{"steps": 280, "classifier_accuracy": 0.75}`)},
+		"loda-tenth-280.json": {Data: []byte(`{"steps": 280, "classifier_accuracy": 0.25}`)},
+	}, "loda")
+	want := []charts.Point{{X: 140, Y: 50, Low: 50, High: 50}, {X: 280, Y: 75, Low: 75, High: 75}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }
