@@ -135,6 +135,7 @@ func (e *executable) NewStream() (device.Stream, error) {
 	e.streams.Add(1)
 	return &stream{
 		executable: e,
+		team:       new(team),
 		threads:    func() int { return 1 },
 		weights:    e.store.data,
 		arena:      alignedFloats(e.arena),

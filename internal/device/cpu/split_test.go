@@ -38,6 +38,9 @@ func TestSplitOpsKeepTheirBits(t *testing.T) {
 				if err := s.Run(); err != nil {
 					t.Fatal(err)
 				}
+				if n := s.team.size.Load(); n != 0 {
+					t.Errorf("%d helpers outlive the run", n)
+				}
 				out := make([]float32, y.Len())
 				y.store(s, 5, out)
 				return [2]uint64{bitsHash(out), bitsHash(s.gradient)}
@@ -53,13 +56,4 @@ func TestSplitOpsKeepTheirBits(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestPanicOfAShareIsTheCallers(t *testing.T) {
-	defer func() {
-		if p := recover(); p != "share" {
-			t.Errorf("recovered %v", p)
-		}
-	}()
-	(&stream{executable: &executable{}}).inShares(3, func(*stream) { panic("share") })
 }

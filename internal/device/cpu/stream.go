@@ -16,7 +16,8 @@ type stream struct {
 	gradient   []float32 // [P][16] per example, [P] summed
 	scratch    []float32
 	indexes    [][lanes]int
-	threads    func() int   // that an op may use
+	threads    func() int // that an op may use
+	team       *team
 	share      kernel.Share // of an op, in the copies of a stream that these work with
 	profile    *profile     // nil unless someone asked
 }
@@ -69,6 +70,7 @@ func (s *stream) Run() error {
 	if err := s.executable.checkParams(); err != nil {
 		return err
 	}
+	defer s.team.stop()
 	if s.profile != nil {
 		s.profile.run(s)
 		return nil
