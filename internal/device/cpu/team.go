@@ -9,7 +9,7 @@ import (
 )
 
 // A team is the goroutines that help one Run of a stream. Between ops they spin, as OpenMP's threads
-// do: waking a thread takes about as long as an op of a small network.
+// do: on a small network, waking threads for each op costs all that they gain.
 type team struct {
 	current atomic.Pointer[splitOp] // nil tells the helpers to end
 	size    atomic.Int32
@@ -55,7 +55,7 @@ func (t *team) stop() {
 	t.helpers.Wait()
 }
 
-// spinUntil polls for about a millisecond, and yields to other goroutines meanwhile.
+// spinUntil polls a bounded number of times, and yields to other goroutines meanwhile.
 func spinUntil(ready func() bool) bool {
 	const yields, polls = 256, 4096
 	for range yields {
