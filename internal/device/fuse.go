@@ -10,7 +10,15 @@ import (
 // every adapter is one. It takes the place of the Add, whose result is then the
 // other value's buffer.
 func (l *OpList) fuse() {
-	uses := l.uses()
+	uses := make(useList, len(l.Shapes))
+	for i, op := range l.Ops {
+		uses.add(i, op)
+	}
+	replace := func(i int, op Op) {
+		uses.remove(i, l.Ops[i])
+		uses.add(i, op)
+		l.Ops[i] = op
+	}
 	for i := range l.Ops {
 		add, ok := l.Ops[i].(*Add)
 		if !ok {
@@ -24,16 +32,18 @@ func (l *OpList) fuse() {
 			}
 			fused := *conv
 			fused.Y, fused.Accumulate = kept, true
-			l.Ops[i], l.Ops[j] = &fused, nil
-			for k := i + 1; k < len(l.Ops); k++ {
-				l.Ops[k] = rename(l.Ops[k], add.Z, kept)
+			replace(i, &fused)
+			replace(j, nil)
+			for _, k := range slices.Clone(uses[add.Z]) {
+				if k > i {
+					replace(k, rename(l.Ops[k], add.Z, kept))
+				}
 			}
 			for k := range l.Outputs {
 				if l.Outputs[k].Value == add.Z {
 					l.Outputs[k].Value = kept
 				}
 			}
-			uses = l.uses()
 			break
 		}
 	}
@@ -43,7 +53,7 @@ func (l *OpList) fuse() {
 // fusible returns the convolution that makes sum, and its position, if nothing
 // but the Add at i reads sum or, later, kept; and if the convolution may run at
 // i as well.
-func (l *OpList) fusible(uses [][]int, i int, kept, sum Value) (int, *Convolution) {
+func (l *OpList) fusible(uses useList, i int, kept, sum Value) (int, *Convolution) {
 	if kept == sum || len(uses[sum]) != 2 || l.named(sum) || l.named(kept) || uses[kept][len(uses[kept])-1] != i {
 		return 0, nil
 	}
@@ -60,20 +70,29 @@ func (l *OpList) fusible(uses [][]int, i int, kept, sum Value) (int, *Convolutio
 	return j, conv
 }
 
-// uses lists the positions of the ops that read or write each value.
-func (l *OpList) uses() [][]int {
-	uses := make([][]int, len(l.Shapes))
-	for i, op := range l.Ops {
-		if op == nil {
-			continue
-		}
-		for _, v := range append(op.Reads(), op.Writes()...) {
-			if v != NoValue && (len(uses[v]) == 0 || uses[v][len(uses[v])-1] != i) {
-				uses[v] = append(uses[v], i)
-			}
+// useList holds, for each value, the ascending positions of the ops that read or write it.
+type useList [][]int
+
+func (u useList) add(i int, op Op) {
+	for _, v := range operands(op) {
+		if at, found := slices.BinarySearch(u[v], i); !found {
+			u[v] = slices.Insert(u[v], at, i)
 		}
 	}
-	return uses
+}
+
+func (u useList) remove(i int, op Op) {
+	for _, v := range operands(op) {
+		u[v] = slices.DeleteFunc(u[v], func(k int) bool { return k == i })
+	}
+}
+
+// operands returns the values that op reads or writes.
+func operands(op Op) []Value {
+	if op == nil {
+		return nil
+	}
+	return slices.DeleteFunc(append(op.Reads(), op.Writes()...), func(v Value) bool { return v == NoValue })
 }
 
 // named reports whether v is an input or an output.
@@ -84,9 +103,6 @@ func (l *OpList) named(v Value) bool {
 
 // rename returns a copy of op in which the value from is called to.
 func rename(op Op, from, to Value) Op {
-	if op == nil {
-		return nil
-	}
 	c := reflect.New(reflect.TypeOf(op).Elem())
 	c.Elem().Set(reflect.ValueOf(op).Elem())
 	for i := range c.Elem().NumField() {
