@@ -1,19 +1,24 @@
 package dct
 
-import "github.com/dploda/dploda/internal/device/cpu/kernel"
+import (
+	"sync"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
 
 // Separable is a linear map of planes that acts on rows and columns apart: X becomes L X Rᵀ.
 // Goroutines may share it.
 type Separable struct {
 	in, out     [2]int    // height and width
 	left, right []float32 // L and Rᵀ, padded with zeros for the kernel
+	memory      sync.Pool // of *[]float32, for Apply, which never writes the input's padding
 }
 
 func padded(n int) int { return (n + kernel.Lanes - 1) / kernel.Lanes * kernel.Lanes }
 
 // NewSeparable returns the map between planes of two sizes. weight gives L for axis 0, and R for axis 1.
 func NewSeparable(in, out [2]int, weight func(axis, to, from int) float32) *Separable {
-	s := &Separable{in, out, make([]float32, padded(out[0])*padded(in[0])), make([]float32, padded(in[1])*padded(out[1]))}
+	s := &Separable{in: in, out: out, left: make([]float32, padded(out[0])*padded(in[0])), right: make([]float32, padded(in[1])*padded(out[1]))}
 	for to := range out[0] {
 		for from := range in[0] {
 			s.left[to*padded(in[0])+from] = weight(0, to, from)
@@ -30,7 +35,12 @@ func NewSeparable(in, out [2]int, weight func(axis, to, from int) float32) *Sepa
 // Apply returns the images of one or more planes.
 func (s *Separable) Apply(planes []float32) []float32 {
 	h, w, m, n := padded(s.in[0]), padded(s.in[1]), padded(s.out[0]), padded(s.out[1])
-	memory := make([]float32, h*w+m*w+m*n+max(h, n)*w)
+	pooled, _ := s.memory.Get().(*[]float32)
+	if pooled == nil {
+		pooled = new(make([]float32, h*w+m*w+m*n+max(h, n)*w))
+	}
+	defer s.memory.Put(pooled)
+	memory := *pooled
 	x, half, y, scratch := memory[:h*w], memory[h*w:][:m*w], memory[(h+m)*w:][:m*n], memory[(h+m)*w+m*n:]
 	result := make([]float32, 0, len(planes)/(s.in[0]*s.in[1])*s.out[0]*s.out[1])
 	for len(planes) > 0 {

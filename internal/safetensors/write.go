@@ -2,6 +2,7 @@ package safetensors
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
@@ -35,6 +36,13 @@ func Encode(tensors []Tensor, metadata map[string]string) ([]byte, error) {
 		return nil, err
 	}
 	return b.Bytes(), nil
+}
+
+// Digest returns the SHA-256 of what Encode returns without metadata, and holds no copy of the tensors.
+func Digest(tensors []Tensor) ([]byte, error) {
+	h := sha256.New()
+	err := encode(h, tensors, nil)
+	return h.Sum(nil), err
 }
 
 func encode(w io.Writer, tensors []Tensor, metadata map[string]string) error {

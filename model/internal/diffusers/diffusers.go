@@ -58,11 +58,11 @@ func Save(folder string, config []byte, tensors []safetensors.Tensor, metadata m
 
 // Hash names a network: SHA-256, in hexadecimal, of its config and its weights.
 func Hash(config []byte, tensors []safetensors.Tensor) (string, error) {
-	weights, err := safetensors.Encode(tensors, nil)
+	weights, err := safetensors.Digest(tensors)
 	if err != nil {
 		return "", err
 	}
-	return hex.EncodeToString(digest(append(digest(config), digest(weights)...))), nil
+	return hex.EncodeToString(digest(append(digest(config), weights...))), nil
 }
 
 func digest(content []byte) []byte {
