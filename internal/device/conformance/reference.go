@@ -112,15 +112,21 @@ func (r *reference) Conv2D(xv device.Value, wp, bias device.ParamID, c device.Co
 	y := newTensor(out, (x.H+c.Top+c.Bottom-kh)/c.Stride+1, (x.W+c.Left+c.Right-kw)/c.Stride+1)
 	return r.push(y.fill(func(o, row, col int) float64 {
 		sum := r.bias(bias, o)
-		for i := range in {
-			for a := range kh {
-				for b := range kw {
-					sum += w.data[((o*in+i)*kh+a)*kw+b] * x.at(i, row*c.Stride+a-c.Top, col*c.Stride+b-c.Left)
-				}
+		top, left := row*c.Stride-c.Top, col*c.Stride-c.Left
+		for a := max(0, -top); a < min(kh, x.H-top); a++ { // taps in the padding add nothing
+			for b := max(0, -left); b < min(kw, x.W-left); b++ {
+				sum += stridedDot(in, w.data[(o*in*kh+a)*kw+b:], kh*kw, x.data[(top+a)*x.W+left+b:], x.H*x.W)
 			}
 		}
 		return sum
 	}))
+}
+
+func stridedDot(n int, x []float64, xStride int, y []float64, yStride int) (sum float64) {
+	for i := range n {
+		sum += x[i*xStride] * y[i*yStride]
+	}
+	return sum
 }
 
 func (r *reference) bias(p device.ParamID, o int) float64 {
@@ -144,15 +150,15 @@ func (r *reference) Linear(xv device.Value, wp, bias device.ParamID) device.Valu
 func (r *reference) GroupNorm(xv device.Value, gamma, beta device.ParamID, groups int, eps float32, silu bool) device.Value {
 	x := r.values[xv]
 	per := x.C / groups * x.H * x.W
+	means, variances := make([]float64, groups), make([]float64, groups)
+	for i, v := range x.data {
+		means[i/per] += v / float64(per)
+	}
+	for i, v := range x.data {
+		variances[i/per] += (v - means[i/per]) * (v - means[i/per]) / float64(per)
+	}
 	return r.push(newTensor(x.C, x.H, x.W).fill(func(c, row, col int) float64 {
-		group := x.data[c/(x.C/groups)*per:][:per]
-		var mean, variance float64
-		for _, v := range group {
-			mean += v / float64(per)
-		}
-		for _, v := range group {
-			variance += (v - mean) * (v - mean) / float64(per)
-		}
+		mean, variance := means[c/(x.C/groups)], variances[c/(x.C/groups)]
 		z := r.weights[gamma].data[c]*(x.at(c, row, col)-mean)/math.Sqrt(variance+float64(eps)) + r.weights[beta].data[c]
 		if silu {
 			return swish(z)
