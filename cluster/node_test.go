@@ -338,6 +338,7 @@ func TestAJobLeavesNoCopyOfTheLedger(t *testing.T) {
 
 // TestLogSaysWhoLeads: once a term.
 func TestLogSaysWhoLeads(t *testing.T) {
+	t.Parallel()
 	n, _ := newNode(t)
 	said := &logs{}
 	n.log = slog.New(slog.NewTextHandler(said, nil))

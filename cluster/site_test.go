@@ -3,7 +3,6 @@ package cluster
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"image"
 	"image/color"
@@ -24,12 +23,13 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/freeport"
+	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "6") // they wait more than they compute
+	testtier.Setup(8)
 	goleak.VerifyTestMain(m)
 }
 

@@ -3,7 +3,6 @@ package coordinator
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,6 +11,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"github.com/dploda/dploda/internal/testtier"
 )
 
 // childVariable makes the test binary a process to be killed: its value is the
@@ -28,7 +29,7 @@ func TestMain(m *testing.M) {
 		}
 		os.Exit(0)
 	}
-	_ = flag.Set("test.parallel", "8") // they wait more than they compute
+	testtier.Setup(16)
 	goleak.VerifyTestMain(m)
 }
 

@@ -111,6 +111,7 @@ const hangingPatience = 200 * time.Millisecond
 // A disk that hangs for longer than a cluster waits for an entry costs time and not the
 // job, whatever it was to write.
 func TestADiskThatHangsEndsNoJob(t *testing.T) {
+	t.Parallel()
 	want := aloneState(t, seed(6), 4)
 	for name, hangs := range map[string]func([]byte) bool{
 		"a checkpoint is named": func(b []byte) bool {

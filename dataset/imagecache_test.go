@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
-	"flag"
 	"fmt"
 	"image"
 	"image/color"
@@ -24,10 +23,11 @@ import (
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/testtier"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "8") // they sleep until their files have settled
+	testtier.Setup(8)
 	os.Exit(m.Run())
 }
 

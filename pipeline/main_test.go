@@ -1,12 +1,13 @@
 package pipeline
 
 import (
-	"flag"
 	"os"
 	"testing"
+
+	"github.com/dploda/dploda/internal/testtier"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "4") // a short run waits for fsync about as long as it computes
+	testtier.Setup(4)
 	os.Exit(m.Run())
 }

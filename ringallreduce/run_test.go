@@ -3,7 +3,6 @@ package ringallreduce
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"sync"
@@ -13,11 +12,12 @@ import (
 	"go.uber.org/goleak"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/internal/wire"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "4") // they wait more than they compute
+	testtier.Setup(4)
 	goleak.VerifyTestMain(m)
 }
 

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,13 +14,14 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/testtier"
 )
 
 // TestMain makes this test binary the program dploda for the processes that
 // the tests start.
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "4") // they wait more than they compute
 	if filepath.Base(os.Args[0]) != "dploda" {
+		testtier.Setup(4)
 		for _, name := range []string{"CLUSTER", "IDENTITY", "TOKEN", "CACHE", "DATA_DIR"} { // of whoever runs the tests
 			os.Unsetenv("DPLODA_" + name)
 		}

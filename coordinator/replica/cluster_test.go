@@ -3,7 +3,6 @@ package replica
 import (
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -19,10 +18,11 @@ import (
 
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/testtier"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "8") // they wait more than they compute
+	testtier.Setup(16)
 	goleak.VerifyTestMain(m)
 }
 

@@ -3,7 +3,6 @@ package bus
 import (
 	"bytes"
 	"context"
-	"flag"
 	"fmt"
 	"log/slog"
 	"net"
@@ -20,11 +19,12 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/internal/wire"
 )
 
 func TestMain(m *testing.M) {
-	_ = flag.Set("test.parallel", "4") // they wait more than they compute
+	testtier.Setup(8)
 	goleak.VerifyTestMain(m)
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -17,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/testtier"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childFlag) != "" {
 		os.Exit(child())
 	}
-	_ = flag.Set("test.parallel", "4") // they wait more than they compute
+	testtier.Setup(12)
 	goleak.VerifyTestMain(m)
 }
 

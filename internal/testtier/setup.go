@@ -1,0 +1,18 @@
+package testtier
+
+import (
+	"flag"
+	"os"
+	"strconv"
+)
+
+// Setup is for the TestMain of a package whose tests wait more than they compute. It runs
+// so many at a time, unless -parallel is given. Unless TMPDIR is set, it puts the quick tier's
+// temporary files on a tmpfs, where fsync costs nothing: killing a process cannot tell the difference.
+func Setup(parallel int) {
+	_ = flag.Set("test.parallel", strconv.Itoa(parallel)) // a flag of package testing
+	const tmpfs = "/dev/shm"
+	if os.Getenv("TMPDIR") == "" && os.Getenv("DPLODA_TIER") != "full" && suitsTests(tmpfs) {
+		os.Setenv("TMPDIR", tmpfs)
+	}
+}

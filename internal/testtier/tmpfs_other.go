@@ -1,0 +1,5 @@
+//go:build !linux
+
+package testtier
+
+func suitsTests(string) bool { return false }
