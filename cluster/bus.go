@@ -6,35 +6,11 @@ import (
 	"net"
 	"net/url"
 	"sync"
-	"time"
 
 	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/wire"
 )
-
-// messageBus is what a coordinator has of a message bus: a server of its own
-// (bus.Server), or the site's.
-type messageBus interface {
-	bus.Bus
-	// ShutOut keeps a worker out until LetIn.
-	ShutOut(worker string) error
-	LetIn(worker string) error
-	// Refused is why a worker that the bus cannot keep out may not join.
-	Refused(worker certs.Peer) error
-	// Only lets these workers in with these keys alone.
-	Only(keys map[string]ed25519.PublicKey)
-	// SendAway closes the workers' connections; they are welcome again.
-	SendAway()
-	// Resumed reports whether messages between this server and another were lost since
-	// it was asked last, which pass again.
-	Resumed() bool
-	// Heard says when which coordinators were last heard of over the bus.
-	Heard() map[string]time.Time
-	// Ended is closed when the server serves nobody any more, or is out of reach.
-	Ended() <-chan struct{}
-	Shutdown()
-}
 
 // siteNATS is NATS servers that the site runs. They know nothing of evictions: here
 // the coordinator that leads keeps evicted workers out of its fleet.

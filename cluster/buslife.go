@@ -14,13 +14,13 @@ import (
 )
 
 // server is this coordinator's server of the message bus; nil before it has joined.
-func (n *node) server() messageBus {
+func (n *node) server() bus.Managed {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.bus
 }
 
-func hasEnded(server messageBus) bool {
+func hasEnded(server bus.Managed) bool {
 	select {
 	case <-server.Ended():
 		return true
@@ -31,7 +31,7 @@ func hasEnded(server messageBus) bool {
 
 // endsNow is hasEnded for a job that cannot go on: it may notice first that the bus is
 // gone.
-func endsNow(server messageBus) bool {
+func endsNow(server bus.Managed) bool {
 	select {
 	case <-server.Ended():
 		return true
@@ -52,7 +52,7 @@ func (n *node) startBus() error {
 	return nil
 }
 
-func (n *node) newBus() (messageBus, error) {
+func (n *node) newBus() (bus.Managed, error) {
 	if len(n.o.NATS) > 0 {
 		return openSiteNATS(n)
 	}
@@ -98,7 +98,7 @@ func (n *node) serveBus(ctx context.Context) error {
 }
 
 // useBus does what needs a server, until it ends or ctx does.
-func (n *node) useBus(ctx context.Context, server messageBus) error {
+func (n *node) useBus(ctx context.Context, server bus.Managed) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	failed := make(chan error, 2)
@@ -124,7 +124,7 @@ func (n *node) useBus(ctx context.Context, server messageBus) error {
 // keepOut keeps those off a server of this coordinator's that the cluster's state
 // names as evicted or whose key it names no more, and lets in those that it names
 // again.
-func (n *node) keepOut(ctx context.Context, server messageBus) error {
+func (n *node) keepOut(ctx context.Context, server bus.Managed) error {
 	out := map[string]bool{}
 	var joined map[string]jobs.Hash
 	for {

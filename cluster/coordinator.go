@@ -30,6 +30,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/pipeline/inputs"
@@ -97,7 +98,7 @@ type node struct {
 	workers    [natsfleet.LostFailed + 1]atomic.Uint64
 
 	mu       sync.Mutex
-	bus      messageBus    // a new one after one that ended by itself
+	bus      bus.Managed   // a new one after one that ended by itself
 	progress *api.Progress // of the running job
 	watched  *page.Tracker // likewise
 	obstacle string        // see note

@@ -5,26 +5,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/testtier"
 )
 
 // deaf is a server of the bus that one other does not reach, while all the rest is well.
 type deaf struct {
-	messageBus
+	bus.Managed
 	to      string
 	away    atomic.Int64
 	resumed atomic.Bool
 }
 
 func (d *deaf) Heard() map[string]time.Time {
-	heard := d.messageBus.Heard()
+	heard := d.bus.Managed.Heard()
 	delete(heard, d.to)
 	return heard
 }
 
 func (d *deaf) SendAway() {
 	d.away.Add(1)
-	d.messageBus.SendAway()
+	d.bus.Managed.SendAway()
 }
 
 func (d *deaf) Resumed() bool { return d.resumed.Swap(false) }
@@ -77,7 +78,7 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 	replace := func(n *node, to string) *deaf {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		d := &deaf{messageBus: n.bus, to: to}
+		d := &deaf{bus.Managed: n.bus, to: to}
 		n.bus = d
 		return d
 	}

@@ -23,6 +23,8 @@ import (
 	"github.com/dploda/dploda/internal/wire"
 )
 
+func (s *Server) inside() *embedded { return s.serverMethods.(*embedded) }
+
 func TestMain(m *testing.M) {
 	testtier.Setup(8)
 	goleak.VerifyTestMain(m)
@@ -419,7 +421,7 @@ func TestStrangersLeaveRoom(t *testing.T) {
 			}
 		})
 	}
-	for s.nats.NumClients() < 40 {
+	for s.inside().nats.NumClients() < 40 {
 		time.Sleep(time.Millisecond)
 	}
 	for range 5 {
@@ -460,7 +462,7 @@ func (c stoppedConn) Read(b []byte) (int, error) {
 // minute were lost when it went on.
 func TestAStoppedProcessKeepsItsConnections(t *testing.T) {
 	s := start(t, Options{deadline: 10 * time.Millisecond})
-	way := &stopped{Server: s.nats}
+	way := &stopped{Server: s.inside().nats}
 	key, err := userKey(s.Identity())
 	if err != nil {
 		t.Fatal(err)
@@ -508,9 +510,9 @@ func TestACoordinatorsLostConnectionEndsTheServer(t *testing.T) {
 			t.Fatal("the server has ended, and nothing was lost")
 		case <-time.After(50 * time.Millisecond):
 		}
-		for _, c := range s.guard.connections() {
+		for _, c := range s.inside().guard.connections() {
 			if _, own, _ := splitName(c.Name); own == name {
-				if err := s.nats.DisconnectClientByID(c.Cid); err != nil {
+				if err := s.inside().nats.DisconnectClientByID(c.Cid); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -64,7 +64,7 @@ func linked(t *testing.T, servers ...*Server) {
 	eventually(t, "a full mesh of routes", func() bool {
 		for _, s := range servers {
 			// A server has several connections to each other one.
-			r, err := s.nats.Routez(nil)
+			r, err := s.inside().nats.Routez(nil)
 			if err != nil {
 				return false
 			}

@@ -1,6 +1,7 @@
 package bus
 
 import (
+	"crypto/ed25519"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -123,14 +124,14 @@ func (c *Conn) note(err error) {
 type Dialer func(name string) (*Conn, error)
 
 // InProcess connects without a socket.
-func (s *Server) InProcess(c Credentials) Dialer {
+func (s *embedded) InProcess(c Credentials) Dialer {
 	return func(name string) (*Conn, error) { return s.inProcess(c.Identity, name) }
 }
 
 // Connect implements Bus, in process. Where such a connection is lost the server counts as
 // ended, and its owner starts anew: a process that was stopped for longer than a write may
 // last closes what it was writing to.
-func (s *Server) Connect(name string) (*Conn, error) {
+func (s *embedded) Connect(name string) (*Conn, error) {
 	c, err := s.inProcess(s.Identity(), name)
 	if err == nil {
 		c.whenLost(s.guard.conn.Close)
@@ -138,7 +139,7 @@ func (s *Server) Connect(name string) (*Conn, error) {
 	return c, err
 }
 
-func (s *Server) inProcess(id *certs.Identity, name string, more ...nats.Option) (*Conn, error) {
+func (s *embedded) inProcess(id *certs.Identity, name string, more ...nats.Option) (*Conn, error) {
 	key, err := userKey(id)
 	if err != nil {
 		return nil, err
@@ -154,7 +155,7 @@ func (s *Server) inProcess(id *certs.Identity, name string, more ...nats.Option)
 
 // within connects in process. The server counts such connections with those of
 // strangers: where these have left no room, some of them make way.
-func (s *Server) within(name string, key nkeys.KeyPair, more ...nats.Option) (*Conn, error) {
+func (s *embedded) within(name string, key nkeys.KeyPair, more ...nats.Option) (*Conn, error) {
 	more = append(more, nats.InProcessServer(s.nats), nats.FlusherTimeout(noDeadline))
 	for end := time.Now().Add(roomTimeout); ; time.Sleep(madeRoom) {
 		c, err := connect("", name, key, more...)
@@ -224,10 +225,29 @@ type Bus interface {
 	WatchDisconnects(f func(Disconnect)) (*Conn, error)
 }
 
-var (
-	_ Bus = (*Server)(nil)
-	_ Bus = (*External)(nil)
-)
+var _ Bus = (*External)(nil)
+
+// Managed is the Bus of a cluster's coordinator: a Server of its own, or the site's servers.
+type Managed interface {
+	Bus
+	// ShutOut keeps a worker out until LetIn.
+	ShutOut(worker string) error
+	LetIn(worker string) error
+	// Refused is why a worker that the bus cannot keep out may not join.
+	Refused(worker certs.Peer) error
+	// Only lets these workers in with these keys alone.
+	Only(keys map[string]ed25519.PublicKey)
+	// SendAway closes the workers' connections; they are welcome again.
+	SendAway()
+	// Resumed reports whether messages between this server and another were lost since
+	// it was asked last, which pass again.
+	Resumed() bool
+	// Heard says when which coordinators were last heard of over the bus.
+	Heard() map[string]time.Time
+	// Ended is closed when the server serves nobody any more, or is out of reach.
+	Ended() <-chan struct{}
+	Shutdown()
+}
 
 // Disconnect is the server's word that a connection of a worker ended.
 type Disconnect struct {
@@ -236,7 +256,7 @@ type Disconnect struct {
 }
 
 // WatchDisconnects implements Bus. In a cluster it tells of all servers.
-func (s *Server) WatchDisconnects(f func(Disconnect)) (*Conn, error) {
+func (s *embedded) WatchDisconnects(f func(Disconnect)) (*Conn, error) {
 	c, err := s.within("disconnects", s.system)
 	if err != nil {
 		return nil, err

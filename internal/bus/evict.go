@@ -186,16 +186,16 @@ func workerLabel(name string) string { return label(certs.Peer{Role: certs.Worke
 
 // ShutOut closes a worker's connections to all servers of the cluster and
 // refuses new ones until LetIn.
-func (s *Server) ShutOut(worker string) error {
+func (s *embedded) ShutOut(worker string) error {
 	s.guard.evict(worker)
 	return s.guard.conn.Publish(shutOut, []byte(worker))
 }
 
 // Refused has nothing to add: who is shut out does not get as far as a fleet.
-func (s *Server) Refused(certs.Peer) error { return nil }
+func (s *embedded) Refused(certs.Peer) error { return nil }
 
 // SendAway closes the workers' connections to this server. They are welcome again.
-func (s *Server) SendAway() {
+func (s *embedded) SendAway() {
 	for _, c := range s.guard.connections() {
 		if owner, _, _ := splitName(c.Name); strings.HasPrefix(owner, workerLabel("")) {
 			_ = s.nats.DisconnectClientByID(c.Cid) // it may have gone by itself
@@ -206,13 +206,13 @@ func (s *Server) SendAway() {
 // Only lets these workers in with these keys alone, and closes connections of
 // others' under their names: on this server, for every coordinator follows the same
 // state. Workers that are not named are known by their certificates.
-func (s *Server) Only(keys map[string]ed25519.PublicKey) {
+func (s *embedded) Only(keys map[string]ed25519.PublicKey) {
 	s.users.only(keys)
 	s.guard.recheck()
 }
 
 // LetIn takes back that a worker was shut out, by ShutOut or for a violation.
-func (s *Server) LetIn(worker string) error {
+func (s *embedded) LetIn(worker string) error {
 	s.users.allow(worker)
 	return s.guard.conn.Publish(letIn, []byte(worker))
 }

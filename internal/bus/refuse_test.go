@@ -154,7 +154,7 @@ func TestRefusalsAreClear(t *testing.T) {
 		t.Fatal(err)
 	}
 	try("a damaged list", "cannot be trusted: it is damaged", w, nil, "refused the certificate of worker w; its log says why")
-	s.guard.recheck()
+	s.inside().guard.recheck()
 	if err := standing.Flush(); err != nil {
 		t.Errorf("a damaged list cuts a standing connection: %v", err)
 	}
@@ -162,7 +162,7 @@ func TestRefusalsAreClear(t *testing.T) {
 		t.Fatal(err)
 	}
 	try("a revoked certificate", "the certificate of worker w was revoked", w, nil, "refused the certificate of worker w; its log says why")
-	s.guard.recheck() // as it does from time to time
+	s.inside().guard.recheck() // as it does from time to time
 	select {
 	case <-standing.Closed():
 	case <-time.After(patience):

@@ -116,7 +116,7 @@ func (r *routes) revoked(s tls.ConnectionState) bool {
 // Resumed reports whether connections with another server that lives have broken and
 // come back since it was asked last. What was on its way between the two servers then is
 // lost, and nobody was told: a client's connection closes only if it breaks itself.
-func (s *Server) Resumed() (resumed bool) {
+func (s *embedded) Resumed() (resumed bool) {
 	list, err := s.nats.Routez(nil)
 	if err != nil {
 		return false // the server ends

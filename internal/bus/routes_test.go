@@ -56,7 +56,7 @@ func (f issued) revoke(name string, to ...string) {
 
 // routesTo is how many connections a server has with another's.
 func routesTo(s *Server, name string) (n int) {
-	list, err := s.nats.Routez(nil)
+	list, err := s.inside().nats.Routez(nil)
 	if err != nil {
 		return 0
 	}
@@ -88,8 +88,8 @@ func TestARevokedCoordinatorsRoutesAreCut(t *testing.T) {
 			}
 			a := servers["a"]
 			f.revoke("c", "a", "b", "w")
-			a.guard.recheck()
-			servers["b"].guard.recheck()
+			a.inside().guard.recheck()
+			servers["b"].inside().guard.recheck()
 			eventually(t, "no route to the revoked coordinator, and those to the other", func() bool {
 				return routesTo(a, "c") == 0 && routesTo(servers["b"], "c") == 0 && routesTo(a, "b") > 0
 			})

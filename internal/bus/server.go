@@ -104,7 +104,20 @@ type Options struct {
 }
 
 // Server is an embedded NATS server.
-type Server struct {
+type Server struct{ serverMethods }
+
+// serverMethods keeps nats-server's types out of Server: the compiler instantiates their
+// generics again in every package that can reach them, at half a second each.
+type serverMethods interface {
+	Managed
+	Admit(certs.Peer) error
+	Credentials(worker *certs.Identity) Credentials
+	InProcess(Credentials) Dialer
+	RouteAddr() string
+	URL() string
+}
+
+type embedded struct {
 	run    string
 	nats   *server.Server
 	users  *users
@@ -126,7 +139,7 @@ func Start(o Options) (*Server, error) {
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	s := &Server{run: o.Run, users: &users{run: o.Run, identity: o.Identity, log: o.Logger, admitted: map[string]certs.Peer{}, forbidden: map[string]bool{}}}
+	s := &embedded{run: o.Run, users: &users{run: o.Run, identity: o.Identity, log: o.Logger, admitted: map[string]certs.Peer{}, forbidden: map[string]bool{}}}
 	between := &routes{identity: o.Identity, log: o.Logger}
 	options, err := serverOptions(o, s.users, between)
 	if err != nil {
@@ -164,7 +177,7 @@ func Start(o Options) (*Server, error) {
 		s.Shutdown()
 		return nil, err
 	}
-	return s, nil
+	return &Server{s}, nil
 }
 
 func serverOptions(o Options, auth server.Authentication, between *routes) (*server.Options, error) {
@@ -252,7 +265,7 @@ func listenOn(address string) (host string, port int, err error) {
 
 // admitOwn lets the coordinator connect in process, and the user that hears the
 // server's own events.
-func (s *Server) admitOwn() error {
+func (s *embedded) admitOwn() error {
 	var err error
 	if s.system, err = nkeys.CreateUser(); err != nil {
 		return err
@@ -270,13 +283,13 @@ func (s *Server) admitOwn() error {
 }
 
 // Identity is the server's own.
-func (s *Server) Identity() *certs.Identity { return s.users.identity }
+func (s *embedded) Identity() *certs.Identity { return s.users.identity }
 
 // Run is the token of the run's subjects.
-func (s *Server) Run() string { return s.run }
+func (s *embedded) Run() string { return s.run }
 
 // URL is where other processes connect; empty when the server does not listen.
-func (s *Server) URL() string {
+func (s *embedded) URL() string {
 	if addr := s.nats.Addr(); addr != nil {
 		return "nats://" + addr.String()
 	}
@@ -285,7 +298,7 @@ func (s *Server) URL() string {
 
 // RouteAddr is where the servers of other coordinators connect; empty for a
 // server that stands alone.
-func (s *Server) RouteAddr() string {
+func (s *embedded) RouteAddr() string {
 	if addr := s.nats.ClusterAddr(); addr != nil {
 		return addr.String()
 	}
@@ -294,11 +307,11 @@ func (s *Server) RouteAddr() string {
 
 // Ended is closed when the server serves nobody any more: after Shutdown, or when it
 // ended by itself, which its owner must mend.
-func (s *Server) Ended() <-chan struct{} { return s.guard.conn.Closed() }
+func (s *embedded) Ended() <-chan struct{} { return s.guard.conn.Closed() }
 
 // Shutdown closes all connections and returns when every goroutine of the
 // server has ended. It may be called more than once.
-func (s *Server) Shutdown() {
+func (s *embedded) Shutdown() {
 	s.down.Do(func() {
 		s.guard.stop()
 		s.still()

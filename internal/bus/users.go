@@ -201,10 +201,10 @@ func label(p certs.Peer) string { return string(p.Role) + "." + p.Name }
 func splitName(s string) (owner, name string, ok bool) { return strings.Cut(s, " ") }
 
 // Admit lets a peer connect in process; over TCP its certificate is enough.
-func (s *Server) Admit(p certs.Peer) error { return s.users.admit(p) }
+func (s *embedded) Admit(p certs.Peer) error { return s.users.admit(p) }
 
 // Credentials are what a worker needs to connect to this server.
-func (s *Server) Credentials(worker *certs.Identity) Credentials {
+func (s *embedded) Credentials(worker *certs.Identity) Credentials {
 	c := Credentials{Run: s.run, Identity: worker}
 	if url := s.URL(); url != "" {
 		c.URLs = []string{url}
