@@ -18,14 +18,14 @@ type deaf struct {
 }
 
 func (d *deaf) Heard() map[string]time.Time {
-	heard := d.bus.Managed.Heard()
+	heard := d.Managed.Heard()
 	delete(heard, d.to)
 	return heard
 }
 
 func (d *deaf) SendAway() {
 	d.away.Add(1)
-	d.bus.Managed.SendAway()
+	d.Managed.SendAway()
 }
 
 func (d *deaf) Resumed() bool { return d.resumed.Swap(false) }
@@ -78,7 +78,7 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 	replace := func(n *node, to string) *deaf {
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		d := &deaf{bus.Managed: n.bus, to: to}
+		d := &deaf{Managed: n.bus, to: to}
 		n.bus = d
 		return d
 	}
