@@ -87,7 +87,7 @@ func listClasses(t datadir.Dir, most int) ([]string, error) {
 			return fmt.Errorf("the folder %s/%q cannot be a class: its name is not UTF-8 text without control characters; rename it", t.Where, name)
 		}
 		if other, ok := spelled[norm.NFC.String(name)]; ok {
-			return fmt.Errorf("%s has two folders for the class %q, spelled with other code points (%+q and %+q); merge them", t.Where, norm.NFC.String(name), other, name)
+			return fmt.Errorf("%s has two folders for the class %q, spelled with other code points (%+q and %+q); merge them", t.Where, norm.NFC.String(name), min(other, name), max(other, name))
 		}
 		spelled[norm.NFC.String(name)] = name
 		if classes = append(classes, name); len(classes) > most {
