@@ -18,6 +18,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/table"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/dataset/internal/testfiles/workbook"
 )
 
 // readUnits is OpenUnits for a file's content.
@@ -41,7 +42,7 @@ func TestReadUnits(t *testing.T) {
 		"semicolons":             "\ufeff" + semicolons,
 		"tabs in UTF-16":         string(testfiles.UTF16(t, unicode.LittleEndian, unicode.UseBOM, strings.ReplaceAll(semicolons, ";", "\t"))),
 		"everything quoted":      "\"image\",\"unit\"\n\"0\",\"a\"\n\"1\",\"b\"\n\"2\",\"c\"\n\"3\",\"a\"\n\"4\",\"c\"\n\"5\",\"c\"\n",
-		"a workbook":             string(testfiles.Workbook(t, excel)),
+		"a workbook":             string(workbook.Of(t, excel)),
 		"JSON Lines":             "{\"image\": 0, \"unit\": 7}\n{\"image\": 1, \"unit\": 8}\n{\"image\": 2, \"unit\": \"x\"}\n{\"image\": 3, \"unit\": \"7\"}\n{\"image\": 4, \"unit\": \"x\"}\n{\"image\": 5, \"unit\": \"x\"}\n",
 		"with empty rows":        "\nimage,unit,\n\n0,0,\n1,1,\n2,2\n\n3,0\n4,2\n5,2\n,,\n,,\n",
 		"capitals, more columns": "Age,UNIT,Image\n7,a,0\n7,b,1\n,c,2\n8,a,3\n8,c,4\n9,c,5\n",

@@ -13,6 +13,7 @@ import (
 
 	_ "github.com/dploda/dploda/dataset/formats"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/dataset/internal/testfiles/workbook"
 )
 
 // cellsOf are all rows of a table behind its columns.
@@ -51,7 +52,7 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 		"UTF-16 without mark": testfiles.UTF16(t, unicode.LittleEndian, unicode.IgnoreBOM, plain),
 		"cleared rows":        []byte("image,label,age,,\n1.png,Müller,7,,\n,,,,\n2.png,\"a, b\"\n,,,,\n\n"),
 		"a title above it":    []byte("Export of today\n\n" + semicolons),
-		"Excel":               testfiles.Workbook(t, [][]any{{"image", "label", "age"}, {"1.png", "Müller", 7}, {}, {"2.png", "a, b"}}),
+		"Excel":               workbook.Of(t, [][]any{{"image", "label", "age"}, {"1.png", "Müller", 7}, {}, {"2.png", "a, b"}}),
 	} {
 		got, err := cellsOf(content)
 		if diff := cmp.Diff(want, got); err != nil || diff != "" {
@@ -66,7 +67,7 @@ func TestTablesAsPeopleSaveThem(t *testing.T) {
 
 // TestExcelNumbers: identities keep all of their digits, whatever width a cell has.
 func TestExcelNumbers(t *testing.T) {
-	got, err := cellsOf(testfiles.Workbook(t, [][]any{{"id"}, {123456789012345}, {0.5}, {true}}))
+	got, err := cellsOf(workbook.Of(t, [][]any{{"id"}, {123456789012345}, {0.5}, {true}}))
 	if diff := cmp.Diff([][]string{{"id"}, {"123456789012345"}, {"0.5"}, {"TRUE"}}, got); err != nil || diff != "" {
 		t.Errorf("%v\n%s", err, diff)
 	}
@@ -138,7 +139,7 @@ func FuzzTable(f *testing.F) {
 	for _, seed := range []string{"a,b\n1,2\n", "sep=;\na;b\n", "{\"a\": 1}\n", "a\x00,\x00b\x00", "\xfe\xff\x00a", "a\tb\n\"", "PK\x03\x04"} {
 		f.Add([]byte(seed), uint8(0))
 	}
-	f.Add(testfiles.Workbook(f, [][]any{{"a", "b"}, {1, "x"}}), uint8(2))
+	f.Add(workbook.Of(f, [][]any{{"a", "b"}, {1, "x"}}), uint8(2))
 	f.Add([]byte(`{"a": [[1, 2], {"b": 1}, 3]}`), uint8(1))
 	f.Add([]byte("a b 1\nc\n"), uint8(3))
 	f.Fuzz(func(t *testing.T, content []byte, format uint8) {
@@ -169,7 +170,7 @@ func TestDeclaredFormats(t *testing.T) {
 		{json, `{"images": [], "annotations": []}`, NoRows},
 		{Format{NoHeader: true}, "1.png,a;b;c\n2.png,d;e;f", "[[1 2] [1.png a;b;c] [2.png d;e;f]]"},
 		{Format{NoHeader: true, Separator: " "}, "scan 1.png 0\r\n\r\n2.png\t1", "[[1 2] [scan 1.png 0] [2.png 1]]"},
-		{Format{Sheet: "Labels"}, string(testfiles.Workbook(t, [][]any{{"a"}})), NoSheet},
+		{Format{Sheet: "Labels"}, string(workbook.Of(t, [][]any{{"a"}})), NoSheet},
 	} {
 		cells, err := cellsAs([]byte(c.content), c.format)
 		got := fmt.Sprint(cells)

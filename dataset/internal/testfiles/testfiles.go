@@ -15,7 +15,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/xuri/excelize/v2"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -71,21 +70,6 @@ func Tar(t testing.TB, files map[string][]byte) []byte {
 		}
 	}
 	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return b.Bytes()
-}
-
-func Workbook(t testing.TB, rows [][]any) []byte {
-	t.Helper()
-	book := excelize.NewFile()
-	for i, row := range rows {
-		if err := book.SetSheetRow("Sheet1", fmt.Sprintf("A%d", i+1), &row); err != nil {
-			t.Fatal(err)
-		}
-	}
-	b, err := book.WriteToBuffer()
-	if err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()
