@@ -77,13 +77,14 @@ type program struct {
 	set     *token.FileSet
 	sources map[string]string
 	files   map[string]*ast.File
+	outlets map[string][]string // of each file, so that a planted one alone is walked again
 }
 
 // parseProgram reads every Go file that is no test.
 func parseProgram(t *testing.T) *program {
 	t.Helper()
 	root := filepath.Join("..", "..")
-	p := &program{token.NewFileSet(), map[string]string{}, map[string]*ast.File{}}
+	p := &program{token.NewFileSet(), map[string]string{}, map[string]*ast.File{}, map[string][]string{}}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -118,14 +119,17 @@ func parseProgram(t *testing.T) *program {
 
 func (p *program) add(path, source string) error {
 	f, err := parser.ParseFile(p.set, path, source, parser.SkipObjectResolution)
-	p.sources[path], p.files[path] = source, f
-	return err
+	if err != nil {
+		return err
+	}
+	p.sources[path], p.files[path], p.outlets[path] = source, f, p.outletsOf(path, f)
+	return nil
 }
 
 // with is the program with another file in a place.
 func (p *program) with(t *testing.T, path, source string) *program {
 	t.Helper()
-	changed := &program{p.set, maps.Clone(p.sources), maps.Clone(p.files)}
+	changed := &program{p.set, maps.Clone(p.sources), maps.Clone(p.files), maps.Clone(p.outlets)}
 	if err := changed.add(path, source); err != nil {
 		t.Fatal(err)
 	}
@@ -236,21 +240,29 @@ var innocent = []string{"math", "fmath", "kernel", "floatbits", "t"}
 func (p *program) calls(report func(string, ...any)) map[string]bool {
 	found := map[string]bool{}
 	for _, path := range slices.Sorted(maps.Keys(p.files)) {
-		f, pkg := p.files[path], filepath.ToSlash(filepath.Dir(path))
-		for _, i := range f.Imports {
+		for _, i := range p.files[path].Imports {
 			if i.Path.Value == `"log"` {
 				report("%s imports log, which writes past the loggers that are looked at", path)
 			}
 		}
-		ast.Inspect(f, func(n ast.Node) bool {
-			call, ok := n.(*ast.CallExpr)
-			if ok && len(call.Args) > 0 && (p.tells(pkg, call.Fun) || counts(pkg, call)) {
-				found[pkg+": "+strings.Join(strings.Fields(p.text(call)), " ")] = true
-			}
-			return true
-		})
+		for _, call := range p.outlets[path] {
+			found[call] = true
+		}
 	}
 	return found
+}
+
+// outletsOf returns those calls of one file.
+func (p *program) outletsOf(path string, f *ast.File) (calls []string) {
+	pkg := filepath.ToSlash(filepath.Dir(path))
+	ast.Inspect(f, func(n ast.Node) bool {
+		call, ok := n.(*ast.CallExpr)
+		if ok && len(call.Args) > 0 && (p.tells(pkg, call.Fun) || counts(pkg, call)) {
+			calls = append(calls, pkg+": "+strings.Join(strings.Fields(p.text(call)), " "))
+		}
+		return true
+	})
+	return calls
 }
 
 func (p *program) tells(pkg string, function ast.Expr) bool {
