@@ -11,7 +11,7 @@ import (
 type Separable struct {
 	in, out     [2]int    // height and width
 	left, right []float32 // L and Rᵀ, padded with zeros for the kernel
-	memory      sync.Pool // of *[]float32, for Apply, which never writes the input's padding
+	memory      sync.Pool // of *[]float32, for Append, which never writes the input's padding
 }
 
 func padded(n int) int { return (n + kernel.Lanes - 1) / kernel.Lanes * kernel.Lanes }
@@ -34,6 +34,11 @@ func NewSeparable(in, out [2]int, weight func(axis, to, from int) float32) *Sepa
 
 // Apply returns the images of one or more planes.
 func (s *Separable) Apply(planes []float32) []float32 {
+	return s.Append(make([]float32, 0, len(planes)/(s.in[0]*s.in[1])*s.out[0]*s.out[1]), planes)
+}
+
+// Append appends them to dst.
+func (s *Separable) Append(dst, planes []float32) []float32 {
 	h, w, m, n := padded(s.in[0]), padded(s.in[1]), padded(s.out[0]), padded(s.out[1])
 	pooled, _ := s.memory.Get().(*[]float32)
 	if pooled == nil {
@@ -42,7 +47,6 @@ func (s *Separable) Apply(planes []float32) []float32 {
 	defer s.memory.Put(pooled)
 	memory := *pooled
 	x, half, y, scratch := memory[:h*w], memory[h*w:][:m*w], memory[(h+m)*w:][:m*n], memory[(h+m)*w+m*n:]
-	result := make([]float32, 0, len(planes)/(s.in[0]*s.in[1])*s.out[0]*s.out[1])
 	for len(planes) > 0 {
 		for row := range s.in[0] {
 			planes = planes[copy(x[row*w:][:s.in[1]], planes):]
@@ -52,8 +56,8 @@ func (s *Separable) Apply(planes []float32) []float32 {
 		kernel.AddProduct(half, s.left, x, scratch[:h*w], m, h, w)
 		kernel.AddProduct(y, half, s.right, scratch[:w*n], m, w, n)
 		for row := range s.out[0] {
-			result = append(result, y[row*n:][:s.out[1]]...)
+			dst = append(dst, y[row*n:][:s.out[1]]...)
 		}
 	}
-	return result
+	return dst
 }

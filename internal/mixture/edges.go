@@ -69,38 +69,74 @@ func (g *grid) pairs() [orientations][2]int {
 	return [...][2]int{{g.w + 1, g.w}, {g.w + 1, 1}, {g.w + 1, 0}, {g.w, 1}}
 }
 
-// measure returns a plane's differences, and the logarithms of their amplitudes in each cell, both by orientation.
-func (g *grid) measure(plane []float32) (differences, amplitudes []float32) {
-	if g.flat() {
-		return nil, make([]float32, g.features())
-	}
+// differences writes those of a plane to dst, by orientation.
+func (g *grid) differences(dst, plane []float32) {
 	n := (g.h - 1) * g.w
-	differences, sizes := make([]float32, orientations*n), make([]float32, orientations*n)
 	for o, pair := range g.pairs() {
-		kernel.Combine(differences[o*n:][:n-1], 1, plane[pair[0]:][:n-1], -1, plane[pair[1]:][:n-1])
+		kernel.Combine(dst[o*n:][:n-1], 1, plane[pair[0]:][:n-1], -1, plane[pair[1]:][:n-1])
+		dst[o*n+n-1] = 0
 	}
+}
+
+// amplitudes returns the logarithms of the differences' amplitudes in each cell, by orientation.
+// It overwrites sizes, which may be the same slice.
+func (g *grid) amplitudes(sizes, differences []float32) []float32 {
+	sizes = sizes[:len(differences)]
 	for i, d := range differences {
 		sizes[i] = abs(d)
 	}
-	amplitudes = g.pool.Apply(sizes)
+	amplitudes := g.pool.Apply(sizes)
 	for i, mean := range amplitudes {
 		amplitudes[i] = float32(fmath.Log(float64(mean + minEdge)))
 	}
-	return differences, amplitudes
+	return amplitudes
 }
 
-// correction is one step of anisotropic diffusion: it smooths the plane where its amplitudes exceed
-// the target's, and sharpens it where they fall short. limits are those of the target; with nil it only sharpens.
-func (g *grid) correction(plane, target, limits []float32) []float32 {
-	change := make([]float32, len(plane))
+// measure returns the amplitudes of a plane.
+func (g *grid) measure(plane []float32) []float32 {
 	if g.flat() {
-		return change
+		return make([]float32, g.features())
 	}
-	flux, gains := g.measure(plane)
+	differences := make([]float32, orientations*(g.h-1)*g.w)
+	g.differences(differences, plane)
+	return g.amplitudes(differences, differences)
+}
+
+// A filter is anisotropic diffusion on a grid: it smooths a plane where its amplitudes exceed the
+// target's, and sharpens it where they fall short.
+type filter struct {
+	*grid
+	target []float32
+	limits []float32 // of the target; with nil it only sharpens
+
+	flux, scratch, change []float32 // kept from step to step
+}
+
+func newFilter(g *grid, target []float32, smooth bool) *filter {
+	f := &filter{grid: g, target: target, change: make([]float32, g.h*g.w)}
+	if g.flat() {
+		return f
+	}
+	n := orientations * (g.h - 1) * g.w
+	f.flux, f.scratch = make([]float32, n), make([]float32, n)
+	if smooth {
+		f.limits = g.limitsOf(target)
+	}
+	return f
+}
+
+// correction returns one step's change of a plane, which the next call overwrites.
+func (f *filter) correction(plane []float32) []float32 {
+	if f.flat() {
+		return f.change
+	}
+	flux, limits := f.flux, f.limits
+	f.differences(flux, plane)
+	gains := f.amplitudes(f.scratch, flux)
 	for i, have := range gains {
-		gains[i] = min(max(target[i]-have, -1), 1)
+		gains[i] = min(max(f.target[i]-have, -1), 1)
 	}
-	for i, gain := range g.interpolate.Apply(gains) {
+	for i, gain := range f.interpolate.Append(f.scratch[:0], gains) {
 		switch size := abs(flux[i]); {
 		case gain >= 0:
 		case limits == nil:
@@ -110,19 +146,17 @@ func (g *grid) correction(plane, target, limits []float32) []float32 {
 		}
 		flux[i] *= gain
 	}
-	n := (g.h - 1) * g.w
-	for o, pair := range g.pairs() {
-		kernel.AddScaled(change[pair[0]:][:n-1], edgeRate, flux[o*n:][:n-1])
-		kernel.AddScaled(change[pair[1]:][:n-1], -edgeRate, flux[o*n:][:n-1])
+	clear(f.change)
+	n := (f.h - 1) * f.w
+	for o, pair := range f.pairs() {
+		kernel.AddScaled(f.change[pair[0]:][:n-1], edgeRate, flux[o*n:][:n-1])
+		kernel.AddScaled(f.change[pair[1]:][:n-1], -edgeRate, flux[o*n:][:n-1])
 	}
-	return change
+	return f.change
 }
 
-// limits are the differences, laid out as measure's, above which smoothing takes one for an outline.
-func (g *grid) limits(target []float32) []float32 {
-	if g.flat() {
-		return nil
-	}
+// limitsOf returns for each difference the size above which smoothing takes it for an outline.
+func (g *grid) limitsOf(target []float32) []float32 {
 	limits := make([]float32, g.features())
 	for i := range limits {
 		limits[i] = outline * exp(min(target[i], maxLogAmplitude))
@@ -151,25 +185,21 @@ func newEdges(s Spec) edges {
 }
 
 func (e edges) appendFeatures(features, brightness []float32) []float32 {
-	_, fine := e.fine.measure(brightness)
-	_, coarse := e.coarse.measure(e.fine.halve(brightness))
+	fine, coarse := e.fine.measure(brightness), e.coarse.measure(e.fine.halve(brightness))
 	return append(append(features, fine...), coarse...)
 }
 
 // match moves the brightness toward the target's amplitudes by some steps, in place. Unless smooth,
 // it leaves those that exceed the target's.
 func (e edges) match(brightness, target []float32, steps int, smooth bool) {
-	coarseTarget := target[e.fine.features():]
-	var fineLimits, coarseLimits []float32
-	if smooth {
-		fineLimits, coarseLimits = e.fine.limits(target), e.coarse.limits(coarseTarget)
-	}
+	fine, coarse := newFilter(e.fine, target, smooth), newFilter(e.coarse, target[e.fine.features():], smooth)
 	for range steps {
-		coarse := e.coarse.correction(e.fine.halve(brightness), coarseTarget, coarseLimits)
-		kernel.AddScaled(brightness, 1, e.fine.correction(brightness, target, fineLimits))
-		for y := range 2 * e.coarse.h {
-			for x := range 2 * e.coarse.w {
-				brightness[y*e.fine.w+x] += coarse[y/2*e.coarse.w+x/2]
+		change := coarse.correction(fine.halve(brightness))
+		kernel.AddScaled(brightness, 1, fine.correction(brightness))
+		for y := range 2 * coarse.h {
+			row, half := brightness[y*fine.w:][:2*coarse.w], change[y/2*coarse.w:]
+			for x := range row {
+				row[x] += half[x/2]
 			}
 		}
 	}

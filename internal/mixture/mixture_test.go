@@ -194,7 +194,7 @@ func TestEdgeAmplitudesAgainstTheirDefinition(t *testing.T) {
 	hat := func(i, n, cell int) float64 {
 		return max(1-math.Abs(min(max((float64(i)+0.5)/float64(n)*cells-0.5, 0), cells-1)-float64(cell)), 0)
 	}
-	_, got := newGrid(h, w, cells).measure(plane)
+	got := newGrid(h, w, cells).measure(plane)
 	for i, amplitude := range got {
 		var sum, mass float64
 		for y := range h - 1 {
@@ -243,7 +243,7 @@ func TestMatchingAPaletteKeepsTheRanks(t *testing.T) {
 		target[q], target[maxQuantiles+q] = float32(q)/8-1, float32(q)/-16 // the bright pixels get another hue
 	}
 	order := byBrightness(planes[:s.area()])
-	if !slices.IsSortedFunc(order, func(i, j int) int { return cmp.Compare(planes[i], planes[j]) }) {
+	if !slices.IsSortedFunc(order, func(i, j uint32) int { return cmp.Compare(planes[i], planes[j]) }) {
 		t.Fatal("the pixels are not in the order of their brightness")
 	}
 	s.matchPalette(planes, target)

@@ -15,18 +15,32 @@ const maxQuantiles = 16
 func (s Spec) area() int      { return s.Shape[1] * s.Shape[2] }
 func (s Spec) quantiles() int { return min(maxQuantiles, s.area()) }
 
-// byBrightness lists the pixels from the darkest; equal ones keep their order.
-func byBrightness(brightness []float32) []int {
-	keys := make([]uint64, len(brightness))
+// byBrightness lists the pixels from the darkest; equal ones keep their order. It is a radix sort,
+// which takes a fraction of slices.Sort's time.
+func byBrightness(brightness []float32) []uint32 {
+	n := len(brightness)
+	memory := make([]uint32, 3*n)
+	keys, order, next := memory[:n], memory[n:2*n], memory[2*n:]
+	var counts [4][256]uint32 // of each byte's values
 	for i, v := range brightness {
-		bits := math.Float32bits(v)
-		bits ^= uint32(int32(bits)>>31) | 1<<31 // now ordered as the numbers are
-		keys[i] = uint64(bits)<<32 | uint64(i)
+		key := math.Float32bits(v)
+		key ^= uint32(int32(key)>>31) | 1<<31 // now ordered as the numbers are
+		keys[i], order[i] = key, uint32(i)
+		for digit := range counts {
+			counts[digit][uint8(key>>(8*digit))]++
+		}
 	}
-	slices.Sort(keys)
-	order := make([]int, len(keys))
-	for rank, key := range keys {
-		order[rank] = int(uint32(key))
+	for digit := range counts {
+		offsets, total := &counts[digit], uint32(0)
+		for value := range offsets {
+			offsets[value], total = total, total+offsets[value]
+		}
+		for _, i := range order {
+			at := &offsets[uint8(keys[i]>>(8*digit))]
+			next[*at] = i
+			*at++
+		}
+		order, next = next, order
 	}
 	return order
 }

@@ -15,6 +15,9 @@ const (
 	ln2Lo = 1.90821492927058770002e-10
 )
 
+// atanhSeries are the coefficients of Log's series below the highest.
+var atanhSeries = [...]float64{1.0 / 21, 1.0 / 19, 1.0 / 17, 1.0 / 15, 1.0 / 13, 1.0 / 11, 1.0 / 9, 1.0 / 7, 1.0 / 5, 1.0 / 3}
+
 // Log returns the natural logarithm of x, for finite x > 0; it is NaN for
 // anything else.
 func Log(x float64) float64 {
@@ -30,8 +33,8 @@ func Log(x float64) float64 {
 	s := (m - 1) / (m + 1)
 	z := float64(s * s)
 	p := 1.0 / 23
-	for n := 21; n >= 3; n -= 2 {
-		p = float64(p*z) + 1/float64(n)
+	for _, c := range &atanhSeries {
+		p = float64(p*z) + c
 	}
 	p = float64(float64(p*z) * s)
 	k := float64(e)
