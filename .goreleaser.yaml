@@ -11,7 +11,7 @@ builds:
     targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
     # A snapshot does without -trimpath, and so shares Go's build cache with the tests.
     flags: &flags ["-trimpath={{ not .IsSnapshot }}"]
-    ldflags: &ldflags ["-s -X github.com/dploda/dploda/internal/buildinfo.Version=v{{ .Version }}"]
+    ldflags: &ldflags ["-s -X github.com/dploda/dploda/internal/process/buildinfo.Version=v{{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
     hooks:
       post:

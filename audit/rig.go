@@ -18,8 +18,8 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )

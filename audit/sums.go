@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/worker"
 )
 

@@ -10,7 +10,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Section is one named part of a file.

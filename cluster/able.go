@@ -17,8 +17,8 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/admin"
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/network/admin"
+	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 

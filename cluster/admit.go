@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // admit answers a machine that joins by an invitation. The authority's folder is read each time:

@@ -13,8 +13,8 @@ import (
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // PutBlob implements api.Cluster.

@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"sync"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // siteNATS is NATS servers that the site runs. They know nothing of evictions: here

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // server is this coordinator's server of the message bus; nil before it has joined.

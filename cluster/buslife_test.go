@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // TestABusThatEndsIsStartedAgain: the message bus of a coordinator ends by itself

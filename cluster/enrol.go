@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // Enrolment says how a worker comes to its identity.

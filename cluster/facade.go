@@ -20,7 +20,7 @@ import (
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // The node is what the API speaks for: it implements api.Cluster.

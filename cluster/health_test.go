@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/admin"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/admin"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // probe asks an admin port; what it says is empty if nobody answers.

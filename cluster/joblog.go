@@ -20,7 +20,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // Every coordinator writes a log of what it does for a job and sees of its workers. Whoever is

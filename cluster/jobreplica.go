@@ -11,8 +11,8 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

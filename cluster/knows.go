@@ -11,8 +11,8 @@ import (
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/buildinfo"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
 // npzLabels is a key that the first release knew, and refused for this kind of images.

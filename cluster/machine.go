@@ -9,10 +9,10 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // MachineOptions say how a machine serves the cluster that its folder belongs to.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // MachineFolder is all that a machine keeps of its cluster. Its parts are what the commands

@@ -13,9 +13,9 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // nats starts a NATS server that knows nothing of dploda but what 'dploda certs

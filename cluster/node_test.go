@@ -19,9 +19,9 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // tendPrivate keeps this replica's secrets as they must be, whatever job runs: those

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // Moved is where a coordinator was reached, and is now.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/network/bus"
 )
 
 // leaderRouted reports whether messages pass between this server of the bus and that of

@@ -11,8 +11,8 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // TestSupersededWorkersStayOut: when a name is given to another key by token, the old

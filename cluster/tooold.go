@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/coordinator/bases"
-	"github.com/dploda/dploda/internal/buildinfo"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 

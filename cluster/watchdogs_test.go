@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // deaf is a server of the bus that one other does not reach, while all the rest is well.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // TestAStateFolderIsOfOneKind: a site's ledger does not become a cluster's that

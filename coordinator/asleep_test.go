@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // A leader stops at an arrow of the protocol, is deposed, and wakes up when

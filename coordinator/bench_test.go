@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/bus"
+	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )

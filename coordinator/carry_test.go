@@ -17,8 +17,8 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // A run that one process began, and was ended at some arrow, goes on in a cluster to

@@ -19,8 +19,8 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/tags"
 )
 
 // Cluster says how a replica is one of several.

@@ -21,8 +21,8 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

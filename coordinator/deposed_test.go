@@ -23,7 +23,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger/ledgertest"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

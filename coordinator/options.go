@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/jsonfile"
+	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 
 // CheckpointFolder is where a phase's checkpoints lie in a state folder.

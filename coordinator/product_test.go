@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // stepArrows are the arrows of one step, in their order: from the proposal of its

@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator/internal/pretrain"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

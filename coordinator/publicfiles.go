@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/jsonfile"
+	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 
 // publicSum is a step's sum over images that are declared public. It may be stored

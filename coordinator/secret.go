@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/dp/sampler"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // secrets deals everything of a run that must not be foreseen: the key of its

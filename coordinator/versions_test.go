@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 const something = "something that came later"

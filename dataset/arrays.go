@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/spool"
-	"github.com/dploda/dploda/internal/arrays"
+	"github.com/dploda/dploda/internal/format/arrays"
 )
 
 // labelled are images of one shape and their labels as a file holds them.

@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/table"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // Grouping says what tells which images belong together. The zero value makes each image a

@@ -9,7 +9,7 @@ import (
 	"strconv"
 
 	"github.com/dploda/dploda/dataset/internal/spool"
-	"github.com/dploda/dploda/internal/arrays"
+	"github.com/dploda/dploda/internal/format/arrays"
 )
 
 // Split names one of a data set's two parts, as MNIST's files do.

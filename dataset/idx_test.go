@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/internal/arrays"
+	"github.com/dploda/dploda/internal/format/arrays"
 )
 
 // idxFile is the content of an idx file with the given header and data.

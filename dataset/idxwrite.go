@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/arrays"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/format/arrays"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // WriteIdx stores a grey data set of at most 256 classes as one split in

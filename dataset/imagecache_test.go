@@ -23,7 +23,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/spool"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
-	"github.com/dploda/dploda/internal/arrays"
+	"github.com/dploda/dploda/internal/format/arrays"
 )
 
 func liveHeap() int {

@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // CheckNeighbours refuses images of which one unit may decide which others are read, so that the

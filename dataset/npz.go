@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/dataset/internal/archive"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // arrayNames are the names under which archives hold images and their labels:

@@ -16,7 +16,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/datadir"
-	"github.com/dploda/dploda/internal/arrays"
+	"github.com/dploda/dploda/internal/format/arrays"
 )
 
 // npyFile is a file in numpy's format 1.0 with this header and data.

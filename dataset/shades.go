@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // Shades are what Survey tells of the images' values.

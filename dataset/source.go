@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/spool"
 	"github.com/dploda/dploda/dataset/internal/survey"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // Source says where labelled images come from and what is made of them.

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"

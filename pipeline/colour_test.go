@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/sampling"
 )

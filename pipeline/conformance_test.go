@@ -40,7 +40,7 @@ const (
 )
 
 func (s *specimen) testdata(file string) string {
-	return filepath.Join("internal", "phase", s.name, "testdata", file)
+	return filepath.Join("internal", "method", s.name, "testdata", file)
 }
 
 func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem().PkgPath()) }

@@ -21,7 +21,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"

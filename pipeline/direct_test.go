@@ -18,7 +18,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/dp/domain/domaintest"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
 )

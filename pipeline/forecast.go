@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/watch"

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )

@@ -9,9 +9,9 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
-	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 

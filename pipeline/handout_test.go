@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/worker/fleet"
 )

@@ -15,7 +15,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/inspect"
 )
 

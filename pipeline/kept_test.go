@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/storage/tags"
 )
 
 // TestImagesAreDecodedOnce: a run whose site has its key needs no second look at the files for

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/worker/task"
 )
 

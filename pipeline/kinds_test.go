@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/statedir"

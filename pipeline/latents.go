@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/runplan"

@@ -21,7 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"

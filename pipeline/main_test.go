@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 func TestMain(m *testing.M) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/mixture"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -76,7 +76,7 @@ func TestAMixtureOfLatents(t *testing.T) {
 	spec.Mixture, spec.Finetune.TimeRange, spec.Evaluate.Classifiers = config.DefaultMixture(), []float64{0, 0.5}, nil
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
-	m, err := mixture.Decode(fileOf(t, opts.Out, "share", sampling.MixtureFile))
+	m, err := format3.Decode(fileOf(t, opts.Out, "share", sampling.MixtureFile))
 	must(t, err)
 	if want := [3]int{2, largeSide / 8, largeSide / 8}; m.Shape != want {
 		t.Errorf("the mixture is of %v, want the latents' %v", m.Shape, want)

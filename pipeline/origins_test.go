@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/results"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"

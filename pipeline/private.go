@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/metrics"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/watch"
 )

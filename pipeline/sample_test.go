@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 

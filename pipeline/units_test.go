@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/worker"

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/runplan"

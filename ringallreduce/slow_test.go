@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/testtier"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // slowly is a proxy to a message bus that passes on what the bus sends only

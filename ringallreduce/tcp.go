@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 const (

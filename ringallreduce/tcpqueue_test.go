@@ -16,9 +16,9 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/faultproxy"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/testkit/faultproxy"
 )
 
 // quiet is a Direct that serves no connections; a test hands it some.

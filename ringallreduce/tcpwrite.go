@@ -11,7 +11,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // outgoing is the connection to a next rank and what waits to be written to it.

@@ -1,7 +1,7 @@
-"""Writes internal/tfevents/testdata/golden.tfevents with TensorBoard's own code, and checks one of ours.
+"""Writes internal/format/tfevents/testdata/golden.tfevents with TensorBoard's own code, and checks one of ours.
 
     pip install tensorboard
-    python tools/golden_events.py internal/tfevents/testdata/golden.tfevents
+    python tools/golden_events.py internal/format/tfevents/testdata/golden.tfevents
     python tools/golden_events.py --read RUN    # what TensorBoard sees in a folder, as JSON
 """
 

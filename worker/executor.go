@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/safeguard"
+	"github.com/dploda/dploda/internal/process/safeguard"
 )
 
 // item is one thing that a worker's tasks do: prepare, load parameters, compute

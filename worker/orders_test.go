@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Orders come sealed with the session's key, whose counts let none in twice; a

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 )
 

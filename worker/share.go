@@ -9,8 +9,8 @@ import (
 	"hash"
 	"math"
 
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 )
 

@@ -17,9 +17,9 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // Task computes one phase's clipped integer contributions. Its methods are

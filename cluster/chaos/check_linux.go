@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // readLedger reads a coordinator's ledger as its disk has it at a moment: a copy

@@ -14,9 +14,9 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/faultproxy"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/testkit/faultproxy"
 )
 
 // Names of the certificates besides the nodes' own.

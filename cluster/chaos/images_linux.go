@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/internal/faultproxy"
+	"github.com/dploda/dploda/internal/testkit/faultproxy"
 )
 
 // leaveTime is how long a process may take to end when it is asked to.

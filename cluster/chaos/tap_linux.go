@@ -8,10 +8,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // step is what is released once.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/audit"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // The whole audit passes, with a real process killed; every day its quick parts do,

@@ -17,7 +17,7 @@ import (
 
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline"
 )
 

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/bench/ring"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/cmd/internal/bench/ring"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 func newBenchRing() *cobra.Command {

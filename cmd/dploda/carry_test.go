@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/cluster/chaos"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 func newChaos() *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/cluster/chaos"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // chaosRun disturbs a cluster and returns the report.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // TestChaosReplacesDisksAndTakesImagesAway: jobs end with the bits of an undisturbed run all the same.

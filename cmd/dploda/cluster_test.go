@@ -22,7 +22,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // fakeCluster is a true queue of jobs and true tokens behind two ports; nothing

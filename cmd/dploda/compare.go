@@ -14,7 +14,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/compare"
 	"github.com/dploda/dploda/pipeline/watch"

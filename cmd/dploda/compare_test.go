@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/compare"
 	"github.com/dploda/dploda/pipeline/statedir"
 )

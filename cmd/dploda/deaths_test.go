@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // judged is what a run's report says of its images, without wall times.

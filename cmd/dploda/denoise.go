@@ -7,8 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/denoise"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/pretraining"
 )
 
@@ -39,7 +38,7 @@ bases as their samples do. Choosing a base by private images is not covered by a
 			for _, s := range scores {
 				fmt.Fprintf(&text, "%5g %10.2f %12.2f %+7.2f\n", s.Noise, s.Base, s.Filter, s.Lead())
 			}
-			if !denoise.Beats(scores) {
+			if !scores.BeatFilter() {
 				text.WriteString("At some noise this base is no better than a linear filter: it will draw such images poorly.\n")
 			}
 			return f.show(cmd, scores, text.String())

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 

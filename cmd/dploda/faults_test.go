@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // moment is one in the life of the run in a folder.

@@ -15,8 +15,8 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // unwritable lets a coordinator write no file any more, as a full disk does, until

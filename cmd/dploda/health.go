@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/admin"
+	"github.com/dploda/dploda/internal/network/admin"
 )
 
 // healthTimeout is shorter than what container runtimes allow a probe.

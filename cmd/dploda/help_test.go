@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/dploda/dploda/internal/reference"
+	"github.com/dploda/dploda/cmd/internal/reference"
 )
 
 func TestHelpCanBeSkimmed(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/bases"
-	"github.com/dploda/dploda/internal/hub/hubtest"
+	"github.com/dploda/dploda/internal/network/hub/hubtest"
 )
 
 // TestABaseByItsName: init downloads it and pins it, after which no command needs the hub, and a

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/privacy"

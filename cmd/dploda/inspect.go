@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/inspect"

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/cluster"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // invitations say how many machines may join, and for how long.

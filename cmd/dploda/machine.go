@@ -13,9 +13,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/cluster"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/logs"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 

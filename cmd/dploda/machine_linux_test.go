@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // ownLoopback is an address of loopback for this process alone: the same tests may run beside it.

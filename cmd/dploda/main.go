@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/safeguard"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // movable is a folder with all that a run on private images needs, and its config.

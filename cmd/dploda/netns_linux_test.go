@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // islands are networks that nothing passes between. All nodes begin on the first,

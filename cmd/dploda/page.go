@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/loopback"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/loopback"
 	"github.com/dploda/dploda/pipeline/page"
 )
 

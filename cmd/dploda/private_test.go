@@ -25,7 +25,7 @@ import (
 	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/ledger"
-	pictures "github.com/dploda/dploda/internal/images"
+	pictures "github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -11,8 +11,8 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/terminal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 func newReplicas() *cobra.Command {

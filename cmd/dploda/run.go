@@ -12,9 +12,9 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/logs"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/process/logs"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
 )

@@ -4,7 +4,7 @@ import (
 	_ "embed"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 //go:embed run.schema.json

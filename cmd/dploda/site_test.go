@@ -19,11 +19,11 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/faultproxy"
-	"github.com/dploda/dploda/internal/freeport"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/faultproxy"
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // longSteps are those of longTiny's fine-tuning.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 const latentPretraining = `

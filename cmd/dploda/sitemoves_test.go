@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // move gives a coordinator that does not run other ports, and tells all that are started from

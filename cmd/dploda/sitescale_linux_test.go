@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/cluster"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // cpuTime is the processor time of all threads of a process.

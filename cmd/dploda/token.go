@@ -11,7 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 func newToken() *cobra.Command {

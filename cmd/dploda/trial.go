@@ -16,9 +16,9 @@ import (
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/loopback"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/loopback"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/pipeline"
 )
 

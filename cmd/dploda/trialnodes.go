@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/cluster"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // trial is a cluster of child processes.

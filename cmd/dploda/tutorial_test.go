@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // TestTutorial runs the code blocks of docs/tutorial.md as they stand, on a few generated images

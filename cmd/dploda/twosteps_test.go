@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/internal/buildinfo"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
 func newVersion() *cobra.Command {

@@ -10,8 +10,8 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/logs"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/pipeline"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/optim"
+	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/model/batch"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"

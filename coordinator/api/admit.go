@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // admit needs no leader: invitations lie in the authority's folder, not in the replicated state.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/certs"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any, error) {

@@ -20,7 +20,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

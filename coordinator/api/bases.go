@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // A base is public. An operator offers its manifest and uploads those of its pieces

@@ -15,8 +15,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 const (

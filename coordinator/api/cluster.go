@@ -13,7 +13,7 @@ import (
 	"io"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // Cluster is the replica that a Handler speaks for. Its methods may be called at

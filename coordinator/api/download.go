@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 // shareFolder is what a job's archives hold.

@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/clock"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // Logs copies a job's log to w. With follow it goes on until the job ends, whichever

@@ -24,7 +24,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // described is docs/openapi.yaml.

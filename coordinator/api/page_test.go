@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // page names who made it.

@@ -19,7 +19,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // request sends one request to the first replica and returns status and body.

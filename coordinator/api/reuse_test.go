@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // TestReuseQueuesOneJob: clients that ask at once, each with an id of its own, get one job.

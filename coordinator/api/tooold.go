@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dploda/dploda/internal/buildinfo"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
 // tooOld names the coordinator that refuses, with these words, what this program has read without

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 )
 
 // What one version lacks is refused in a sentence that names both.

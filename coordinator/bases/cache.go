@@ -12,8 +12,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/internal/clock"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // openFlags neither follow a link nor wait for the other end of a pipe.

@@ -22,7 +22,7 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/coordinator/replica"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

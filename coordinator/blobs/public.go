@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Public files are named by the SHA-256 hash of their bytes and by nothing else:

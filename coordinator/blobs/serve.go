@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // maxTransfers bounds the memory of files that come in at once.

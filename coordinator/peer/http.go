@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 const (

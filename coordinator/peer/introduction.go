@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // Introduction is what two coordinators tell each other at the beginning of a connection for

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // What the port speaks.

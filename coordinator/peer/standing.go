@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
+	"github.com/dploda/dploda/internal/network/certs"
 )
 
 // recheckEvery is how long a connection may outlive its certificate's revocation.

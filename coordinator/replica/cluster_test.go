@@ -17,8 +17,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 func TestMain(m *testing.M) {

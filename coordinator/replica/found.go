@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Found makes the log of a new cluster in dir, whose history is entries: this

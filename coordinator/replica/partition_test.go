@@ -14,8 +14,8 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dploda/dploda/internal/faultproxy"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // network puts a proxy between each pair of replicas.

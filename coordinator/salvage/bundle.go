@@ -14,8 +14,8 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/jsonfile"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // bundleMagic opens an exported checkpoint; its number is the version. Sections

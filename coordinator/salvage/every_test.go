@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

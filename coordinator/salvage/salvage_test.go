@@ -17,8 +17,8 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/tags"
 )
 
 // cluster is a site whose run has completed phase a and is in phase b of five

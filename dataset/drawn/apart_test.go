@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // The generators are held apart by fitting each private figure, in any affine

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // rows reads a table of testdata as maps from column to value.

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // More steps, a higher rate, weaker noise and a smaller δ never cost less, up to

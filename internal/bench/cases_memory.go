@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/optim"
+	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

@@ -8,7 +8,7 @@ import (
 	"gorgonia.org/tensor"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/tensors"
+	"github.com/dploda/dploda/internal/numeric/tensors"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/unet"
 )

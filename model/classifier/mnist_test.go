@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // TestNetworksOnMNIST trains both networks on real images: the CNN on 10,000, on which

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/optim"
+	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/model/augment"
 	"github.com/dploda/dploda/model/batch"
 	"github.com/dploda/dploda/model/diffusion"

@@ -3,7 +3,7 @@ package distill
 import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/resample"
+	"github.com/dploda/dploda/internal/numeric/resample"
 )
 
 // canvas makes an image, in [0, 1], of strokes at three scales: colour at a quarter and at half of

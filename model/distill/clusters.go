@@ -14,7 +14,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
 )

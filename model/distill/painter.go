@@ -9,8 +9,8 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/optim"
-	"github.com/dploda/dploda/internal/resample"
+	"github.com/dploda/dploda/internal/numeric/optim"
+	"github.com/dploda/dploda/internal/numeric/resample"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/encoder"
 )

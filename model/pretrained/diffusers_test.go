@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/model/unet/unettest"
 )

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/encoder"
 )
 

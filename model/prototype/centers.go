@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // Centers are the prototypes after some rounds. The zero round (no sums seen)

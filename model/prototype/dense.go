@@ -6,7 +6,7 @@ import (
 
 	"gorgonia.org/tensor"
 
-	"github.com/dploda/dploda/internal/tensors"
+	"github.com/dploda/dploda/internal/numeric/tensors"
 )
 
 // Dense are the centres' pixels [class, cluster, channel, side, side] and weights

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // Spec is the public shape of a training.

@@ -11,7 +11,7 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // Claim is one of the paper's (arXiv 2406.05257), held against the grid.

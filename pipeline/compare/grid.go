@@ -19,7 +19,7 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/results"

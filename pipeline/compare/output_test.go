@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/browser"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/browser"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 func rowOf(method string, share float64, percents ...float64) Row {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/charts"
+	"github.com/dploda/dploda/internal/display/charts"
 )
 
 // plotPrefix begins the names of the plots' files.

@@ -10,7 +10,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/hub"
+	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/statedir"

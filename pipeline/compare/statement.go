@@ -9,8 +9,8 @@ import (
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

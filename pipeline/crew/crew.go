@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/clock"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

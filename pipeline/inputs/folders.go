@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // This file decides which data folder counts. It is the first of these that is set:

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset/drawn"
 	_ "github.com/dploda/dploda/dataset/formats" // workbooks and Parquet files
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // Train opens the images to train on. folder, if given, takes the place of

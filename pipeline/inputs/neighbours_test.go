@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // world is a data folder. Each image has one pixel, whose shade tells which it is.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/unet"
 )

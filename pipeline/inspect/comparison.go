@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/jsonfile"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 
 // compareKey is a key that only a comparison's config has.

@@ -10,8 +10,8 @@ import (
 	"os"
 	"slices"
 
-	"github.com/dploda/dploda/internal/terminal"
-	"github.com/dploda/dploda/internal/tfevents"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/tfevents"
 )
 
 // eventsFacts is what TensorBoard reads.

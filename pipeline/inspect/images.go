@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/arrays"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/arrays"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

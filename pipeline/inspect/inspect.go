@@ -13,8 +13,8 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

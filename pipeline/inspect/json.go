@@ -12,10 +12,10 @@ import (
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/jsonfile"
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

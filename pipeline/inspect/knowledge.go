@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 )

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/browser"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/testkit/browser"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 

@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/buildinfo"
-	"github.com/dploda/dploda/internal/charts"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/loopback"
+	"github.com/dploda/dploda/internal/network/loopback"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

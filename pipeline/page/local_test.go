@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/browser"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/testkit/browser"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 

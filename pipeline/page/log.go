@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/dploda/dploda/internal/logs"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/process/logs"
 )
 
 // How much of a log's end is shown.

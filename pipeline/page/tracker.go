@@ -8,10 +8,10 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 

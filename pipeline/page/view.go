@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
-// View is all that a page shows at one moment. Its fields are listed in internal/outlets.
+// View is all that a page shows at one moment. Its fields are listed in internal/lint/outlets.
 type View struct {
 	Name    string   // of the run, or of the cluster
 	Cluster bool     // or a run on this machine

@@ -13,7 +13,7 @@ import (
 	"gonum.org/v1/gonum/stat"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/watch"
 )

@@ -13,9 +13,9 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/watch"

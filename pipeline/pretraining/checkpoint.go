@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -14,10 +14,10 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/buildinfo"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 

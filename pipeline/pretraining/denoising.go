@@ -11,14 +11,14 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/denoise"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/tags"
-	"github.com/dploda/dploda/internal/tfevents"
+	"github.com/dploda/dploda/internal/format/tfevents"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/denoise"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -31,7 +31,7 @@ type DenoisingOptions struct {
 }
 
 // Denoising measures how well a base removes noise from images that are scaled to its size.
-func Denoising(ctx context.Context, source string, o DenoisingOptions) ([]denoise.Score, error) {
+func Denoising(ctx context.Context, source string, o DenoisingOptions) (denoise.Scores, error) {
 	base, err := pretrained.Load(source)
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func Denoising(ctx context.Context, source string, o DenoisingOptions) ([]denois
 	return measure(ctx, base, data, o.Images, choice.Current(), cmp.Or(o.Threads, runtime.NumCPU()))
 }
 
-func measure(ctx context.Context, base *pretrained.Base, data dataset.Dataset, n int, dev device.Device, threads int) (_ []denoise.Score, err error) {
+func measure(ctx context.Context, base *pretrained.Base, data dataset.Dataset, n int, dev device.Device, threads int) (_ denoise.Scores, err error) {
 	var values [][]float32
 	if ids := evenly(data, min(n, data.Len())); base.Autoencoder != nil {
 		if values, err = encode(ctx, base.Autoencoder, data, ids, dev, threads); err != nil {
@@ -115,7 +115,7 @@ func (m *monitor) report(ctx context.Context, p *pretrainer, folder string, step
 		event.Scalars = append(event.Scalars, tfevents.Scalar{Tag: fmt.Sprintf("lead_over_filter_db/noise_%g", s.Noise), Value: s.Lead()})
 	}
 	m.obs.Note(fmt.Sprintf("step %d, denoising of %s against a linear filter: %s", step, m.what, strings.Join(leads, ", ")))
-	if step == len(p.rates) && !denoise.Beats(scores) {
+	if step == len(p.rates) && !scores.BeatFilter() {
 		m.obs.Note("WARNING: at some noise this base denoises no better than a linear filter, and will draw poorly: raise train.images, or start from builtin:general")
 	}
 	// A file for each event needs no history after a restart.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/images"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"

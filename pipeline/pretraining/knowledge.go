@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/tags"
+	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/model/augment"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/encoder"

@@ -13,10 +13,10 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/bus"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"

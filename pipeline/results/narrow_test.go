@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/dploda/dploda/internal/browser"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/browser"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // narrowFaults lists words that stand on two lines, and pictures whose labels have shrunk.

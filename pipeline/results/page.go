@@ -11,9 +11,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/dploda/dploda/internal/charts"
-	"github.com/dploda/dploda/internal/images"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/charts"
+	"github.com/dploda/dploda/internal/display/charts"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/jsonfile"
+	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/model/diffusion"
 )
 

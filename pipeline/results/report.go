@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/dploda/dploda/internal/charts"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -4,8 +4,8 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/jsonfile"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Sampled is sample.json: what was drawn, and from what. The images are a

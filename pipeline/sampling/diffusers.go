@@ -5,8 +5,8 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/jsonfile"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

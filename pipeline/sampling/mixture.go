@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/internal/mixture"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -16,12 +16,12 @@ const MixtureFile = "mixture.safetensors"
 
 // starts is a mixture, and how much noise its samples get.
 type starts struct {
-	*mixture.Mixture
+	*format3.Mixture
 	noise float64
 }
 
 // of is the sample that a request starts from.
-func (s *starts) of(r *diffusion.Request, random *draws.Draws) mixture.Start {
+func (s *starts) of(r *diffusion.Request, random *draws.Draws) format3.Start {
 	return s.Sample(r.Class, random.Stream(r.Index, 0, draws.Mixture))
 }
 
@@ -30,7 +30,7 @@ func (g *Generator) attachMixture(how results.Starts, file []byte) error {
 	if how.Hash != sha256Hex(file) {
 		return fmt.Errorf("%s is damaged, or another run's", MixtureFile)
 	}
-	m, err := mixture.Decode(file)
+	m, err := format3.Decode(file)
 	if err != nil {
 		return fmt.Errorf("%s %w", MixtureFile, err)
 	}

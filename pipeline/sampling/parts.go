@@ -14,9 +14,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/floatbits"
-	"github.com/dploda/dploda/internal/images"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )

@@ -17,9 +17,9 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )

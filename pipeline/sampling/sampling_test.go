@@ -15,7 +15,7 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/device/choice"
-	"github.com/dploda/dploda/internal/images"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/prototype"

@@ -11,10 +11,10 @@ import (
 
 	"github.com/dploda/dploda/coordinator/salvage"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/jsonfile"
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 // ListCheckpoints reads and checks every checkpoint in a state folder.

@@ -12,8 +12,8 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // placeFile holds the absolute path at which a state folder was last written.

@@ -6,7 +6,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/dploda/dploda/internal/charts"
+	"github.com/dploda/dploda/internal/display/charts"
 )
 
 // drawCurves plots each generator's accuracy against its steps, from the reports beside the named file.

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"github.com/dploda/dploda/internal/charts"
+	"github.com/dploda/dploda/internal/display/charts"
 )
 
 func TestThePagesAgreeWithTheReports(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/safeguard"
+	"github.com/dploda/dploda/internal/process/safeguard"
 )
 
 // Blocks is the task of a vector of disjoint blocks, of which an image adds to one. A unit

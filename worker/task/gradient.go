@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/safeguard"
+	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // Version counts the changes of what an example contributes: it grows whenever a bit of

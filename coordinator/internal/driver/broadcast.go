@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/coordinator/core"
-	"github.com/dploda/dploda/internal/safeguard"
+	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/disk"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Dir is a data folder by the names of what is in it.

@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/table"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // tablesOf are the files that may be tables of labels. Text and JSON files that are called like an

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // unusedFiles is what lies in a data folder and a layout does not read.

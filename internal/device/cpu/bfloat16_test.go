@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // bfloat16Devices are the emulation, the twin of AMX, and what the processor has.

@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // TestConformance runs the suite with the fastest kernels of this machine.

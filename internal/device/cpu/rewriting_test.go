@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/conformance"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // wide builds networks of enough channels to be rewritten, which few of the suite's are.

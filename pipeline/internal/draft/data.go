@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/disk"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 )
 

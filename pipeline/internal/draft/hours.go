@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 )

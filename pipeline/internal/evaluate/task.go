@@ -13,7 +13,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/floatbits"
+	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"

@@ -1,8 +1,8 @@
 package forecast
 
 import (
+	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
 )
 
 // The JSON fields that name single phases stay for programs that read them; a new phase needs none.

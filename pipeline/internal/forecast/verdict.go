@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 

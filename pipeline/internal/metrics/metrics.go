@@ -13,8 +13,8 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/dploda/dploda/internal/rundir"
-	"github.com/dploda/dploda/internal/tfevents"
+	"github.com/dploda/dploda/internal/format/tfevents"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/rundir"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"

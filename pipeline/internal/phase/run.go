@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/terminal"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/worker"

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/charts"
-	"github.com/dploda/dploda/internal/images"
+	"github.com/dploda/dploda/internal/display/charts"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"

@@ -6,14 +6,14 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/pipeline/internal/method/clusters"
+	"github.com/dploda/dploda/pipeline/internal/method/direct"
+	"github.com/dploda/dploda/pipeline/internal/method/finetune"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture"
+	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
+	"github.com/dploda/dploda/pipeline/internal/method/score"
+	"github.com/dploda/dploda/pipeline/internal/method/teacher"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/phase/clusters"
-	"github.com/dploda/dploda/pipeline/internal/phase/direct"
-	"github.com/dploda/dploda/pipeline/internal/phase/finetune"
-	"github.com/dploda/dploda/pipeline/internal/phase/mixture"
-	"github.com/dploda/dploda/pipeline/internal/phase/prototypes"
-	"github.com/dploda/dploda/pipeline/internal/phase/score"
-	"github.com/dploda/dploda/pipeline/internal/phase/teacher"
 )
 
 // Methods is the registry of all that reads private images, in the order in which runs take it.

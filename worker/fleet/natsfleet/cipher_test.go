@@ -7,12 +7,12 @@ import (
 	"testing"
 	_ "unsafe" // for linkname
 
-	_ "github.com/dploda/dploda/internal/seal"
+	_ "github.com/dploda/dploda/internal/network/seal"
 )
 
 // newAEAD is package seal's own: no program can switch sealing off, tests can.
 //
-//go:linkname newAEAD github.com/dploda/dploda/internal/seal.newAEAD
+//go:linkname newAEAD github.com/dploda/dploda/internal/network/seal.newAEAD
 var newAEAD func(key []byte) (cipher.AEAD, error)
 
 // replaceCipher is called before anything is started.

@@ -22,10 +22,10 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 	"github.com/dploda/dploda/worker/fleet"
 )

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/ringallreduce"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"

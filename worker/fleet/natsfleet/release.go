@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/worker/fleet"
 )
 

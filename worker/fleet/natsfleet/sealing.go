@@ -3,9 +3,9 @@ package natsfleet
 import (
 	"time"
 
-	"github.com/dploda/dploda/internal/certs"
-	"github.com/dploda/dploda/internal/seal"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 // mostPrekeys is how many unused prekeys of a worker are kept; it sends far fewer.

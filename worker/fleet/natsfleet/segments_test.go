@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/network/wire"
 )
 
 func TestOnlyALongRingOfNewWorkersGetsFewSegments(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/dploda/dploda/internal/bus"
-	"github.com/dploda/dploda/internal/testtier"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"

@@ -5,7 +5,7 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/optim"
+	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/model/fmath"
 )
 

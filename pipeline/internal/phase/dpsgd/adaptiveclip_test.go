@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/optim"
+	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/worker/task"
 )
 

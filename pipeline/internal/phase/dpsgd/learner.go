@@ -10,8 +10,8 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/floatbits"
-	"github.com/dploda/dploda/internal/optim"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
 )

@@ -1,0 +1,108 @@
+package images
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"image/png"
+	"os"
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// Folder is an image folder that is being written.
+type Folder struct {
+	path    string // where it will be
+	layout  Layout
+	names   []string // of the classes' folders
+	encoder png.Encoder
+	buffer  bytes.Buffer
+	added   int
+}
+
+// oneBuffer lets an encoder use its compressor again: making one, of a megabyte,
+// takes longer than compressing a small image.
+type oneBuffer struct{ kept *png.EncoderBuffer }
+
+func (p *oneBuffer) Get() *png.EncoderBuffer  { return p.kept }
+func (p *oneBuffer) Put(b *png.EncoderBuffer) { p.kept = b }
+
+// CreateFolder begins a folder as torchvision's ImageFolder reads it: a folder
+// for each class, with PNG files numbered through all classes from 000000.
+// Until it is closed it lies beside its place, under a name that ends in
+// disk.PartialSuffix.
+func CreateFolder(path string, l Layout) (*Folder, error) {
+	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}}
+	if err := os.RemoveAll(f.partial()); err != nil { // of one that was killed
+		return nil, err
+	}
+	for _, name := range f.names {
+		if err := os.MkdirAll(filepath.Join(f.partial(), name), 0o755); err != nil {
+			return nil, f.failed(err)
+		}
+	}
+	return f, nil
+}
+
+func (f *Folder) partial() string { return f.path + disk.PartialSuffix }
+
+func (f *Folder) failed(err error) error {
+	return fmt.Errorf("cannot write %s: %w", f.path, errors.Join(err, os.RemoveAll(f.partial())))
+}
+
+// Add implements Writer.
+func (f *Folder) Add(image []uint8) error {
+	f.buffer.Reset()
+	l := f.layout
+	if err := f.encoder.Encode(&f.buffer, Image{C: l.C, H: l.H, W: l.W, Pix: image}.standard()); err != nil {
+		return f.failed(err)
+	}
+	file := filepath.Join(f.partial(), f.file(f.added))
+	f.added++
+	if err := os.WriteFile(file, f.buffer.Bytes(), 0o644); err != nil {
+		return f.failed(err)
+	}
+	return nil
+}
+
+// file is the path of image i in the folder.
+func (f *Folder) file(i int) string { return fmt.Sprintf("%s/%06d.png", f.names[f.layout.Label(i)], i) }
+
+// originsFile lies beside the classes' folders, whose names need no quoting in it.
+const originsFile = "origins.csv"
+
+func (f *Folder) writeOrigins() error {
+	if f.layout.Origin == nil {
+		return nil
+	}
+	table := []byte("file,origin\n")
+	for i := range f.layout.Images {
+		table = fmt.Appendf(table, "%s,%s\n", f.file(i), f.layout.Origin(i))
+	}
+	return os.WriteFile(filepath.Join(f.partial(), originsFile), table, 0o644)
+}
+
+// Close implements Writer.
+func (f *Folder) Close() error {
+	if f.added != f.layout.Images {
+		return f.failed(fmt.Errorf("%d images came, not %d", f.added, f.layout.Images))
+	}
+	if err := f.writeOrigins(); err != nil {
+		return f.failed(err)
+	}
+	// Before it has its name, which says that all is there.
+	if err := disk.SyncTree(f.partial()); err != nil {
+		return f.failed(err)
+	}
+	if err := os.RemoveAll(f.path); err != nil {
+		return f.failed(err)
+	}
+	if err := os.Rename(f.partial(), f.path); err != nil {
+		return f.failed(err)
+	}
+	return disk.SyncFolder(filepath.Dir(f.path))
+}
+
+// Abort implements Writer.
+func (f *Folder) Abort() { _ = os.RemoveAll(f.partial()) } // the next one of this name removes it again

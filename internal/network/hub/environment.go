@@ -1,0 +1,58 @@
+package hub
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// The variables of huggingface_hub that are honoured.
+const (
+	// endpointVariable is the address of the Hugging Face Hub or of a mirror, for models named hf:….
+	endpointVariable = "HF_ENDPOINT"
+	// tokenVariable is the access token for private or gated models, which is sent to that address alone.
+	tokenVariable = "HF_TOKEN"
+	// tokenPathVariable is the file that holds the token otherwise; by default $HF_HOME/token.
+	tokenPathVariable = "HF_TOKEN_PATH"
+	// offlineVariable, set to 1, takes models from the cache only.
+	offlineVariable = "HF_HUB_OFFLINE"
+	// homeVariable is the folder of the hub's cache and token; by default $XDG_CACHE_HOME/huggingface.
+	homeVariable = "HF_HOME"
+	// cacheVariable is the cache of downloaded models; by default $HF_HOME/hub.
+	cacheVariable = "HF_HUB_CACHE"
+	// timeoutVariable is for how many seconds the hub may be silent; by default 10.
+	timeoutVariable = "HF_HUB_DOWNLOAD_TIMEOUT"
+)
+
+// FromEnvironment returns a client with the settings that huggingface_hub would have.
+func FromEnvironment() (*Client, error) {
+	path := func(variable string) string { return disk.Find(os.Getenv(variable), "") } // expands ~
+	home := path(homeVariable)
+	if home == "" {
+		cache := os.Getenv("XDG_CACHE_HOME")
+		if cache == "" { // also on macOS
+			user, err := os.UserHomeDir()
+			if err != nil && path(cacheVariable) == "" {
+				return nil, err
+			}
+			cache = filepath.Join(user, ".cache")
+		}
+		home = filepath.Join(cache, "huggingface")
+	}
+	token, _ := disk.ReadAtMost(cmp.Or(path(tokenPathVariable), filepath.Join(home, "token")), 1<<12) // most have none
+	seconds, _ := strconv.ParseUint(os.Getenv(timeoutVariable), 10, 31)
+	cache, err := filepath.Abs(cmp.Or(path(cacheVariable), filepath.Join(home, "hub")))
+	return &Client{
+		Endpoint: strings.TrimRight(cmp.Or(os.Getenv(endpointVariable), "https://huggingface.co"), "/"),
+		Token:    strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),
+		Cache:    cache,
+		Offline:  slices.Contains([]string{"1", "ON", "YES", "TRUE"}, strings.ToUpper(os.Getenv(offlineVariable))),
+		Timeout:  time.Duration(cmp.Or(seconds, 10)) * time.Second,
+	}, err
+}

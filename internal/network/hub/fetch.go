@@ -1,0 +1,146 @@
+package hub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// Client fetches from one hub into one cache.
+type Client struct {
+	Endpoint string // without a final slash
+	Token    string
+	Cache    string
+	Offline  bool
+	Timeout  time.Duration // of silence, in any request
+	// Progress, if set, is told how many bytes of a model's download have come.
+	Progress func(done, total int64)
+}
+
+// Model is a model in the cache.
+type Model struct {
+	Folder string
+	Pinned Ref // with its commit and the hash of its weights
+}
+
+// Fetch returns a model from the cache, and downloads first what that lacks. It asks the hub
+// nothing about a model that it has whole, so a branch stays at the commit that the cache names.
+func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
+	cache := c.cacheOf(ref.Repo)
+	s := cache.snapshot(cache.commit(ref.Revision))
+	if !s.complete(kind) {
+		fetched, err := c.download(ctx, ref, s, kind)
+		switch away := errors.As(err, new(unreachable)); {
+		case err == nil:
+			s = fetched
+		case ctx.Err() != nil:
+			return Model{}, ctx.Err()
+		case !away:
+			return Model{}, disk.ExplainFull(fmt.Errorf("%s: %w", ref, err))
+		case !s.usable(kind):
+			return Model{}, fmt.Errorf("%s is not whole in the cache, and %w: elsewhere, run 'hf download %s --revision %s --local-dir FOLDER', bring that folder here and name it instead", ref, err, ref.Repo, ref.Revision)
+		}
+	}
+	weights := kind.required[0][slices.IndexFunc(kind.required[0], s.has)]
+	sum, err := s.sha256(weights)
+	if err == nil && !strings.HasPrefix(sum, ref.SHA256) {
+		err = fmt.Errorf("%s: at commit %s, %s has the SHA-256 %s, not the one that is pinned", ref, s.commit, weights, sum)
+	}
+	return Model{s.file(""), Ref{ref.Repo, s.commit, sum}}, err
+}
+
+// download completes the snapshot that the cache has begun, or else that of the revision's commit today.
+func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (snapshot, error) {
+	if c.Offline {
+		return s, unreachable{errors.New(offlineVariable + " is set")}
+	}
+	revision := ref.Revision
+	if s.commit != "" {
+		revision = s.commit
+	}
+	commit, names, err := c.listing(ctx, ref.Repo, revision)
+	if err != nil {
+		return s, err
+	}
+	if s.commit == "" {
+		s = s.snapshot(commit)
+	} else if commit != s.commit {
+		return s, fmt.Errorf("the hub answers with commit %s, not %s", commit, s.commit)
+	}
+	listed := func(name string) bool { return slices.Contains(names, name) }
+	if name := kind.missing(listed); name != "" {
+		return s, fmt.Errorf("it has no %s: it is a model of another kind, or has pickled weights only, which are never read", name)
+	}
+	var files []remoteFile
+	for _, name := range kind.wanted(listed) {
+		switch {
+		case !listed(name):
+			err = write(s.path(".no_exist", commit, name), "")
+		case !s.has(name):
+			var f remoteFile
+			f, err = c.stat(ctx, ref.Repo, commit, name)
+			files = append(files, f)
+		}
+		if err != nil {
+			return s, err
+		}
+	}
+	if err := c.store(ctx, s, files); err != nil || ref.Revision == commit {
+		return s, err
+	}
+	return s, write(s.path("refs", ref.Revision), commit)
+}
+
+// store brings files into a snapshot. A blob that another commit has too is not downloaded again.
+func (c *Client) store(ctx context.Context, s snapshot, files []remoteFile) error {
+	var done, total int64
+	for _, f := range files {
+		total += f.size
+	}
+	for _, f := range files {
+		if !matches(s.path("blobs", f.etag), f.etag) {
+			err := c.storeBlob(ctx, s.repoCache, f, func(n int64) {
+				if c.Progress != nil {
+					c.Progress(done+n, total)
+				}
+			})
+			if err != nil {
+				return err
+			}
+		}
+		if err := s.link(f.name, f.etag); err != nil {
+			return err
+		}
+		done += f.size
+	}
+	return nil
+}
+
+// storeBlob gives a blob its name once its hash is right, so several processes need no lock.
+func (c *Client) storeBlob(ctx context.Context, cache repoCache, f remoteFile, progress func(int64)) error {
+	if err := os.MkdirAll(cache.path("blobs"), 0o755); err != nil {
+		return err
+	}
+	partial, err := os.CreateTemp(cache.path("blobs"), f.etag+".*.incomplete")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(partial.Name())
+	defer partial.Close()
+	if err := c.get(ctx, f, partial, progress); err != nil {
+		return err
+	}
+	if err := errors.Join(partial.Chmod(0o644), partial.Sync()); err != nil {
+		return err
+	}
+	if !matches(partial.Name(), f.etag) {
+		return fmt.Errorf("%s came with another hash than the hub names, and was not kept: try again, or check %s", f.name, endpointVariable)
+	}
+	return os.Rename(partial.Name(), cache.path("blobs", f.etag))
+}

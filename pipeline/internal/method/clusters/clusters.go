@@ -1,0 +1,184 @@
+// Package clusters is the phase that releases cluster means of the teacher's features, from which
+// images are distilled.
+package clusters
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/dploda/dploda/audit"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/model/distill"
+	"github.com/dploda/dploda/model/encoder"
+	"github.com/dploda/dploda/pipeline/internal/method/teacher"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/worker/task"
+)
+
+// Method registers the phase.
+var Method = phase.Method{New: newPhase, Draft: draft, Audit: audited, Attack: audit.Attack{Name: "clustering"}}
+
+type clusters struct {
+	phase.Info
+	spec    distill.Spec
+	encoder *encoder.Encoder
+	images  int // that are distilled if every class has a cluster
+	run     *phase.Run
+}
+
+// maxValues bounds the clusters' sums, which every worker gets before every round.
+const maxValues = 1 << 24
+
+func newPhase(r *phase.Run) (phase.Phase, error) {
+	if r.Spec.Distill == nil {
+		return nil, nil
+	}
+	t, _ := phase.Find[*teacher.Phase](r.Phases) // the config's check demands it
+	if err := t.Encoder.Invertible(); err != nil {
+		return nil, fmt.Errorf("distill: the teacher's encoder is %s, and %w", t.Encoder.Name, err)
+	}
+	return calibrate(r)
+}
+
+func calibrate(r *phase.Run) (phase.Phase, error) {
+	c, classes := r.Spec.Distill, len(r.Classes)
+	z, err := r.Calibrate(c.Epsilon, c.Rounds+phase.SmallReserve)
+	if err != nil {
+		return nil, fmt.Errorf("calibrate the noise to distill.epsilon %g: %w", c.Epsilon, err)
+	}
+	t, _ := phase.Find[*teacher.Phase](r.Phases)
+	p := &clusters{run: r, encoder: t.Encoder, images: min(r.Spec.Sample.Images, classes*c.PerClass), spec: distill.Spec{
+		Classes: classes, PerClass: cmp.Or(c.Clusters, distill.Affordable(r.Spec.Nominal()/classes, z*distill.Norm)),
+		Dimensions: t.Encoder.Dimensions(), Channels: r.Base.Traits.Image[0],
+	}}
+	m, err := plan.New(plan.Spec{
+		Phase: "clusters", SampleRate: 1, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
+		ClipNorm: distill.Norm, Dim: p.spec.Dim(), Steps: c.Rounds, Reserve: phase.SmallReserve,
+	})
+	if err == nil && m.Dim > maxValues {
+		err = fmt.Errorf("they have %d values, and %d are allowed", m.Dim, maxValues)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("distill: %d clusters of each of %d classes: %w; lower distill.clusters", p.spec.PerClass, classes, err)
+	}
+	p.Info = phase.Info{Name: "distill", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower distill.epsilon", File: sampling.ClustersFile}
+	p.Releases = p.File + " holds, for each cluster of a class, a noised count and noised sums of the private images' features and 8x8 thumbnails; distilled images are painted from these"
+	if p.images < r.Spec.Sample.Images {
+		p.Ablations = []phase.Ablation{{Images: p.images, Accuracy: func(r *results.Report) **float64 {
+			if len(r.Distilled.Without) > 0 { // the first images are not all distilled
+				return nil
+			}
+			return &r.Distilled.Accuracy
+		}}}
+	}
+	return p, nil
+}
+
+// Task takes over the features that the teacher's has computed.
+func (p *clusters) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+	t, _ := phase.Find[*task.Teacher](w.Earlier)
+	return t.Clusters(m, distill.NewClustering(p.spec, phase.Sigma(m))), nil
+}
+
+func (p *clusters) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
+	c := p.run.Spec.Distill
+	return &phase.Fit{Estimator: distill.NewClustering(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
+		recipe.Teacher.Distilling = results.Distilling{Hash: hash, PerClass: c.PerClass, Steps: c.Steps}
+	}}, nil
+}
+
+func (p *clusters) Report(_ context.Context, o *phase.Outcome) error {
+	d := &results.Distilled{Images: o.Generator.CountDistilled(p.run.Spec.Sample.Images), Rounds: p.run.Spec.Distill.Rounds, EpsilonAlone: o.EpsilonAlone}
+	for k, motifs := range o.Generator.Teaching.Motifs {
+		if d.Clusters += len(motifs); len(motifs) == 0 {
+			d.Without = append(d.Without, p.run.Classes[k])
+		}
+	}
+	o.Report.Distilled = d
+	return nil
+}
+
+// Details are what the phase costs and gives. Their fields are public API, as pipeline.ForecastDistill.
+type Details struct {
+	Epsilon  float64 `json:"epsilon"` // alone, its reserve included
+	Sigma    float64 `json:"noise_multiplier"`
+	Clusters int     `json:"clusters"` // of each class
+	// ClusterImages is what an average one has, and LeastImages what it needs to stand clear of the noise.
+	ClusterImages float64 `json:"cluster_images"`
+	LeastImages   float64 `json:"least_images"`
+	Images        int     `json:"images"` // that are distilled
+}
+
+func (p *clusters) Forecast() phase.Forecast {
+	z, n, c := p.Mechanisms[0].NoiseMultiplier(), p.run.Spec.Nominal(), p.run.Spec.Distill
+	d := &Details{
+		Epsilon: p.Epsilon, Sigma: z, Clusters: p.spec.PerClass, Images: p.images,
+		ClusterImages: float64(n) / float64(p.spec.Classes*p.spec.PerClass), LeastImages: distill.LeastCount(z * distill.Norm),
+	}
+	f := phase.Forecast{
+		Summary: fmt.Sprintf("distill: ε %g by itself, out of each ε below; %s of about %.0f %s in each class, of which those above %.0f are painted, %s in all",
+			d.Epsilon, terminal.Count(d.Clusters, "cluster"), d.ClusterImages, p.run.Counted(), d.LeastImages, terminal.Count(d.Images, "image")),
+		Details: d, NotDrawn: p.images,
+		// A round takes about as long as a step of the teacher.
+		Work: []phase.Work{{Name: teacher.Name, Images: n * c.Rounds}, {Name: p.Name, Images: p.images, Repeat: c.Steps, Step: p.paint}},
+	}
+	const margin = 3 // times the least count: below, pictures are mostly noise
+	if d.ClusterImages < margin*d.LeastImages {
+		f.Notes = []string{fmt.Sprintf("WARNING: a cluster of %.0f hardly stands clear of its noise (%.0f): raise distill.epsilon, take fewer distill.clusters or distill.rounds, or leave the section out", d.ClusterImages, d.LeastImages)}
+	}
+	return f
+}
+
+// paint is one gradient step of feature inversion.
+func (p *clusters) paint(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+	painter, err := distill.NewPainter(w.Device, 1, p.encoder, p.run.Base.Codec().Image)
+	if err != nil {
+		return nil, err
+	}
+	painter.Steps = 1
+	requests := make([]distill.Request, painter.AtOnce())
+	for i := range requests {
+		requests[i] = distill.Request{Motif: p.spec.Blank(), Varied: true}
+	}
+	return &bench.Step{Images: len(requests), Run: func(ctx context.Context) error {
+		_, err := painter.Paint(ctx, requests)
+		return err
+	}}, nil
+}
+
+// draft gives the clusters 0.6 of ε, if the encoder is invertible and a class can afford several.
+func draft(r *phase.Run) (text string, _ error) {
+	if r.Spec.Teacher == nil || r.Base.Encoder == nil || r.Base.Encoder.Invertible() != nil {
+		return "", nil
+	}
+	c := config.DefaultDistill()
+	c.Epsilon = phase.TwoDigitsUp(min(0.6*r.Spec.Privacy.Epsilon, 20)) // very large ones compose to their sum, and would leave nothing
+	if z, err := r.Calibrate(c.Epsilon, c.Rounds+phase.SmallReserve); err != nil || distill.Affordable(r.Spec.Nominal()/len(r.Classes), z*distill.Norm) < 2 {
+		return "", nil
+	}
+	if r.Spec.Distill = c; r.Base.Public != nil {
+		text = "  # least_likeness: 0.3\n" // ends the teacher's section: public images must beat distilled ones
+	}
+	return text + fmt.Sprintf(`
+# The first images of each class are painted from private clusters of the teacher's features.
+# They show things where a small network draws none (docs/distill.md).
+distill:
+  epsilon: %g # what the clusters would cost by themselves
+`, c.Epsilon), nil
+}
+
+// audited paints nothing, so the shipped encoder serves.
+func audited(r *phase.Run, steps int) error {
+	r.Spec.Distill = &config.Distill{Epsilon: 1, Clusters: 4, Rounds: steps}
+	if err := teacher.Method.Audit(r, steps); err != nil {
+		return err
+	}
+	return r.Add(phase.Method{New: calibrate})
+}

@@ -1,0 +1,208 @@
+// Package mixture is the phase that releases a mixture of Gaussians for each class. Diffusion
+// starts from its samples.
+package mixture
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/dploda/dploda/audit"
+	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/worker/task"
+)
+
+const name = "mixture"
+
+// Method registers the phase.
+var Method = phase.Method{New: newPhase, Draft: draft, Tune: tune, Audit: audited, Attack: audit.Attack{Name: name}}
+
+type gaussians struct {
+	phase.Info
+	spec format3.Spec
+	run  *phase.Run
+}
+
+// A round takes a Poisson sample of about maxBatch units where there are more: they would add time
+// and little else.
+const minBatch, maxBatch = 10_000, 100_000
+
+// design is the mixture and its mechanism for rounds of so many units, which cost epsilon in all.
+func design(r *phase.Run, epsilon float64, batch int) (spec format3.Spec, m plan.Mechanism, err error) {
+	q := float64(batch) / float64(r.Spec.Nominal())
+	z, err := account.Calibrate(epsilon, r.Spec.Privacy.Delta, q, format3.Rounds+phase.SmallReserve, nil, r.Adjacency())
+	if err != nil {
+		return spec, m, fmt.Errorf("calibrate the noise to ε %g: %w", epsilon, err)
+	}
+	codec := r.Base.Codec()
+	spec = format3.Choose(cmp.Or(codec.Latent, codec.Image), len(r.Classes), r.Spec.Mixture.Components, batch, z*format3.Norm)
+	spec.Latent = r.Base.Autoencoder != nil
+	if err := spec.Validate(); err != nil {
+		return spec, m, err
+	}
+	m, err = plan.New(plan.Spec{
+		Phase: name, SampleRate: q, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
+		ClipNorm: format3.Norm, Dim: spec.Dim(), Steps: format3.Rounds, Reserve: phase.SmallReserve,
+	})
+	return spec, m, err
+}
+
+// largestDesign is that of the largest batch that has one.
+func largestDesign(r *phase.Run, epsilon float64) (format3.Spec, plan.Mechanism, error) {
+	batch := min(r.Spec.Nominal(), maxBatch)
+	spec, m, err := design(r, epsilon, batch)
+	for err != nil && batch > minBatch { // a smaller sum leaves each unit a finer grid
+		batch /= 2
+		spec, m, err = design(r, epsilon, batch)
+	}
+	return spec, m, err
+}
+
+func newPhase(r *phase.Run) (phase.Phase, error) {
+	c := r.Spec.Mixture
+	if c == nil {
+		return nil, nil
+	}
+	epsilon := c.Share * r.Spec.Privacy.Epsilon
+	spec, m, err := largestDesign(r, epsilon)
+	if err != nil {
+		return nil, fmt.Errorf("mixture: %w", err)
+	}
+	n := r.BaselineImages()
+	return &gaussians{run: r, spec: spec, Info: phase.Info{
+		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: sampling.MixtureFile,
+		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
+		Ablations: []phase.Ablation{
+			{Images: n, Hard: true, Row: results.Ablation{
+				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
+			{Title: "from the mixture, without adapters", Files: []string{sampling.MixtureFile}, Untrained: true, Images: n, Row: results.Ablation{
+				TrainedOn: fmt.Sprintf("%d images, the mixture and the frozen base", n), Meaning: "Without a gradient step: what fine-tuning adds stands against it."}},
+		},
+	}}, nil
+}
+
+func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+	return blocks(format3.New(p.spec, phase.Sigma(m)), m, w), nil
+}
+
+func blocks(fit *format3.Mixture, m plan.Mechanism, w *phase.Worker) *task.Blocks {
+	cache := format3.NewCache(fit, w.Data.Len())
+	return &task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: cache.SetState, Contribute: func(dst []float32, i int) (from, to int) {
+		return cache.Contribute(dst, i, w.Data.Label(i), func() []float32 {
+			if w.Latents != nil {
+				return w.Latents.Values[i]
+			}
+			pixels := w.Data.Image(i)
+			values := make([]float32, len(pixels))
+			diffusion.Levels(values, pixels)
+			return values
+		})
+	}}
+}
+
+func (p *gaussians) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
+	return &phase.Fit{Estimator: format3.New(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
+		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
+	}}, nil
+}
+
+func (p *gaussians) Report(_ context.Context, o *phase.Outcome) error {
+	summary := "Each image starts from a sample of its class's Gaussian."
+	if n := p.spec.Components; n > 1 {
+		summary = fmt.Sprintf("Each image starts from a sample of one of its class's %d Gaussians.", n)
+	}
+	o.Report.Phases[name] = &results.Phase{Summary: summary, EpsilonAlone: o.EpsilonAlone}
+	return nil
+}
+
+// details is what `dploda plan --json` says.
+type details struct {
+	format3.Spec
+	Epsilon float64 `json:"epsilon"` // alone, its reserve included
+	Sigma   float64 `json:"noise_multiplier"`
+}
+
+func (p *gaussians) Forecast() phase.Forecast {
+	m := p.Mechanisms[0]
+	n := int(math.Round(m.SampleRate() * float64(p.run.Spec.Nominal())))
+	return phase.Forecast{
+		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %s a class in %d directions",
+			p.run.Spec.Mixture.Share, p.run.Spec.Privacy.Epsilon, terminal.Count(p.spec.Components, "Gaussian"), p.spec.Directions),
+		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
+		ClassSignal: float64(n) / float64(p.spec.Classes) / m.NoiseMultiplier(),
+		// The first round is timed. Later ones sum more, but find the features cached.
+		Work: []phase.Work{{Name: name, Images: n * format3.Rounds, Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+			return phase.Step(blocks(format3.New(p.spec, phase.Sigma(m)), m, w), m, w.Data.Len()/4), nil
+		}}},
+	}
+}
+
+// manyComponents of a class halve the noise of a draft.
+const manyComponents = 8
+
+// draft leaves bases that bring another way to a class's layout to that.
+func draft(r *phase.Run) (string, error) {
+	if r.Base.PrototypeChannel() || r.Base.Encoder != nil {
+		return "", nil
+	}
+	r.Spec.Mixture = config.DefaultMixture()
+	// Many components leave the network less to mend, and more to lose. An error is the plan's to report.
+	if spec, _, err := largestDesign(r, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon); err == nil && spec.Components >= manyComponents {
+		r.Spec.Mixture.Noise /= 2
+	}
+	return fmt.Sprintf(`
+# A private mixture of Gaussians gives each image its layout, colours and class; the adapted
+# network then draws it (docs/mixture.md).
+mixture:
+  share: %g # of epsilon, that it would cost by itself
+  noise: %g # more leaves more to the network
+`, r.Spec.Mixture.Share, r.Spec.Mixture.Noise), nil
+}
+
+// tune sets what adapters need that turn a mixture's samples into images.
+func tune(r *phase.Run, s *phase.Settings) error {
+	if r.Spec.Mixture == nil {
+		return nil
+	}
+	const maxSpread = 1.0 / 3 // of a component, for a signal of 1; wider ones get no more noise
+	maxNoise := r.Spec.Mixture.Noise * maxSpread
+	if r.Base.Codec().Replicate {
+		maxNoise *= math.Sqrt(3) // it averages out over the channels
+	}
+	tables, err := r.Base.Traits.Tables()
+	if err != nil {
+		return err
+	}
+	s.TimeRange[1] = math.Ceil(100*float64(tables.TimestepOf(maxNoise)+1)/float64(tables.Timesteps())) / 100
+	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 50_000
+	s.Finetune = "\n  time_power: 1.25 # its low noise more than its high\n  beta1: 0.8"
+	s.Sample = "\n  sampler: ddpm # its fresh noise cleans up what the mixture got wrong\n  steps: 3"
+	s.Evaluate = "\n  epochs: 8\n  batch: 32\n  learning_rate: 2e-3"
+	s.FitToNoise = fitRate
+	return nil
+}
+
+// fitRate lowers the learning rate with the run's signal-to-noise ratio: Adam walks as far on noise
+// alone as on signal.
+func fitRate(s *phase.Settings, noiseMultiplier float64) {
+	const fullRate, fullSignal = 0.03, 5000
+	signal := float64(s.Batch) * math.Sqrt(float64(s.Steps)) / noiseMultiplier
+	s.Rate = phase.TwoDigitsUp(fullRate * min(1, math.Sqrt(signal/fullSignal)))
+}
+
+// audited keeps all rounds, since each stage sums another vector.
+func audited(r *phase.Run, _ int) error {
+	r.Spec.Mixture = &config.Mixture{Share: 0.01, Components: 2}
+	return r.Add(phase.Method{New: newPhase})
+}
