@@ -53,7 +53,7 @@ func newLedgerVerify() *cobra.Command {
 		Long: `verify replays the ledger that 'dploda ledger show' shows, or an exported one: the hash
 chain, every rule of the state machine, and the accountant's numbers. For a privacy.json it computes
 everything that the statement claims again from the exported ledger beside it or
-named by --ledger, and looks whether an adapter beside it is the same run's. A comparison's
+named by --ledger, and checks the model's files beside it against their hashes. A comparison's
 privacy.json is checked cell by cell. For a file it needs no private one and no network.`,
 		Args: atMostOneArg("an exported ledger or a privacy.json"),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -53,6 +53,9 @@ type Statement struct {
 	OtherUses       []string `json:"other_uses_of_the_private_images"`
 	ThreatModel     []string `json:"threat_model"`
 
+	// Files has the SHA-256 of each of the model's files, by its name in share/.
+	Files map[string]string `json:"files_sha256,omitempty"`
+
 	RunID         string `json:"run_id"`
 	LedgerHead    string `json:"ledger_head"` // hash chain over every event
 	LedgerEntries int    `json:"ledger_entries"`

@@ -52,7 +52,8 @@ In words: {{.InWords}}
 {{range .Domain.Revisions}}| revised | to ε {{printf "%g" .Epsilon}}: {{.Reason}} |
 {{end}}| run | {{.RunID}} |
 | ledger | {{.LedgerEntries}} entries, head {{.LedgerHead}} |
-| made by | dploda {{.Version}} |
+{{range $name, $hash := .Files}}| {{$name}} | sha256 {{$hash}} |
+{{end}}| made by | dploda {{.Version}} |
 
 ## What touched the private images
 
@@ -105,8 +106,8 @@ those figures are not covered.
     dploda ledger verify privacy.json --ledger ledger.export
 
 computes every figure above again, on any machine, from the exported ledger
-(in the run's private folder; a cluster's: 'dploda ledger export') and from nothing else.
-It prints them and does not read this text: compare.`))
+(in the run's private folder; a cluster's: 'dploda ledger export') and checks the hashes
+of the model's files. It prints the figures and does not read this text: compare.`))
 
 // Protected is what the promise is for, as the text calls it: "group" would be taken for
 // a group of people.

@@ -56,7 +56,7 @@ var ErrNotVerified = errors.New("the statement does not hold")
 const sameEpsilon = 1e-9
 
 // Verify computes everything that a privacy.json claims again, from an
-// exported ledger and nothing else. An empty ledgerPath means ledger.export
+// exported ledger and the model's files beside it. An empty ledgerPath means ledger.export
 // beside the statement, or in the private folder beside its own.
 func Verify(path, ledgerPath string) (*Verification, error) {
 	stated := new(Statement)
@@ -79,11 +79,14 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", ledgerPath, err)
 	}
-	v := &Verification{Statement: path, Ledger: ledgerPath, Run: stated.RunID, LaterEntries: now.Entries - then.Entries, Unchecked: unchecked}
+	v := &Verification{Statement: path, Ledger: ledgerPath, Run: stated.RunID, LaterEntries: now.Entries - then.Entries, Unchecked: slices.Clone(unchecked)}
 	v.compare(stated, found)
 	run, _ := then.Run(id)
 	v.compareKinds(stated.Kinds, run.Kinds)
 	if err := v.compareLater(then, now, id); err != nil {
+		return nil, err
+	}
+	if err := v.compareFiles(stated.Files); err != nil {
 		return nil, err
 	}
 	return v, v.conclude()
@@ -359,5 +362,5 @@ func (v *Verification) Text() string {
 	if v.Verified {
 		b.WriteString("verified: the statement says what the ledger says\n")
 	}
-	return b.String()
+	return terminal.Harmless(b.String())
 }

@@ -146,6 +146,9 @@ func (r *Run) WriteStatement(g *sampling.Generator, retaken []string) (*privacy.
 		origins := results.CountOrigins(n, g.CountDistilled(n), g.Credit(n))
 		s.HandsOut(origins.String(), origins.Public)
 	}
+	if err := s.HashFiles(r.Folder.Share()); err != nil {
+		return nil, err
+	}
 	s.Version = buildinfo.Version
 	content, err := s.JSON()
 	if err != nil {
