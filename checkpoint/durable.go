@@ -13,7 +13,7 @@ import (
 // WriteFile puts b at path, whole or not at all and durable when it returns, for
 // this user's eyes only.
 func WriteFile(path string, b []byte) error {
-	f, err := os.CreateTemp(filepath.Dir(path), temporary+"*") // mode 0600
+	f, err := disk.CreateTemp(filepath.Dir(path), temporary, 0o600)
 	if err != nil {
 		return explain(path, err)
 	}
@@ -25,7 +25,7 @@ func WriteFile(path string, b []byte) error {
 		err = err2
 	}
 	if err == nil {
-		err = os.Rename(f.Name(), path)
+		err = disk.Rename(f.Name(), path)
 	}
 	if err == nil {
 		return disk.SyncFolder(filepath.Dir(path))
@@ -73,7 +73,7 @@ func MakeDirectory(dir string) error {
 			return err
 		}
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+	if err := disk.MakePrivate(dir); err != nil {
 		return explain(dir, err)
 	}
 	return disk.SyncFolder(parent)

@@ -13,7 +13,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -50,7 +49,7 @@ type Store struct {
 // OpenStore returns the store in dir, which it makes if needed, without what a
 // crash left half written.
 func OpenStore(dir string) (*Store, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := disk.MakePrivate(dir); err != nil {
 		return nil, explain(dir, err)
 	}
 	entries, err := os.ReadDir(dir)
@@ -123,7 +122,7 @@ func (s *Store) put(pieces [][]byte, path func() string) error {
 		os.Remove(f.Name())
 		return err
 	}
-	if err := os.Rename(f.Name(), path()); err != nil {
+	if err := disk.Rename(f.Name(), path()); err != nil {
 		os.Remove(f.Name())
 		return err
 	}
@@ -267,7 +266,7 @@ func validLabel(label string) error {
 
 // explain says what a person can do about err.
 func explain(path string, err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if disk.IsFull(err) {
 		return fmt.Errorf("%s cannot be written, the disk is full: free some space and run the same command again; nothing is lost (%w)", path, err)
 	}
 	return fmt.Errorf("%s cannot be written: %w", path, err)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -74,7 +73,7 @@ func refuseLost(stateDir string) error {
 
 // openFolder locks the state folder and opens its ledger.
 func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logStore, cluster *Cluster, replicas Replicas) (*Site, error) {
-	if err := os.MkdirAll(stateDir, 0o700); err != nil {
+	if err := disk.MakePrivate(stateDir); err != nil {
 		return nil, fmt.Errorf("the state folder %s cannot be made; choose another with --state: %w", stateDir, err)
 	}
 	held, err := lockDirectory(stateDir)

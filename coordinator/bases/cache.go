@@ -17,7 +17,7 @@ import (
 )
 
 // openFlags neither follow a link nor wait for the other end of a pipe.
-const openFlags = os.O_RDONLY | syscall.O_NOFOLLOW | syscall.O_NONBLOCK
+const openFlags = os.O_RDONLY | disk.NoFollow | syscall.O_NONBLOCK
 
 const (
 	manifestFile = "manifest"
@@ -53,7 +53,7 @@ type Cache struct {
 // verified. What is missing or damaged is fetched; what a process that ended has
 // left half written is gone on with.
 func (c *Cache) Folder(ctx context.Context, base Hash, from Origin) (string, error) {
-	if err := os.MkdirAll(c.Dir, 0o700); err != nil {
+	if err := disk.MakePrivate(c.Dir); err != nil {
 		return "", c.explain(err)
 	}
 	unlock, err := c.lock(ctx)
@@ -143,11 +143,11 @@ func parseAs(base Hash, text []byte) (Manifest, error) {
 func (c *Cache) fetch(ctx context.Context, dir string, base Hash, from Origin) error {
 	half := filepath.Join(c.Dir, halfPrefix+base.String())
 	if _, err := os.Stat(half); errors.Is(err, os.ErrNotExist) {
-		if err := os.Rename(dir, half); err != nil && !errors.Is(err, os.ErrNotExist) {
+		if err := disk.Rename(dir, half); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return c.explain(err)
 		}
 	}
-	if err := os.MkdirAll(half, 0o700); err != nil {
+	if err := disk.MakePrivate(half); err != nil {
 		return c.explain(err)
 	}
 	text, err := from.Manifest(ctx, base)
@@ -178,15 +178,15 @@ func (c *Cache) fetch(ctx context.Context, dir string, base Hash, from Origin) e
 	if err := os.RemoveAll(dir); err != nil {
 		return c.explain(err)
 	}
-	return c.explain(os.Rename(half, dir))
+	return c.explain(disk.Rename(half, dir))
 }
 
 // fetchFile writes the pieces of a file that path does not hold whole.
 func (c *Cache) fetchFile(ctx context.Context, path string, f File, piece func(k int) ([]byte, error)) (err error) {
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+	if err := disk.MakePrivate(filepath.Dir(path)); err != nil {
 		return c.explain(err)
 	}
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|disk.NoFollow, 0o600)
 	if err != nil {
 		return c.explain(err)
 	}
@@ -217,7 +217,7 @@ func (c *Cache) explain(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case disk.IsFull(err):
 		return fmt.Errorf("the disk of the cache of bases %s is full: free some space; it is tried again (%w)", c.Dir, err)
 	}
 	return fmt.Errorf("the cache of bases %s cannot be written: %w", c.Dir, err)

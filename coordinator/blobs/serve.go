@@ -7,12 +7,12 @@ import (
 	"errors"
 	"io"
 	"net/http"
-	"syscall"
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // maxTransfers bounds the memory of files that come in at once.
@@ -111,7 +111,7 @@ func fail(w http.ResponseWriter, err error) {
 		status = http.StatusNotFound
 	case errors.Is(err, errBusy):
 		status = http.StatusServiceUnavailable
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case disk.IsFull(err):
 		status = http.StatusInsufficientStorage
 	}
 	http.Error(w, err.Error(), status)

@@ -3,10 +3,11 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"syscall"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // What an error of Apply means. Each stands in a sentence of its own.
@@ -77,7 +78,7 @@ func (n *Node) explain(err error) error {
 	}
 	err = n.logs.cause(err)
 	switch {
-	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
+	case disk.IsFull(err):
 		return fmt.Errorf("the ledger in %s cannot be written, the disk is full: free some space and run the same command again; nothing is lost (%w, %w)", n.dir, err, ErrUnknown)
 	case errors.Is(err, errTime), errors.Is(err, raft.ErrLeadershipLost):
 		return fmt.Errorf("the ledger in %s has no quorum in time, %s; what it holds is intact (%w, %w)", n.dir, n.reach(), err, ErrUnknown)

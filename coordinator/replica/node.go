@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -14,6 +13,8 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Timings of raft. The zero value means the recommended ones: a leader that dies
@@ -100,7 +101,7 @@ func Open(o Options) (_ *Node, err error) {
 	case n.timings == Timings{}:
 		n.timings = Timings{defaultHeartbeat, defaultLease}
 	}
-	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
+	if err := disk.MakePrivate(o.Dir); err != nil {
 		return nil, fmt.Errorf("the ledger's folder cannot be made: %w", err)
 	}
 	if o.Verify != nil {

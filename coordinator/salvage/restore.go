@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
@@ -48,7 +47,7 @@ func Restore(b *Bundle, stateDir string, lost Lost, reason string) ([]Counted, e
 	if err == nil {
 		err = disk.SyncFolder(filepath.Dir(filepath.Clean(stateDir)))
 	}
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if disk.IsFull(err) {
 		err = fmt.Errorf("%s cannot be written, the disk is full: free some space and run the same command again; nothing is lost (%w)", stateDir, err)
 	}
 	return counted, err
@@ -174,7 +173,7 @@ func (b *Bundle) tags(dir string) error {
 	if len(b.Tags) == 0 {
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "domains"), 0o700); err != nil {
+	if err := disk.MakePrivate(filepath.Join(dir, "domains")); err != nil {
 		return err
 	}
 	if err := os.WriteFile(filepath.Join(dir, "site.key"), b.SiteKey, 0o600); err != nil {

@@ -42,7 +42,7 @@ func (g *Grid) open() (*disk.Lock, error) {
 	if err := os.MkdirAll(filepath.Join(g.out, cellsFolder), 0o755); err != nil {
 		return nil, rundir.Explain(g.out, err)
 	}
-	if err := os.Chmod(g.out, 0o700); err != nil && !errors.Is(err, fs.ErrPermission) { // a mounted volume is its owner's to close
+	if err := disk.Restrict(g.out); err != nil && !errors.Is(err, fs.ErrPermission) { // a mounted volume is its owner's to close
 		return nil, rundir.Explain(g.out, err)
 	}
 	return rundir.Lock(filepath.Join(g.out, lockFile), g.out)
@@ -95,7 +95,7 @@ func unfinished(cell string) bool {
 // writeLedger keeps the export where 'dploda ledger verify' looks for it.
 func (g *Grid) writeLedger(events [][]byte) error {
 	path := filepath.Join(g.out, privateFolder, privacy.LedgerFile)
-	return rundir.Explain(path, cmp.Or(os.MkdirAll(filepath.Dir(path), 0o700), disk.Replace(path, ledger.Export(events), 0o600)))
+	return rundir.Explain(path, cmp.Or(disk.MakePrivate(filepath.Dir(path)), disk.Replace(path, ledger.Export(events), 0o600)))
 }
 
 // writeShare makes these the files of share/, all of one time: plots and statement of an earlier grid go.

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"sync"
 	"time"
@@ -130,7 +131,9 @@ func processWorker(ctx context.Context, c *Crew, credentials bus.Credentials) er
 func runProcess(ctx context.Context, program string, device choice.Choice, credentials bus.Credentials) error {
 	cmd := exec.CommandContext(ctx, program, "worker")
 	cmd.Env = append(os.Environ(), choice.Variable+"="+device.String())
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	if runtime.GOOS != "windows" { // which can only kill a process
+		cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	}
 	cmd.WaitDelay = 5 * time.Second
 	var complaint strings.Builder
 	cmd.Stderr = &complaint

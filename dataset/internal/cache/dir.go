@@ -51,7 +51,7 @@ func (f File) Touch() {
 
 // Write replaces the file, whole or not at all, by one of about size bytes. It says whether it did.
 func (f File) Write(size int64, write func(*os.File) error) bool {
-	if f.Path == "" || os.MkdirAll(filepath.Dir(f.Path), 0o700) != nil || !f.evictFor(uint64(size)) {
+	if f.Path == "" || disk.MakePrivate(filepath.Dir(f.Path)) != nil || !f.evictFor(uint64(size)) {
 		return false
 	}
 	pending, err := disk.Begin(f.Path, 0o600)

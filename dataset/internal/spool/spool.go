@@ -9,7 +9,9 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"os"
-	"syscall"
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // File is written from front to back and read at any place.
@@ -27,15 +29,11 @@ func Create() (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file, err := os.CreateTemp(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "dploda-*")
+	file, err := disk.CreateUnlinked(cmp.Or(os.Getenv("TMPDIR"), "/var/tmp"), "dploda-")
 	if err != nil {
-		if file, err = os.CreateTemp("", "dploda-*"); err != nil {
+		if file, err = disk.CreateUnlinked(os.TempDir(), "dploda-"); err != nil {
 			return nil, err
 		}
-	}
-	if err := os.Remove(file.Name()); err != nil {
-		file.Close()
-		return nil, err
 	}
 	return &File{file: file, block: block}, nil
 }
@@ -72,6 +70,6 @@ func (f *File) Close() error { return f.file.Close() }
 // mayGrow says whether n more bytes leave as much of the disk free as the file takes: ledgers may
 // be written there.
 func (f *File) mayGrow(n int) bool {
-	var s syscall.Statfs_t
-	return syscall.Fstatfs(int(f.file.Fd()), &s) == nil && uint64(s.Bavail)*uint64(s.Bsize) >= uint64(f.size)+2*uint64(n)
+	room, err := disk.Room(filepath.Dir(f.file.Name()))
+	return err == nil && room >= uint64(f.size)+2*uint64(n)
 }

@@ -98,7 +98,7 @@ func (f *Folder) Close() error {
 	if err := os.RemoveAll(f.path); err != nil {
 		return f.failed(err)
 	}
-	if err := os.Rename(f.partial(), f.path); err != nil {
+	if err := disk.Rename(f.partial(), f.path); err != nil {
 		return f.failed(err)
 	}
 	return disk.SyncFolder(filepath.Dir(f.path))

@@ -230,8 +230,6 @@ func checkOutside(t *testing.T, rel, pkg, imported string) {
 		t.Errorf("%s imports %s: it serves arguments, sizes and times; internal/network/admin serves what may be seen", rel, imported)
 	case strings.HasPrefix(imported, "github.com/prometheus/") && pkg != "internal/network/admin":
 		t.Errorf("%s imports %s: what is counted goes through internal/network/admin, whose numbers are listed one by one", rel, imported)
-	case strings.HasPrefix(imported, "github.com/google/renameio") && pkg != "internal/storage/disk":
-		t.Errorf("%s imports %s: it begins files in the system's folder for temporary ones; internal/storage/disk begins them beside their place", rel, imported)
 	case strings.HasPrefix(imported, "gorgonia.org/") && !slices.ContainsFunc([]string{"model", "dataset", "internal/numeric/tensors"}, func(tree string) bool { return within(pkg, tree) }):
 		t.Errorf("%s imports %s: tensors are what Go programs get of models and images; who serves a cluster moves bytes", rel, imported)
 	case imported == "C":

@@ -13,12 +13,18 @@ import (
 // sees that the other side has closed them. A file that is closed meanwhile does no
 // harm: what is ended is looked up by its other end, and stays this process's.
 func hangUp(address string) error {
-	files, err := os.ReadDir("/dev/fd")
+	dir, err := os.Open("/dev/fd")
 	if err != nil {
 		return err
 	}
-	for _, f := range files {
-		fd, err := strconv.Atoi(f.Name())
+	defer dir.Close()
+	// On macOS, ReadDir would lstat each entry, which fails for a kqueue or a closed descriptor.
+	names, err := dir.Readdirnames(0)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		fd, err := strconv.Atoi(name)
 		if err != nil {
 			continue
 		}

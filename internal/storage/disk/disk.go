@@ -13,20 +13,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
-
-	"github.com/google/renameio/v2"
 )
-
-// Pending is a file that is being written.
-type Pending = renameio.PendingFile
-
-// Begin begins a file that gets its name when it is whole. Until then it lies beside its
-// place: renameio by itself prefers the system's folder for temporary files, which everybody
-// may list, and where nobody would look for what a killed process has left.
-func Begin(path string, mode fs.FileMode) (*Pending, error) {
-	return renameio.NewPendingFile(path, beside(path), renameio.WithPermissions(mode))
-}
 
 // Stream stores what write writes at path: whole and durable, or not at all.
 func Stream(path string, write func(io.Writer) error) (err error) {
@@ -53,13 +40,6 @@ func Stream(path string, write func(io.Writer) error) (err error) {
 	return SyncFolder(filepath.Dir(path))
 }
 
-// Replace stores content at path, whole or not at all; a file that is there keeps its mode.
-func Replace(path string, content []byte, mode fs.FileMode) error {
-	return renameio.WriteFile(path, content, mode, beside(path))
-}
-
-func beside(path string) renameio.Option { return renameio.WithTempDir(filepath.Dir(path)) }
-
 // Write stores content at path: whole and durable, or not at all.
 func Write(path string, content []byte) error {
 	if err := Replace(path, content, 0o644); err != nil {
@@ -73,7 +53,7 @@ func Write(path string, content []byte) error {
 
 // Create makes a durable file that was not there, or leaves none. remedy is what to do if it exists.
 func Create(path string, content []byte, mode fs.FileMode, remedy string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	f, err := createNew(path, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s exists; %s", path, remedy)
 	}
@@ -127,6 +107,9 @@ func BeginFolder(path string, mode fs.FileMode) (partial string, err error) {
 	if err = os.Mkdir(partial, mode); errors.Is(err, fs.ErrExist) {
 		err = fmt.Errorf("%s is in the way: rename it if it is yours, or delete it if a dploda that was killed has left it", partial)
 	}
+	if err == nil && mode == 0o700 {
+		err = Restrict(partial) // Windows ignores the mode
+	}
 	return partial, err
 }
 
@@ -136,22 +119,12 @@ func RenameFolder(from, to string) error {
 	if err := os.Remove(to); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
-	return os.Rename(from, to)
-}
-
-// SyncFolder makes the names in a folder durable.
-func SyncFolder(path string) error {
-	d, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
+	return Rename(from, to)
 }
 
 // ExplainFull says of a full disk what a person can do about it.
 func ExplainFull(err error) error {
-	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+	if IsFull(err) {
 		return fmt.Errorf("the disk is full; free some space and give the same command again: %w", err)
 	}
 	return err

@@ -20,7 +20,7 @@ func TryLock(path string, mode fs.FileMode) (*Lock, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	if err := lockFile(f); err != nil {
 		f.Close()
 		return nil, err
 	}
@@ -30,5 +30,5 @@ func TryLock(path string, mode fs.FileMode) (*Lock, error) {
 // Close ends the lock for all that share the file: closing it is not enough while a child that
 // was just forked has not yet executed its program.
 func (l *Lock) Close() error {
-	return errors.Join(syscall.Flock(int(l.Fd()), syscall.LOCK_UN), l.File.Close())
+	return errors.Join(unlockFile(l.File), l.File.Close())
 }

@@ -120,7 +120,7 @@ func makeFolder(path string, mode fs.FileMode) error {
 		return Explain(path, err)
 	}
 	if mode == 0o700 {
-		return Explain(path, os.Chmod(path, mode))
+		return Explain(path, disk.Restrict(path))
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func Explain(path string, err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
+	case disk.IsFull(err):
 		return fmt.Errorf("the disk is full: cannot write %s; free some space and run the same command again, it goes on where it stopped: %w", path, err)
 	case errors.Is(err, fs.ErrPermission): // as after a move to another user
 		return fmt.Errorf("cannot write %s: make its folder yours (chown -R), or choose one that you may write to with --out: %w", path, err)

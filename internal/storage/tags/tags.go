@@ -83,7 +83,7 @@ func (s *Store) path(version [16]byte) string {
 // Prepare stores the tags, in ascending order, of a version that is about to be
 // attached to a domain; they are durable when Prepare returns.
 func (s *Store) Prepare(version [16]byte, sorted []Tag) error {
-	if err := os.MkdirAll(filepath.Join(s.stateDir, folder), 0o700); err != nil {
+	if err := disk.MakePrivate(filepath.Join(s.stateDir, folder)); err != nil {
 		return err
 	}
 	if err := disk.SyncFolder(s.stateDir); err != nil {
@@ -95,7 +95,7 @@ func (s *Store) Prepare(version [16]byte, sorted []Tag) error {
 // Confirm says that the ledger holds the prepared version: from now on a ledger
 // that does not know it was lost or rolled back. See Unknown.
 func (s *Store) Confirm(version [16]byte) error {
-	if err := os.Rename(s.path(version)+pending, s.path(version)); err != nil {
+	if err := disk.Rename(s.path(version)+pending, s.path(version)); err != nil {
 		return err
 	}
 	return disk.SyncFolder(filepath.Join(s.stateDir, folder))

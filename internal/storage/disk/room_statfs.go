@@ -1,6 +1,6 @@
 //go:build linux || darwin
 
-package checkpoint
+package disk
 
 import (
 	"fmt"

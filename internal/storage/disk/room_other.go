@@ -1,6 +1,6 @@
-//go:build !linux && !darwin
+//go:build !linux && !darwin && !windows
 
-package checkpoint
+package disk
 
 import "math"
 
