@@ -30,6 +30,10 @@ type Grouping struct {
 	Folder int
 	// Tag is PatientID to make one unit of the DICOM files of one patient.
 	Tag string
+	// Pattern says where a file's name holds its unit, such as UNIT_slice*.
+	Pattern string
+	// Array names the numpy array that holds the unit of each training image.
+	Array string
 }
 
 // Of are the units of a data set's images. Its errors hold no text of a file, which may name
@@ -44,7 +48,7 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 		if err != nil {
 			return nil, err
 		}
-		return g.of(roster{n: len(l.labels)})
+		return g.of(roster{n: len(l.labels), arrays: &s})
 	}
 	l, err := s.list(Train)
 	if err != nil {
@@ -71,6 +75,10 @@ func (g Grouping) of(r roster) (*Units, error) {
 		return byFolder(r, g.Folder)
 	case g.Tag != "":
 		return byTag(r, g.Tag)
+	case g.Pattern != "":
+		return byPattern(r, g.Pattern)
+	case g.Array != "":
+		return byArray(r, g.Array)
 	}
 	return EachImage(r.n), nil
 }
@@ -82,12 +90,13 @@ type roster struct {
 	leftOut []string // the paths of files that were left out
 	unsure  bool     // some may still be left out
 	source  *Source  // of an image folder
+	arrays  *Source  // of the other kinds
 }
 
 func rosterOf(d Dataset) roster {
 	r := roster{n: d.Len()}
-	if o, ok := d.(*Opened); ok && o.Names != nil {
-		r.names, r.source = o.Names, o.source
+	if o, ok := d.(*Opened); ok {
+		r.names, r.source, r.arrays = o.Names, o.source, o.arrays
 		for _, f := range o.LeftOut {
 			r.leftOut = append(r.leftOut, f.File)
 		}
@@ -123,6 +132,32 @@ func byFolder(r roster, level int) (*Units, error) {
 	if n := len(folders) - u.Len(); n > 0 {
 		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_folder finds %s called as one that lies elsewhere, and makes them one unit: if they are of several people, because numbers begin anew in each class, give each person another name",
 			terminal.Count(n, "folder")))
+	}
+	return u, nil
+}
+
+// byPattern makes units of a part of the files' names. Its errors name none.
+func byPattern(r roster, pattern string) (*Units, error) {
+	if r.names == nil {
+		return nil, errors.New("data.unit_pattern is for image files; arrays take data.unit_array or data.units")
+	}
+	p, err := layout.ParseUnitPattern(pattern)
+	if err != nil {
+		return nil, err
+	}
+	c := newCollector(r.n)
+	for i, file := range r.names {
+		switch name := table.Clean(p.Match(file)); {
+		case badUnitName(name) == "":
+			c.add(i, i, name, name)
+		case !r.unsure:
+			return nil, fmt.Errorf("some images have names that do not match data.unit_pattern %q, and so no unit: rename them, name them in data.ignore, or change the pattern, which must cover the extension too", pattern)
+		}
+	}
+	u := c.units()
+	if n, at := c.alike(); n > 0 {
+		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_pattern finds %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of %s and %s: %s",
+			terminal.Count(n, "name"), r.names[at[0]], r.names[at[1]], asTwo))
 	}
 	return u, nil
 }

@@ -1,6 +1,9 @@
 package dataset
 
-import "github.com/dploda/dploda/dataset/internal/layout"
+import (
+	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/dataset/internal/layout"
+)
 
 // Layout says how the files of an image folder are read. The zero Layout is a folder for
 // each class, in DIR or in DIR/train.
@@ -19,6 +22,16 @@ type Layout struct {
 	Ignore []string `json:"ignore,omitempty"`
 	// FollowLinks reads what symbolic links out of the folder lead to.
 	FollowLinks bool `json:"follow_links,omitempty"`
+	// Slices are those that are read of each volume. Without them volumes cannot be used.
+	Slices Slices `json:"slices,omitzero"`
+}
+
+// Slices select the images of a NIfTI file, a multi-frame DICOM file or a TIFF stack. The slices of
+// one file always belong to one unit.
+type Slices struct {
+	Count  int    `json:"count"`            // evenly spaced; a volume with fewer gives all of its own
+	Middle int    `json:"middle,omitempty"` // the percentage of the depth that they span; 0 means 100
+	Plane  string `json:"plane,omitempty"`  // of NIfTI volumes: axial (or ""), coronal or sagittal
 }
 
 // Table is a table of labels within the data folder, with a row for each image. Without a
@@ -52,11 +65,11 @@ type Splits struct {
 func (y Layout) Lines() []string { return y.internal().Lines() }
 
 func (y Layout) internal() layout.Layout {
-	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks}
+	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices)}
 }
 
 func exported(y layout.Layout) Layout {
-	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks}
+	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices)}
 }
 
 func (s Source) list(split Split) (*layout.Listing, error) {

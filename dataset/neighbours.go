@@ -57,11 +57,14 @@ func (g Grouping) CheckNeighbours(o *Opened, units *Units) error {
 // aboutFolder names what an image folder holds beyond the images that were read, and images that
 // belong together though each is a unit.
 func (o *Opened) aboutFolder(units *Units) []string {
+	if o.arrays != nil && !units.declared {
+		return o.arrays.aboutUnitArrays()
+	}
 	if o.source == nil {
 		return nil
 	}
 	all := survey.Unused(o.source.Layout.internal(), o.source.Folder)
-	if units.Len() < o.Len() {
+	if units.declared {
 		return all
 	}
 	l, err := o.source.list(Train)
@@ -74,7 +77,7 @@ func (o *Opened) aboutFolder(units *Units) []string {
 
 // aboutRelated tells of images that their files show to be of one person or one photograph.
 func aboutRelated(l *layout.Listing, names []string) []string {
-	all := survey.Copies(names)
+	all := append(survey.Copies(names), survey.UnitsInNames(l.Images)...)
 	first, again, example := map[string]string{}, 0, ""
 	for _, id := range patientIDs(l, slices.DeleteFunc(slices.Clone(names), firstEnding.MatchString)) {
 		if other, ok := first[id.name]; ok {

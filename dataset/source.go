@@ -58,6 +58,7 @@ type Opened struct {
 	doubts    []string
 	guesses   []layout.Guess
 	source    *Source // of the training images of an image folder
+	arrays    *Source // of the training images of the other kinds
 	transform Transform
 	// tags are those of the images in their order, where their key was known: Kept.Key.
 	tags    [][16]byte
@@ -111,6 +112,8 @@ func (s Source) Open(split Split) (*Opened, error) {
 	}
 	if s.Kind == KindFolder && split == Train {
 		o.source = &s
+	} else if split == Train {
+		o.arrays = &s
 	}
 	if o.transform = s.Transform; o.transform == (Transform{}) && o.earlier == nil {
 		o.again = nil

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/gob"
 	"fmt"
+	"iter"
 
 	"github.com/dploda/dploda/dataset/internal/cache"
 	"github.com/dploda/dploda/dataset/internal/codec"
@@ -24,6 +25,25 @@ type summarized struct {
 	summary
 	id  cache.ID
 	err error
+}
+
+// summaries yields each file of a listing with the summary of its image, and a volume once for each slice.
+func (k Known) summaries(l *layout.Listing) iter.Seq2[datadir.File, summarized] {
+	return func(yield func(datadir.File, summarized) bool) {
+		s := k.Kept.openSummaries(l)
+		for i, p := range inOrder(len(l.Images), func(i int) summarized { return s.summarize(l, l.Images[i]) }) {
+			if k.Read != nil {
+				k.Read(i+1, len(l.Images))
+			}
+			if p.err == nil {
+				s.take(p)
+			}
+			if !yield(l.Images[i], p) {
+				return
+			}
+		}
+		s.keep()
+	}
 }
 
 func (k Kept) openSummaries(l *layout.Listing) *summaryCache {

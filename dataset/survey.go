@@ -175,7 +175,11 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	if kind == KindFolder {
 		return surveyFolder(dir, known)
 	}
-	return surveyArrays(kind, dir, known.Classes)
+	found, err := surveyArrays(kind, dir, known.Classes)
+	if err == nil && !known.Grouped {
+		found.Remarks = append(found.Remarks, Source{Kind: kind, Folder: dir}.aboutUnitArrays()...)
+	}
+	return found, err
 }
 
 // recognise is the kind of a data folder, by the names of what is in it, and the folder
@@ -249,20 +253,13 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	if !known.Grouped {
 		s.found.Remarks = append(s.found.Remarks, aboutRelated(l, layout.Paths(l.Images))...)
 	}
-	seen := known.Kept.openSummaries(l)
-	for i, p := range inOrder(len(l.Images), func(i int) summarized { return seen.summarize(l, l.Images[i]) }) {
-		if known.Read != nil {
-			known.Read(i+1, len(l.Images))
-		}
-		f := l.Images[i]
+	for f, p := range known.summaries(l) {
 		if p.err != nil {
 			s.found.Unreadable = append(s.found.Unreadable, Unreadable{f.Path, p.err.Error()})
 			continue
 		}
-		seen.take(p)
 		s.add(f.Path, f.Class, p.summary)
 	}
-	seen.keep()
 	test, err := layout.List(p.Layout, dir, layout.Test, classes)
 	if errors.Is(err, layout.ErrNoHeldOut) {
 		return s.done(), nil

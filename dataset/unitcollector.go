@@ -68,6 +68,7 @@ func (c *collector) add(image, place int, name, text string) bool {
 func (c *collector) units() *Units {
 	without := func(label uint32) bool { return label == noUnit }
 	u := Grouped(slices.DeleteFunc(c.labels, without))
+	u.declared = true
 	if len(c.exact) > len(c.known) {
 		u.spelled = Grouped(slices.DeleteFunc(c.spelled, without))
 	}

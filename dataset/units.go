@@ -8,8 +8,9 @@ type Units struct {
 	images []uint32 // unit after unit, each in ascending order
 	starts []uint32 // of each unit in images, and the end of the last
 
-	spelled *Units   // by names as they are spelled, where that makes others
-	remarks []string // what their owner should look at
+	declared bool     // by a Grouping
+	spelled  *Units   // by names as they are spelled, where that makes others
+	remarks  []string // what their owner should look at
 }
 
 // Spelled are the units as they are if names that look the same but are stored otherwise are

@@ -19,9 +19,12 @@ type Window struct {
 const (
 	WindowDICOM  = "dicom"  // the first that the file names: its window centre and width
 	WindowMinMax = "minmax" // from the image's smallest value to its largest, without DICOM's padding
+	// WindowPercentiles takes Low and High for percentiles of the image's own values, in hundredths
+	// of a percent, so that a few hot pixels do not darken it.
+	WindowPercentiles = "percentiles"
 )
 
-var errNoWindow = errors.New("has 16 bits a channel: say with data.transform.window which values are black and white, such as 0..4095 for 12 bits, 0..65535 for 16, or minmax for each image's own smallest and largest")
+var errNoWindow = errors.New("has 16 bits a channel: say with data.transform.window which values are black and white, such as 0..4095 for 12 bits, 0..65535 for 16, 0.5%..99.5% for each image's own percentiles, or minmax for each image's own smallest and largest")
 
 // apply makes bytes of an image's samples.
 func (w Window) apply(p codec.Image) (codec.Image, error) {
@@ -29,8 +32,9 @@ func (w Window) apply(p codec.Image) (codec.Image, error) {
 	if l == nil {
 		return p, nil
 	}
+	ofValues := w.Own == WindowMinMax || w.Own == WindowPercentiles
 	isPadding := func(sample int) bool {
-		return w.Own == WindowMinMax && l.Padding != nil && sample >= l.Padding[0] && sample <= l.Padding[1]
+		return ofValues && l.Padding != nil && sample >= l.Padding[0] && sample <= l.Padding[1]
 	}
 	smallest, largest := 1<<16, -1<<16
 	colours := p.Pix[:2*p.Colours()*p.H*p.W]
@@ -43,8 +47,19 @@ func (w Window) apply(p codec.Image) (codec.Image, error) {
 	switch {
 	case w == Window{}:
 		return p, errNoWindow
-	case w.Own == WindowMinMax:
-		low, high = l.Value(smallest), l.Value(largest)
+	case ofValues:
+		from, to := smallest, largest
+		if w.Own == WindowPercentiles && smallest < largest {
+			counts := make([]int, largest-smallest+1)
+			for i := 0; i < len(colours); i += 2 {
+				if s := l.Sample(binary.BigEndian.Uint16(colours[i:])); !isPadding(s) {
+					counts[s-smallest]++
+				}
+			}
+			from, to = w.percentiles(counts, l.Slope < 0)
+			from, to = smallest+from, smallest+to
+		}
+		low, high = l.Value(from), l.Value(to)
 		if low > high { // the slope is negative
 			low, high = high, low
 		}
@@ -74,6 +89,30 @@ func (w Window) apply(p codec.Image) (codec.Image, error) {
 		out.Pix[i] = p.Pix[2*i]
 	}
 	return out, nil
+}
+
+// percentiles are the bins of a histogram that hold the window's ends, rounded outwards. If both
+// are one bin, as for a few spots on an even ground, they are the first and the last.
+func (w Window) percentiles(counts []int, descending bool) (from, to int) {
+	const whole = 100 * 100
+	last := -1 // the highest rank
+	for _, n := range counts {
+		last += n
+	}
+	below, above := last*w.Low/whole, last*(whole-w.High)/whole
+	if descending {
+		below, above = above, below
+	}
+	for to = len(counts) - 1; to > 0 && above >= counts[to]; to-- {
+		above -= counts[to]
+	}
+	for ; from < to && below >= counts[from]; from++ {
+		below -= counts[from]
+	}
+	if from == to {
+		return 0, len(counts) - 1
+	}
+	return from, to
 }
 
 const giveWindow = ": give data.transform.window the values for black and white, such as 0..4095, or minmax"

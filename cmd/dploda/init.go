@@ -75,6 +75,8 @@ owner of the images alone; the config holds no count but the declared one.`,
 	layoutFlags(flags, o.Known)
 	flags.IntVar(&o.UnitFolder, "unit-folder", 0, "folders that are persons or objects, whose images belong together: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
 	flags.StringVar(&o.UnitTag, "unit-tag", "", "PatientID: the DICOM files of one patient belong together (data.unit_tag)")
+	flags.StringVar(&o.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
+	flags.StringVar(&o.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd
 }

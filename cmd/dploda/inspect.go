@@ -49,8 +49,8 @@ images that are there twice. It tells of private images, so it prints to the
 terminal only, and writes no file without --state.`,
 		Args: oneArg("the folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if units.UnitFolder < 0 || units.UnitFolder > 0 && units.Units != "" || units.UnitColumn != "" && units.Units == "" || units.UnitTag != "" && (units.Units != "" || units.UnitFolder > 0) {
-				return terminal.Usage(fmt.Errorf("whose the images are says either --units, with or without --unit-column, or --unit-folder, or --unit-tag"))
+			if units.UnitFolder < 0 || units.UnitSources() > 1 || units.UnitColumn != "" && units.Units == "" {
+				return terminal.Usage(fmt.Errorf("whose the images are says either --units, with or without --unit-column, or --unit-folder, or --unit-tag, --unit-pattern or --unit-array"))
 			}
 			g, err := inputs.Grouping(units, args[0])
 			if err != nil {
@@ -71,6 +71,8 @@ terminal only, and writes no file without --state.`,
 	cmd.Flags().StringVar(&units.UnitColumn, "unit-column", "", "the table's column that names the units (data.unit_column)")
 	cmd.Flags().IntVar(&units.UnitFolder, "unit-folder", 0, "check units that are folders: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
 	cmd.Flags().StringVar(&units.UnitTag, "unit-tag", "", "PatientID: check units that are the patients of DICOM files (data.unit_tag)")
+	cmd.Flags().StringVar(&units.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
+	cmd.Flags().StringVar(&units.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	layoutFlags(cmd.Flags(), &known)
 	return cmd
 }
@@ -92,6 +94,9 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.StringVar(&y.Paths, "paths", "", "what the images' paths are like, such as CLASS/*/* (data.paths)")
 	flags.StringArrayVar(&y.Ignore, "ignore", nil, "files and folders that are not read, with * for anything; may be repeated (data.ignore)")
 	flags.BoolVar(&y.FollowLinks, "follow-links", false, "read what symbolic links out of the folder lead to (data.links)")
+	flags.IntVar(&y.Slices.Count, "slices", 0, "read this many evenly spaced slices of each volume, with the volume as the unit (data.slices.count)")
+	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
+	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
 	flags.Func("state", "keep in this private `DIR`, as --state of run, what was read of each file, so that it is decoded once (default: nothing is kept)", func(dir string) error {
 		y.Kept = pipeline.KeptIn(dir)
 		return nil

@@ -46,6 +46,7 @@ type Data struct {
 	Paths    string   `yaml:"paths,omitempty"`  // what images' paths are like, such as CLASS/*/*
 	Ignore   []string `yaml:"ignore,omitempty"` // names of files and folders that are not read
 	Links    string   `yaml:"links,omitempty"`  // refuse, as without it, or follow those out of the folder
+	Slices   Slices   `yaml:"slices,omitempty"`
 
 	Transform Transform `yaml:"transform,omitempty"`
 	// Unusable says what becomes of image files that cannot be used: refuse, as without it, or
@@ -74,6 +75,11 @@ type Data struct {
 	UnitFolder int `yaml:"unit_folder,omitempty"`
 	// UnitTag, in the place of both, is PatientID: a unit is the DICOM files of one patient.
 	UnitTag string `yaml:"unit_tag,omitempty"`
+	// UnitPattern says where a file's name holds its unit, with * for anything: UNIT_slice* reads
+	// patient001 from patient001_slice003.png.
+	UnitPattern string `yaml:"unit_pattern,omitempty"`
+	// UnitArray names the numpy array, such as patient_id, that holds the unit of each training image.
+	UnitArray string `yaml:"unit_array,omitempty"`
 
 	// NominalSize is the declared number of private images or, with a unit file,
 	// of its units; the sampling rate follows from it. It is public: never the
@@ -173,7 +179,17 @@ func fillInt(v *int, value int) {
 
 // Grouped says that the images belong to units, not each to one of its own.
 func (d *Data) Grouped() bool {
-	return d.Units != "" || d.UnitColumn != "" || d.UnitFolder != 0 || d.UnitTag != ""
+	return d.UnitSources() > 0 || d.Slices.Count > 0
+}
+
+// UnitSources counts the ways in which units are declared. A valid config has at most one.
+func (d *Data) UnitSources() (n int) {
+	for _, given := range []bool{d.Units != "" || d.UnitColumn != "", d.UnitFolder != 0, d.UnitTag != "", d.UnitPattern != "", d.UnitArray != ""} {
+		if given {
+			n++
+		}
+	}
+	return n
 }
 
 // counted is what the nominal size counts.
@@ -273,6 +289,18 @@ func (d *Data) checkLayout(c *checker) {
 		c.require("data.unit_tag", files && d.UnitTag == "PatientID", "must be PatientID, for DICOM files of kind folder")
 		c.require("data.unit_tag", d.Units == "" && d.UnitColumn == "" && d.UnitFolder == 0, "takes the place of data.units, data.unit_column and data.unit_folder: give one of them")
 	}
+	const alone = "takes the place of the other keys that declare units: give one of them"
+	if p := d.UnitPattern; p != "" {
+		c.require("data.unit_pattern", files, "is for kind folder, not %s", d.Kind)
+		c.require("data.unit_pattern", strings.Count(p, "UNIT") == 1, "must hold UNIT once, as in UNIT_slice*, unlike %q", p)
+		c.require("data.unit_pattern", d.UnitSources() == 1, alone)
+	}
+	if d.UnitArray != "" {
+		c.require("data.unit_array", d.Kind == KindNPZ, "is for kind npz, not %s", d.Kind)
+		c.require("data.unit_array", filepath.IsLocal(d.UnitArray), "must name an array beside the images")
+		c.require("data.unit_array", d.UnitSources() == 1, alone)
+	}
+	d.Slices.check(c, files)
 	c.require("data.table", files || !table, "is for kind folder, not %s", d.Kind)
 	c.require("data.paths", files || d.Paths == "", "is for kind folder, not %s", d.Kind)
 	c.require("data.ignore", files || len(d.Ignore) == 0, "is for kind folder, not %s", d.Kind)
@@ -303,8 +331,9 @@ func (t Transform) none() bool {
 }
 
 func (t Transform) check(c *checker) {
-	if _, _, ok := t.Window.Values(); t.Window != "" && !ok {
-		c.oneOf("data.transform.window", string(t.Window), "two values such as 0..4095", "dicom", "minmax")
+	_, _, percentiles := t.Window.Percentiles()
+	if _, _, ok := t.Window.Values(); t.Window != "" && !ok && !percentiles {
+		c.oneOf("data.transform.window", string(t.Window), "two values such as 0..4095", "two percentiles such as 0.5%..99.5%", "dicom", "minmax")
 	}
 	if t.Background != "" {
 		c.oneOf("data.transform.background", t.Background, "white", "black")

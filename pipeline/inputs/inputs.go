@@ -74,6 +74,7 @@ func source(d config.Data, folder string) dataset.Source {
 		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames,
 		Layout: dataset.Layout{
 			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
+			Slices: dataset.Slices(d.Slices),
 		},
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 		FirstFormats: d.Corrupt == config.FilesLeaveOut,
@@ -84,6 +85,8 @@ func transform(t config.Transform) dataset.Transform {
 	out := dataset.Transform{Upright: t.Upright, Background: t.Background, Channels: t.Channels}
 	if t.Window == config.WindowDICOM || t.Window == config.WindowMinMax {
 		out.Window.Own = string(t.Window)
+	} else if low, high, ok := t.Window.Percentiles(); ok {
+		out.Window = dataset.Window{Own: dataset.WindowPercentiles, Low: low, High: high}
 	} else {
 		out.Window.Low, out.Window.High, _ = t.Window.Values()
 	}

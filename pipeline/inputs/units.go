@@ -29,7 +29,7 @@ func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units,
 // Grouping is how a config groups the images in a folder.
 func Grouping(d config.Data, folder string) (dataset.Grouping, error) {
 	file, err := UnitFile(d, folder)
-	return dataset.Grouping{File: file, Column: d.UnitColumn, Folder: d.UnitFolder, Tag: d.UnitTag}, err
+	return dataset.Grouping{File: file, Column: d.UnitColumn, Folder: d.UnitFolder, Tag: d.UnitTag, Pattern: d.UnitPattern, Array: d.UnitArray}, err
 }
 
 // UnitFile is where the unit file of a config lies, "" if it has none: within the data folder

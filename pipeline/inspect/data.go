@@ -40,7 +40,7 @@ func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any
 		return nil, "", err
 	}
 	f := &dataFacts{Notice: ownersNotice, Found: found, Problems: found.Problems()}
-	if known.Grouped {
+	if known.Grouped || known.Slices.Count > 0 {
 		units, err := g.Foresee(dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0})
 		if err != nil {
 			return nil, "", err

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/archive"
+	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/table"
 )
@@ -21,6 +22,7 @@ type Layout struct {
 	Paths       string
 	Ignore      []string
 	FollowLinks bool
+	Slices      codec.Slices
 }
 
 // Table is dataset.Table.
@@ -72,6 +74,9 @@ func (y Layout) Lines() (all []string) {
 	}
 	if s.TestColumn != "" {
 		say("held-out images marked %s in the column %q", Joined(Quoted(s.TestValues)), s.TestColumn)
+	}
+	if y.Slices.Count > 0 {
+		say("up to %d slices of each volume, which stay in one unit", y.Slices.Count)
 	}
 	if len(y.Ignore) > 0 {
 		say("without %s", Joined(Quoted(y.Ignore)))

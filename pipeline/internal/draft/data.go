@@ -20,16 +20,19 @@ var dataTemplate string
 
 // dataValues are what only the section data of the template names.
 type dataValues struct {
-	Layout     dataset.Layout
-	Reading    []string // the layout in words
-	UnitFolder int
-	UnitTag    string
-	Grouped    bool   // by either
-	ReadOff    string // the keys that follow from the images
+	Layout  dataset.Layout
+	Reading []string // the layout in words
+	Units   dataset.Grouping
+	Grouped bool   // by Units, or as the slices of volumes
+	ReadOff string // the keys that follow from the images
 }
 
 func (d *draft) dataValues() dataValues {
-	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), UnitFolder: d.UnitFolder, UnitTag: d.UnitTag, Grouped: d.UnitFolder > 0 || d.UnitTag != "", ReadOff: d.readOff()}
+	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping(), Grouped: d.grouping() != dataset.Grouping{} || d.found.Slices.Count > 0, ReadOff: d.readOff()}
+}
+
+func (o Options) grouping() dataset.Grouping {
+	return dataset.Grouping{Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray}
 }
 
 // readOff lists the keys that the survey may have filled in.
@@ -57,7 +60,7 @@ func survey(dir string, o Options) (*draft, error) {
 	if o.Known == nil {
 		o.Known = new(dataset.Known)
 	}
-	known, grouping := *o.Known, dataset.Grouping{Folder: max(o.UnitFolder, 0), Tag: o.UnitTag}
+	known, grouping := *o.Known, o.grouping()
 	known.Grouped = grouping != dataset.Grouping{}
 	found, err := dataset.SurveyAs(folder, known)
 	if err != nil {
@@ -70,7 +73,7 @@ func survey(dir string, o Options) (*draft, error) {
 	if d.Name == "" {
 		d.Name = nameOf(folder)
 	}
-	if known.Grouped {
+	if known.Grouped || known.Slices.Count > 0 {
 		units, err := grouping.Foresee(dataset.Source{
 			Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0,
 		})

@@ -41,8 +41,10 @@ type Options struct {
 	// Known is what is known of an image folder; nil: nothing.
 	Known *dataset.Known
 	// UnitFolder is data.unit_folder; Nominal counts units then.
-	UnitFolder int
-	UnitTag    string // data.unit_tag, likewise
+	UnitFolder  int
+	UnitTag     string // data.unit_tag, likewise
+	UnitPattern string // data.unit_pattern, likewise
+	UnitArray   string // data.unit_array, likewise
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string

@@ -1,0 +1,113 @@
+package dataset
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// byArray makes a unit of the images that have the same value in an array. Its errors hold no value
+// and no count.
+func byArray(r roster, name string) (*Units, error) {
+	if r.arrays == nil || r.arrays.Kind != KindNPZ {
+		return nil, errors.New("data.unit_array is for the training images of kind npz")
+	}
+	c := newCollector(r.n)
+	err := r.arrays.withTrainingArrays(func(in arrayFolder, _ arrayPair) error {
+		name = strings.TrimSuffix(name, ".npy")
+		if !in.exists(name + ".npy") {
+			return fmt.Errorf("%s has no array %s (data.unit_array)", in.Where, name)
+		}
+		return in.array(name, func(a *npy, _ int64) error { return a.collectUnits(c) })
+	})
+	if err != nil {
+		return nil, err
+	}
+	u := c.units()
+	if n, at := c.alike(); n > 0 {
+		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_array has %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of images %d and %d: %s",
+			terminal.Count(n, "name"), at[0], at[1], asTwo))
+	}
+	return u, nil
+}
+
+// withTrainingArrays calls use with the archive or folder that holds the training arrays.
+func (s Source) withTrainingArrays(use func(arrayFolder, arrayPair) error) error {
+	dir, err := openArrayFolder(s.Folder)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	in, pair, err := findArrays(dir, s.Images, s.Labels, Train)
+	if err != nil {
+		return err
+	}
+	return use(in, pair)
+}
+
+func (a *npy) collectUnits(c *collector) error {
+	invalid := errors.New("must hold one whole number or name for each training image, without empty values or NaN; save long numbers as integers or text, not as floats")
+	if a.Shape[0] != len(c.labels) || a.Count() != len(c.labels) {
+		return invalid
+	}
+	err := a.Each(func(values []byte) error {
+		for ; len(values) > 0; values = values[a.Size():] {
+			name := a.unitName(values)
+			if badUnitName(name) != "" {
+				return invalid
+			}
+			c.add(c.given, c.given, name, name)
+		}
+		return nil
+	})
+	if err != nil && err != invalid {
+		return errors.New("is damaged") // the cause would tell the number of images
+	}
+	return err
+}
+
+// unitName is the first value of b as a name, or "" if it cannot identify anybody.
+func (a *npy) unitName(b []byte) string {
+	if a.Kind == 'U' || a.Kind == 'S' {
+		text, _ := a.Text(b) // which is empty after an error
+		return unitName(text)
+	}
+	v, exact := a.Number(b), float64(1<<53) // the bound below which all integers can be told apart
+	if a.Kind == 'f' && a.Width == 4 {
+		exact = 1 << 24
+	} else if a.Kind == 'f' && a.Width == 2 {
+		exact = 1 << 11
+	}
+	switch {
+	case v == math.Trunc(v) && math.Abs(v) < exact:
+		return strconv.FormatInt(int64(v), 10)
+	case a.Kind == 'f':
+		return ""
+	}
+	return fmt.Sprintf("%#x", b[:a.Width])
+}
+
+// aboutUnitArrays tells the owner of arrays that seem to say whose each image is.
+func (s Source) aboutUnitArrays() (remarks []string) {
+	if s.Kind != KindNPZ {
+		return nil
+	}
+	_ = s.withTrainingArrays(func(in arrayFolder, pair arrayPair) error { // reading the images reports errors
+		for _, file := range in.named("*.npy") {
+			name := strings.TrimSuffix(file, ".npy")
+			if n := readName(name); name != pair.images && name != pair.labels && (n.part == "" || n.part == "train") && unitArray.MatchString(n.rest) {
+				remarks = append(remarks, fmt.Sprintf("the array %q is not used, so each image is protected on its own: if it says whose each image is, make that the unit with --unit-array %s (data.unit_array); data.nominal_size then counts units",
+					name, terminal.Quote(name)))
+			}
+		}
+		return nil
+	})
+	return remarks
+}
+
+var unitArray = regexp.MustCompile(`\b(unit|group|patient|pat|person|subject|participant|donor|customer|client|user|writer|case|study|series|volume|slide|lesion|mrn|pid|id)s?(ids?|no|nr)?\b`)
