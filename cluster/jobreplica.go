@@ -57,6 +57,17 @@ func (r *jobReplica) Kind() (string, error) {
 	}
 }
 
+// KnowsMechanisms reports whether all coordinators derive grids with headroom from a config and,
+// if classCounts, whether all workers can count a score by class.
+func (r *jobReplica) KnowsMechanisms(classCounts bool) bool {
+	for _, m := range r.n.fleets.members() {
+		if classCounts && m.Why == "" && !m.ClassCounts {
+			return false
+		}
+	}
+	return !r.n.site.Lacks(headroom)
+}
+
 // Fleet implements crew.Replica.
 func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.Fleet, error) {
 	r.n.attempt.ready()

@@ -24,8 +24,17 @@ import (
 
 var identityFile = filepath.Join("private", "identity.json")
 
-// identify reads the run's identity or, until the run is admitted, makes it.
+// identify fixes the run's identity, and with it the mechanisms that the run was admitted with.
 func (r *run) identify() error {
+	err := r.loadIdentity()
+	if err == nil && !r.identity.Headroom {
+		r.UseLegacyMechanisms()
+	}
+	return err
+}
+
+// loadIdentity reads the run's identity or, until the run is admitted, makes it.
+func (r *run) loadIdentity() error {
 	err := r.folder.ReadJSON(identityFile, &r.identity)
 	if errors.Is(err, os.ErrNotExist) {
 		return r.newIdentity()
@@ -115,7 +124,7 @@ func (r *run) makeIdentity() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base), Kinds: kinds, Contributions: task.Version}
+	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base), Kinds: kinds, Contributions: task.Version, Headroom: r.clusterUpgraded()}
 	rand.Read(id.DataKey)
 	rand.Read(id.RunID[:])
 	if r.opts.TestSeed != nil {

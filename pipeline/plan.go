@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -44,6 +45,8 @@ type ResolvedPlan struct {
 	Latents       *ForecastLatents         `json:"latents,omitempty"`
 	// Domain is nil where the images are public.
 	Domain *DomainPreview `json:"data_domain,omitempty"`
+
+	calibrated []plan.Mechanism // Mechanisms before their headroom
 }
 
 // DryRun resolves a config without opening a private file. state is the site's
@@ -56,7 +59,7 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 	if _, err := loadFeatures(disk.Find(spec.Evaluate.Features, spec.Data.Beside), r.Base); err != nil {
 		return nil, err
 	}
-	epsilon, err := r.Epsilon(r.Mechanisms...)
+	epsilon, err := r.Epsilon(r.Calibrated...) // headroom can only lower it
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +76,7 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 		EpsilonBudget: spec.Privacy.Epsilon, EpsilonFinal: epsilon, Adjacency: r.Spec.Privacy.Adjacency, Delta: spec.Privacy.Delta,
 		Unit: r.LedgerUnit().String(), Nominal: spec.Nominal(), Workers: spec.Workers.Count, Threads: runplan.Streams(spec.Workers),
 		MemoryBytes: memory, Latents: (*ForecastLatents)(latents),
-		Config: string(spec.Resolved()),
+		Config: string(spec.Resolved()), calibrated: r.Calibrated,
 	}
 	for _, mechanism := range r.Mechanisms {
 		p.Mechanisms = append(p.Mechanisms, privacy.DescribePhase(mechanism, 0))
@@ -90,9 +93,16 @@ func (p *ResolvedPlan) Text() string {
 	if p.Latents != nil {
 		fmt.Fprintf(&b, "# %s\n", (*forecast.Latents)(p.Latents).Text(p.Unit))
 	}
-	for _, m := range p.Mechanisms {
+	for i, m := range p.Mechanisms {
+		nominal := m
+		if i < len(p.calibrated) {
+			nominal = privacy.DescribePhase(p.calibrated[i], 0)
+		}
 		fmt.Fprintf(&b, "# %s: q %.6g, noise multiplier %.6g (σ %d, Δ %d grid units), %d steps + %d reserved\n",
-			m.Phase, m.SampleRate, m.NoiseMultiplier, m.SigmaGrid, m.DeltaGrid, m.StepsPlanned, m.StepsReserved)
+			m.Phase, m.SampleRate, nominal.NoiseMultiplier, nominal.SigmaGrid, nominal.DeltaGrid, m.StepsPlanned, m.StepsReserved)
+		if nominal != m {
+			fmt.Fprintf(&b, "#   a new run scales this grid to σ %d, Δ %d, which leaves room for more units than declared\n", m.SigmaGrid, m.DeltaGrid)
+		}
 		if side := m.SideCoordinates(); side != "" {
 			fmt.Fprintf(&b, "#   %s\n", side)
 		}

@@ -58,8 +58,7 @@ func (r *run) privateStage(ctx context.Context, stage string, classifier []byte)
 	if err != nil {
 		return err
 	}
-	descent, _ := phase.Find[*dpsgd.Learner](learners)
-	if err := r.takePhases(ctx, c, phases, descent); err != nil {
+	if err := r.takePhases(ctx, c, phases, learners); err != nil {
 		return err
 	}
 	if err := r.save(learners); err != nil {
@@ -102,8 +101,8 @@ func (r *run) closeCoordinator() {
 	}
 }
 
-// takePhases takes private phases to their end; learner is that of DP-SGD, if it is among them.
-func (r *run) takePhases(ctx context.Context, c *coordinator.Coordinator, phases []coordinator.Phase, learner *dpsgd.Learner) error {
+// takePhases takes private phases to their end, each with its learner.
+func (r *run) takePhases(ctx context.Context, c *coordinator.Coordinator, phases []coordinator.Phase, learners []phase.Learner) error {
 	lines, err := r.folder.Metrics()
 	if err != nil {
 		return err
@@ -112,8 +111,14 @@ func (r *run) takePhases(ctx context.Context, c *coordinator.Coordinator, phases
 	if err != nil {
 		return errors.Join(err, lines.Close())
 	}
-	watch := &watcher{run: r, metrics: lines, events: events, learner: learner, coordinator: c}
-	err = c.Run(ctx, phases, watch.observe)
+	descent, _ := phase.Find[*dpsgd.Learner](learners)
+	watch := &watcher{run: r, metrics: lines, events: events, learner: descent, coordinator: c}
+	for i := 0; i < len(phases) && err == nil; i++ {
+		if err = c.Run(ctx, phases[i:i+1], watch.observe); err == nil {
+			view, _ := c.Ledger().Run(ledger.RunID(r.identity.RunID))
+			err = r.finishShort(view, phases[i].Mechanism.Phase, learners[i])
+		}
+	}
 	watch.end()
 	if err == nil {
 		last := phases[len(phases)-1].Mechanism

@@ -23,7 +23,6 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/pretraining"
 	"github.com/dploda/dploda/worker"
-	"github.com/dploda/dploda/worker/task"
 )
 
 // taskFactory makes the tasks of a run's phases.
@@ -156,8 +155,8 @@ func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, e
 	if j.Pretrain {
 		return pretraining.NewTasksContext(ctx, j, find)
 	}
-	if j.Contributions != task.Version {
-		return nil, fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts on version %d: use the same dploda everywhere", task.Version, j.Contributions)
+	if own := contributionVersion(j.Mechanisms); j.Contributions != own {
+		return nil, fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts on version %d: use the same dploda everywhere", own, j.Contributions)
 	}
 	spec, err := config.ParseRun("the job's config", []byte(j.Config), nil)
 	if err != nil {

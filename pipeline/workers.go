@@ -20,7 +20,6 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"
-	"github.com/dploda/dploda/worker/task"
 )
 
 // withWorkers carries out the stages of a run. The workers that one of them starts
@@ -81,7 +80,7 @@ func (r *run) job() ([]byte, error) {
 	return json.Marshal(crew.Job{
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
-		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: task.Version, Trained: r.trained(),
+		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms), Trained: r.trained(),
 	})
 }
 

@@ -207,8 +207,10 @@ func (m Mechanism) SampleRoom() int {
 // exp(-t²/(2Nq(1-q) + 2t/3)), solved for t, and never above N. It lies within a
 // few per cent of the exact quantile, and needs only operations that IEEE 754
 // rounds alike on every machine: replicas agree on it.
-func (m Mechanism) BatchBound() int64 {
-	q, n := m.SampleRate(), m.nominal()
+func (m Mechanism) BatchBound() int64 { return m.batchBound(m.nominal()) }
+
+func (m Mechanism) batchBound(n float64) int64 {
+	q := m.SampleRate()
 	if m.Everyone {
 		return int64(n)
 	}

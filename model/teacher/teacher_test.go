@@ -75,6 +75,17 @@ func TestItLearnsUnderNoise(t *testing.T) {
 	}
 }
 
+func TestAShortTrainingClassifies(t *testing.T) {
+	train, test := newWorld(1, 0, 3, 900, 600, 300), newWorld(2, 0, 3, 300, 300, 300)
+	for _, steps := range []int{1, 2, 3, 4, 8, 15} {
+		training := train.train(t, 4, steps)
+		training.Finish()
+		if got := test.accuracy(&training.Teacher); got < 0.9 {
+			t.Errorf("after %d steps: %.3f right", steps, got)
+		}
+	}
+}
+
 func TestContributionsAreGradients(t *testing.T) {
 	w := newWorld(1, 0, 1, 200, 100, 300)
 	training := w.train(t, 4, 2)

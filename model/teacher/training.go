@@ -123,6 +123,22 @@ func (t *Training) descend(gradient [][]float32) {
 	}
 }
 
+// centroidScale is the length of the weights of a nearest-centroid classifier, about that of trained ones.
+const centroidScale = 10
+
+// Finish ends a training that has fewer than Spec.Steps sums. Before the first gradient the weights
+// are zero and would make every soft label uniform, so it takes the nearest class mean instead.
+// The run can always go on: a teacher that knows no class leaves the hard labels.
+func (t *Training) Finish() (usable bool) {
+	for k, w := range t.Weights {
+		if n := t.Dimensions(); t.step == 1 && t.Knows(k) {
+			kernel.Combine(w[:n], float32(1/(directionLength*t.count(k))), t.Sums[k][:n], -1, t.Center)
+			stretch(w, centroidScale)
+		}
+	}
+	return true
+}
+
 // State is all that Update has changed, in canonical bytes.
 func (t *Training) State() []byte {
 	return floatbits.Append(binary.LittleEndian.AppendUint32(nil, uint32(t.step)), t.state)

@@ -10,8 +10,36 @@ func TestTheScoreComesFirstWithChanceAndAdvice(t *testing.T) {
 		s := NewScore(right, 500-right, 5)
 		s.Chance = 0.125
 		lines := strings.Split((&Report{Name: "cells", Score: s}).Summary("run"), "\n")
-		if !strings.HasSuffix(lines[1], "by a noisy count; guessing gives 12.5 %") || strings.Contains(lines[2], "That is poor") != poor {
+		if !strings.HasSuffix(lines[1], "by a noisy count; a constant answer gives 12.5 % if the classes are equally large, and more otherwise") || strings.Contains(lines[2], "That is poor") != poor {
 			t.Errorf("with %v of 500 right:\n%s", right, strings.Join(lines, "\n"))
+		}
+	}
+}
+
+func TestAccuracyOnSyntheticImagesIsNoResult(t *testing.T) {
+	r, s := hostileReport(t, false)
+	r.Score = nil
+	page, err := r.HTML(s, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{r.Summary("run"), string(page)} {
+		if !strings.Contains(strings.ToLower(text), "nothing was measured") || strings.Contains(text, percent(r.Classifiers[0].HeldOut.Right)) {
+			t.Error(text)
+		}
+	}
+}
+
+func TestTheReportNamesAShortPhase(t *testing.T) {
+	r := &Report{Score: NewScore(50, 50, 1), EndedShort: []ShortPhase{{"mixture", 6, 11}}}
+	r.Score.Chance = 0.5
+	page, err := r.HTML(nil, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{r.Summary("run"), string(page)} {
+		if !strings.Contains(text, "6 of 11 steps") || !strings.Contains(text, "phase mixture") || strings.Contains(text, "more images") {
+			t.Error(text)
 		}
 	}
 }

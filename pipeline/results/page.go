@@ -124,9 +124,6 @@ func (r *Report) HTML(statement *privacy.Statement, pictures map[string][]byte) 
 	for i, c := range r.Classifiers {
 		d := pageScores{Title: "Class by class: real held-out images, " + c.Network, Scores: c.Test}
 		if d.Scores == nil {
-			d.Title, d.Scores = "Class by class: held-out synthetic images, "+c.Network, c.HeldOut
-		}
-		if d.Scores == nil {
 			continue
 		}
 		if i == 0 {

@@ -36,6 +36,12 @@ func hostileReport(t *testing.T, public bool) (*Report, *privacy.Statement) {
 		r.Classifiers[0].Test, r.ClassifierAccuracy = scores, &scores.Right
 		r.RealAccuracy, r.BaseAccuracy, r.PublicOnlyAccuracy, r.NearestCentroidAccuracy = &accuracy, &accuracy, &accuracy, &accuracy
 		r.Prototypes.Accuracy, r.Prototypes.AdapterAccuracy, r.Prototypes.BothAccuracy = &accuracy, &accuracy, &accuracy
+	} else {
+		r.Score = NewScore(5, 3, 1)
+		r.Score.ByClass = &ScoreByClass{Majority: hostile[0], MajorityAccuracy: &accuracy}
+		for _, name := range hostile {
+			r.Score.ByClass.Classes = append(r.Score.ByClass.Classes, NoisyRecall{Name: name})
+		}
 	}
 	return r, s
 }
@@ -84,10 +90,10 @@ func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 		"small": true, "ul": true, "li": true, "details": true, "summary": true, "pre": true, "svg": true, "polyline": true, "span": true}
 	for _, public := range []bool{false, true} {
 		r, s := hostileReport(t, public)
-		want := 3
-		if public { // the page draws the curve by itself
+		const want = 2 // the samples, and the curve or the confusion matrix
+		if public {    // the page draws the curve by itself
 			line := charts.Curve{X: []float64{1, 2}, Y: []float64{1, 0}}
-			r.Loss, want = LossChart(line, line), 2
+			r.Loss = LossChart(line, line)
 		}
 		pictures := map[string][]byte{SamplesFile: []byte("PNG of samples"), ConfusionFile: []byte("PNG of a matrix"), CurveFile: []byte("PNG of a curve")}
 		content, err := r.HTML(s, pictures)
@@ -118,8 +124,8 @@ func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 		if again, _ := r.HTML(s, pictures); !bytes.Equal(again, content) {
 			t.Error("the same report gave two pages")
 		}
-		if got := strings.Contains(strings.ToLower(text), "accurac"); got != public {
-			t.Errorf("data declared public %v: accuracies on the page: %v", public, got)
+		if got := strings.Contains(text, "real held-out images"); got != public {
+			t.Errorf("data declared public %v: exact accuracies on the page: %v", public, got)
 		}
 	}
 }

@@ -32,6 +32,9 @@ type Report struct {
 	// Score is there where some units were held out for a noisy count.
 	Score *Score `json:"score,omitempty"`
 
+	// EndedShort lists the phases that released fewer steps than planned.
+	EndedShort []ShortPhase `json:"ended_short,omitempty"`
+
 	// Failure is there where the synthetic images show nothing.
 	Failure *Failure `json:"failure,omitempty"`
 
@@ -103,6 +106,13 @@ type Phase struct {
 	Summary      string      `json:"summary"`
 	EpsilonAlone *float64    `json:"epsilon_alone"`
 	Ablations    []*Ablation `json:"ablations,omitempty"` // on data declared public
+}
+
+// ShortPhase is a phase whose charges were used up by crashes or a restore.
+type ShortPhase struct {
+	Phase   string `json:"phase"`
+	Steps   int    `json:"steps"` // released
+	Planned int    `json:"steps_planned"`
 }
 
 // Ablation is the accuracy of the first classifier with another training set than the run's.
@@ -213,18 +223,19 @@ func (r *Report) Summary(runDir string) string {
 	} else {
 		fmt.Fprintf(&b, "%s: %s\n  %s\n", r.Name, r.Failure.Headline(), r.Failure.Advice())
 	}
-	if r.Score != nil {
-		line("on held-out units", "%s", r.Score.Sentence())
-		if advice := r.Score.Advice(); advice != "" {
-			fmt.Fprintf(&b, "  %s\n", advice)
-		}
+	r.summariseScore(line)
+	if advice := r.Advice(); advice != "" {
+		fmt.Fprintf(&b, "  %s\n", advice)
 	}
 	if r.EpsilonSpent != nil {
 		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(3, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)
 	} else {
 		line("privacy spent", "test mode: nothing here is private (ε = ∞)")
 	}
-	if r.StepsPlanned != 0 {
+	for _, p := range r.EndedShort {
+		line("ended short", "%d of %d steps of phase %s", p.Steps, p.Planned, p.Phase)
+	}
+	if r.StepsPlanned != 0 && r.EndedShort == nil { // a report of an earlier release
 		line("ended short", "%d of %d steps", r.Steps, r.StepsPlanned)
 	}
 	accuracy("classifier accuracy", r.ClassifierAccuracy)
@@ -275,15 +286,36 @@ func (r *Report) Summary(runDir string) string {
 	if f := r.Frechet; f != nil {
 		line("Fréchet distance", "%.4g, of real images %.4g, in the features of %s", f.Distance, f.RealDistance, f.Features)
 	}
-	for _, c := range r.Classifiers {
-		if c.HeldOut != nil && c.Test == nil {
-			line("held-out synthetic", "%.1f %% classified rightly (%s)", 100*c.HeldOut.Right, c.Name)
-		}
-	}
 	line("look at", "%s", runDir+"/share/report.html")
 	if !r.TestMode {
 		line("privacy statement", "%s", runDir+"/share/PRIVACY.md")
 	}
 	line("keep to yourself", "%s", runDir+"/private")
 	return b.String()
+}
+
+// maxSummaryClasses is the number of classes up to which the summary lists their recalls.
+const maxSummaryClasses = 12
+
+// summariseScore writes what was measured on real images.
+func (r *Report) summariseScore(line func(label, format string, args ...any)) {
+	if len(r.Classifiers) > 0 && r.Classifiers[0].Test != nil {
+		line("on real test images", "%s", r.Classifiers[0].Test.Sentence())
+	}
+	if r.Unmeasured() {
+		line("on real images", "nothing was measured")
+	}
+	s := r.Score
+	if s == nil {
+		return
+	}
+	line("on held-out units", "%s", s.Sentence())
+	if s.Balanced() {
+		line("", "%s", s.AccuracySentence())
+	}
+	if c := s.ByClass; c != nil && c.Measured > 0 && len(c.Classes) <= maxSummaryClasses {
+		for _, class := range c.Classes {
+			line("  recall of "+terminal.Harmless(class.Name), "%s", class.Sentence())
+		}
+	}
 }

@@ -11,23 +11,51 @@ const ClassifierFile = "classifier.safetensors"
 // Score is the noisy count of the held-out units that the run's classifier gets right and wrong.
 // A unit of several images counts with the share of them.
 type Score struct {
-	Right float64 `json:"right"` // as released, noise included
+	Right float64 `json:"right"` // noise included, but at least 0
 	Wrong float64 `json:"wrong"`
 	Noise float64 `json:"noise"` // the standard deviation of each
 	// Accuracy is Right over both, within 0 to 1, and Error its standard deviation by the noise
 	// alone. Both are absent where the number of units does not stand clear of the noise.
 	Accuracy *float64 `json:"accuracy,omitempty"`
 	Error    float64  `json:"error,omitempty"`
-	// Chance is what guessing gives: one over the number of classes.
+	// Chance is one over the number of classes. A constant answer beats it unless they are equally large.
 	Chance float64 `json:"chance,omitempty"`
+	// ByClass is absent in runs that a release up to 6cf3527 began.
+	ByClass *ScoreByClass `json:"by_class,omitempty"`
+}
+
+// ScoreByClass is what follows from the noisy counts of each class.
+type ScoreByClass struct {
+	// BalancedAccuracy is the mean recall of the measured classes, absent if these are fewer than
+	// two. Error is its standard deviation by the noise alone.
+	BalancedAccuracy *float64 `json:"balanced_accuracy,omitempty"`
+	Error            float64  `json:"error,omitempty"`
+	// Measured is the number of classes whose size stands clear of the noise.
+	Measured int `json:"measured_classes"`
+	// Majority is the largest measured class, and MajorityAccuracy the accuracy of always answering it.
+	Majority         string        `json:"majority_class,omitempty"`
+	MajorityAccuracy *float64      `json:"majority_accuracy,omitempty"`
+	Noise            float64       `json:"noise"` // the standard deviation of each class's Units
+	Classes          []NoisyRecall `json:"classes"`
+}
+
+// NoisyRecall is one class's part of a Score.
+type NoisyRecall struct {
+	Name   string   `json:"name"`
+	Units  float64  `json:"units"`            // noise included, but at least 0
+	Recall *float64 `json:"recall,omitempty"` // absent unless the class is measured
+	Error  float64  `json:"error,omitempty"`
 }
 
 // leastUnits is how many standard deviations of its noise the released number of units must be.
 const leastUnits = 3
 
+// MinUnits is the number of units from which a class is measured.
+func (c *ScoreByClass) MinUnits() float64 { return leastUnits * c.Noise }
+
 // NewScore takes the accuracy from a released count; the true number of units is private.
 func NewScore(right, wrong, noise float64) *Score {
-	s := &Score{Right: right, Wrong: wrong, Noise: noise}
+	s := &Score{Right: max(right, 0), Wrong: max(wrong, 0), Noise: noise}
 	if units := right + wrong; units >= leastUnits*math.Sqrt2*noise {
 		a := min(max(right/units, 0), 1)
 		s.Accuracy, s.Error = &a, noise*math.Hypot(a, 1-a)/units // to first order
@@ -35,23 +63,101 @@ func NewScore(right, wrong, noise float64) *Score {
 	return s
 }
 
-// Sentence is the score in a few words.
+func withError(share, deviation float64) string {
+	return fmt.Sprintf("%s ± %.1f", percent(share), 100*deviation)
+}
+
+// Sentence is the recall in a few words.
+func (c NoisyRecall) Sentence() string {
+	if c.Recall == nil {
+		return "too few units for the noise"
+	}
+	return withError(*c.Recall, c.Error)
+}
+
+// Balanced reports whether the score has a balanced accuracy.
+func (s *Score) Balanced() bool { return s.ByClass != nil && s.ByClass.BalancedAccuracy != nil }
+
+// Sentence is the score in a few words: the balanced accuracy if there is one, else the plain one.
 func (s *Score) Sentence() string {
+	if !s.Balanced() {
+		return s.AccuracySentence()
+	}
+	c, over := s.ByClass, ""
+	if c.Measured < len(c.Classes) {
+		over = fmt.Sprintf(", over only %d of %d classes", c.Measured, len(c.Classes))
+	}
+	return fmt.Sprintf("balanced accuracy %s by a noisy count%s; a constant answer gives %.3g %%", withError(*c.BalancedAccuracy, c.Error), over, 100/float64(c.Measured))
+}
+
+// AccuracySentence is the plain accuracy beside that of the best constant answer.
+func (s *Score) AccuracySentence() string {
 	if s.Accuracy == nil {
 		return "too few held-out units for the noise of their count"
 	}
-	text := fmt.Sprintf("%.1f %% ± %.1f by a noisy count", 100**s.Accuracy, 100*s.Error)
+	text := "accuracy " + withError(*s.Accuracy, s.Error) + " by a noisy count"
+	if c := s.ByClass; c != nil && c.MajorityAccuracy != nil {
+		return text + "; " + majoritySentence(c.Majority, *c.MajorityAccuracy)
+	}
 	if s.Chance > 0 {
-		text += fmt.Sprintf("; guessing gives %.3g %%", 100*s.Chance)
+		text += fmt.Sprintf("; a constant answer gives %.3g %% if the classes are equally large, and more otherwise", 100*s.Chance)
 	}
 	return text
 }
 
-// Advice says what to change where the accuracy is nearer to guessing than to no error; else "".
-func (s *Score) Advice() string {
-	if s.Accuracy == nil || s.Chance == 0 || *s.Accuracy >= (1+s.Chance)/2 {
-		return ""
-	}
-	return "That is poor. Another run, which costs ε again, can do better with more images a class or fewer classes, a larger ε, " +
-		"images cropped to what tells the classes apart, or a base made from public images like yours (docs/planning.md)."
+func majoritySentence(class string, accuracy float64) string {
+	return fmt.Sprintf("always answering the largest class, %q, gives %s", class, percent(accuracy))
 }
+
+// inconclusive reports that the accuracy may be that of a constant answer.
+func (s *Score) inconclusive() bool {
+	c := s.ByClass
+	return c != nil && c.Measured == 1 && len(c.Classes) > 1 && c.MajorityAccuracy != nil && *c.MajorityAccuracy > 0.5
+}
+
+// halfway is the balanced accuracy between that of a constant answer and no error.
+func (c *ScoreByClass) halfway() float64 { return (1 + 1/float64(c.Measured)) / 2 }
+
+// poor reports that the score is nearer to that of a constant answer than to no error.
+func (s *Score) poor() bool {
+	if s.Balanced() {
+		return *s.ByClass.BalancedAccuracy < s.ByClass.halfway()
+	}
+	constant := s.Chance
+	if s.ByClass != nil && s.ByClass.MajorityAccuracy != nil {
+		constant = *s.ByClass.MajorityAccuracy
+	}
+	return s.Accuracy != nil && constant > 0 && *s.Accuracy < (1+constant)/2
+}
+
+// Advice says what to do about a score that is inconclusive or poor; else "".
+func (s *Score) Advice() string {
+	switch {
+	case s.inconclusive():
+		return "This does not show that the run learned anything: only the largest class has enough held-out units to be measured. " + ownerCanMeasure
+	case s.poor():
+		return "That is poor. Another run, which costs ε again, can do better with more images a class or fewer classes, a larger ε, " +
+			"images cropped to what tells the classes apart, or a base made from public images like yours (docs/planning.md)."
+	case s.Balanced() && *s.ByClass.BalancedAccuracy-2*s.ByClass.Error < s.ByClass.halfway():
+		return "The noise is too large to rule out a poor result. " + ownerCanMeasure
+	}
+	return ""
+}
+
+const ownerCanMeasure = "The owner of the images can get exact figures with 'dploda accuracy', outside ε."
+
+// Advice says how to read the run's score, or the lack of one; "" if there is nothing to add.
+func (r *Report) Advice() string {
+	switch s := r.Score; {
+	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
+		return ownerCanMeasure
+	case s == nil:
+		return ""
+	case len(r.EndedShort) > 0 && s.poor() && !s.inconclusive():
+		return "That is poor, and the phase that ended short may be the cause."
+	}
+	return r.Score.Advice()
+}
+
+// Unmeasured reports that the run has no accuracy on real images, noisy or exact.
+func (r *Report) Unmeasured() bool { return r.Score == nil && r.ClassifierAccuracy == nil }

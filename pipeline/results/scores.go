@@ -1,6 +1,8 @@
 package results
 
 import (
+	"fmt"
+
 	"github.com/dploda/dploda/model/classifier"
 )
 
@@ -57,6 +59,37 @@ func NewScores(images classifier.Images, predicted []int, names []string) *Score
 		}
 	}
 	return s
+}
+
+// Balanced returns the mean recall of the classes that have images, and their number.
+func (s *Scores) Balanced() (accuracy float64, classes int) {
+	for _, c := range s.Classes {
+		if c.Recall != nil {
+			accuracy, classes = accuracy+*c.Recall, classes+1
+		}
+	}
+	return accuracy / float64(max(classes, 1)), classes
+}
+
+// Majority returns the largest class, and the accuracy of always answering it.
+func (s *Scores) Majority() (class string, accuracy float64) {
+	for _, c := range s.Classes {
+		if own := float64(c.Images) / float64(s.Images); own > accuracy {
+			class, accuracy = c.Name, own
+		}
+	}
+	return class, accuracy
+}
+
+// Sentence is the balanced accuracy beside that of a constant answer.
+func (s *Scores) Sentence() string {
+	accuracy, classes := s.Balanced()
+	return fmt.Sprintf("balanced accuracy %s; a constant answer gives %.3g %%", percent(accuracy), 100/float64(max(classes, 1)))
+}
+
+// AccuracySentence is the plain accuracy beside that of the best constant answer.
+func (s *Scores) AccuracySentence() string {
+	return "accuracy " + percent(s.Right) + "; " + majoritySentence(s.Majority())
 }
 
 func share(part, all int) *float64 {

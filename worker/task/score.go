@@ -19,9 +19,17 @@ const (
 	ScoreNorm = 1
 )
 
+// The weights of the totals and of a class's own counts in a score by class; their squares add up
+// to 1. Without the totals, the accuracy's noise would grow with the root of the number of classes.
+const (
+	ScoreTotalWeight = 0.6
+	ScoreClassWeight = 0.8
+)
+
 // Score adds up how a classifier does on examples (units of protection with all their images).
 // Each contributes the shares of its images that are classified rightly and wrongly, which add
-// up to 1.
+// up to 1. If the mechanism has more than ScoreDim coordinates, these totals are followed by
+// ScoreDim counts for each class.
 type Score struct {
 	Mechanism plan.Mechanism
 	Data      dataset.Dataset
@@ -61,13 +69,18 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 	}
 	next := 0
 	return Blocks{Mechanism: s.Mechanism, Units: s.Units, Contribute: func(dst []float32, i int) (from, to int) {
-		if predicted[next] == s.Data.Label(i) {
-			dst[ScoreRight]++
-		} else {
-			dst[ScoreWrong]++
+		class, outcome := s.Data.Label(i), ScoreWrong
+		if predicted[next] == class {
+			outcome = ScoreRight
 		}
 		next++
-		return 0, ScoreDim
+		if len(dst) == ScoreDim {
+			dst[outcome]++
+		} else {
+			dst[outcome] += ScoreTotalWeight
+			dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
+		}
+		return 0, len(dst)
 	}}.Accumulate(ctx, step, key, ids, sum)
 }
 

@@ -9,14 +9,16 @@ import (
 // overlook. It is not signed: a broker that changes it can mislead people or stall a step, as it
 // can by dropping messages. The zero value is a worker that says nothing.
 type Program struct {
-	Version  string // for people
-	Segments bool   // it reads Assign.Segments
+	Version     string // for people
+	Segments    bool   // it reads Assign.Segments
+	ClassCounts bool   // it can count a score by class
 }
 
 const (
-	versionKey    = "Dploda-Version"
-	knowsKey      = "Dploda-Knows"
-	knowsSegments = "segments"
+	versionKey       = "Dploda-Version"
+	knowsKey         = "Dploda-Knows"
+	knowsSegments    = "segments"
+	knowsClassCounts = "class-counts"
 )
 
 // AddTo returns the header, which may be nil, with the program in it.
@@ -30,12 +32,16 @@ func (p Program) AddTo(header map[string][]string) map[string][]string {
 	if p.Segments {
 		header[knowsKey] = []string{knowsSegments}
 	}
+	if p.ClassCounts {
+		header[knowsKey] = append(header[knowsKey], knowsClassCounts)
+	}
 	return header
 }
 
 // ProgramIn reads a header. A version that is not fit to be shown is left out.
 func ProgramIn(header map[string][]string) Program {
 	p := Program{Version: strings.Join(header[versionKey], " "), Segments: slices.Contains(header[knowsKey], knowsSegments)}
+	p.ClassCounts = slices.Contains(header[knowsKey], knowsClassCounts)
 	if len(p.Version) > MaxName || strings.ContainsFunc(p.Version, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		p.Version = ""
 	}

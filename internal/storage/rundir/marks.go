@@ -37,6 +37,9 @@ type Identity struct {
 	// Contributions is the worker/task.Version that the run was computed with last; 0 in such
 	// runs.
 	Contributions int `json:"contributions,omitempty"`
+	// Headroom says that the run's grids have headroom and that its score counts by class. Runs
+	// that a release up to 6cf3527 began have neither.
+	Headroom bool `json:"headroom,omitempty"`
 }
 
 // Timings are the stages' wall times; a resumed stage's parts add up.

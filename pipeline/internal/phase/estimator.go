@@ -14,6 +14,13 @@ type Estimator interface {
 	Encode() ([]byte, error) // as a file
 }
 
+// Finisher is a Learner or an Estimator that has work left when its phase ends short.
+type Finisher interface {
+	// Finish makes the best result of the sums so far, and reports whether it is worth the budget
+	// of the later phases. It is called once, before these begin.
+	Finish() (usable bool)
+}
+
 // Fit is the Learner of an Estimator.
 type Fit struct {
 	Estimator
@@ -30,6 +37,12 @@ func (f *Fit) Apply(step uint64, noised []int32) error {
 		sum[i] = float32(float64(v) * unit)
 	}
 	return f.Update(int(step), sum)
+}
+
+// Finish implements Finisher.
+func (f *Fit) Finish() (usable bool) {
+	e, ok := f.Estimator.(Finisher)
+	return !ok || e.Finish()
 }
 
 // Parameters implements coordinator.Learner.

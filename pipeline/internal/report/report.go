@@ -67,6 +67,9 @@ func countReleased(rep *results.Report, view ledger.View, id ledger.RunID, train
 			continue
 		}
 		delete(rep.Seconds, p.Mechanism.Phase)
+		if p.Short() {
+			rep.EndedShort = append(rep.EndedShort, results.ShortPhase{Phase: p.Mechanism.Phase, Steps: p.Commits, Planned: p.Mechanism.Steps})
+		}
 		if p.Mechanism.Phase == training && p.Commits < p.Mechanism.Steps {
 			rep.Steps, rep.StepsPlanned = p.Commits, p.Mechanism.Steps
 		}

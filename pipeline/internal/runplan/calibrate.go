@@ -33,6 +33,7 @@ func (r *Plan) calibrate() error {
 	if r.Mechanisms[r.TrainerIndex], err = dpsgd.Mechanism(r.Training().Phase, r.Spec, r.Dim(), sigma); err != nil {
 		return fmt.Errorf("finetune: %w", err)
 	}
+	r.addHeadroom()
 	g, err := account.Epsilon(domain.Granted(r.Mechanisms), b.Delta(), r.Adjacency())
 	if err == nil && g.Epsilon > b.Epsilon() {
 		err = fmt.Errorf("the realised mechanisms cost ε %.6f of %g", g.Epsilon, r.Spec.Privacy.Epsilon)

@@ -23,6 +23,9 @@ type Plan struct {
 	Generative   phase.Generative // the trainer; nil where the run makes no images
 	Mechanisms   []plan.Mechanism // of all phases, in their order
 	TrainerIndex int              // how many come before the trainer's
+	// Calibrated are the Mechanisms before their headroom, on the finest grids for the nominal size.
+	Calibrated []plan.Mechanism
+	legacy     bool // see UseLegacyMechanisms
 }
 
 // Dim is the number of trained parameters.

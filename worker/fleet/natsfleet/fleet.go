@@ -277,6 +277,8 @@ type Member struct {
 	// comparable. Empty stands for Kind alone.
 	Offered string
 	Version string // of its program; empty if it does not say
+	// ClassCounts says that it is a member and can count a score by class.
+	ClassCounts bool
 }
 
 // Kinds are those that the worker offers, the best first.
@@ -288,7 +290,7 @@ func (f *Fleet) Members() []Member {
 	defer f.mu.Unlock()
 	list := []Member{}
 	for name, m := range f.members {
-		list = append(list, Member{Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version})
+		list = append(list, Member{Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version, ClassCounts: m.program.ClassCounts})
 	}
 	for name, m := range f.outside {
 		if f.members[name] == nil {

@@ -1,12 +1,10 @@
-// Package score is the phase that releases a noisy count of the held-out units that the run's
-// classifier gets right.
+// Package score is the phase that releases noisy counts, by class, of the held-out units that the
+// run's classifier gets right and wrong.
 package score
 
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
 	"fmt"
 
 	"github.com/dploda/dploda/audit"
@@ -18,13 +16,12 @@ import (
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/method/direct"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Audit: audited, Attack: audit.Attack{Name: "score", Design: audit.OneByOne}}
+var Method = phase.Method{New: newPhase, Draft: draft, Unused: unused, Audit: audited, Attack: audit.Attack{Name: "score", Design: audit.OneByOne}}
 
 // file keeps the count for the report.
 const file = "private/score.json"
@@ -58,7 +55,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	m, err := plan.New(plan.Spec{
 		Phase: domain.PhaseScore, SampleRate: 1, Nominal: r.Spec.NominalHeldOut(), NoiseMultiplier: z,
-		ClipNorm: task.ScoreNorm, Dim: task.ScoreDim, Steps: 1, Reserve: phase.SmallReserve,
+		ClipNorm: task.ScoreNorm, Dim: task.ScoreDim * (1 + len(r.Classes)), Steps: 1, Reserve: phase.SmallReserve,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("score: %w", err)
@@ -71,17 +68,14 @@ func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	return &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Device: w.Device, Threads: w.Threads}, nil
 }
 
-func (p *score) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	l := &learner{mechanism: m, classifier: c.Classifier}
-	l.state.Classifier = sha256.Sum256(c.Classifier)
-	return l, nil
-}
-
 func (p *score) Forecast() phase.Forecast {
 	const maxNoise = 10 // points of accuracy, above which a count tells little
 	n := p.run.Spec.NominalHeldOut()
-	points := 100 * p.Mechanisms[0].NoiseMultiplier() / float64(n)
-	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation)", terminal.Grouped(n), p.run.Counted(), points)
+	m := p.Mechanisms[0]
+	noise := estimate(make([]float64, m.Dim), m.NoiseMultiplier(), p.run.Classes)
+	points := 100 * noise.Noise / float64(n)
+	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",
+		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
 	if points > maxNoise {
 		text = "WARNING: " + text + ": raise score.epsilon or score.held_out"
 	}
@@ -96,49 +90,19 @@ func (p *score) Report(_ context.Context, o *phase.Outcome) error {
 	return nil
 }
 
-// learner keeps the one released sum. Its state names the classifier, because workers know
-// their parameters by the state's hash.
-type learner struct {
-	mechanism  plan.Mechanism
-	classifier []byte
-	state      struct {
-		Classifier [sha256.Size]byte
-		Noised     [task.ScoreDim]int32
+func unused(r *phase.Run) string {
+	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 {
+		return ""
 	}
+	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which needs about 1,250 %s or more; "+
+		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε", r.Counted())
 }
 
-func (l *learner) Apply(_ uint64, noised []int32) error {
-	if len(noised) != task.ScoreDim {
-		return fmt.Errorf("a released count has %d coordinates, not %d", len(noised), task.ScoreDim)
-	}
-	l.state.Noised = [task.ScoreDim]int32(noised)
-	return nil
-}
-
-func (l *learner) Parameters() []byte { return l.classifier }
-
-func (l *learner) MarshalState() ([]byte, error) {
-	state := make([]byte, binary.Size(l.state))
-	_, err := binary.Encode(state, binary.LittleEndian, l.state)
-	return state, err
-}
-
-func (l *learner) UnmarshalState(state []byte) error {
-	if n, err := binary.Decode(state, binary.LittleEndian, &l.state); err != nil || n != len(state) {
-		return fmt.Errorf("the checkpoint of the score has %d bytes, not %d", len(state), binary.Size(l.state))
-	}
-	return nil
-}
-
-func (l *learner) Save(out *phase.Output) error {
-	unit, noised := l.mechanism.GridUnit(), l.state.Noised
-	return out.Folder.WriteJSON(file, results.NewScore(float64(noised[task.ScoreRight])*unit, float64(noised[task.ScoreWrong])*unit, phase.Sigma(l.mechanism)))
-}
-
-// draft holds out about 500 units and at most a tenth, if their count then tells something. Public
+// draft holds out 500 units or 100 a class, but at most a tenth, if their count then tells something. Public
 // images have an exact accuracy.
 func draft(r *phase.Run) (string, error) {
-	const units, maxError = 500, 0.08
+	const maxError = 0.08
+	units := float64(max(500, 100*len(r.Classes)))
 	n := float64(r.Spec.Data.NominalSize)
 	c := &config.Score{HeldOut: min(phase.TwoDigitsUp(units/n), 0.1), Epsilon: phase.TwoDigitsUp(min(r.Spec.Privacy.Epsilon/5, 0.5))}
 	network := classifier.Spec{Network: classifier.CNN, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}

@@ -14,11 +14,7 @@ func (m *Mixture) Update(round int, sum []float32) error {
 		return fmt.Errorf("the mixture expects round %d of %d with %d coordinates, not round %d with %d", int(m.round[0]), Rounds, m.Dim(), round, len(sum))
 	}
 	m.round[0]++
-	stage := m.stage(round)
-	repeats := 1 // of the stage so far
-	for repeats <= round && m.stage(round-repeats) == stage {
-		repeats++
-	}
+	stage, repeats := m.stage(round), m.repeats(round)
 	last := round == Rounds-1 || m.stage(round+1) != stage
 	switch stage {
 	case colourStage, classStage:
@@ -44,21 +40,14 @@ func (m *Mixture) Update(round int, sum []float32) error {
 		if m.stage(round+2) == clusterStage { // a new component needs two rounds
 			m.replaceSmall(round)
 		}
-		if last {
-			m.shrinkMeans()
-		}
 	default:
 		kernel.AddScaled(m.pending, 1, sum)
 		if !last {
 			return nil
 		}
-		scale(m.pending, 1/float32(repeats))
-		if stage == directionStage {
-			m.findDirections(m.sigma / sqrt(float32(repeats)))
-		} else {
-			m.findFactors(m.sigma / sqrt(float32(repeats)))
-		}
-		clear(m.pending)
+	}
+	if last {
+		m.endStage(round)
 	}
 	if m.withoutPoses() {
 		m.clearPoses()
@@ -69,6 +58,30 @@ func (m *Mixture) Update(round int, sum []float32) error {
 		}
 	}
 	return nil
+}
+
+// repeats is the number of rounds that a round's stage has had up to it.
+func (m *Mixture) repeats(round int) int {
+	n := 1
+	for n <= round && m.stage(round-n) == m.stage(round) {
+		n++
+	}
+	return n
+}
+
+// endStage does the work that follows a stage's last round.
+func (m *Mixture) endStage(round int) {
+	n := float32(m.repeats(round))
+	scale(m.pending, 1/n)
+	switch m.stage(round) {
+	case directionStage:
+		m.findDirections(m.sigma / sqrt(n))
+	case clusterStage:
+		m.shrinkMeans()
+	case momentStage:
+		m.findFactors(m.sigma / sqrt(n))
+	}
+	clear(m.pending)
 }
 
 // MinUnits is the size below which a component is lost in noise of sigma: three deviations of its count.

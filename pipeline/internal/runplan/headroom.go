@@ -1,0 +1,45 @@
+package runplan
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dploda/dploda/dp/domain"
+	"github.com/dploda/dploda/worker/task"
+)
+
+// addHeadroom moves the calibrated mechanisms to grids on which more units than declared fit.
+func (r *Plan) addHeadroom() {
+	r.Calibrated = slices.Clone(r.Mechanisms)
+	for i, m := range r.Calibrated {
+		r.Mechanisms[i] = m.WithHeadroom()
+	}
+}
+
+// UseLegacyMechanisms switches to the mechanisms that releases up to 6cf3527 derive from the
+// config: their grids have no headroom, and the score has no counts by class.
+func (r *Plan) UseLegacyMechanisms() {
+	r.legacy = true
+	for i, m := range r.Calibrated {
+		if m.Phase == domain.PhaseScore {
+			m.Dim = task.ScoreDim
+		}
+		r.Mechanisms[i] = m
+	}
+}
+
+// Capacity returns the largest numbers of training and held-out units that the run accepts.
+func (r *Plan) Capacity() (training, heldOut int) {
+	for p, m := range r.Releases() {
+		n := m.Capacity()
+		if r.legacy {
+			n = m.MostExamples()
+		}
+		if p.About().HeldOut() {
+			heldOut = min(cmp.Or(heldOut, n), n)
+		} else {
+			training = min(cmp.Or(training, n), n)
+		}
+	}
+	return training, heldOut
+}

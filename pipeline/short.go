@@ -1,0 +1,34 @@
+package pipeline
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+)
+
+// finishShort lets the learner of a phase that ended short finish from what was released. If the
+// result is useless and later phases would still spend, it stops the run.
+func (r *run) finishShort(view ledger.RunView, name string, l phase.Learner) error {
+	i := slices.IndexFunc(view.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == name })
+	own := view.Phases[i]
+	if !own.Short() {
+		return nil
+	}
+	// An untrained adapter still draws from what earlier phases released.
+	usable := i != r.TrainerIndex || slices.ContainsFunc(view.Phases[:i+1], released)
+	if f, ok := l.(phase.Finisher); ok {
+		usable = f.Finish()
+	}
+	// A run that an earlier release took beyond this phase goes on.
+	if later := view.Phases[i+1:]; usable || !slices.ContainsFunc(later, maySpend) || slices.ContainsFunc(later, released) {
+		return nil
+	}
+	return fmt.Errorf("phase %s ended short, after %d of %d steps, because crashes or a restore used up its charges. That is too little for a useful result, so the run stops before it spends more: "+
+		"return the rest of its budget with 'dploda ledger close %s', and begin a new run", name, own.Commits, own.Mechanism.Steps, view.Admit.Run)
+}
+
+func released(p ledger.PhaseView) bool { return p.Commits > 0 }
+
+func maySpend(p ledger.PhaseView) bool { return p.Charges < p.Mechanism.Charges() }
