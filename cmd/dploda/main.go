@@ -16,6 +16,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
@@ -52,7 +53,7 @@ func execute(ctx context.Context, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(os.Stderr, "dploda:", inputs.ForOwner(err))
+	fmt.Fprintln(os.Stderr, "dploda:", logs.Redact(inputs.ForOwner(err)))
 	if errors.Is(err, terminal.ErrUsage) {
 		return exitUsage
 	}

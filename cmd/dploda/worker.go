@@ -39,6 +39,9 @@ of 'dploda token create', for which it gets one.`,
 				return err
 			}
 			o.Log = format.New(os.Stderr)
+			if !cmd.Flags().Changed("token") { // not the flag's default, which the help would print
+				token = os.Getenv("DPLODA_TOKEN")
+			}
 			var err error
 			if o.Identity, err = cluster.WorkerIdentity(cmd.Context(), cluster.Enrolment{Folder: identity, Token: token, Name: name, Join: o.Join}); err != nil {
 				return terminal.Usage(err)
@@ -52,7 +55,7 @@ of 'dploda token create', for which it gets one.`,
 	flags := cmd.Flags()
 	flags.StringSliceVar(&o.Join, "join", nil, "HOST:PORT of coordinators, tried in turn")
 	flags.StringVar(&identity, "identity", os.Getenv("DPLODA_IDENTITY"), "folder of this worker's certificate and key; with --token it is made (default $DPLODA_IDENTITY)")
-	flags.StringVar(&token, "token", os.Getenv("DPLODA_TOKEN"), "join with this one-time token (default $DPLODA_TOKEN)")
+	flags.StringVar(&token, "token", "", "join with this one-time token (default $DPLODA_TOKEN)")
 	flags.StringVar(&name, "name", "", "with --token: the worker's name (default: the machine's)")
 	workerFlags(flags, &o)
 	flags.StringVar(&o.RingListen, "ring-listen", "", "HOST:PORT where other workers connect straight to this one; needed where the coordinators have --link direct")

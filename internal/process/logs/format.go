@@ -40,6 +40,7 @@ func (f *Format) Set(s string) error {
 
 // New returns a logger that writes to w.
 func (f Format) New(w io.Writer) *slog.Logger {
+	w = redacting{w}
 	if f != JSON {
 		return slog.New(slog.NewTextHandler(w, nil))
 	}
