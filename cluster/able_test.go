@@ -64,7 +64,7 @@ func TestTheLeadGoesToWhoHasTheImages(t *testing.T) {
 		now := s.status()
 		return now.Leader == "c2" && now.Job != nil && now.Job.Stage == "finetune" && now.Job.Done > 0
 	})
-	if err := s.client.TransferLeadership(t.Context(), s.id("c1")); err != nil {
+	if err := s.client.TransferLeadership(t.Context(), s.awaitID("c1")); err != nil {
 		t.Fatal(err)
 	}
 	s.eventually("c2 leads again", func() bool { return s.status().Leader == "c2" })

@@ -70,8 +70,9 @@ type CoordinatorOptions struct {
 	authority string      // folder of the authority, if this machine may hold it: see ServeMachine
 	opened    func(*node) // called before it serves
 
-	program *peer.Introduction // in tests, of another version than this one
-	backoff time.Duration      // likewise; 0 is minBackoff
+	program  *peer.Introduction // in tests, of another version than this one
+	backoff  time.Duration      // likewise; 0 is minBackoff
+	findTime time.Duration      // likewise; 0 is findTime
 }
 
 // node is a running coordinator.
@@ -165,7 +166,7 @@ func ServeCoordinator(ctx context.Context, o CoordinatorOptions) error {
 // whose disk is lost and whose flags are still those of its first start would begin a
 // second ledger, which knows nothing of what was spent. The others may be starting, too.
 func (n *node) findCluster(ctx context.Context) string {
-	ctx, end := context.WithTimeout(ctx, findTime)
+	ctx, end := context.WithTimeout(ctx, cmp.Or(n.o.findTime, findTime))
 	defer end()
 	found := make(chan string, len(n.o.Join))
 	var asking sync.WaitGroup
@@ -271,6 +272,7 @@ func (n *node) run(ctx context.Context) error {
 	mux.Handle("/replica/", n.site.Handler())
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
+		RequireProof: n.requireProof,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait
@@ -343,7 +345,7 @@ func (n *node) join(ctx context.Context) error {
 		}
 		var err error
 		if _, leads := n.site.Leads(); leads {
-			err = n.tellAll()
+			err = n.tellAll(ctx)
 		} else if first := n.o.Init && len(n.site.Node().Servers()) < 2; !first && !asked && (len(n.o.Join) > 0 || idle && len(n.others()) > 0) {
 			err = n.withoutLeader(n.ask(ctx))
 			asked = err == nil
@@ -394,7 +396,10 @@ func (n *node) ask(ctx context.Context) error {
 }
 
 // tellAll puts this coordinator's addresses into log and state, while it leads.
-func (n *node) tellAll() error {
+func (n *node) tellAll(ctx context.Context) error {
+	if err := n.requireProofIfNew(ctx); err != nil {
+		return err
+	}
 	if err := n.site.Node().AddReplica(n.site.Node().ID(), raft.ServerAddress(n.self.Port), membership); err != nil {
 		return err
 	}
@@ -442,7 +447,7 @@ func (n *node) announce(ctx context.Context) error {
 		if !n.announced() {
 			var err error
 			if _, leads := n.site.Leads(); leads {
-				err = n.tellAll()
+				err = n.tellAll(ctx)
 			} else {
 				err = n.ask(ctx)
 			}

@@ -31,12 +31,19 @@ func (s *testSite) id(name string) string {
 	return ""
 }
 
+// awaitID is id once there is one: on a busy machine, a single status may come during an election.
+func (s *testSite) awaitID(name string) (id string) {
+	s.t.Helper()
+	s.eventually(name+" leads or follows", func() bool { id = s.id(name); return id != "" })
+	return id
+}
+
 // three are the options of a cluster's coordinators, the first of which began it.
 func (s *testSite) three() (running []*process, options []CoordinatorOptions) {
 	for _, name := range []string{"c1", "c2", "c3"} {
 		p, o := s.coordinator(name, nil)
 		running, options = append(running, p), append(options, o)
-		s.eventually(name+" follows", func() bool { return s.following() == len(running) })
+		s.eventually(name+" follows", func() bool { return p.log.count("coordinator ready") > 0 && s.following() == len(running) })
 	}
 	return running, options
 }
@@ -59,7 +66,7 @@ func TestTheFounderComesBackWithAnEmptyDisk(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
 	running, o := s.three()
-	was := s.id("c1")
+	was := s.awaitID("c1")
 	running[0].stop()
 	ledger := filepath.Join(o[0].State, "ledger")
 	kept, err := os.ReadFile(filepath.Join(ledger, "raft.db"))

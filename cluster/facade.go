@@ -118,6 +118,9 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 	if err := n.Current(ctx); err != nil {
 		return err
 	}
+	if err := n.requireProofIfNew(ctx); err != nil {
+		return err
+	}
 	if err := n.site.Jobs().StaysOut(r.ID); err != nil {
 		return api.Refused{Err: err}
 	}
@@ -130,6 +133,9 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 		return api.Refused{Err: err}
 	} else if err != nil {
 		return fmt.Errorf("coordinator %s does not answer at %s, where the others are to reach it (--listen, --advertise): %w", r.Name, r.Address, err)
+	}
+	if err := n.refuseTwin(ctx, r); err != nil {
+		return err
 	}
 	if err := n.site.Node().AddReplica(raft.ServerID(r.ID), raft.ServerAddress(r.Address), membership); err != nil {
 		return n.membershipError(err)
@@ -147,6 +153,26 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 	return nil
 }
 
+// refuseTwin asks the replica that r would replace whether it still runs. Raft's heartbeats cannot
+// tell: a busy machine misses them, and a new leader has heard none yet.
+func (n *node) refuseTwin(ctx context.Context, r api.NewReplica) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusRequest) // a client that gives up is no silence
+	defer cancel()
+	for _, s := range n.site.Node().Servers() {
+		if replica.Name(s.ID) != r.Name || string(s.Address) == r.Address || s.Replaced {
+			continue
+		}
+		c, err := n.toLeader([]string{string(s.Address)})
+		if err != nil {
+			return err
+		}
+		if status, err := c.Here(ctx); err == nil && status.Replica == r.Name {
+			return fmt.Errorf("replica %s is part of the cluster already and answers at %s as %s: stop or remove it, or give the new one another name", r.Name, s.Address, s.ID)
+		}
+	}
+	return nil
+}
+
 func (n *node) membershipError(err error) error {
 	switch {
 	case errors.Is(err, replica.ErrNotLeader):
@@ -157,10 +183,13 @@ func (n *node) membershipError(err error) error {
 	return err
 }
 
-func (n *node) RemoveReplica(_ context.Context, id string) error {
+func (n *node) RemoveReplica(ctx context.Context, id string) error {
 	defer n.lockReplica(id)()
-	if _, leads := n.site.Leads(); !leads {
-		return n.notLeader()
+	if err := n.Current(ctx); err != nil {
+		return err
+	}
+	if n.site.Jobs().StaysOut(id) != nil && n.logged(id) == "" {
+		return nil // asked again: the leader that removed it lost the lead before it could answer
 	}
 	if err := n.site.Node().RemoveReplica(raft.ServerID(id), membership); err != nil && !n.halfRemoved(id) {
 		return n.membershipError(err)

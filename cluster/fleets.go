@@ -35,21 +35,21 @@ type jobKey [16]byte
 // speak in it.
 //
 // Its workers' devices are of the kinds that the job is computed on now, until others take over.
-func (f *fleets) of(term uint64, key jobKey, home home, now []string, body []byte) (fleet.Fleet, error) {
+func (f *fleets) of(term uint64, key jobKey, home home, now []string, body []byte, admission *natsfleet.Admission) (fleet.Fleet, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.place.term != term || f.place.job != key {
 		f.place = place{term: term, job: key, home: home, now: now, backoff: cmp.Or(f.node.o.backoff, minBackoff)}
 		f.place.move(f.place.first(f.present(), time.Now()), f.allMove, f.node.log)
 	}
-	return f.open(term, key, f.place.now, body)
+	return f.open(term, key, f.place.now, body, admission)
 }
 
 // lobby returns the fleet in which workers wait for a job, whatever they compute on.
 func (f *fleets) lobby(term uint64) (fleet.Fleet, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.open(term, jobKey{}, nil, nil)
+	return f.open(term, jobKey{}, nil, nil, nil)
 }
 
 // computedOn are the kinds of device on which the last job was at work, and when others took it
@@ -89,7 +89,7 @@ func (f *fleets) move(now time.Time) {
 	f.current = nil
 }
 
-func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte) (fleet.Fleet, error) {
+func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte, admission *natsfleet.Admission) (fleet.Fleet, error) {
 	if now, leads := f.node.site.Leads(); !leads || now != term {
 		return nil, fmt.Errorf("%w: it has no workers in term %d", coordinator.ErrDeposed, term)
 	}
@@ -99,7 +99,7 @@ func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte) (fle
 	f.end(f.term == term)
 	server := f.node.server()
 	opened, err := natsfleet.Open(natsfleet.Options{
-		Server: server, Run: key, Kinds: kinds, Job: body, Term: term, Direct: f.node.o.Link == LinkDirect,
+		Server: server, Run: key, Kinds: kinds, Job: body, Admission: admission, Term: term, Direct: f.node.o.Link == LinkDirect,
 		Refused: server.Refused, Logger: f.node.jobLog(jobs.ID(key)), Changed: f.node.countWorker,
 		Lost: func(worker, cause string) { f.node.roster.lose(worker, sentence(errors.New(cause)), time.Now()) },
 	})
@@ -173,7 +173,7 @@ func (f *fleets) watch(ctx context.Context) error {
 		}
 		var err error
 		if leads && f.idle() {
-			_, err = f.open(term, jobKey{}, nil, nil)
+			_, err = f.open(term, jobKey{}, nil, nil, nil)
 		}
 		if leads {
 			f.move(time.Now())
@@ -191,7 +191,7 @@ func (f *fleets) watch(ctx context.Context) error {
 	}
 }
 
-// recheck ends the membership of workers that the bus refuses by now.
+// recheck ends the membership of workers that are refused by now.
 func (f *fleets) recheck() {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -14,14 +14,16 @@ import (
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
 // jobReplica is this coordinator as one of those that carry a job out. It implements crew.Replica.
 type jobReplica struct {
-	n        *node
-	j        jobs.Job
-	ctx      context.Context
-	declared bool // the job's config names kinds of device
+	n         *node
+	j         jobs.Job
+	ctx       context.Context
+	declared  bool                 // the job's config names kinds of device
+	admission *natsfleet.Admission // nil for public images
 }
 
 func (r *jobReplica) Site() *coordinator.Site { return r.n.site }
@@ -79,7 +81,7 @@ func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.
 		if last := r.n.site.ComputedOn(r.j.Job); !r.declared && len(last) == 1 {
 			now = last // where the last leader has brought it
 		}
-		return r.n.fleets.of(term, jobKey(r.j.Job), home{kinds, r.declared}, now, job)
+		return r.n.fleets.of(term, jobKey(r.j.Job), home{kinds, r.declared}, now, job, r.admission)
 	}
 }
 

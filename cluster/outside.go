@@ -41,8 +41,8 @@ func (n *node) watchMembership(ctx context.Context) error {
 			n.outside.Store(nil)
 		case !out && n.site.Node().Knows([]string{n.self.Replica}): // else it has not joined yet
 			err := n.leftOut(others)
-			n.outside.Store(&err)
 			n.log.Error("this coordinator is no part of the cluster any more, and refuses clients", "cause", err)
+			n.outside.Store(&err)
 		}
 	}
 	return nil

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
 )
@@ -31,11 +31,12 @@ func TestACoordinatorThatWasRemovedRefusesClients(t *testing.T) {
 	remove := func(id string) {
 		s.eventually("c3 is removed", func() bool { return s.client.RemoveReplica(t.Context(), id) == nil })
 	}
-	remove(s.id("c3"))
+	remove(s.awaitID("c3"))
 	s.eventually("c3 refuses clients", refuses)
-	if now, err := ask(o[2].Listen, o[0].Listen); err != nil || now.Leader == "" {
-		t.Errorf("who knows another one, too, hears %+v, %v", now, err)
-	}
+	s.eventually("a client that also knows c1 is answered", func() bool {
+		now, err := ask(o[2].Listen, o[0].Listen)
+		return err == nil && now.Leader != ""
+	})
 	if running[2].log.count("no part of the cluster any more") != 1 {
 		t.Error("its log does not say it, or again and again")
 	}
@@ -43,8 +44,8 @@ func TestACoordinatorThatWasRemovedRefusesClients(t *testing.T) {
 
 	o[2].State = t.TempDir()
 	running[2], _ = s.coordinator("c3", func(other *CoordinatorOptions) { *other = o[2] })
-	s.eventually("c3 joins anew", func() bool { return s.id("c3") != "" })
-	id := s.id("c3")
+	s.eventually("c3 joins anew", func() bool { return running[2].log.count("coordinator ready") > 0 })
+	id := s.awaitID("c3")
 	running[2].stop()
 	remove(id)
 	_, _ = s.coordinator("c3", func(other *CoordinatorOptions) { *other = o[2] })
@@ -56,24 +57,26 @@ func TestAJoinDuringARemovalDoesNotUndoIt(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
 	_, o := s.three()
-	third := api.NewReplica{ID: s.id("c3"), Name: "c3", Address: o[2].Listen, Bus: o[2].Bus, Routes: o[2].Routes}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	third := api.NewReplica{ID: s.awaitID("c3"), Name: "c3", Address: o[2].Listen, Bus: o[2].Bus, Routes: o[2].Routes}
+	ctx, cancel := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
+	var refused atomic.Int32
 	for range 4 {
 		asking.Go(func() {
 			for ctx.Err() == nil {
 				if err := s.client.AddReplica(ctx, third); err != nil && strings.Contains(err.Error(), "for good") {
+					refused.Add(1)
 					return
 				}
 			}
 		})
 	}
 	s.eventually("c3 is removed", func() bool { return s.client.RemoveReplica(ctx, third.ID) == nil })
-	asking.Wait()
-	if ctx.Err() != nil {
-		t.Error("its joins are not refused")
+	s.eventually("its joins are refused", func() bool { return refused.Load() == 4 })
+	if err := s.client.RemoveReplica(ctx, third.ID); err != nil {
+		t.Error("a removal cannot be repeated, as after a change of leader: ", err)
 	}
 	if now := s.status().Replicas; slices.ContainsFunc(now, func(r api.Replica) bool { return r.ID == third.ID }) {
 		t.Errorf("it is a replica again: %+v", now)

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"bytes"
-	"context"
 	"crypto/rand"
 	"crypto/tls"
 	"errors"
@@ -244,7 +243,9 @@ func TestCoordinatorsThatDoNotFit(t *testing.T) {
 		}
 		return n
 	}
-	s.eventually("three replicas", func() bool { return voters() == 3 })
+	s.eventually("three replicas", func() bool {
+		return voters() == 3 && second.log.count("coordinator ready")+third.log.count("coordinator ready") == 2
+	})
 	second.stop()
 	copied := filepath.Join(t.TempDir(), "copied")
 	if err := os.CopyFS(copied, os.DirFS(o2.State)); err != nil {
@@ -252,7 +253,7 @@ func TestCoordinatorsThatDoNotFit(t *testing.T) {
 	}
 	// Its log names the others, though it tells of nothing committed before one of them does.
 	second, o2 = s.coordinator("c2", func(o *CoordinatorOptions) { o.State, o.Join = o2.State, nil })
-	s.eventually("c2 is back, at another address", func() bool { return voters() == 3 })
+	s.eventually("c2 is back, at another address", func() bool { return second.log.count("coordinator ready") > 0 && voters() == 3 })
 
 	foreign := newTestSite(t)
 	theirs, oForeign := foreign.coordinator("c4", nil)
@@ -282,12 +283,11 @@ func TestCoordinatorsThatDoNotFit(t *testing.T) {
 			}
 		})
 		p.stop()
-		if n := p.log.count("this coordinator has not joined yet"); n > 1 {
+		if n := p.log.count(tc.want); n > 1 { // an election may add a line with another cause
 			t.Errorf("%s: %d lines in place of one", name, n)
 		}
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	if err := s.client.CreateToken(ctx, api.NewToken(s.identity("op").AuthorityKey()), "", time.Hour); err != nil {
 		t.Error("the cluster is harmed: ", err)
 	}
@@ -317,6 +317,7 @@ func TestCoordinatorsThatDoNotFit(t *testing.T) {
 	again := make(chan *node, 1)
 	_, o1 := s.coordinator("c1", func(o *CoordinatorOptions) {
 		o.Init, o.Join, o.opened = true, []string{o2.Listen}, func(n *node) { again <- n }
+		o.findTime = time.Minute
 	})
 	time.Sleep(300 * time.Millisecond)
 	_, _ = s.coordinator("c2", func(o *CoordinatorOptions) { *o = o2 })

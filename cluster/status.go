@@ -24,6 +24,9 @@ func (n *node) Status() api.Status {
 	}
 	if _, leads := n.site.Leads(); leads {
 		s.Lost = n.roster.lost(s.Workers, time.Now())
+		if len(view.Replicas) > 0 && !view.HasNeed(proofRequired) {
+			s.Notes = append(s.Notes, proofOptionalNote)
+		}
 	}
 	if tried := n.attempt.get(); !view.Over(tried.Job) {
 		s.Attempt = &tried

@@ -16,6 +16,14 @@ func unreadableJob(reason string) bool {
 	return strings.Contains(reason, "the job's config:") || strings.Contains(reason, bases.NoManifest)
 }
 
+// explainTooOld adds the remedy to a worker's error if that is an upgrade.
+func explainTooOld(err error) error {
+	if err == nil || !unreadableJob(err.Error()) {
+		return err
+	}
+	return fmt.Errorf("this worker runs dploda %s, which is too old for the job: upgrade it to the coordinators' version (%w)", buildinfo.Version, err)
+}
+
 // whyOut is why a worker cannot join, for the status.
 func whyOut(m natsfleet.Member) string {
 	if !unreadableJob(m.Why) {

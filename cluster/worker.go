@@ -212,6 +212,14 @@ func attend(ctx context.Context, o WorkerOptions, client *api.Client, servers *s
 		Version: buildinfo.Version, JoinTimeout: joinTime, Logger: o.Log, Sound: choice.Process().Check,
 		Turn: state.loop.Ping, Left: func() { state.connected.Store(false) },
 		RingListen: o.RingListen, RingAdvertise: o.RingAdvertise,
+		Digests: func(challenge []byte, inquiry bool) ([][32]byte, error) {
+			if !inquiry {
+				state.at.Store(int64(admin.PhasePrepare))
+				state.connected.Store(true)
+			}
+			digests, err := tasks.Digests(challenge, inquiry)
+			return digests, explainTooOld(err)
+		},
 	})
 }
 
@@ -221,9 +229,6 @@ func prepare(o WorkerOptions, tasks *pipeline.WorkerTasks, state *workerState, k
 	state.answered.Store(true)
 	state.connected.Store(true)
 	list, err := tasks.NewOn(kind, job)
-	if err != nil && unreadableJob(err.Error()) {
-		err = fmt.Errorf("this worker runs dploda %s, which is too old for the job: upgrade it to the coordinators' version (%w)", buildinfo.Version, err)
-	}
 	if err == nil && !state.told.Swap(true) {
 		o.Log.Info("this worker is part of the cluster", "device", choice.For(kind).String(), "offers", choice.Process().Kinds())
 	}
@@ -235,5 +240,5 @@ func prepare(o WorkerOptions, tasks *pipeline.WorkerTasks, state *workerState, k
 	default:
 		state.at.Store(int64(admin.PhaseReady))
 	}
-	return list, err
+	return list, explainTooOld(err)
 }

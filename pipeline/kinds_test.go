@@ -229,7 +229,7 @@ func TestARunGoesOnWithOtherContributions(t *testing.T) {
 	if n := len(slices.DeleteFunc(said, func(s string) bool { return !strings.HasPrefix(s, told) })); n != 1 {
 		t.Errorf("it was said %d times", n)
 	}
-	_, err = newTasks(t.Context(), crew.Job{Contributions: 3}, nil)
+	_, err = new(WorkerTasks).newTasks(t.Context(), crew.Job{Contributions: 3})
 	if want := fmt.Sprintf("computes version %d of an example's contribution, and the coordinator counts on version 3", task.Version); err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("a worker of another version: %v, want %q", err, want)
 	}

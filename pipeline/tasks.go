@@ -85,7 +85,10 @@ type WorkerTasks struct {
 	data    inputs.Folders // in place of the jobs'
 	threads int            // in place of theirs
 
+	inquiring sync.Mutex // one inquiry at a time, for their memory
+
 	mu    sync.Mutex
+	held  heldImages
 	job   [sha256.Size]byte
 	tasks map[string]worker.Task
 }
@@ -131,7 +134,7 @@ func (w *WorkerTasks) NewOn(kind string, content []byte) (map[string]worker.Task
 		j.Kept = w.KeepImages // no other machine says where private images are written
 	}
 	w.tasks = nil // before the next ones take their memory
-	tasks, err := newTasks(cmp.Or(w.Process, context.Background()), j, w.FindBase)
+	tasks, err := w.newTasks(cmp.Or(w.Process, context.Background()), j)
 	if err != nil {
 		return nil, err
 	}
@@ -150,10 +153,11 @@ func jobHash(j crew.Job) [sha256.Size]byte {
 }
 
 // newTasks makes a worker's tasks from a job, after checking that base and images are the
-// coordinator's. find, unless it is nil, knows where the base lies that the job names.
-func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, error)) (map[string]worker.Task, error) {
+// coordinator's.
+func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]worker.Task, error) {
 	if j.Pretrain {
-		return pretraining.NewTasksContext(ctx, j, find)
+		w.held = heldImages{}
+		return pretraining.NewTasksContext(ctx, j, w.FindBase)
 	}
 	if own := contributionVersion(j.Mechanisms); j.Contributions != own {
 		return nil, fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts on version %d: use the same dploda everywhere", own, j.Contributions)
@@ -163,8 +167,8 @@ func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, e
 		return nil, err
 	}
 	base := spec.Base
-	if find != nil {
-		if base, err = find(base); err != nil {
+	if w.FindBase != nil {
+		if base, err = w.FindBase(base); err != nil {
 			return nil, err
 		}
 	}
@@ -179,31 +183,11 @@ func newTasks(ctx context.Context, j crew.Job, find func(base string) (string, e
 		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.Mechanisms))
 	}
 	r.Mechanisms = j.Mechanisms
-	if j.Data != "" {
-		if err := inputs.Unread(j.Data); err != nil {
-			remedy := "mount or copy them, or say with --data where they are"
-			if j.Public { // --data is for private ones
-				remedy = "mount or copy them"
-			}
-			return nil, fmt.Errorf("this worker cannot read the data folder %s: every worker needs the same images; %s", j.Data, remedy)
-		}
-	}
 	images := inputs.Reader{Kept: KeptIn(j.Kept)}
-	data, err := images.Train(spec.Data, j.Data)
-	if err != nil {
+	if err := w.holdImages(images, spec.Data, j); err != nil {
 		return nil, err
 	}
-	units, err := inputs.Units(spec.Data, j.Data, data)
-	if err != nil {
-		return nil, err
-	}
-	data, units, same := inputs.Matching(spec.Data, j.Data, data, units, func(d dataset.Dataset, u *dataset.Units) bool {
-		got := dataset.Sequence(j.DataKey, d, u)
-		return string(got[:]) == string(j.Fingerprint)
-	})
-	if !same {
-		return nil, fmt.Errorf("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
-	}
+	data, units := w.held.train, w.held.units
 	f := &taskFactory{
 		Plan: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
 		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },

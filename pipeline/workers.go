@@ -53,6 +53,9 @@ func (r *run) newCrew(ctx context.Context) (*crew.Crew, error) {
 		return nil, err
 	}
 	if r.opts.Replica != nil {
+		if err := r.requireProof(); err != nil {
+			return nil, err
+		}
 		return crew.OfCluster(r.opts.Replica.Fleet(r.kinds(), content)), nil
 	}
 	w := r.Spec.Workers

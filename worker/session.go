@@ -30,7 +30,8 @@ type session struct {
 	direct     *ringallreduce.Direct // nil without Options.RingListen
 	beats      sync.WaitGroup
 
-	job wire.Job
+	job     *wire.Job        // nil until the worker is admitted
+	answers chan *wire.Proof // to inquiries
 	sealing
 	executor
 	receiver
@@ -43,7 +44,7 @@ func (s *session) connect() (err error) {
 	if s.beat, err = s.o.Connection.dial(bus.Watched + " " + s.id); err != nil {
 		return err
 	}
-	s.inbox = make(chan *nats.Msg, inboxSize)
+	s.inbox, s.answers = make(chan *nats.Msg, inboxSize), make(chan *wire.Proof)
 	for _, subject := range []string{s.subjects.Down(s.name, s.id), s.subjects.All()} {
 		if _, err := s.data.ChanSubscribe(subject, s.inbox); err != nil {
 			return fmt.Errorf("message bus: %w", err)
@@ -106,7 +107,7 @@ func (s *session) leave(reason string) {
 	}
 }
 
-// join says Hello until the coordinator answers with the job.
+// join says Hello until the coordinator answers with the job, or with a challenge that precedes it.
 func (s *session) join(ctx context.Context) error {
 	again := time.NewTicker(helloEvery)
 	defer again.Stop()
@@ -145,10 +146,15 @@ func (s *session) join(ctx context.Context) error {
 						return err
 					}
 				case *wire.Job:
-					s.job = *msg
-					s.startBeating()
-					s.enqueue(s.prepare())
+					s.startBeating(msg.BeatEvery)
+					s.takeJob(msg)
 					return nil
+				case *wire.Challenge:
+					if !msg.Inquiry {
+						s.startBeating(msg.BeatEvery)
+						s.enqueue(s.admission(msg))
+						return nil
+					}
 				case *wire.Refuse:
 					if why = (refusal{errors.New(msg.Reason)}); !msg.Rejoin {
 						return why
@@ -161,9 +167,17 @@ func (s *session) join(ctx context.Context) error {
 	}
 }
 
-func (s *session) startBeating() {
+// takeJob prepares the job once, although each repeated Hello is answered with it.
+func (s *session) takeJob(j *wire.Job) {
+	if s.job == nil {
+		s.job = j
+		s.enqueue(s.prepare())
+	}
+}
+
+func (s *session) startBeating(everyMillis uint32) {
 	s.beats.Go(func() {
-		tick := time.NewTicker(time.Duration(s.job.BeatEvery) * time.Millisecond)
+		tick := time.NewTicker(time.Duration(everyMillis) * time.Millisecond)
 		defer tick.Stop()
 		for n := uint64(1); ; n++ {
 			b, err := s.keys.Beat.Seal(&wire.Heartbeat{Count: n})
@@ -200,6 +214,8 @@ func (s *session) serve(ctx context.Context) error {
 			err = s.executor.finish(done)
 		case m := <-s.inbox:
 			err = s.handle(m)
+		case proof := <-s.answers:
+			err = s.send(proof)
 		}
 		if err != nil {
 			return err
@@ -216,6 +232,12 @@ func (s *session) handle(m *nats.Msg) error {
 		return nil
 	}
 	switch msg := msg.(type) {
+	case *wire.Job:
+		s.takeJob(msg)
+	case *wire.Challenge:
+		if msg.Inquiry {
+			go s.answer(msg)
+		}
 	case *wire.Part:
 		return s.receive(msg)
 	case *wire.Assign:

@@ -158,7 +158,7 @@ func (s *session) assign(a *wire.Assign) error {
 func (s *session) compute(ctx context.Context, p *assignment) error {
 	task := s.tasks[p.Phase]
 	switch {
-	case p.Run != s.job.Run:
+	case s.job == nil || p.Run != s.job.Run:
 		return errors.New("the assignment is of another run")
 	case p.Ring[p.Rank] != s.name:
 		return fmt.Errorf("the assignment is for worker %s", p.Ring[p.Rank])

@@ -27,7 +27,8 @@ func newTokenCreate() *cobra.Command {
 		Use:   "create",
 		Short: "Make a token for one worker and print it",
 		Long: `create prints a token, with which one worker joins the cluster once. It is a
-secret until then: whoever has it joins, and sees the images' plans.`,
+secret until then: whoever has it can join, and read the jobs' settings, bases and released
+parameters. To work on a private job, the worker must also prove that it holds the images.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if valid < time.Second {

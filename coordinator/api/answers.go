@@ -245,6 +245,10 @@ func (h *handler) readmit(r *http.Request, _ certs.Peer) (any, error) {
 	return struct{}{}, h.propose(r, jobs.Readmit{Worker: r.PathValue("name")})
 }
 
+func (h *handler) requireProof(r *http.Request, _ certs.Peer) (any, error) {
+	return struct{}{}, h.RequireProof(r.Context())
+}
+
 func (h *handler) replicas(*http.Request, certs.Peer) (any, error) {
 	return h.Cluster.Status().Replicas, nil
 }

@@ -72,7 +72,10 @@ func newSite(t *testing.T, replicas int) *site {
 		if f.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: s.issue(f.name, certs.Coordinator)}); err != nil {
 			t.Fatal(err)
 		}
-		h := NewHandler(Options{Cluster: f, From: peer.From, Page: f.page, Admit: s.admit, Now: func() time.Time { return s.now }})
+		h := NewHandler(Options{
+			Cluster: f, From: peer.From, Page: f.page, Admit: s.admit, Now: func() time.Time { return s.now },
+			RequireProof: f.Current,
+		})
 		go func() { f.done <- f.port.Serve(h) }()
 		s.replicas = append(s.replicas, f)
 		t.Cleanup(f.close)

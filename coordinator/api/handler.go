@@ -37,7 +37,7 @@ const (
 // ofVersion is in every refusal of what another version may know.
 const ofVersion = "this version"
 
-// Options of NewHandler. All but Log, OwnLog, Refuse, Admit and Page must be set.
+// Options of NewHandler. Cluster, From and Now must be set.
 type Options struct {
 	Cluster Cluster
 	// From is who sent a request; false for a node without a certificate.
@@ -46,6 +46,8 @@ type Options struct {
 	Refuse func(certs.Peer) error
 	// Admit answers a machine that joins by an invitation; nil admits none.
 	Admit func(certs.Application) (certs.Admission, error)
+	// RequireProof makes all workers prove that they hold a job's private images; nil: no such route.
+	RequireProof func(context.Context) error
 	// Page returns a page for people by its path, fs.ErrNotExist for one that there is not; nil:
 	// there are none.
 	Page func(path string) ([]byte, error)
@@ -108,6 +110,9 @@ func NewHandler(o Options) http.Handler {
 		mux.Handle(pattern, h.guard(route.roles, asJSON(route.answer)))
 	}
 	mux.Handle("GET /v1/ledger", h.guard(operators, h.ledger))
+	if o.RequireProof != nil {
+		mux.Handle("POST /v1/workers/require-proof", h.guard(operators, asJSON(h.requireProof)))
+	}
 	if o.Page != nil {
 		mux.Handle("GET /v1/page/{path...}", h.guard(operators, h.page))
 	}

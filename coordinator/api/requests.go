@@ -170,6 +170,11 @@ func (c *Client) Readmit(ctx context.Context, worker string) error {
 	return c.call(ctx, http.MethodPost, "/v1/workers/"+url.PathEscape(worker)+"/admit", nil, &struct{}{})
 }
 
+// RequireProof makes all workers prove that they hold a job's private images. It cannot be undone.
+func (c *Client) RequireProof(ctx context.Context) error {
+	return c.call(ctx, http.MethodPost, "/v1/workers/require-proof", nil, &struct{}{})
+}
+
 // AddReplica asks for a coordinator to become a replica.
 func (c *Client) AddReplica(ctx context.Context, r NewReplica) error {
 	return c.call(ctx, http.MethodPost, "/v1/replicas", r, &struct{}{})

@@ -11,7 +11,10 @@ import (
 // Session is the keys of one membership, from a worker's Hello to its end. Up
 // and Beat are the worker's two connections, whose messages may overtake one
 // another.
-type Session struct{ Up, Beat, Down Channel }
+type Session struct {
+	Up, Beat, Down Channel
+	transcript     []byte // cluster, worker, session, and both parties with their ephemeral keys
+}
 
 // NewSession derives the keys. Both sides give the same parties; own is the key
 // of the one or the other.
@@ -25,7 +28,7 @@ func NewSession(own *Key, cluster string, at Place, worker, coordinator Party) (
 		return nil, err
 	}
 	defer clear(secret)
-	s := &Session{}
+	s := &Session{transcript: wire.AppendParts(nil, at.bytes(cluster), worker.bytes(), coordinator.bytes())}
 	for direction, c := range map[string]*Channel{"up": &s.Up, "beat": &s.Beat, "down": &s.Down} {
 		if c.aead, err = derive(secret, []byte("session "+direction), at.bytes(cluster), worker.bytes(), coordinator.bytes()); err != nil {
 			return nil, err

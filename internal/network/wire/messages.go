@@ -158,11 +158,16 @@ func (m *Job) encode(w *writer) {
 
 func (m *Job) decode(r *reader) {
 	r.fixed("run", m.Run[:])
-	m.BeatEvery = r.uint32("heartbeat period")
-	if r.err == nil && (m.BeatEvery == 0 || m.BeatEvery > 60_000) {
+	m.BeatEvery = r.heartbeatPeriod()
+	m.Body = r.bytes("job", MaxJob)
+}
+
+func (r *reader) heartbeatPeriod() uint32 {
+	ms := r.uint32("heartbeat period")
+	if r.err == nil && (ms == 0 || ms > 60_000) {
 		r.fail("heartbeat period", "not 1 to 60000 ms")
 	}
-	m.Body = r.bytes("job", MaxJob)
+	return ms
 }
 
 func (m *Ready) encode(w *writer) { w.uint64(math.Float64bits(m.Speed)) }

@@ -11,6 +11,7 @@ import (
 type Program struct {
 	Version     string // for people
 	Segments    bool   // it reads Assign.Segments
+	Proves      bool   // it answers a Challenge
 	ClassCounts bool   // it can count a score by class
 }
 
@@ -18,6 +19,7 @@ const (
 	versionKey       = "Dploda-Version"
 	knowsKey         = "Dploda-Knows"
 	knowsSegments    = "segments"
+	knowsProof       = "proof"
 	knowsClassCounts = "class-counts"
 )
 
@@ -32,6 +34,9 @@ func (p Program) AddTo(header map[string][]string) map[string][]string {
 	if p.Segments {
 		header[knowsKey] = []string{knowsSegments}
 	}
+	if p.Proves {
+		header[knowsKey] = append(header[knowsKey], knowsProof)
+	}
 	if p.ClassCounts {
 		header[knowsKey] = append(header[knowsKey], knowsClassCounts)
 	}
@@ -40,8 +45,11 @@ func (p Program) AddTo(header map[string][]string) map[string][]string {
 
 // ProgramIn reads a header. A version that is not fit to be shown is left out.
 func ProgramIn(header map[string][]string) Program {
-	p := Program{Version: strings.Join(header[versionKey], " "), Segments: slices.Contains(header[knowsKey], knowsSegments)}
-	p.ClassCounts = slices.Contains(header[knowsKey], knowsClassCounts)
+	knows := header[knowsKey]
+	p := Program{
+		Version: strings.Join(header[versionKey], " "), Segments: slices.Contains(knows, knowsSegments),
+		Proves: slices.Contains(knows, knowsProof), ClassCounts: slices.Contains(knows, knowsClassCounts),
+	}
 	if len(p.Version) > MaxName || strings.ContainsFunc(p.Version, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		p.Version = ""
 	}

@@ -7,10 +7,11 @@ import (
 
 func TestProgramInAHeader(t *testing.T) {
 	for said, heard := range map[Program]Program{
-		{}:                               {},
-		{"v1.2.3+dirty", true}:           {"v1.2.3+dirty", true},
-		{"v1\x1b[2J", true}:              {"", true},
-		{strings.Repeat("9", 65), false}: {},
+		{}: {},
+		{Version: "v1.2.3+dirty", Segments: true}: {Version: "v1.2.3+dirty", Segments: true},
+		{Version: "v1\x1b[2J", Segments: true}:    {Segments: true},
+		{Version: strings.Repeat("9", 65)}:        {},
+		{Proves: true, ClassCounts: true}:         {Proves: true, ClassCounts: true},
 	} {
 		if got := ProgramIn(said.AddTo(nil)); got != heard {
 			t.Errorf("%+v is heard as %+v", said, got)

@@ -77,6 +77,8 @@ const (
 	kindWorkAbort
 	kindResult
 	kindAssignSegments // only for workers whose Program knows it
+	kindChallenge
+	kindProof
 )
 
 // Message is one of the control messages of this package.
@@ -128,6 +130,10 @@ func blank(k kind) Message {
 		return new(WorkAbort)
 	case kindResult:
 		return new(Result)
+	case kindChallenge:
+		return new(Challenge)
+	case kindProof:
+		return new(Proof)
 	}
 	return nil
 }

@@ -40,6 +40,8 @@ func examples() []Message {
 		&WorkAbort{Term: 1, ID: 5},
 		&Result{Term: 1, ID: 5, Failed: true, Body: []byte("x"), Reason: "no memory"},
 		&Assign{Phase: "finetune", Dim: 1000, Ring: []string{"a", "b", "c"}, Segments: 2, Prekey: 4, Previous: neighbour, Next: neighbour, Box: []byte("sealed")},
+		&Challenge{Nonce: [32]byte{17}, BeatEvery: 100, Inquiry: true, Body: []byte("images")},
+		&Proof{Nonce: [32]byte{17}, MACs: [2][32]byte{{18}, {19}}, Reason: "no folder"},
 	}
 }
 

@@ -39,6 +39,9 @@ type Options struct {
 	Term   uint64   // of the coordinator's leadership; workers refuse lower ones
 	Direct bool     // chunks of the ring go straight from worker to worker, not through the bus
 
+	// Admission, if given, keeps Job and all work from workers until they prove that they hold the images.
+	Admission *Admission
+
 	BeatEvery time.Duration // between a worker's heartbeats; 0 means 100 ms
 	BeatLimit time.Duration // without a heartbeat a worker is lost; 0 means 2 s, for they come late on a busy machine
 	// StallTimeout: without progress of a transfer its receivers are lost, without fresh keys

@@ -32,6 +32,11 @@ type member struct {
 	prekeys       []wire.Prekey // not used yet, ascending
 	newest        uint64        // index of the newest prekey that came
 
+	challenge *wire.Challenge // not yet answered; the member gets nothing else meanwhile
+	proved    bool
+	inquiries map[[32]byte]chan<- *wire.Proof // by nonce
+	gone      chan struct{}                   // closed when it is dropped
+
 	speed  float64 // 0 until its tasks are loaded
 	joined bool    // Joined was sent
 	failed string  // why it could not compute its last share, until it is given another
@@ -44,6 +49,11 @@ type member struct {
 
 // ready reports whether the member may be given work.
 func (m *member) ready() bool { return m.joined && m.transfer == nil }
+
+// asking describes a member that could not join.
+func (m *member) asking() Member {
+	return Member{Name: m.name, Kind: m.kind, Offered: m.offered, Version: m.program.Version}
+}
 
 // hear takes a worker's control message.
 func (f *Fleet) hear(msg *nats.Msg) {
@@ -90,7 +100,13 @@ func (f *Fleet) hear(msg *nats.Msg) {
 		return
 	}
 	member.heard = time.Now()
+	if member.challenge != nil && !allowedBeforeProof(m) {
+		f.reject(member, "this worker did not prove that it holds the images")
+		return
+	}
 	switch m := m.(type) {
+	case *wire.Proof:
+		f.hearProof(member, m)
 	case *wire.Ready:
 		f.loadedTasks(member, m)
 	case *wire.Ack:
@@ -103,7 +119,7 @@ func (f *Fleet) hear(msg *nats.Msg) {
 		f.prekey(member, m)
 	case *wire.Leave:
 		if !member.joined {
-			f.keepOut(Member{Name: name, Kind: member.kind, Offered: member.offered, Version: member.program.Version}, m.Reason)
+			f.keepOut(member.asking(), m.Reason)
 		}
 		f.drop(member, LostLeft, "it left: "+m.Reason)
 	}
@@ -146,6 +162,10 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return
+	case !program.Proves && f.conn.HeadersSupported() && f.o.Admission.required():
+		f.keepOut(asking, cannotProve)
+		f.refuse(name, session, false, cannotProve)
+		return
 	case present != nil && (present.session != session || present.key != h.Key):
 		// It may be the successor of one whose death is noticed in a moment.
 		why := fmt.Sprintf("a worker named %s is already part of the run", name)
@@ -158,10 +178,21 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 			return
 		}
 		present.offered, present.program = offered, program
+		if a := f.o.Admission; a != nil && (program.Proves || a.required()) {
+			present.challenge = f.newChallenge(a.Challenge, false)
+		}
 	}
 	// A repeated Hello means that the answer has not arrived.
 	f.publishSigned(f.subjects.Down(name, session), f.place(name, session), &present.welcome)
-	f.tell(present, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: f.o.Job})
+	if present.challenge != nil {
+		f.tell(present, present.challenge)
+		return
+	}
+	f.sendJob(present)
+}
+
+func (f *Fleet) sendJob(m *member) {
+	f.tell(m, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: f.o.Job})
 }
 
 // hellosOf are those among signed messages that a session has said.
@@ -236,6 +267,7 @@ func (f *Fleet) drop(m *member, how Change, cause string) {
 		return
 	}
 	delete(f.members, m.name)
+	close(m.gone)
 	f.leaveTransfer(m)
 	f.carryOut(f.works.queue.Gone(m.name))
 	f.refuse(m.name, m.session, true, "the coordinator had given this worker up: "+cause)
@@ -250,13 +282,20 @@ func (f *Fleet) drop(m *member, how Change, cause string) {
 	}
 }
 
-// Recheck ends the membership of workers that Options.Refused refuses by now.
+// Recheck ends the membership of workers that Options.Refused refuses by now, and of those that
+// were admitted without a proof that is required by now.
 func (f *Fleet) Recheck() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.closed {
+		return
+	}
+	required := f.o.Admission.required()
 	for _, m := range f.members {
-		if err := f.o.Refused(m.peer); err != nil && !f.closed {
+		if err := f.o.Refused(m.peer); err != nil {
 			f.drop(m, LostFailed, err.Error())
+		} else if required && !m.proved && m.challenge == nil {
+			f.drop(m, LostFailed, "it must now prove that it holds the images")
 		}
 	}
 }

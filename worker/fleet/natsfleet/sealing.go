@@ -25,6 +25,7 @@ func (f *Fleet) admit(session string, peer certs.Peer, chain [][]byte, h *wire.H
 	m := &member{
 		name: peer.Name, session: session, kind: h.Kind, peer: peer, chain: chain, key: h.Key, ring: h.Ring,
 		welcome: wire.Welcome{Worker: h.Key, Key: own.Public()}, asked: now, heard: now,
+		inquiries: map[[32]byte]chan<- *wire.Proof{}, gone: make(chan struct{}),
 	}
 	m.keys, err = seal.NewSession(own, f.identity.Cluster, f.place(m.name, session),
 		seal.Party{Role: certs.Worker, Name: m.name, Key: h.Key}, f.party(own))
@@ -157,10 +158,12 @@ func (f *Fleet) tell(m *member, msg wire.Message) {
 	f.send(f.subjects.Down(m.name, m.session), b, err)
 }
 
-// tellAll tells every session.
+// tellAll tells every session that has the job.
 func (f *Fleet) tellAll(msg wire.Message) {
 	for _, m := range f.members {
-		f.tell(m, msg)
+		if m.challenge == nil {
+			f.tell(m, msg)
+		}
 	}
 }
 

@@ -1,0 +1,122 @@
+package pipeline
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/pipeline/crew"
+	"github.com/dploda/dploda/pipeline/inputs"
+)
+
+// requireProof tells the cluster how workers prove that they hold this run's private images.
+func (r *run) requireProof() error {
+	verifier, ok := r.opts.Replica.(crew.Verifier)
+	if !ok || r.Spec.Data.Public {
+		return nil
+	}
+	folder, err := inputs.Folder(r.Spec.Data, r.opts.Data)
+	if err != nil {
+		return err
+	}
+	key := crew.ChallengeKey(r.identity.DataKey)
+	challenge, err := json.Marshal(crew.Challenge{Config: string(r.Spec.Resolved()), Data: folder, Key: key})
+	if err != nil {
+		return err
+	}
+	verifier.RequireProof(challenge, dataset.Sequence(key[:], r.train, r.units))
+	return nil
+}
+
+// heldImages are the images that a worker has read for one run.
+type heldImages struct {
+	key     [32]byte // the run's crew.ChallengeKey
+	train   dataset.Dataset
+	units   *dataset.Units
+	digests [][32]byte // under key; nil until a challenge asks for them
+	matched bool       // they have the job's fingerprint
+}
+
+// Digests is for worker.Options.Digests. The images of an admission are kept for the job that follows.
+func (w *WorkerTasks) Digests(challenge []byte, inquiry bool) ([][32]byte, error) {
+	var c crew.Challenge
+	if err := json.Unmarshal(challenge, &c); err != nil {
+		return nil, fmt.Errorf("the challenge is damaged: %w", err)
+	}
+	if inquiry {
+		w.inquiring.Lock()
+		defer w.inquiring.Unlock()
+		held, err := w.readChallenged(c)
+		return held.digests, err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var err error
+	switch {
+	case w.held.key != c.Key || !w.held.matched: // images that were refused may have been corrected since
+		w.tasks, w.held = nil, heldImages{} // before the next ones take their memory
+		w.held, err = w.readChallenged(c)
+	case w.held.digests == nil:
+		w.held.digests = [][32]byte{dataset.Sequence(c.Key[:], w.held.train, w.held.units)}
+	}
+	return w.held.digests, err
+}
+
+// readChallenged reads the images of a challenge. It digests each way of decoding them, because
+// a run that an earlier release began keeps that release's pixels.
+func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
+	data, domain, err := c.Images()
+	if err != nil {
+		return heldImages{}, err
+	}
+	folder, err := w.data.Relocate(c.Data, domain, data.Public)
+	if err != nil {
+		return heldImages{}, err
+	}
+	held, err := readForWorker(inputs.Reader{Kept: KeptIn(w.KeepImages)}, data, folder, c.Key)
+	if err != nil {
+		return heldImages{}, err
+	}
+	inputs.Matching(data, folder, held.train, held.units, func(d dataset.Dataset, u *dataset.Units) bool {
+		held.digests = append(held.digests, dataset.Sequence(c.Key[:], d, u))
+		return false
+	})
+	return held, nil
+}
+
+// holdImages leaves the images of a job in w.held, if they have its fingerprint.
+func (w *WorkerTasks) holdImages(reader inputs.Reader, data config.Data, j crew.Job) (err error) {
+	held, key := w.held, crew.ChallengeKey(j.DataKey)
+	w.held = heldImages{}
+	if held.key != key || held.matched { // else its challenge has just read them
+		if held, err = readForWorker(reader, data, j.Data, key); err != nil {
+			return err
+		}
+	}
+	held.train, held.units, held.matched = inputs.Matching(data, j.Data, held.train, held.units, func(d dataset.Dataset, u *dataset.Units) bool {
+		got := dataset.Sequence(j.DataKey, d, u)
+		return string(got[:]) == string(j.Fingerprint)
+	})
+	if !held.matched {
+		return fmt.Errorf("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
+	}
+	w.held = held
+	return nil
+}
+
+func readForWorker(reader inputs.Reader, data config.Data, folder string, key [32]byte) (heldImages, error) {
+	if folder != "" && inputs.Unread(folder) != nil {
+		remedy := "mount or copy them, or say with --data where they are"
+		if data.Public { // --data is for private ones
+			remedy = "mount or copy them"
+		}
+		return heldImages{}, fmt.Errorf("this worker cannot read the data folder %s: every worker needs the same images; %s", folder, remedy)
+	}
+	train, err := reader.Train(data, folder)
+	if err != nil {
+		return heldImages{}, err
+	}
+	units, err := inputs.Units(data, folder, train)
+	return heldImages{key: key, train: train, units: units}, err
+}

@@ -1,0 +1,46 @@
+package worker
+
+import (
+	"context"
+	"errors"
+
+	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/process/safeguard"
+)
+
+// admission answers the challenge that precedes a private job.
+func (s *session) admission(c *wire.Challenge) *item {
+	var proof *wire.Proof
+	return &item{
+		reads: true,
+		do:    func(context.Context) error { proof = s.prove(c); return nil },
+		then:  func(error) error { return s.send(proof) },
+	}
+}
+
+// answer responds to an inquiry beside the executor, so that a running job does not wait for it.
+// Nor does the session's end: reading cannot be interrupted, and must not delay a failover.
+func (s *session) answer(c *wire.Challenge) {
+	select {
+	case s.answers <- s.prove(c):
+	case <-s.data.Closed():
+	}
+}
+
+func (s *session) prove(c *wire.Challenge) *wire.Proof {
+	proof := &wire.Proof{Nonce: c.Nonce}
+	err := safeguard.Contain(func() error {
+		if s.o.Digests == nil {
+			return errors.New("this worker cannot prove that it holds the images")
+		}
+		digests, err := s.o.Digests(c.Body, c.Inquiry)
+		for i := range min(len(digests), len(proof.MACs)) {
+			proof.MACs[i] = s.keys.Prove(digests[i], c.Nonce)
+		}
+		return err
+	})
+	if err != nil {
+		proof.Reason = err.Error()
+	}
+	return proof
+}
