@@ -52,22 +52,24 @@ func summarize(p codec.Image) summary {
 
 // tone is what Shades counts of one image.
 type tone struct {
-	Deep, Transparent, Colourless bool
-	Flat                          string // what hardly more than one shade looks like; "" for more
+	Deep, Transparent, Colourless, Light bool
+	Flat                                 string // what hardly more than one shade looks like; "" for more
 }
 
 func toneOf(p codec.Image) tone {
 	s := tone{Deep: p.Levels != nil, Transparent: p.C == 4}
-	if s.Deep {
+	plane := len(p.Pix) / p.C
+	s.Colourless = p.C >= 3 && bytes.Equal(p.Pix[:plane], p.Pix[plane:2*plane]) && bytes.Equal(p.Pix[:plane], p.Pix[2*plane:3*plane])
+	if s.Light = s.Transparent && isLight(p); s.Deep || p.H*p.W < leastToSee {
 		return s
 	}
-	n := p.H * p.W
-	s.Colourless = p.C == 3 && bytes.Equal(p.Pix[:n], p.Pix[n:2*n]) && bytes.Equal(p.Pix[:n], p.Pix[2*n:])
-	if n < leastToSee {
-		return s
+	background := White
+	if s.Light {
+		background = Black
 	}
+	p, _ = flatten(p, background) // it fails only without a background
 	low, high := uint8(255), uint8(0)
-	for _, v := range p.Pix[:p.Colours()*n] {
+	for _, v := range p.Pix {
 		if low, high = min(low, v), max(high, v); high-low > flatness {
 			return s
 		}
@@ -81,6 +83,19 @@ func toneOf(p codec.Image) tone {
 		s.Flat = "one shade"
 	}
 	return s
+}
+
+// isLight reports whether a transparent image's mean value, weighted by opacity, is near white.
+func isLight(p codec.Image) bool {
+	const nearWhite = 208
+	plane := len(p.Pix) / 4
+	var sum, weight int64
+	for i := 0; i < plane; i += plane / (p.H * p.W) { // of 16 bits, the high byte
+		opacity := int64(p.Pix[3*plane+i])
+		sum += opacity * (int64(p.Pix[i]) + int64(p.Pix[plane+i]) + int64(p.Pix[2*plane+i]))
+		weight += 3 * opacity
+	}
+	return sum > nearWhite*weight
 }
 
 func (s *Shades) add(name string, one tone) {
@@ -103,7 +118,7 @@ func (s *Shades) add(name string, one tone) {
 func (s *Shades) aboutDepth() (all []string) {
 	if s.Deep > 0 {
 		all = append(all, fmt.Sprintf("%s with more than 8 bits a channel: say with data.transform.window which values are black and white: 0..4095 where the device gives 12 bits, 0..65535 for 16; "+
-			"of CT, in Hounsfield units, -1350..150 for lungs, -160..240 for soft parts, -450..1050 for bones; or each image's own, dicom (what the file names) or minmax (from its smallest value to its largest)",
+			"of CT, in Hounsfield units, -1350..150 for lungs, -160..240 for soft parts, -450..1050 for bones; or each image's own: 0.5%%..99.5%% (percentiles of its values), minmax (its smallest and largest) or dicom (what the file names)",
 			terminal.Count(s.Deep, "image")))
 	}
 	if s.Transparent > 0 {

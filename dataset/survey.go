@@ -84,6 +84,7 @@ type Conflict struct {
 // surveyor gathers what Found tells of images, one after another.
 type surveyor struct {
 	found *Found
+	each  func(Traits)
 	units []int // of the images to come; nil: each is its own
 	sizes map[[2]int]int
 	seen  map[[sha256.Size]byte]sighting
@@ -111,6 +112,9 @@ func (s *surveyor) add(name string, class int, p summary) {
 	unit := f.Images
 	if s.units != nil {
 		unit = s.units[f.Images]
+	}
+	if s.each != nil {
+		s.each(p.traits(name, class))
 	}
 	f.Counts[class]++
 	f.Images++
@@ -157,8 +161,12 @@ type Known struct {
 	Layout
 	Classes []string // in the order of their labels; nil: those that are found
 	Grouped bool     // units are declared
+	// UnitFolder is Grouping.Folder. Those folders are never proposed as classes.
+	UnitFolder int
 	// Read, unless it is nil, is told how many files have been read, and of how many.
 	Read func(done, of int)
+	// Each, unless it is nil, is given the traits of each training image in order.
+	Each func(Traits)
 	// Kept is where it is kept what a survey tells of each file, for the next one.
 	Kept Kept
 }
@@ -175,7 +183,7 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	if kind == KindFolder {
 		return surveyFolder(dir, known)
 	}
-	found, err := surveyArrays(kind, dir, known.Classes)
+	found, err := surveyArrays(kind, dir, known.Classes, known.Each)
 	if err == nil && !known.Grouped {
 		found.Remarks = append(found.Remarks, Source{Kind: kind, Folder: dir}.aboutUnitArrays()...)
 	}
@@ -226,7 +234,7 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 }
 
 func surveyFolder(dir string, known Known) (*Found, error) {
-	p, err := survey.Propose(dir, known.Layout.internal())
+	p, err := survey.Propose(dir, known.Layout.internal(), known.UnitFolder)
 	if err != nil {
 		return nil, err
 	}
@@ -247,6 +255,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	}
 	defer l.Close()
 	s := newSurveyor(KindFolder, dir)
+	s.each = known.Each
 	s.found.Layout, s.found.Questions, s.found.Remarks = exported(p.Layout), p.Questions, append(p.Remarks, survey.AlikeClasses(l.Classes)...)
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
@@ -272,7 +281,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 }
 
 // surveyArrays is the survey of the kinds whose files hold many images each.
-func surveyArrays(kind, dir string, classes []string) (*Found, error) {
+func surveyArrays(kind, dir string, classes []string, each func(Traits)) (*Found, error) {
 	source := Source{Kind: kind, Folder: dir}
 	l, err := source.readArrays(Train)
 	if err != nil {
@@ -294,6 +303,7 @@ func surveyArrays(kind, dir string, classes []string) (*Found, error) {
 		return nil, fmt.Errorf("%s has labels beyond the %d names of its classes", dir, len(names))
 	}
 	s := newSurveyor(kind, dir)
+	s.each = each
 	s.found.Classes, s.found.Counts = names, make([]int, len(names))
 	if s.found.Words = words; words && classes == nil && survey.ArePeople(names, survey.FewOfAPerson*len(names)) {
 		s.found.Questions = append(s.found.Questions, fmt.Sprintf("the labels are called like persons, such as %q: the names of classes are published, and those of persons must not be. Label the images by what they show, or name each class that may be known with --class NAME", names[0]))
@@ -347,8 +357,7 @@ func (f *Found) Problems() []string {
 func (f *Found) aboutEmpty() (all []string) {
 	for class, n := range f.Counts {
 		if n == 0 {
-			all = append(all, fmt.Sprintf("the class %q (label %d) has no image, so its synthetic ones will mean nothing: leave it in data.class_names all the same, "+
-				"unless the name is a mistake, for that list is public", f.Classes[class], class))
+			all = append(all, fmt.Sprintf("the class %q (label %d) has no image, so its synthetic ones will mean nothing: correct the labels or data.class_names", f.Classes[class], class))
 		}
 	}
 	return all

@@ -24,9 +24,11 @@ type Transform struct {
 	Channels string
 	// Resize scales: along an axis that shrinks, a pixel is the mean of the
 	// area it covers; along one that grows, it is interpolated linearly between
-	// pixel centres. The proportions are not kept. The arithmetic is exact up to
+	// pixel centres. The arithmetic is exact up to
 	// one rounding to the nearest byte, so all machines agree.
 	Resize [2]int
+	// KeepProportions makes Resize scale both axes alike, and pad the shorter one with black.
+	KeepProportions bool
 	// Crop keeps the middle; where it cannot be in the middle, half a pixel
 	// further up and left.
 	Crop [2]int
@@ -73,7 +75,8 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 		p = toRGB(p)
 	}
 	if h, w := t.Resize[0], t.Resize[1]; h > 0 && (h != p.H || w != p.W) {
-		p = resize(p, h, w)
+		ih, iw := t.Scaled(p.H, p.W)
+		p = move(resize(p, ih, iw), h, w, (h-ih)/2, (w-iw)/2)
 	}
 	if h, w := t.Crop[0], t.Crop[1]; h > 0 {
 		if h > p.H || w > p.W {
@@ -88,6 +91,19 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 		p = move(p, h, w, (h-p.H)/2, (w-p.W)/2)
 	}
 	return p, nil
+}
+
+// Scaled is the size to which Resize scales an image, before any padding.
+func (t Transform) Scaled(height, width int) (h, w int) {
+	h, w = t.Resize[0], t.Resize[1]
+	if !t.KeepProportions {
+		return h, w
+	}
+	atFullWidth, atFullHeight := max((2*height*w+width)/(2*width), 1), max((2*width*h+height)/(2*height), 1)
+	if atFullWidth == h || atFullHeight == w { // the proportions are Resize's, but for rounding
+		return h, w
+	}
+	return min(atFullWidth, h), min(atFullHeight, w)
 }
 
 // move puts a picture's corner at row top and column left of h x w black

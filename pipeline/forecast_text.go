@@ -92,13 +92,10 @@ func (f *Forecast) Text() string {
 
 // label marks what a reader must not miss.
 func label(r ForecastRow) string {
-	switch {
-	case r.Problem != "":
+	if r.Problem != "" {
 		return "IMPOSSIBLE: " + r.Problem + "; "
-	case r.Verdict == forecast.Noisy:
-		return "WARNING: "
 	}
-	return string(r.Verdict) + ": "
+	return forecast.Label(string(r.Verdict)) + ": "
 }
 
 // table has one row for each ε.

@@ -4,16 +4,20 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/preflight"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 
@@ -53,15 +57,54 @@ func KeptIn(folder string) dataset.Kept {
 	return dataset.Kept{Folder: filepath.Join(folder, "images"), Room: checkpoint.Room}
 }
 
+func (r *run) data() preflight.Data {
+	return preflight.Data{Config: r.Spec.Data, Images: r.train, Units: r.units}
+}
+
 // checkUnits refuses more units than the steps have room for.
-func (r *run) checkUnits() error {
-	training, heldOut := r.Split(r.train, r.units)
-	for p, m := range r.Releases() {
-		if held := p.About().HeldOut(); held && heldOut.Len() > m.MostExamples() || !held && training.Len() > m.MostExamples() {
-			return fmt.Errorf("there are more than %d times as many %ss as data.nominal_size declares, and the run might stop at any step: declare about how many there are", plan.SlackNominal, r.LedgerUnit())
-		}
+func (r *run) checkUnits() error { return r.data().CheckCapacity(r.Plan) }
+
+// checkData is the check before the first charge. A run that has begun goes on.
+func (r *run) checkData() error {
+	if r.Spec.Data.Drawn() || r.begun() {
+		return nil
 	}
+	warnings, err := r.data().Check()
+	if err != nil {
+		return err
+	}
+	if verdict, sentence := r.data().JudgeSmallestClass(r.Plan); verdict == forecast.Noisy {
+		warnings = append(warnings, sentence)
+	}
+	r.remark(warnings)
 	return nil
+}
+
+// begun reports whether the ledger may know the run.
+func (r *run) begun() bool {
+	if r.opts.Replica == nil {
+		return disk.Exists(r.opts.Out, identityFile)
+	}
+	_, known := r.opts.Replica.Site().View().Run(ledger.RunID(r.opts.Replica.RunID()))
+	return known
+}
+
+// refused tidies up after an error that is about the private images. A coordinator has no terminal,
+// and its errors enter the raft log, so it keeps the details in the job's private folder.
+func (r *run) refused(err error) error {
+	var private *owner.Error
+	if !errors.As(err, &private) {
+		return err
+	}
+	_ = os.Remove(r.folder.Share()) // fails, as it should, unless the folder is empty
+	if r.opts.Replica == nil {
+		return err
+	}
+	path, failed := owner.Append(r.folder.Private(), private.Detail)
+	if failed != nil {
+		return errors.Join(err, failed)
+	}
+	return fmt.Errorf("%w; cause and remedy are in %s on that machine", err, path)
 }
 
 // openImages reads the training images and their units.
@@ -117,11 +160,16 @@ func (r *run) read() []dataset.Dataset {
 
 // tellOwner says what is odd with private images.
 func (r *run) tellOwner() {
-	opened, ok := r.train.(*dataset.Opened)
-	if !ok || r.opts.Owner == nil {
+	if opened, ok := r.train.(*dataset.Opened); ok && r.opts.Owner != nil {
+		r.remark(opened.Remarks(r.units))
+	}
+}
+
+func (r *run) remark(remarks []string) {
+	if r.opts.Owner == nil {
 		return
 	}
-	for _, remark := range opened.Remarks(r.units) {
+	for _, remark := range remarks {
 		r.opts.Owner(terminal.Harmless(remark)) // names of files are whatever somebody chose
 	}
 }

@@ -26,7 +26,7 @@ func Preflight(ctx context.Context, spec *config.RunSpec, opts RunOptions) error
 	if err := r.openImages(); err != nil {
 		return err
 	}
-	if err := cmp.Or(r.checkShape("images", r.train), r.checkUnits()); err != nil {
+	if err := cmp.Or(r.checkShape("images", r.train), r.checkUnits(), r.checkData()); err != nil {
 		return err
 	}
 	return r.checkPhases(ctx)

@@ -165,7 +165,7 @@ func TestFarMoreImagesThanDeclared(t *testing.T) {
 	state := t.TempDir()
 	_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "tiny", Epsilon: 100, Delta: 1e-5, Unit: "image", Adjacency: "add-remove"})
 	must(t, err)
-	for images, want := range map[int]string{256: "", 257: "there are more than 4 times as many images as data.nominal_size declares"} {
+	for images, want := range map[int]string{256: "", 257: "there are far more images than data.nominal_size declares"} {
 		data := t.TempDir()
 		must(t, dataset.WriteIdx(data, dataset.Train, tinyImages(t, images, 2)))
 		spec := tinySpec(t, "count: 2", "count: 1")

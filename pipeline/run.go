@@ -52,8 +52,8 @@ type RunOptions struct {
 	LogJSON   bool // run.log holds JSON, an object a line
 	// Replica is set where this process is one coordinator of several.
 	Replica crew.Replica
-	// Owner is told what only the owner of private images may read: it goes to
-	// a terminal and nowhere else. Nil: nobody is told.
+	// Owner is told what only the owner of private images may read: it must reach no
+	// log and no saved output. Nil: nobody is told.
 	Owner func(text string)
 	// Read is told how many of the files with images have been read. It is for their owner's
 	// terminal, too: times and counts tell of private images.
@@ -138,6 +138,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	case ctx.Err() != nil:
 		r.log.Info("stopped as asked")
 	default:
+		err = r.refused(err)
 		r.log.Error("failed", "error", err)
 	}
 	return report, err
@@ -245,6 +246,9 @@ func (r *run) prepare(ctx context.Context) error {
 	}
 	if path := r.folder.Path(identityFile); r.opts.Replica == nil && r.folder.Done(rundir.MarkAdmitted) && !disk.Exists(path) {
 		return fmt.Errorf("%s is missing, by which the ledger knows this run: bring it back, or begin a new run with another --out", path)
+	}
+	if err := r.checkData(); err != nil {
+		return err
 	}
 	if err := r.identify(); err != nil {
 		return err

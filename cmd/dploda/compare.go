@@ -73,7 +73,8 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 	observer, end := newObserver(f.json)
 	end = sync.OnceFunc(end)
 	defer end()
-	site, leave, err := f.site(cmd, spec, path, observer)
+	notes := newOwnerNotes(f.json, observer, spec.Data, f.out)
+	site, leave, err := f.site(cmd, spec, path, observer, notes)
 	if err != nil {
 		return err
 	}
@@ -93,19 +94,19 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 	}
 	results, err := grid.Run(cmd.Context(), site, observer, func(p *compare.Plan) { observer.Note(strings.TrimSpace(p.Cost())) })
 	end()
-	return f.showResults(cmd, results, err)
+	return f.showResults(cmd, results, notes.redact(err))
 }
 
 // onCluster reports that a cluster is named. --state names this machine whatever the environment says.
 func (f *compareFlags) onCluster() bool { return len(f.addresses) > 0 && f.state == "" }
 
 // site is the cluster or this machine.
-func (f *compareFlags) site(cmd *cobra.Command, spec *config.CompareSpec, path string, observer watch.Observer) (_ compare.Site, leave func(), err error) {
+func (f *compareFlags) site(cmd *cobra.Command, spec *config.CompareSpec, path string, observer watch.Observer, notes *ownerNotes) (_ compare.Site, leave func(), err error) {
 	if f.state != "" && cmd.Flags().Changed("cluster") {
 		return nil, nil, terminal.Usage(errors.New("--state names this machine's ledger and --cluster a cluster's: give one of them"))
 	}
 	if !f.onCluster() {
-		options := pipeline.RunOptions{Data: f.data, State: f.state, Owner: tellOwner(f.json, observer)}
+		options := pipeline.RunOptions{Data: f.data, State: f.state, Owner: notes.tell}
 		return compare.Machine{Data: spec.Data, Options: options}, func() {}, nil
 	}
 	if f.data != "" && !filepath.IsAbs(f.data) {

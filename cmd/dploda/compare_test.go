@@ -99,7 +99,7 @@ func TestCompareGoesOnAfterKills(t *testing.T) {
 			t.Fatal(err)
 		}
 		code, _, stderr := run(t, "compare", config, "--data", command[3], "--state", state, "--out", out, "--measure=false")
-		if code != exitFailed || !strings.Contains(stderr, "nothing was run: cell direct-e3-s1-") || !strings.Contains(stderr, "as data.nominal_size declares") || exists(out, "share") || anyFile(out, "cells", "*")() {
+		if code != exitFailed || !strings.Contains(stderr, "nothing was run: cell direct-e3-s1-") || !strings.Contains(stderr, "than data.nominal_size declares") || exists(out, "share") || anyFile(out, "cells", "*")() {
 			t.Errorf("exit code %d\n%s", code, stderr)
 		}
 	})

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/unet"
@@ -125,9 +126,9 @@ workers: {count: 2, threads: 1}
 }
 
 // TestRunOnAnImageFolder: a corrupt file stops the run before anything is
-// charged and is named on the terminal alone; left out, the run completes, with
+// charged and is named in the owner's notes alone; left out, the run completes, with
 // workers in processes of their own. The classes keep their names; no name of a
-// file is in anything that was written.
+// file is in anything else that was written.
 func TestRunOnAnImageFolder(t *testing.T) {
 	t.Parallel()
 	folder, corrupt := oddFolder(t)
@@ -136,7 +137,22 @@ func TestRunOnAnImageFolder(t *testing.T) {
 	config := folderConfig(t, oblongBase(t))
 	command := []string{"run", config, "--data", folder, "--state", state, "--out", out, "--worker-processes"}
 
-	refused(t, exitFailed, terminal.OwnersEyes+corrupt+" in "+folder+" is truncated: repair or remove it, or leave such files out with data.unusable: leave_out; 'dploda inspect data "+strings.ReplaceAll(folder, " ", `\ `)+"' lists them", command...)
+	// namedToOwner runs the command, and takes away the one file that may name images.
+	namedToOwner := func(wantCode int, want string) {
+		t.Helper()
+		code, stdout, stderr := run(t, command...)
+		path := filepath.Join(out, "private", owner.NotesFile)
+		if code != wantCode || !strings.Contains(stderr, path) || strings.Contains(stdout+stderr, fileFamily) {
+			t.Fatalf("exit code %d\n%s%s", code, stdout, stderr)
+		}
+		if notes := string(read(t, path)); !strings.Contains(notes, terminal.OwnersEyes+want) {
+			t.Errorf("the owner's notes lack %q:\n%s", want, notes)
+		}
+		if err := os.Remove(path); err != nil {
+			t.Fatal(err)
+		}
+	}
+	namedToOwner(exitFailed, corrupt+" in "+folder+" is truncated: repair or remove it, or leave such files out with data.unusable: leave_out; 'dploda inspect data "+strings.ReplaceAll(folder, " ", `\ `)+"' lists them")
 	var facts privacy.Domain
 	if code, shown, stderr := run(t, "domain", "show", "patients", "--state", state, "--json"); code != 0 || json.Unmarshal([]byte(shown), &facts) != nil || len(facts.Runs) != 0 {
 		t.Errorf("exit code %d\n%s%s\nthe refused run is in the ledger", code, shown, stderr)
@@ -152,13 +168,7 @@ func TestRunOnAnImageFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	command[len(command)-2] = out
-	code, stdout, stderr := run(t, command...)
-	if code != 0 {
-		t.Fatalf("exit code %d\n%s\n%s", code, stderr, read(t, out, "run.log"))
-	}
-	if want := "for the owner's eyes only: left out: " + corrupt + " is truncated\n"; strings.Count(stderr, fileFamily) != 1 || !strings.Contains(stderr, want) || strings.Contains(stdout, fileFamily) {
-		t.Errorf("standard error lacks %q, or names more files:\n%s%s", want, stderr, stdout)
-	}
+	namedToOwner(0, "left out: "+corrupt+" is truncated\n")
 	checkNoFileNames(t, out, state)
 	entries, err := os.ReadDir(filepath.Join(out, "share", "images"))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +27,11 @@ func newInit() *cobra.Command {
 		Long: `init reads sizes, channels and class names of the images in a folder and writes a
 config with comments: how the images come to the base's shape, classes, a declared
 number of images, ε and δ, and settings that fit. It prints what it found for the
-owner of the images alone; the config holds no count but the declared one.`,
+owner of the images alone; the config holds no count but the declared one.
+
+It stops where a few units would decide a setting, and where a run would waste its
+budget. Beside the config NAME.yaml it writes NAME.private.png, a contact sheet of
+real images as the run will see them: look at it, and do not share it.`,
 		Args: oneArg("the folder of the images"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if _, err := os.Lstat(out); !errors.Is(err, fs.ErrNotExist) && !force {
@@ -47,6 +52,7 @@ owner of the images alone; the config holds no count but the declared one.`,
 				return err
 			}
 			o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(out)
+			o.ContactSheet = strings.TrimSuffix(out, filepath.Ext(out)) + ".private.png"
 			read, end := readingAlone()
 			o.Known.Read = read
 			draft, err := pipeline.NewDraft(cmd.Context(), args[0], o)
@@ -77,6 +83,18 @@ owner of the images alone; the config holds no count but the declared one.`,
 	flags.StringVar(&o.UnitTag, "unit-tag", "", "PatientID: the DICOM files of one patient belong together (data.unit_tag)")
 	flags.StringVar(&o.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
 	flags.StringVar(&o.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
+	flags.StringVar(&o.Units, "units", "", "a table that gives each image its unit, such as its patient (data.units)")
+	flags.StringVar(&o.UnitColumn, "unit-column", "", "the column of --units, or else of --table, that names the units (data.unit_column)")
+	flags.StringVar(&o.Channels, "channels", "", "declare the synthetic images grey or rgb (default: read off the images)")
+	flags.StringVar(&o.Window, "window", "", "declare the window for images of more than 8 bits, such as 0..4095 (data.transform.window)")
+	flags.StringVar(&o.Background, "background", "", "declare white or black to lie behind transparent pixels (data.transform.background)")
+	flags.Func("resize", "declare the `HEIGHTxWIDTH` into which images are scaled, in the place of --size (data.transform.resize)", func(size string) error {
+		if _, err := fmt.Sscanf(size+"\n", "%dx%d\n", &o.Resize[0], &o.Resize[1]); err != nil {
+			return errors.New("it must be HEIGHTxWIDTH, such as 24x32")
+		}
+		return nil
+	})
+	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd
 }

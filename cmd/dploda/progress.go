@@ -35,18 +35,6 @@ func newObserver(asJSON bool) (watch.Observer, func()) {
 	}
 }
 
-// tellOwner prints what only the owner of the images may read, and says so. The observer
-// is newObserver's, which prints to the same terminal: beside it, a bar would erase lines.
-func tellOwner(asJSON bool, observer watch.Observer) func(text string) {
-	if asJSON {
-		l := &jsonLines{out: os.Stderr}
-		return func(text string) {
-			l.write(map[string]string{"event": "owner", "text": terminal.OwnersEyes + text})
-		}
-	}
-	return func(text string) { observer.Note(terminal.OwnersEyes + text) }
-}
-
 // reading shows at a terminal, and nowhere else, which share of the images' files has been read:
 // counts and times tell of private images. The observer is newObserver's.
 func reading(observer watch.Observer) func(done, of int) {

@@ -86,7 +86,7 @@ func TestBarsNameSilentStages(t *testing.T) {
 	}
 	b.Stage("read the images")
 	wait("read the images")
-	tellOwner(false, b)("a.png is empty")
+	(&ownerNotes{observer: b, print: true}).tell("a.png is empty")
 	wait("for the owner's eyes only: a.png is empty\n")
 }
 

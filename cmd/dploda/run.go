@@ -86,7 +86,8 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 		Observer: observer, address: f.page, atTerminal: term.IsTerminal(int(os.Stderr.Fd())),
 		spec: spec, folder: f.out, testMode: opts.TestSeed != nil,
 	}
-	watched.tell(&opts, f.json)
+	notes := newOwnerNotes(f.json, observer, spec.Data, f.out)
+	watched.tell(&opts, notes)
 	report, err := pipeline.Run(cmd.Context(), spec, opts, watched)
 	watched.end(err)
 	end()
@@ -102,7 +103,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 		fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on from the last checkpoint in %s\n", f.out)
 		return nil
 	case err != nil:
-		return err
+		return notes.redact(err)
 	}
 	return f.show(cmd, report, report.Summary(f.out))
 }
@@ -111,8 +112,9 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 func tellOfUnits(asJSON bool, spec *config.RunSpec, data string) {
 	observer, end := newObserver(asJSON)
 	defer end()
+	notes := newOwnerNotes(asJSON, observer, spec.Data, "")
 	for _, text := range inputs.ForeseeUnits(spec.Data, data) {
-		tellOwner(asJSON, observer)(text)
+		notes.tell(text)
 	}
 }
 

@@ -59,10 +59,9 @@ type runPage struct {
 	file           string      // that has its address
 }
 
-// tell has the run tell of itself. What only the owner of the images may read goes to the terminal
-// alone.
-func (p *runPage) tell(opts *pipeline.RunOptions, asJSON bool) {
-	opts.Owner, opts.Read = tellOwner(asJSON, p.Observer), reading(p.Observer)
+// tell has the run tell of itself. What only the owner of the images may read bypasses the page.
+func (p *runPage) tell(opts *pipeline.RunOptions, notes *ownerNotes) {
+	opts.Owner, opts.Read = notes.tell, reading(p.Observer)
 	opts.Drawn = func(some dataset.Dataset) {
 		if p.page != nil {
 			p.page.Drawn(some)

@@ -25,7 +25,7 @@ func TestTheOwnersWordsAreNotOnThePage(t *testing.T) {
 	var terminal notes
 	p := &runPage{Observer: &terminal, address: anyPage, spec: &config.RunSpec{Name: "tiny"}, folder: t.TempDir()}
 	var opts pipeline.RunOptions
-	p.tell(&opts, false)
+	p.tell(&opts, &ownerNotes{observer: &terminal, print: true})
 	p.Stage("read the images")
 	defer p.end(nil)
 	opts.Owner("the scan of Mr Smith is there twice")

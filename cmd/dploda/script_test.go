@@ -33,6 +33,7 @@ func TestScripts(t *testing.T) {
 		Dir: filepath.Join("testdata", "script"),
 		Setup: func(e *testscript.Env) error {
 			e.Setenv("ROOT", root)
+			e.Setenv(ownerNotesVariable, "stderr")
 			e.Setenv(choice.Variable, "cpu")
 			e.Setenv("GOTRACEBACK", "none") // or each command re-executes itself to set it, as in the other tests
 			e.Setenv("XDG_STATE_HOME", filepath.Join(e.WorkDir, ".state"))

@@ -85,6 +85,8 @@ type Data struct {
 	// of its units; the sampling rate follows from it. It is public: never the
 	// count of files or lines.
 	NominalSize int `yaml:"nominal_size,omitempty"`
+	// SkipChecks lists the checks before the first charge that only warn, and do not refuse the run.
+	SkipChecks []string `yaml:"skip_checks,omitempty"`
 }
 
 // Table is a table within the data folder that gives the images their classes. Without a label each class is a column that holds 1.
@@ -134,6 +136,8 @@ type Transform struct {
 	Resize     []int  `yaml:"resize,omitempty"`     // to [height, width]
 	Crop       []int  `yaml:"crop,omitempty"`       // to [height, width], the middle
 	Pad        []int  `yaml:"pad,omitempty"`        // to [height, width], with black
+	// KeepProportions makes Resize scale both axes alike, and pad the shorter one with black.
+	KeepProportions bool `yaml:"keep_proportions,omitempty"`
 }
 
 // The values of data.unusable, data.corrupt and data.links.
@@ -210,6 +214,7 @@ func (d *Data) check(c *checker) {
 		c.require("data.colour", !d.Colour, large)
 	}
 	d.checkLayout(c)
+	d.checkSkipped(c)
 	if !d.Drawn() {
 		d.checkFiles(c)
 		return
@@ -327,7 +332,7 @@ func (d *Data) checkLayout(c *checker) {
 const maxSide = 512
 
 func (t Transform) none() bool {
-	return !t.Upright && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
+	return !t.Upright && !t.KeepProportions && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
 }
 
 func (t Transform) check(c *checker) {
@@ -341,6 +346,7 @@ func (t Transform) check(c *checker) {
 	if t.Channels != "" {
 		c.oneOf("data.transform.channels", t.Channels, "grey", "rgb")
 	}
+	c.require("data.transform.keep_proportions", !t.KeepProportions || t.Resize != nil, "needs data.transform.resize")
 	var before []int // the size so far, if a step fixes it
 	for _, step := range []struct {
 		key  string

@@ -31,11 +31,11 @@ func (r *RunSpec) Shareable() []byte {
 func (p *PretrainSpec) Resolved() []byte { return marshal(p.text(samePretrain)) }
 
 // Hash identifies what the run computes, whichever version computes it. Left out is how it
-// does so (workers, checkpoint_every), which may change when it is resumed, and where files
+// does so (workers, checkpoint_every, data.skip_checks), which may change when it is resumed, and where files
 // lie: they may be on another machine by then, and a run compares what is in them.
 func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
-		r.Workers, r.CheckpointEvery = Workers{}, 0
+		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
 		r.Base, r.Data.Folder, r.Data.Units, r.Evaluate.Features = "", "", "", ""
 		return r
 	}))

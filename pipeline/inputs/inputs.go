@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset/drawn"
 	_ "github.com/dploda/dploda/dataset/formats" // workbooks and Parquet files
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -40,7 +41,7 @@ func (r Reader) Train(d config.Data, folder string) (dataset.Dataset, error) {
 		if unread := Unread(folder); unread != nil {
 			return nil, fmt.Errorf("the data folder cannot be read: %w; mount or copy the images there, or say with --data where they are", unread)
 		}
-		return nil, &ownersError{folder, err.Error()}
+		return nil, ownersError(folder, err.Error())
 	}
 	return opened, err
 }
@@ -82,7 +83,7 @@ func source(d config.Data, folder string) dataset.Source {
 }
 
 func transform(t config.Transform) dataset.Transform {
-	out := dataset.Transform{Upright: t.Upright, Background: t.Background, Channels: t.Channels}
+	out := dataset.Transform{Upright: t.Upright, Background: t.Background, Channels: t.Channels, KeepProportions: t.KeepProportions}
 	if t.Window == config.WindowDICOM || t.Window == config.WindowMinMax {
 		out.Window.Own = string(t.Window)
 	} else if low, high, ok := t.Window.Percentiles(); ok {
@@ -96,21 +97,22 @@ func transform(t config.Transform) dataset.Transform {
 	return out
 }
 
-// ownersError is what is wrong with private images. What it says may name
-// files and counts, which only their owner may see: Error, which goes to logs
-// and over the network, says nothing of them. The folder is a setting.
-type ownersError struct{ folder, detail string }
-
-func (e *ownersError) Error() string {
-	return fmt.Sprintf("the private images in %s cannot be used as they are: what is wrong with them is said on the terminal alone, by 'dploda inspect data %s' on that machine", e.folder, terminal.Quote(e.folder))
+// ownersError is what is wrong with the private images in a folder. Only the detail may name
+// files and counts; the folder is a setting.
+func ownersError(folder, detail string) error {
+	summary := fmt.Sprintf("the private images in %s cannot be used as they are", folder)
+	return &owner.Error{
+		Public:  fmt.Sprintf("%s: what is wrong with them is said on the terminal alone, by 'dploda inspect data %s' on that machine", summary, terminal.Quote(folder)),
+		Summary: summary, Detail: detail,
+	}
 }
 
 // ForOwner is an error in the words that the owner of the data may read, which
 // say so: for the terminal and nothing else.
 func ForOwner(err error) string {
-	var private *ownersError
+	var private *owner.Error
 	if errors.As(err, &private) {
-		return terminal.OwnersEyes + terminal.Harmless(private.detail)
+		return terminal.OwnersEyes + terminal.Harmless(private.Detail)
 	}
 	return err.Error()
 }

@@ -20,7 +20,7 @@ func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units,
 	if opened, ok := train.(*dataset.Opened); ok && err == nil && !d.Public {
 		if err := g.CheckNeighbours(opened, units); err != nil {
 			place, _ := Folder(d, folder) // Train has found it
-			return nil, &ownersError{place, place + ": " + err.Error()}
+			return nil, ownersError(place, place+": "+err.Error())
 		}
 	}
 	return units, err

@@ -28,6 +28,8 @@ type Proposal struct {
 	// likeliest.
 	Remarks, Questions []string
 	OfClasses          string // a question that declared classes answer
+
+	unitFolder int // data.unit_folder
 }
 
 func (p *Proposal) ask(format string, args ...any) {
@@ -36,7 +38,7 @@ func (p *Proposal) ask(format string, args ...any) {
 
 // Propose is how a folder is likely meant of which something is known. The layout declares all
 // that a run would otherwise guess.
-func Propose(dir string, known layout.Layout) (*Proposal, error) {
+func Propose(dir string, known layout.Layout, unitFolder int) (*Proposal, error) {
 	guessed := known.Archives == ""
 	if guessed {
 		known.Archives = archiveMode(dir, known)
@@ -46,7 +48,7 @@ func Propose(dir string, known layout.Layout) (*Proposal, error) {
 		return nil, err
 	}
 	defer t.Close()
-	p, err := propose(t, known)
+	p, err := propose(t, known, unitFolder)
 	if err == nil && guessed && known.Archives != "" && len(p.Questions) > 0 {
 		p.Questions[len(p.Questions)-1] += "; beside --paths or --table say --archives " + known.Archives
 	}
@@ -95,8 +97,8 @@ func archiveMode(dir string, y layout.Layout) string {
 }
 
 // propose finds out how an image folder is meant. What is known is not asked.
-func propose(t datadir.Dir, known layout.Layout) (*Proposal, error) {
-	p := &Proposal{Layout: known}
+func propose(t datadir.Dir, known layout.Layout, unitFolder int) (*Proposal, error) {
+	p := &Proposal{Layout: known, unitFolder: unitFolder}
 	all, err := t.Files()
 	if err != nil {
 		return nil, err
@@ -271,11 +273,11 @@ func (p *Proposal) checkFolders(s shape) {
 		other := names[(i+1)%len(names)]
 		p.ask("%q is called like no class, so that %q beside it may hold masks or copies: say --ignore %s (data.ignore), or --paths 'CLASS/*' if each folder is a class", names[i], other, terminal.Quote(other))
 	}
-	if len(names) < 2 || !ArePeople(names, len(s.images)) {
+	if len(names) < 2 || p.unitFolder != 1 && !ArePeople(names, len(s.images)) {
 		return
 	}
 	p.Layout.Paths = "*/*"
-	p.ask("%d folders with few images each, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say --paths '*/*' --unit-folder 1 (data.paths, data.unit_folder): all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0])
+	p.ask("%d folders may be people and no classes, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say --paths '*/*' --unit-folder 1 (data.paths, data.unit_folder): all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0])
 }
 
 // AlikeClasses tells of classes that are likely one.
@@ -295,9 +297,9 @@ func AlikeClasses(names []string) (remarks []string) {
 }
 
 // ArePeople says whether folders are called after people or things with a number each, or
-// are many with few images each.
+// are many and either have few images each or are called by codes.
 func ArePeople(names []string, images int) bool {
-	people, numbered := 0, 0
+	people, numbered, coded := 0, 0, 0
 	for _, name := range names {
 		if personName.MatchString(name) {
 			people++
@@ -305,9 +307,12 @@ func ArePeople(names []string, images int) bool {
 		if idName.MatchString(name) {
 			numbered++
 		}
+		if codeName.MatchString(name) {
+			coded++
+		}
 	}
 	few := images < FewOfAPerson*len(names)
-	return 2*people > len(names) || few && (len(names) >= manyFolders || len(names) > 2 && 2*numbered > len(names))
+	return 2*people > len(names) || len(names) >= manyFolders && 2*coded > len(names) || few && (len(names) >= manyFolders || len(names) > 2 && 2*numbered > len(names))
 }
 
 const (
@@ -318,6 +323,7 @@ const (
 
 var (
 	personName = regexp.MustCompile(`(?i)^(.*[^a-z])?(patients?|pat|pt|pid|mrn|subjects?|subj|sub|persons?|people|participant|proband|case|client|customer|donor|volunteer|employee|user|study|series|animal|mouse|serial|device|sn)[-_ .#]*[0-9]+([^a-z].*)?$`)
+	codeName   = regexp.MustCompile(`^[A-Za-z]{1,4}[-_ ]?\d+\w*$`)
 	// idName is an identity: letters and many digits, or a number with zeros in front.
 	idName = regexp.MustCompile(`^([A-Za-z]{0,4}[-_ ]?(\d{3,}|0\d+)|[0-9a-fA-F]{8,}|[\d.]{12,}|[0-9a-fA-F-]{36})$`)
 )
@@ -424,13 +430,18 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	if s.deepest > 2 || s.depths[1] > 0 {
 		below = "**"
 	}
+	outerUnits := p.unitFolder == s.deepest || ArePeople(outer, len(s.images))
+	secondUnits := p.unitFolder == s.deepest-1 || ArePeople(second, len(s.images))
+	if !outerUnits && !secondUnits {
+		outerUnits, secondUnits = areIdentifiers(outer, second), areIdentifiers(second, outer)
+	}
 	units := ""
 	switch {
-	case ArePeople(outer, len(s.images)) && ArePeople(second, len(s.images)):
+	case outerUnits && secondUnits:
 		p.Layout.Paths, units = "**", " --unit-folder 2"
-	case ArePeople(outer, len(s.images)):
+	case outerUnits:
 		p.Layout.Paths, units = "*/CLASS/"+below, " --unit-folder 2"
-	case ArePeople(second, len(s.images)):
+	case secondUnits:
 		p.Layout.Paths, units = "CLASS/*/"+below, " --unit-folder 1"
 	case len(second) > 1 && len(seen) > len(second)+len(second)/2: // most recur
 		p.Layout.Paths = "*/CLASS/" + below
@@ -440,8 +451,24 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	if s.deepest > 2 {
 		units = "" // folders of people lie at several heights
 	}
-	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s; another way is '%s' (data.paths). If folders are people or objects, whose images belong together, --unit-folder (data.unit_folder) says so: 1 for those that the images lie in, 2 for the ones above", path.Dir(s.images[0]), p.Layout.Paths, units, other(p.Layout.Paths))
+	another := ""
+	if p.unitFolder == 0 || !outerUnits && !secondUnits {
+		another = fmt.Sprintf("; another way is '%s'", other(p.Layout.Paths))
+	}
+	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths). If folders are people or objects, whose images belong together, --unit-folder (data.unit_folder) says so: 1 for those that the images lie in, 2 for the ones above", path.Dir(s.images[0]), p.Layout.Paths, units, another)
 	return nil
+}
+
+// areIdentifiers reports whether the folders of one level look like identifiers beside those of the
+// other level: there are many more of them, and most hold a number. A person may have any number of images.
+func areIdentifiers(names, others []string) bool {
+	numbered := 0
+	for _, name := range names {
+		if strings.ContainsAny(name, "0123456789") {
+			numbered++
+		}
+	}
+	return len(others) > 1 && len(names) > 5*len(others) && 2*numbered > len(names)
 }
 
 // other is the pattern that is most often meant where this one is not.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // NotesFile is the file in a run's private/ folder that receives the owner's notes where no terminal does.
@@ -28,7 +29,7 @@ func (e *Error) Error() string { return e.Public }
 
 // Append adds a note to NotesFile in the private folder, and returns the file's path.
 func Append(private, note string) (path string, err error) {
-	if err := os.MkdirAll(private, 0o700); err != nil {
+	if err := disk.MakePrivate(private); err != nil {
 		return "", err
 	}
 	path = filepath.Join(private, NotesFile)

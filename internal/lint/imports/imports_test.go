@@ -29,7 +29,7 @@ var layers = map[string][]string{
 	"internal/network/wire":       {},
 	"internal/format/floatbits":   {},
 	"internal/process/buildinfo":  {},
-	"internal/storage/rundir":     {"internal/storage/disk"},
+	"internal/storage/rundir":     {"internal/display/owner", "internal/storage/disk"},
 	"internal/process/logs":       {},
 	"internal/format/tfevents":    {}, // points and pictures; not of what
 	"internal/process/safeguard":  {},
@@ -41,7 +41,8 @@ var layers = map[string][]string{
 	"internal/network/hub":        {"internal/process/buildinfo", "internal/storage/disk"},
 	"cmd/internal/reference":      {"internal/config"},
 	"internal/config":             {},
-	"internal/network/admin":      {"internal/process/safeguard"},          // numbers, sentences and stacks; not of what
+	"internal/network/admin":      {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
+	"internal/display/owner":      {"internal/display/terminal", "internal/storage/disk"},
 	"internal/display/charts":     {},                                      // curves; not of what
 	"internal/network/loopback":   {"internal/process/safeguard"},          // who may see a page; not what is on it
 	"internal/storage/tags":       {"checkpoint", "internal/storage/disk"}, // keyed hashes on disk; not of what
@@ -111,7 +112,7 @@ var layers = map[string][]string{
 	"pipeline": {"dp", "audit", "model", "internal", "checkpoint", "dataset", "coordinator", "worker", "ringallreduce"},
 	// ... out of parts that know no run.
 	"pipeline/watch":    {},
-	"pipeline/inputs":   {"dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
+	"pipeline/inputs":   {"internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
 	"pipeline/results":  {"pipeline/privacy", "model", "internal/display/charts", "internal/config", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"pipeline/crew":     {"coordinator", "worker", "dp/plan", "internal"},                    // workers; not of what
@@ -126,12 +127,13 @@ var layers = map[string][]string{
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
 	// What is known before a run: no private image, no ledger's file, no noise.
-	"pipeline/internal/runplan":  {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "coordinator/blobs", "worker", "model", "dataset", "internal"},
-	"pipeline/internal/forecast": {"pipeline/internal", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
-	"pipeline/internal/draft":    {"pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
-	"pipeline/internal/evaluate": {"pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
-	"pipeline/internal/report":   {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
-	"pipeline/internal/metrics":  {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
+	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "coordinator/blobs", "worker", "model", "dataset", "internal"},
+	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/preflight": {"pipeline/internal/forecast", "pipeline/internal/runplan", "dp/plan", "dataset", "internal"},
+	"pipeline/internal/evaluate":  {"pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
+	"pipeline/internal/report":    {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/metrics":   {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.
 	"pipeline/sampling": {"pipeline/internal/method/mixture/format3", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
 	// What people see of a run, which it cannot change.

@@ -20,10 +20,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
+	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -183,7 +185,8 @@ func (f *Folder) adopt(hash string, resolved []byte) error {
 // config to be mended.
 func (f *Folder) begun() bool {
 	for _, part := range []string{stagesFolder, "private", "share"} {
-		if entries, err := os.ReadDir(f.Path(part)); err != nil || len(entries) > 0 {
+		entries, err := os.ReadDir(f.Path(part))
+		if err != nil || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != owner.NotesFile }) {
 			return true
 		}
 	}

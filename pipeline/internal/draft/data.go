@@ -1,7 +1,6 @@
 package draft
 
 import (
-	"cmp"
 	_ "embed"
 	"fmt"
 	"path/filepath"
@@ -10,9 +9,10 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/inputs"
 )
 
 //go:embed data.yaml.tmpl
@@ -20,20 +20,19 @@ var dataTemplate string
 
 // dataValues are what only the section data of the template names.
 type dataValues struct {
-	Layout  dataset.Layout
-	Reading []string // the layout in words
-	Units   dataset.Grouping
-	Grouped bool   // by Units, or as the slices of volumes
-	ReadOff string // the keys that follow from the images
+	Layout     dataset.Layout
+	Reading    []string // the layout in words
+	Units      dataset.Grouping
+	Grouped    bool   // by Units, or as the slices of volumes
+	ReadOff    string // the keys that follow from the images
+	SkipChecks []string
 }
 
 func (d *draft) dataValues() dataValues {
-	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping(), Grouped: d.grouping() != dataset.Grouping{} || d.found.Slices.Count > 0, ReadOff: d.readOff()}
+	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks()}
 }
 
-func (o Options) grouping() dataset.Grouping {
-	return dataset.Grouping{Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray}
-}
+func (d *draft) grouped() bool { return d.grouping != dataset.Grouping{} || d.found.Slices.Count > 0 }
 
 // readOff lists the keys that the survey may have filled in.
 func (d *draft) readOff() string {
@@ -48,7 +47,7 @@ func (d *draft) readOff() string {
 			keys = append(keys, k.name)
 		}
 	}
-	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, below, image with what follows from it"
+	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, below, image"
 }
 
 // survey begins a draft with what a folder holds.
@@ -60,8 +59,11 @@ func survey(dir string, o Options) (*draft, error) {
 	if o.Known == nil {
 		o.Known = new(dataset.Known)
 	}
-	known, grouping := *o.Known, o.grouping()
-	known.Grouped = grouping != dataset.Grouping{}
+	known := *o.Known
+	grouping := dataset.Grouping{File: o.Units, Column: o.UnitColumn, Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray}
+	known.Grouped, known.UnitFolder = grouping != dataset.Grouping{}, grouping.Folder
+	var images []dataset.Traits
+	known.Each = func(t dataset.Traits) { images = append(images, t) }
 	found, err := dataset.SurveyAs(folder, known)
 	if err != nil {
 		return nil, terminal.Usage(err)
@@ -69,20 +71,29 @@ func survey(dir string, o Options) (*draft, error) {
 	if within, err := filepath.Rel(folder, found.Folder); err == nil && within != "." {
 		dir = filepath.Join(dir, within)
 	}
-	d := &draft{Options: o, found: found, dir: dir}
+	d := &draft{Options: o, found: found, dir: dir, grouping: grouping}
 	if d.Name == "" {
 		d.Name = nameOf(folder)
 	}
-	if known.Grouped || known.Slices.Count > 0 {
-		units, err := grouping.Foresee(dataset.Source{
-			Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0,
-		})
-		if err != nil {
-			return nil, terminal.Usage(err)
-		}
-		d.units = units.Len()
+	if err := d.findUnits(images); err != nil {
+		return nil, terminal.Usage(err)
 	}
 	return d, nil
+}
+
+// findUnits groups the surveyed images.
+func (d *draft) findUnits(images []dataset.Traits) (err error) {
+	g, table := d.grouping, config.Table{File: d.found.Table.File}
+	if g.File, err = inputs.UnitFile(config.Data{Units: g.File, UnitColumn: g.Column, Table: table}, d.found.Folder); err != nil {
+		return err
+	}
+	if d.Units != "" && g.File != disk.Join(d.found.Folder, d.Units) {
+		if d.grouping.File, err = fromConfig(d.Units, d.Beside); err != nil {
+			return err
+		}
+	}
+	d.units, err = d.found.ByUnit(images, g)
+	return err
 }
 
 // ask refuses what only the owner can decide. Names of classes become public: those of a
@@ -98,20 +109,17 @@ func (d *draft) ask() error {
 		return terminal.Usage(fmt.Errorf("%s has folders without images, which the config would name for all to read so that they are left out: %s. Move them away or, where anybody may know the name, say --ignore NAME",
 			d.found.Folder, strings.Join(names, ", ")))
 	}
-	if !d.found.Words || d.Known.Classes != nil {
+	var questions []string
+	if q := d.askOfClasses(); q != "" {
+		questions = append(questions, q)
+	}
+	for _, q := range slices.Compact(d.undecided) {
+		questions = append(questions, fmt.Sprintf("settings are published without noise, and a few %ss decide %s", d.unitName(), q))
+	}
+	if questions == nil {
 		return nil
 	}
-	var odd []string
-	for i, name := range d.found.Classes {
-		if d.found.Counts[i] < rareClass || len(name) > longClass {
-			odd = append(odd, fmt.Sprintf("%q (%s)", name, terminal.Count(d.found.Counts[i], "image")))
-		}
-	}
-	if len(odd) == 0 {
-		return nil
-	}
-	return terminal.Usage(fmt.Errorf("the names of classes are published, and %s has rare or long ones, which may tell of one person: %s. Name each class that may be known with --class NAME; images of others cannot be used then, and data.unusable: leave_out leaves them out",
-		cmp.Or(d.found.Table.File, filepath.Base(d.found.Folder)), strings.Join(odd, ", ")))
+	return terminal.Usage(fmt.Errorf("%s: %s", d.found.Folder, strings.Join(questions, "\n")))
 }
 
 // namesToIgnore are the names of folders that the config would hold though nobody gave them, but for
@@ -132,17 +140,12 @@ func (d *draft) namesToIgnore() (names []string) {
 // besideImages are names that tell of nobody: what usually lies beside images.
 var besideImages = regexp.MustCompile(`^[-_ .]*((masks?|ground|truths?|gt|seg|segmentations?|annotations?|overlays?|labels?|boxes|bbox(es)?|captions?|notes?|docs?|documents?|documentation|readme|licen[cs]es?|info|meta|metadata|data|raw|images?|texts?|txt|csv|xml|json|ya?ml|tables?|lists?|splits?|scripts?|code|src|tools?|models?|results?|reports?|logs?|misc|other|old|backup|te?mp)[-_ .]*)*$`)
 
-const (
-	rareClass = 5  // images: a class of fewer may be one person's
-	longClass = 40 // bytes: longer names are rather remarks
-)
-
-// counted is what the nominal size stands for.
-func (d *draft) counted() (n int, what string) {
-	if d.units > 0 {
-		return d.units, "unit"
+// unitName is the word for what the nominal size counts.
+func (d *draft) unitName() string {
+	if d.grouped() {
+		return "unit"
 	}
-	return d.found.Images, "image"
+	return "image"
 }
 
 // problems are for the owner alone.
@@ -156,11 +159,8 @@ func (d *draft) problems() []string {
 		}
 		all = append(all, p)
 	}
-	if n, what := d.counted(); 2*n < d.nominal || n > 2*d.nominal {
-		all = append(all, fmt.Sprintf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, what), d.nominal))
-	}
-	if least := slices.Min(d.found.Counts); least > 0 && least < forecast.MinPerClass {
-		all = append(all, fmt.Sprintf("the smallest class has %s: too few for its synthetic images to look right", terminal.Count(least, "image")))
+	if n := len(d.units); 2*n < d.nominal || n > 2*d.nominal {
+		all = append(all, fmt.Sprintf("there are %s, and %d are declared: ε stays right, but steps, noise and all advice are for that many; give a nearer number with --nominal-size", terminal.Count(n, d.unitName()), d.nominal))
 	}
 	if d.Public && d.found.TestImages == 0 {
 		all = append(all, "there is no held-out split: a run on public images scores its classifiers on one, so add test images, or leave out --public")
@@ -180,7 +180,7 @@ func (d *Draft) Owner() string {
 	for _, line := range f.Layout.Lines() {
 		fmt.Fprintf(&b, "  read as: %s\n", line)
 	}
-	if f.Words {
+	if !d.Spec.Data.Public {
 		fmt.Fprintf(&b, "  the names of the classes, which the config makes public: %s\n", strings.Join(f.Classes, ", "))
 	}
 	for i, s := range f.Sizes {
@@ -200,7 +200,7 @@ func (d *Draft) Owner() string {
 	for _, p := range d.Problems {
 		fmt.Fprintf(&b, "  %s\n", p)
 	}
-	return b.String()
+	return terminal.Harmless(b.String())
 }
 
 // maxListed is how many sizes and files are printed.

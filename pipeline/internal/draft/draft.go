@@ -41,10 +41,17 @@ type Options struct {
 	// Known is what is known of an image folder; nil: nothing.
 	Known *dataset.Known
 	// UnitFolder is data.unit_folder; Nominal counts units then.
-	UnitFolder  int
-	UnitTag     string // data.unit_tag, likewise
-	UnitPattern string // data.unit_pattern, likewise
-	UnitArray   string // data.unit_array, likewise
+	UnitFolder        int
+	UnitTag           string // data.unit_tag, likewise
+	UnitPattern       string // data.unit_pattern, likewise
+	UnitArray         string // data.unit_array, likewise
+	Units, UnitColumn string // data.units and data.unit_column, likewise
+	// Channels, Window, Background and Resize declare these keys of data.transform. Those that are
+	// zero are read off the images.
+	Channels, Window, Background string
+	Resize                       [2]int
+	SkipChecks                   string // data.skip_checks, separated by commas
+	ContactSheet                 string // the PNG file to write with some of the transformed images; "": none
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string
@@ -71,20 +78,18 @@ type Draft struct {
 // draft is the state of New.
 type draft struct {
 	Options
-	found *dataset.Found
-	units int    // 0: each image is one
-	dir   string // as it was given; "": found.Folder
-	base  *pretrained.Base
+	found    *dataset.Found
+	units    [][]dataset.Traits // the images of each unit
+	grouping dataset.Grouping   // as the config has it
+	dir      string             // as it was given; "": found.Folder
+	base     *pretrained.Base
 	// folder and source are the images and the base as the config names them.
 	folder, source string
 	image          []int // the config's key; nil: the base's own shape
 	// nominal is public; all settings follow from it and never from the counts.
-	nominal int
-	// size stands for those of all images; uniform says that nearly all have it.
-	size      dataset.Size
-	uniform   bool
+	nominal   int
 	transform config.Transform
-	fitting   []string // how the images come to the base's shape
+	undecided []string // the settings that a few units decide
 	settings  settings
 	notes     []string // for the owner
 }
@@ -101,6 +106,12 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 		// A count would tell, however it is rounded, of the one image that changes it.
 		return nil, terminal.Usage(errors.New("say with --nominal-size about how many images there are, in a number that anybody may know, such as 5000: it will be public, so it is not counted; or declare the images --public"))
 	}
+	if !slices.Contains([]string{"", dataset.Grey, dataset.RGB}, o.Channels) {
+		return nil, terminal.Usage(fmt.Errorf("--channels must be grey or rgb, not %q", o.Channels))
+	}
+	if h, w := o.Resize[0], o.Resize[1]; o.Resize != [2]int{} && (min(h, w) < 1 || max(h, w) > maxResize) {
+		return nil, terminal.Usage(fmt.Errorf("--resize must have sides from 1 to %d, not %dx%d", maxResize, h, w))
+	}
 	d, err := survey(dir, o)
 	if err != nil {
 		return nil, err
@@ -112,11 +123,15 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Found: d.found, Problems: slices.Concat(d.problems(), d.baseProblems(), d.notes)}
+	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Found: d.found}
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}
-	out.Content = d.text()
+	checked, err := d.check(out.Spec)
+	if err != nil {
+		return nil, terminal.Usage(err)
+	}
+	out.Content, out.Problems = d.text(), slices.Concat(d.problems(), d.notes, checked)
 	return out, nil
 }
 
@@ -177,7 +192,7 @@ func (d *draft) choose() (err error) {
 		return terminal.Usage(fmt.Errorf("%s has no image that can be read: %s", d.found.Folder, why))
 	}
 	if d.nominal = d.Nominal; d.nominal == 0 {
-		d.nominal, _ = d.counted() // which is public
+		d.nominal = len(d.units) // which is public
 	}
 	if d.Delta == 0 {
 		d.Delta = deltaFor(d.nominal)
@@ -194,7 +209,6 @@ func (d *draft) choose() (err error) {
 	if !d.Public && strings.HasPrefix(d.Name, ledger.PublicPrefix) {
 		return terminal.Usage(fmt.Errorf("--name must not begin with %s, unlike %q: it names the data domain, too, and the images are not declared --public", ledger.PublicPrefix, d.Name))
 	}
-	d.size, d.uniform = typicalSize(d.found.Sizes)
 	if d.base, err = pretrained.Load(cmp.Or(d.Base, pretrained.General)); err != nil {
 		return terminal.Usage(err)
 	}

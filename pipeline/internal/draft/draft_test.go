@@ -25,7 +25,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
-// writePNG writes a picture of one colour.
+// writePNG writes a picture that is not blank.
 func writePNG(t rapid.TB, path string, h, w int, rgb bool, shade uint8) {
 	t.Helper()
 	var picture image.Image
@@ -38,6 +38,7 @@ func writePNG(t rapid.TB, path string, h, w int, rgb bool, shade uint8) {
 		picture = m
 	} else {
 		m := image.NewGray(image.Rect(0, 0, w, h))
+		copy(m.Pix, bytes.Repeat([]byte{200}, h*w/2))
 		m.Set(0, 0, color.Gray{shade})
 		picture = m
 	}
@@ -82,11 +83,11 @@ func TestDraftsLoadAndFit(t *testing.T) {
 				writePNG(rt, filepath.Join(dir, class, fmt.Sprintf("%d.png", j)), h, w, rapid.Bool().Draw(rt, "rgb"), uint8(16*i+j))
 			}
 		}
-		found, err := dataset.Survey(dir)
+		d, err := survey(dir, Options{Epsilon: rapid.Float64Range(0.1, 50).Draw(rt, "ε"), Public: rapid.Bool().Draw(rt, "public"), Nominal: rapid.IntRange(1, 20).Draw(rt, "nominal")})
 		if err != nil {
 			rt.Skip(err.Error()) // names that the survey refuses
 		}
-		d := &draft{Options: Options{Epsilon: rapid.Float64Range(0.1, 50).Draw(rt, "ε"), Public: rapid.Bool().Draw(rt, "public"), Nominal: rapid.IntRange(1, 20).Draw(rt, "nominal")}, found: found}
+		found := d.found
 		if rapid.Bool().Draw(rt, "another base") {
 			d.Base = base
 		}
@@ -164,9 +165,8 @@ func TestDraftTellsNoCounts(t *testing.T) {
 // draftOf is a draft up to its number of steps.
 func draftOf(t *testing.T, dir string, o Options) (*draft, *config.RunSpec) {
 	t.Helper()
-	found, err := dataset.Survey(dir)
+	d, err := survey(dir, o)
 	must(t, err)
-	d := &draft{Options: o, found: found}
 	must(t, d.choose())
 	spec, err := d.parse()
 	must(t, err)
@@ -182,8 +182,8 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 	}{
 		"one size":     {func(int) (int, int) { return 30, 30 }, config.Transform{Upright: true, Channels: "grey", Resize: []int{30, 30}, Pad: []int{32, 32}}},
 		"a nearby one": {func(int) (int, int) { return 28, 28 }, config.Transform{Upright: true, Channels: "grey", Resize: []int{28, 28}}},
-		"photographs":  {func(i int) (int, int) { return 60 + i, 61 + i }, config.Transform{Upright: true, Channels: "grey", Resize: []int{32, 32}}},
-		"landscapes":   {func(i int) (int, int) { return 60 + i, 85 + i }, config.Transform{Upright: true, Channels: "grey", Resize: []int{24, 32}}},
+		"photographs":  {func(i int) (int, int) { return 60 + i, 61 + 2*i }, config.Transform{Upright: true, Channels: "grey", Resize: []int{32, 32}}},
+		"landscapes":   {func(i int) (int, int) { return 60 + 3*i, 80 + 4*i }, config.Transform{Upright: true, Channels: "grey", Resize: []int{24, 32}}},
 	} {
 		dir := filepath.Join(t.TempDir(), "images")
 		for i := range 20 {
@@ -195,6 +195,7 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 		}
 		o := Options{Epsilon: 8, Nominal: 5000}
 		without, spec := draftOf(t, dir, o)
+		tc.want.KeepProportions = true
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: the transform is %+v, want %+v", name, got, tc.want)
 		}
@@ -223,6 +224,8 @@ func TestDraftOfDeepAndTransparentImages(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(dir, "a", name), b.Bytes(), 0o644))
 	}
 	deep, clear := image.NewGray16(image.Rect(0, 0, 28, 28)), image.NewNRGBA(image.Rect(0, 0, 28, 28))
+	chalk := image.NewNRGBA(clear.Rect)
+	chalk.Set(1, 1, color.White)
 	deep.Set(1, 1, color.Gray16{4000})
 	o := Options{Epsilon: 8, Nominal: 5000}
 	writePNG(t, filepath.Join(dir, "a", "0.png"), 28, 28, false, 9)
@@ -236,7 +239,7 @@ func TestDraftOfDeepAndTransparentImages(t *testing.T) {
 	for _, c := range []struct {
 		image image.Image
 		want  config.Transform
-	}{{deep, config.Transform{Window: config.WindowMinMax}}, {clear, config.Transform{Background: dataset.White}}} {
+	}{{deep, config.Transform{Window: defaultWindow}}, {clear, config.Transform{Background: dataset.White}}, {chalk, config.Transform{Background: dataset.Black}}} {
 		must(t, os.RemoveAll(filepath.Join(dir, "a")))
 		write("1.png", c.image)
 		_, spec := draftOf(t, dir, o)
@@ -263,7 +266,7 @@ func TestDraftOfGreyStoredAsRGB(t *testing.T) {
 		must(t, os.Mkdir(filepath.Join(dir, "a"), 0o755))
 		must(t, os.WriteFile(filepath.Join(dir, "a", "1.png"), b.Bytes(), 0o644))
 		d, _ := draftOf(t, dir, Options{Epsilon: 8, Nominal: unsampled, Base: "builtin:demo"})
-		if said := strings.Join(d.baseProblems(), "\n"); strings.Contains(said, "much of your images is lost") != want {
+		if said := strings.Join(d.notes, "\n"); strings.Contains(said, "colours are lost") != want {
 			t.Errorf("of pixels %v it says %q", pixel, said)
 		}
 	}
@@ -391,7 +394,7 @@ func TestALargeAdapterGetsALargerBatch(t *testing.T) {
 	}
 	for nominal, want := range map[int]int{50_000: 512, 20_000: 1024, 3000: 512} { // 3,000 are too few for any
 		found := &dataset.Found{Folder: t.TempDir(), Kind: config.KindIdx, Images: 1, Classes: classes, Sizes: []dataset.Size{{Height: 28, Width: 28, Images: 1}}, Channels: map[int]int{1: 1}}
-		d := &draft{Options: Options{Epsilon: 8, Nominal: nominal, Base: "builtin:omniglot"}, found: found}
+		d := &draft{Options: Options{Epsilon: 8, Nominal: nominal, Base: "builtin:omniglot", Known: new(dataset.Known)}, found: found, units: [][]dataset.Traits{{{Height: 28, Width: 28}}}}
 		if err := d.choose(); err != nil {
 			t.Fatal(err)
 		}
@@ -415,7 +418,7 @@ func TestDraftRefuses(t *testing.T) {
 	for i := range 40 {
 		writePNG(t, filepath.Join(many, fmt.Sprintf("%d%s", i, strings.Repeat("x", 200)), "1.png"), 4, 4, false, 0)
 	}
-	d := &draft{found: &dataset.Found{Folder: many, Classes: make([]string, 60_000), Counts: make([]int, 60_000)}, nominal: 100}
+	d := &draft{Options: Options{Known: new(dataset.Known)}, found: &dataset.Found{Folder: many, Classes: make([]string, 60_000), Counts: make([]int, 60_000)}, nominal: 100}
 	for i := range d.found.Classes {
 		d.found.Classes[i] = fmt.Sprintf("class number %d", i)
 	}
@@ -464,11 +467,10 @@ func TestDraftsOfRealFolders(t *testing.T) {
 		"mnist":   {Kind: config.KindIdx, NominalSize: 60_000},
 		"cifar10": {Kind: config.KindStrip, NominalSize: 20_000},
 	} {
-		found, err := dataset.Survey(filepath.Join(data, folder))
+		d, err := survey(filepath.Join(data, folder), Options{Epsilon: 8, Public: true})
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := &draft{Options: Options{Epsilon: 8, Public: true}, found: found}
 		if err := d.choose(); err != nil {
 			t.Fatal(err)
 		}
@@ -509,7 +511,7 @@ func TestDraftPublishesNoNameUnasked(t *testing.T) {
 		known  dataset.Known
 		want   string // "": a config
 	}{
-		{"files", dataset.Known{Layout: dataset.Layout{Paths: "CLASS_*"}}, `which may tell of one person: "Schmidt" (1 image). Name each class`},
+		{"files", dataset.Known{Layout: dataset.Layout{Paths: "CLASS_*"}}, `they may tell of one person: "Schmidt" (1 image). Name each class`},
 		{"files", dataset.Known{Layout: dataset.Layout{Paths: "CLASS_*"}, Classes: []string{"cat", "dog"}}, ""},
 		{"folders", dataset.Known{}, `so that they are left out: "Anna Schmidt", "notes 1961-04-12". Move`},
 		{"folders", dataset.Known{Layout: dataset.Layout{Ignore: []string{"Anna Schmidt", "notes 1961-04-12"}}}, ""},
@@ -538,7 +540,7 @@ func TestDraftAsksAboutWordsInArrays(t *testing.T) {
 	const file = "../../../dataset/testdata/numpy/words.npz"
 	o := Options{Epsilon: 8, Nominal: unsampled}
 	_, err := New(t.Context(), file, o)
-	if want := `words.npz has rare or long ones, which may tell of one person: "bee" (1 image), "fly" (2 images), "ökonom" (2 images). Name each class that may be known with --class NAME`; err == nil || !strings.Contains(err.Error(), want) {
+	if want := `they may tell of one person: "bee" (1 image), "fly" (2 images), "ökonom" (2 images). Name each class that anybody may know with --class NAME`; err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	o.Known = &dataset.Known{Classes: []string{"ökonom", "fly", "bee"}}

@@ -3,127 +3,156 @@ package draft
 import (
 	"cmp"
 	"fmt"
-	"math"
+	"maps"
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
-// channels is 1 if nearly all images are grey.
-func (d *draft) channels() int {
-	if grey := d.found.Channels[1] + d.found.Colourless; 100*grey < nearlyAll*d.found.Images {
+const (
+	maxPadding   = 4   // pixels by which a side may be too short for the image to be padded and not scaled
+	maxPixelSize = 64  // the longest side that a small base draws well without an autoencoder
+	maxSize      = 256 // bounds --size: time grows with its square
+	maxResize    = 512 // bounds --resize, as a config does
+
+	defaultWindow = "0.5%..99.5%"
+)
+
+// fitImages chooses the transform and the shape at which the base works. For image files it always
+// sets channels and size, so that the config does not tell whether some file is unlike the others.
+func (d *draft) fitImages() error {
+	d.chooseTones()
+	own, multiple, c := d.base.Traits.Image, d.base.SideMultiple(), d.chooseChannels()
+	canvas := [2]int{own[1], own[2]}
+	if d.Size != 0 {
+		if canvas = [2]int{d.Size, d.Size}; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
+			return fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size)
+		}
+	}
+	box, first := d.chooseBox(canvas), d.units[0][0]
+	files := d.found.Kind == config.KindFolder
+	d.transform.Upright = files
+	if files || d.found.Channels[c] == 0 || d.Channels != "" {
+		d.transform.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[c]
+	}
+	if files || box != sizeOf(first) {
+		d.transform.Resize, d.transform.KeepProportions = box[:], true
+	}
+	if d.base.Resizable() { // no more padding than the network needs
+		for i, side := range box {
+			canvas[i] = max((side+multiple-1)/multiple, 2) * multiple
+		}
+	}
+	if box != canvas {
+		d.transform.Pad = canvas[:]
+	}
+	if image := [3]int{c, canvas[0], canvas[1]}; image != own {
+		d.image = image[:]
+	}
+	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
+	var err error
+	d.base, err = d.base.For(d.image)
+	return err
+}
+
+func (d *draft) chooseTones() {
+	t := &d.transform
+	t.Window, t.Background = config.Window(d.Window), d.Background
+	if t.Window == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Deep }, "whether the images need a window: declare one with --window, such as "+defaultWindow) {
+		t.Window = defaultWindow
+	}
+	const question = "what lies behind transparent pixels: declare it with --background white or black"
+	if t.Background == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Transparent }, question) {
+		t.Background = dataset.White
+		if d.vote(majority, func(t dataset.Traits) bool { return t.Light }, question) {
+			t.Background = dataset.Black
+		}
+	}
+}
+
+func (d *draft) chooseChannels() int {
+	colour := func(t dataset.Traits) bool { return t.Colour }
+	switch {
+	case d.Channels == dataset.RGB:
+		return 3
+	case d.Channels == dataset.Grey:
+		return 1
+	case d.base.Codec().Source().C == 1 || !d.base.Resizable():
+		c := d.base.Traits.Image[0]
+		if c == 1 && tally(d.units, colour)[true] > 0 {
+			d.notes = append(d.notes, fmt.Sprintf("the base %s is for grey images, so colours are lost; %s keeps them", d.base.Source, pretrained.General))
+		}
+		return c
+	case d.vote(1-nearlyAll, colour, "whether the synthetic images are in colour: declare it with --channels grey or rgb"):
 		return 3
 	}
 	return 1
 }
 
-// nearlyAll is the share of the images, in percent, whose common size or lack of colour stands for all.
-const nearlyAll = 95
-
-// typicalSize is the size of nearly all images or, with uniform false, the median of their
-// heights and of their widths. The config will tell it: a single image must not decide it.
-func typicalSize(sizes []dataset.Size) (typical dataset.Size, uniform bool) {
-	var heights, widths []int
-	for _, s := range sizes {
-		heights = append(heights, slices.Repeat([]int{s.Height}, s.Images)...)
-		widths = append(widths, slices.Repeat([]int{s.Width}, s.Images)...)
+// chooseBox is the height and width within the canvas that nearly all images fill, or else the canvas.
+func (d *draft) chooseBox(canvas [2]int) [2]int {
+	if d.Resize != [2]int{} {
+		return d.Resize
 	}
-	if 100*sizes[0].Images >= nearlyAll*len(heights) {
-		return sizes[0], true
+	boxOf := func(t dataset.Traits) [2]int {
+		if dh, dw := canvas[0]-t.Height, canvas[1]-t.Width; min(dh, dw) >= 0 && max(dh, dw) <= maxPadding {
+			return sizeOf(t)
+		}
+		return scaled(sizeOf(t), canvas)
 	}
-	slices.Sort(heights)
-	slices.Sort(widths)
-	return dataset.Size{Height: heights[len(heights)/2], Width: widths[len(widths)/2]}, false
+	votes := tally(d.units, boxOf)
+	box := slices.MaxFunc(slices.Collect(maps.Keys(votes)), func(a, b [2]int) int {
+		return cmp.Or(cmp.Compare(votes[a], votes[b]), slices.Compare(a[:], b[:]))
+	})
+	question := fmt.Sprintf("the size of the synthetic images: declare it with --resize HEIGHTxWIDTH, such as %dx%d", box[0], box[1])
+	if box != canvas && d.vote(nearlyAll, func(t dataset.Traits) bool { return boxOf(t) == box }, question) {
+		return box
+	}
+	return canvas
 }
 
-// maxPadding is how many pixels a side may be too short to be padded only.
-const maxPadding = 4
+func sizeOf(t dataset.Traits) [2]int { return [2]int{t.Height, t.Width} }
 
-// proportions, width over height, are those that images of many sizes are brought to: few,
-// so that one image more hardly ever leads to another.
-var proportions = []float64{1. / 2, 3. / 4, 1, 4. / 3, 2}
-
-// fitImages chooses the transform to the base's shape. What it does to a file of another
-// size or colour than most is always said, whether there is such a file or not.
-func (d *draft) fitImages() (err error) {
-	own, multiple := d.base.Traits.Image, d.base.SideMultiple()
-	c, h, w := own[0], own[1], own[2]
-	if d.base.Resizable() {
-		c = min(d.base.Codec().Source().C, d.channels())
-	}
-	if d.Size != 0 {
-		if h, w = d.Size, d.Size; d.Size < 2*multiple || d.Size > maxSize || d.Size%multiple != 0 {
-			return fmt.Errorf("--size must be a multiple of %d from %d to %d for base %s, not %d", multiple, 2*multiple, maxSize, d.base.Source, d.Size)
-		}
-	}
-	say := func(format string, args ...any) { d.fitting = append(d.fitting, fmt.Sprintf(format, args...)) }
-	files := d.found.Kind == config.KindFolder // each may be unlike the others
-	d.transform.Upright = files
-	if 2*d.found.Deep > d.found.Images {
-		d.transform.Window = config.WindowMinMax
-		say("each image's smallest value becomes black and its largest white; one window for all, such as 0..4095, keeps them comparable (docs/formats.md)")
-	}
-	if 2*d.found.Transparent > d.found.Images {
-		d.transform.Background = dataset.White
-		say("white lies behind transparent pixels")
-	}
-	other := 4 - c // of 1 and 3
-	if files || d.found.Channels[other] > 0 {
-		d.transform.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[c]
-		switch {
-		case c == 3:
-			say("grey images become RGB")
-		case own[0] == 1:
-			say("colours become grey, since the base is grey; %s keeps them", pretrained.General)
-		default:
-			say("nearly all images are grey, and the others become so")
-		}
-	}
-	rh, rw := d.size.Height, d.size.Width
-	if short := max(h-rh, w-rw); !d.uniform || rh > h || rw > w || short > maxPadding {
-		ratio := float64(rw) / float64(rh)
-		if !d.uniform {
-			ratio = slices.MinFunc(proportions, func(a, b float64) int {
-				return cmp.Compare(math.Abs(math.Log(a/ratio)), math.Abs(math.Log(b/ratio)))
-			})
-		}
-		height := min(float64(h), float64(w)/ratio)
-		rh, rw = rounded(height, h), rounded(height*ratio, w)
-	}
-	if files || rh != d.size.Height || rw != d.size.Width {
-		d.transform.Resize = []int{rh, rw}
-		say("what is not %dx%d (height x width) is scaled to it", rh, rw)
-	}
-	if d.base.Resizable() { // no more padding than the network needs
-		h, w = max((rh+multiple-1)/multiple, 2)*multiple, max((rw+multiple-1)/multiple, 2)*multiple
-	}
-	if rh != h || rw != w {
-		d.transform.Pad = []int{h, w}
-		say("black around it makes %dx%d", h, w)
-	}
-	if own != [3]int{c, h, w} {
-		d.image = []int{c, h, w}
-	}
-	d.base, err = d.base.For(d.image)
-	return err
+// scaled is an image's size once it is fitted into a box.
+func scaled(size, box [2]int) [2]int {
+	h, w := dataset.Transform{Resize: box, KeepProportions: true}.Scaled(size[0], size[1])
+	return [2]int{h, w}
 }
 
-// maxSize bounds --size. Time grows with its square, and larger images need a latent base.
-const maxSize = 256
-
-// rounded is x to the nearest, from 1 to limit.
-func rounded(x float64, limit int) int { return min(max(int(math.Round(x)), 1), limit) }
-
-// baseProblems are for the owner alone.
-func (d *draft) baseProblems() (all []string) {
-	i := d.base.Traits.Image
-	if i[0] < d.channels() {
-		all = append(all, fmt.Sprintf("the base %s is for grey images: much of your images is lost; %s keeps their colours", d.base.Source, pretrained.General))
+// aboutSizes tells the owner what scaling and padding do to the images.
+func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
+	// note speaks of the images of which something holds, with the commonest size among them.
+	note := func(holds func(from, to [2]int) bool, effect, remedy string) {
+		images, example := 0, ""
+		for _, s := range d.found.Sizes {
+			from := [2]int{s.Height, s.Width}
+			if to := scaled(from, box); holds(from, to) {
+				images += s.Images
+				example = cmp.Or(example, fmt.Sprintf("%dx%d is scaled to %dx%d", from[0], from[1], to[0], to[1]))
+			}
+		}
+		if 10*images > d.found.Images {
+			notes = append(notes, fmt.Sprintf("%s will %s (%s): %s", terminal.Count(images, "image"), effect, example, remedy))
+		}
 	}
-	if 2*i[1] < d.size.Height || 2*i[2] < d.size.Width {
-		all = append(all, fmt.Sprintf("the images are scaled to %dx%d: much of your images is lost; crop them to what matters, give --size 64, or make a latent base for up to 512 pixels (docs/latents.md)", i[1], i[2]))
+	side, onPixels := max(canvas[0], canvas[1]), d.base.Autoencoder == nil
+	sharper := "crop them to what matters"
+	if side < maxPixelSize && d.base.Resizable() {
+		sharper += fmt.Sprintf(", or give --size %d", maxPixelSize)
 	}
-	return all
+	if onPixels {
+		sharper += ", or make a latent base for up to 512 pixels (docs/latents.md)"
+	}
+	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
+	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
+	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
+		fmt.Sprintf("be padded with black to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too, unless you crop or tile yours to one shape")
+	if own := d.base.Traits.Image; onPixels && side > max(maxPixelSize, own[1], own[2]) {
+		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/latents.md)",
+			d.base.Source, own[1], own[2], maxPixelSize))
+	}
+	return notes
 }

@@ -31,7 +31,7 @@ type values struct {
 	Base                       *pretrained.Base
 	Image                      []int
 	Public, Files, Few         bool
-	Classes, Fitting           []string
+	Classes                    []string
 	Data                       dataValues
 	Transform                  config.Transform
 	Nominal                    int
@@ -46,7 +46,7 @@ func (d *draft) text() []byte {
 	s := d.settings
 	var b strings.Builder
 	err := runYAML.Execute(&b, values{
-		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, Fitting: d.fitting,
+		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image,
 		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,

@@ -10,13 +10,18 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
-// Verdicts on an ε.
+// Verdicts on the noise at an ε, as JSON has them. They say nothing of how the images will look.
 const (
 	Good       = "good"
 	Weak       = "weak"
 	Noisy      = "noise exceeds signal"
 	Impossible = "impossible"
 )
+
+// Label is a verdict in words for people.
+func Label(verdict string) string {
+	return map[string]string{Good: "little noise", Weak: "much noise", Noisy: "WARNING"}[verdict]
+}
 
 // The thresholds of Noise, from runs with known accuracy: docs/planning.md.
 const (
@@ -53,7 +58,7 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 	case n.Least > goodRunNoise && r.Generative == nil:
 		return Weak, fmt.Sprintf("the noise will cost accuracy: for it to be small ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
 	case n.Least > goodRunNoise:
-		return Weak, fmt.Sprintf("expect coarse images: for good ones ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
+		return Weak, fmt.Sprintf("expect coarse images: for the noise to be small ε %g takes about %s, whatever batch and steps are", epsilon, r.Units(needed()))
 	case n.Step > goodStepNoise:
 		return Weak, "the noise of a step is more than half of the largest signal; " + surer
 	case n.Run > goodRunNoise:
@@ -63,7 +68,7 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 }
 
 // unknowable ends a verdict that could be taken for a promise.
-const unknowable = "; whether the base suits your images cannot be known before the run"
+const unknowable = ". This judges the noise alone: small details, such as lesions or lettering, may be lost at any ε"
 
 // The thresholds of phase.Forecast.ClassSignal, from runs with known accuracy: docs/planning.md.
 const minSignal, goodSignal = 30, 200
@@ -73,14 +78,39 @@ const minSignal, goodSignal = 30, 200
 func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	epsilon, nominal := r.Spec.Privacy.Epsilon, r.Spec.Nominal()
 	needed := func(least float64) string { return r.Units(roundUp(float64(nominal) * least / signal)) }
-	switch {
-	case signal < minSignal:
+	switch signalVerdict(signal) {
+	case Noisy:
 		return Noisy, fmt.Sprintf("%s are too few for ε %g: the noise will hide most of what tells their classes apart; it takes about %s, fewer classes, or a larger ε",
 			r.Units(nominal), epsilon, needed(minSignal))
-	case signal < goodSignal:
+	case Weak:
 		return Weak, fmt.Sprintf("expect coarse images that teach a classifier less: for the noise to be small ε %g takes about %s", epsilon, needed(goodSignal))
 	}
-	return Good, "the noise is small beside what an average class has in common" + unknowable
+	return Good, "the noise is small in a class of average size, and larger in a smaller one" + unknowable
+}
+
+// JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class.
+func JudgeClass(r *runplan.Plan, units float64) (verdict, advice string) {
+	perUnit := classSignal(r) * float64(len(r.Classes)) / float64(r.Spec.Data.NominalSize)
+	if perUnit == 0 {
+		return "", ""
+	}
+	switch signalVerdict(perUnit * units) {
+	case Noisy:
+		return Noisy, fmt.Sprintf("the noise will hide most of what sets it apart; a class needs about %s, so join it with another, or take a larger ε", r.Units(roundUp(minSignal/perUnit)))
+	case Weak:
+		return Weak, fmt.Sprintf("expect coarse images of it; for the noise to be small a class needs about %s", r.Units(roundUp(goodSignal/perUnit)))
+	}
+	return Good, "the noise is small in every class"
+}
+
+func signalVerdict(signal float64) string {
+	switch {
+	case signal < minSignal:
+		return Noisy
+	case signal < goodSignal:
+		return Weak
+	}
+	return Good
 }
 
 // roundUp keeps two digits.
@@ -93,7 +123,7 @@ func roundUp(x float64) int {
 const MinPerClass = 100
 
 // ConsiderDirect is for whoever is about to make images.
-const ConsiderDirect = "If a classifier is all you need, train it directly (the section direct, docs/direct.md): that takes a fraction of the time and is usually more accurate. 'dploda compare' measures both on your images."
+const ConsiderDirect = "If a classifier is all you need, you can train it directly, in a fraction of the time (docs/direct.md). It was more accurate than a default run in two of five recorded comparisons, and less in three. 'dploda compare' measures both on your images."
 
 // classSignal is that of the phase which decides what the images show; 0 where DP-SGD does.
 func classSignal(r *runplan.Plan) (signal float64) {

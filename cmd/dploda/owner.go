@@ -1,0 +1,76 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"golang.org/x/term"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/owner"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// ownerNotesVariable, set to stderr, prints the notes that name private files even where standard
+// error is no terminal.
+const ownerNotesVariable = "DPLODA_OWNER_NOTES"
+
+// ownerNotes delivers what only the owner of the images may read. Notebooks, Slurm and systemd save
+// standard error, so unless it is a terminal the notes go to a file.
+type ownerNotes struct {
+	observer  watch.Observer // newObserver's: beside it, a bar would erase lines
+	asJSON    bool
+	print     bool
+	folder    string // of the run; "": the command has none
+	announced bool
+}
+
+func newOwnerNotes(asJSON bool, observer watch.Observer, data config.Data, folder string) *ownerNotes {
+	return &ownerNotes{observer: observer, asJSON: asJSON, print: data.Public || ownerReadsStderr(), folder: folder}
+}
+
+func ownerReadsStderr() bool {
+	return term.IsTerminal(int(os.Stderr.Fd())) || os.Getenv(ownerNotesVariable) == "stderr"
+}
+
+// notShown stands in for notes that have neither a terminal nor a file.
+const notShown = "shown only at a terminal, or with " + ownerNotesVariable + "=stderr"
+
+func (n *ownerNotes) tell(text string) {
+	switch {
+	case n.print && n.asJSON:
+		l := &jsonLines{out: os.Stderr}
+		l.write(map[string]string{"event": "owner", "text": terminal.OwnersEyes + text})
+	case n.print:
+		n.observer.Note(terminal.OwnersEyes + text)
+	default:
+		if where := n.save(text); !n.announced {
+			n.announced = true
+			n.observer.Note("notes for the owner of the images are " + where)
+		}
+	}
+}
+
+// save writes a note to the file, and says where it can be read.
+func (n *ownerNotes) save(text string) (where string) {
+	if n.folder == "" {
+		return notShown
+	}
+	path, err := owner.Append(filepath.Join(n.folder, "private"), text)
+	if err != nil {
+		return fmt.Sprintf("%s (%v)", notShown, err)
+	}
+	return "in " + path
+}
+
+// redact saves the details of a refusal that may not be printed, and returns its summary.
+func (n *ownerNotes) redact(err error) error {
+	var private *owner.Error
+	if n.print || !errors.As(err, &private) {
+		return err
+	}
+	return fmt.Errorf("%s\nThe details, for the owner of the images, are %s", terminal.Harmless(private.Summary), n.save(private.Detail))
+}

@@ -1,0 +1,15 @@
+package config
+
+// The values of data.skip_checks.
+const (
+	CheckBlank       = "blank"
+	CheckNominalSize = "nominal_size"
+	CheckEmptyClass  = "empty_class"
+	CheckUnitNames   = "unit_names"
+)
+
+func (d *Data) checkSkipped(c *checker) {
+	for _, name := range d.SkipChecks {
+		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames)
+	}
+}

@@ -1,0 +1,110 @@
+package preflight
+
+import (
+	"fmt"
+	"image"
+	"strings"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// faint is the largest contrast of a blank image: that of 12-bit values in a window for 16 bits.
+const faint = 16
+
+// blankImages finds that half of the images are blank, or that nearly all of a class have no contrast
+// at all. A faint class, such as open sea or an empty slide, is ordinary.
+func (d Data) blankImages() *problem {
+	classes := d.Images.Classes()
+	blank, all, constant := 0, make([]int, len(classes)), make([]int, len(classes))
+	for i := range d.Images.Len() {
+		label, contrast := d.Images.Label(i), d.contrast(i)
+		all[label]++
+		if contrast <= faint {
+			blank++
+		}
+		if contrast == 0 {
+			constant[label]++
+		}
+	}
+	p := &problem{cause: "the images are blank as the run would see them", remedy: blankRemedy(d.Config.Transform)}
+	if 2*blank >= d.Images.Len() {
+		p.evidence = fmt.Sprintf("%d of %s have hardly more than one shade", blank, terminal.Count(d.Images.Len(), "image"))
+		return p
+	}
+	for label, name := range classes {
+		if 10*constant[label] > 9*all[label] {
+			p.cause = "the images of a class are blank as the run would see them"
+			p.evidence = fmt.Sprintf("%d of %s of %q have one shade", constant[label], terminal.Count(all[label], "image"), name)
+			return p
+		}
+	}
+	return nil
+}
+
+// blankRemedy names the steps of the transform that can erase an image.
+func blankRemedy(t config.Transform) string {
+	var remedies []string
+	if t.Window != "" {
+		remedies = append(remedies, fmt.Sprintf("choose a data.transform.window (--window) that spans their values in the place of %s", t.Window))
+	}
+	if t.Background != "" {
+		remedies = append(remedies, fmt.Sprintf("choose the other data.transform.background (--background) if they are drawn in %s", t.Background))
+	}
+	if t.Crop != nil {
+		remedies = append(remedies, "widen data.transform.crop")
+	}
+	if remedies == nil {
+		return "check whether their values were cut when the files were converted, or whether scaling them down erases thin lines"
+	}
+	return strings.Join(remedies, ", or ")
+}
+
+// contrast is the difference between an image's largest and smallest value, without its padding.
+func (d Data) contrast(i int) int {
+	c, h, w := d.Images.Shape()
+	pixels, box := d.Images.Image(i), image.Rect(0, 0, w, h)
+	if t := d.Config.Transform; t.Pad != nil || t.KeepProportions {
+		if inner := nonBlack(pixels, h, w); isPadded(t, inner, box) {
+			box = inner
+		}
+	}
+	low, high := uint8(255), uint8(0)
+	for channel := range c {
+		for y := box.Min.Y; y < box.Max.Y; y++ {
+			for _, v := range pixels[(channel*h+y)*w:][box.Min.X:box.Max.X] {
+				low, high = min(low, v), max(high, v)
+			}
+		}
+	}
+	return int(high - low)
+}
+
+// nonBlack is the bounding box of the pixels that are not black.
+func nonBlack(pixels []uint8, h, w int) (box image.Rectangle) {
+	for row := range len(pixels) / w {
+		line, left, right := pixels[row*w:][:w], 0, w
+		for left < right && line[left] == 0 {
+			left++
+		}
+		for left < right && line[right-1] == 0 {
+			right--
+		}
+		box = box.Union(image.Rect(left, row%h, right, row%h+1))
+	}
+	return box
+}
+
+// isPadded reports whether the black around inner can be the transform's padding: inner is centred,
+// and as high or as wide as the steps before the padding leave it.
+func isPadded(t config.Transform, inner, whole image.Rectangle) bool {
+	offCentre := whole.Max.Sub(inner.Max).Sub(inner.Min) // each of two paddings may round by a pixel
+	if inner.Empty() || !offCentre.In(image.Rect(-1, -1, 3, 3)) {
+		return false
+	}
+	size := t.Crop
+	if size == nil {
+		size = t.Resize
+	}
+	return size == nil || inner.Dy() == size[0] || inner.Dx() == size[1]
+}
