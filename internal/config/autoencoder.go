@@ -2,18 +2,26 @@ package config
 
 import "slices"
 
-// Autoencoder makes a base one that works on latents. Its autoencoder is trained first, on crops of
+// Autoencoder makes the base work on latents. Its autoencoder is trained first, on crops of
 // the same public images, unless From names a finished one.
 type Autoencoder struct {
-	From string `yaml:"from"` // a folder as diffusers saves it, or hf:OWNER/NAME
+	// From names a trained autoencoder: a folder as diffusers saves it, or hf:OWNER/NAME.
+	From string `yaml:"from"`
 
-	Factor         int     `yaml:"factor"`          // pixels of a side that become one latent
-	LatentChannels int     `yaml:"latent_channels"` // channels of a latent
-	Channels       int     `yaml:"channels"`        // of the network
-	Crop           int     `yaml:"crop"`            // side, in pixels
-	Crops          int     `yaml:"crops"`           // seen in total
-	Batch          int     `yaml:"batch"`           // crops of a step
-	LearningRate   float64 `yaml:"learning_rate"`   // falls to 0 as a half cosine
+	// Factor is the factor by which the encoder shrinks each side of an image.
+	Factor int `yaml:"factor"`
+	// LatentChannels is the number of channels of a latent.
+	LatentChannels int `yaml:"latent_channels"`
+	// Channels is the width of the autoencoder's network.
+	Channels int `yaml:"channels"`
+	// Crop is the side of a training crop, in pixels.
+	Crop int `yaml:"crop"`
+	// Crops is the total number of crops to train on.
+	Crops int `yaml:"crops"`
+	// Batch is the number of crops in a step.
+	Batch int `yaml:"batch"`
+	// LearningRate is the peak learning rate. It falls to 0 along a half cosine.
+	LearningRate float64 `yaml:"learning_rate"`
 }
 
 // DefaultAutoencoder is the section before its keys are read, if there is one.

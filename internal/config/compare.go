@@ -8,16 +8,23 @@ import (
 // CompareSpec is a grid of runs on the same images: methods by ε by shares by seeds. What it does
 // not say of a run follows by one rule for all methods (pipeline/compare).
 type CompareSpec struct {
-	Name     string         `yaml:"name"` // in tables and plots
-	Data     Data           `yaml:"data"`
-	Base     string         `yaml:"base"` // as in a run
-	Privacy  ComparePrivacy `yaml:"privacy"`
-	Methods  []string       `yaml:"methods"`  // direct, or loda, lora or full, optionally with +mixture or +prototypes, and then +teacher or +public-images
-	Epsilons []float64      `yaml:"epsilons"` // each a cell's whole budget
-	Shares   []float64      `yaml:"shares"`   // each a run's data_share
-	Seeds    int            `yaml:"seeds"`    // runs of each setting
-	// Tune are factors of the rule's learning rate. Each method tries each at each ε and share, and
-	// goes on with the one that does best on held-out units. None: the rule's rate is taken.
+	// Name identifies the comparison in tables and plots.
+	Name string `yaml:"name"`
+	Data Data   `yaml:"data"`
+	// Base is the public model that every generator fine-tunes.
+	Base    string         `yaml:"base"`
+	Privacy ComparePrivacy `yaml:"privacy"`
+	// Methods lists the methods to compare: direct, or one of loda, lora and full. These three may be followed by +mixture
+	// or +prototypes, and then by +teacher or +public-images.
+	Methods []string `yaml:"methods"`
+	// Epsilons lists the values of ε to compare. Each is the whole budget of one run.
+	Epsilons []float64 `yaml:"epsilons"`
+	// Shares lists the fractions of the data to train on. Each is the data_share of one run.
+	Shares []float64 `yaml:"shares"`
+	// Seeds is the number of runs for each setting.
+	Seeds int `yaml:"seeds"`
+	// Tune lists factors for the default learning rate. Each method tries all of them at each ε and share, and keeps the
+	// one that does best on held-out units. An empty list keeps the default rate.
 	Tune     []float64 `yaml:"tune"`
 	Training Training  `yaml:"training"`
 	Direct   Direct    `yaml:"direct"`
@@ -29,27 +36,39 @@ type CompareSpec struct {
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
 }
 
-// ComparePrivacy is Privacy without the ε, which is each run's own.
+// ComparePrivacy holds the privacy settings that all runs of a comparison share.
 type ComparePrivacy struct {
-	Domain    string  `yaml:"domain,omitempty"` // the data domain to which every cell is charged
-	Delta     float64 `yaml:"delta"`            // δ of each cell
-	Adjacency string  `yaml:"adjacency"`        // as in a run
+	// Domain is the data domain to which every run is charged.
+	Domain string `yaml:"domain,omitempty"`
+	// Delta is the δ of each run.
+	Delta float64 `yaml:"delta"`
+	// Adjacency says which data sets ε compares: those with one unit more or less (add-remove), or with one unit exchanged
+	// (replace-one).
+	Adjacency string `yaml:"adjacency"`
 }
 
 // Training is how much every run of a comparison computes.
 type Training struct {
-	Batch int `yaml:"batch"` // at most; never more than a third of a run's units
-	Steps int `yaml:"steps"` // of DP-SGD, for methods that generate images
-	// FullSteps are those of full fine-tuning, which take longer; 0: as Steps.
+	// Batch is the expected batch size. A run lowers it to at most a third of its units.
+	Batch int `yaml:"batch"`
+	// Steps is the number of DP-SGD steps for methods that generate images.
+	Steps int `yaml:"steps"`
+	// FullSteps is the number of steps for full fine-tuning, whose steps are slower. With 0 it equals Steps.
 	FullSteps int `yaml:"full_steps"`
-	// DirectSteps are those of the direct classifier, which take a fortieth of the time.
-	DirectSteps int       `yaml:"direct_steps"`
-	Copies      int       `yaml:"copies"`     // each run's finetune.copies
-	Rank        int       `yaml:"rank"`       // each run's adapter.rank
-	TimeRange   []float64 `yaml:"time_range"` // each run's finetune.time_range
-	TimePower   float64   `yaml:"time_power"` // each generator's finetune.time_power
-	LabelDrop   float64   `yaml:"label_drop"` // each generator's finetune.label_drop
-	Beta1       float64   `yaml:"beta1"`      // each generator's finetune.beta1
+	// DirectSteps is the number of steps for the direct classifier, whose steps take a fortieth of the time.
+	DirectSteps int `yaml:"direct_steps"`
+	// Copies sets finetune.copies in each run.
+	Copies int `yaml:"copies"`
+	// Rank sets adapter.rank in each run.
+	Rank int `yaml:"rank"`
+	// TimeRange sets finetune.time_range in each run.
+	TimeRange []float64 `yaml:"time_range"`
+	// TimePower sets finetune.time_power for each generator.
+	TimePower float64 `yaml:"time_power"`
+	// LabelDrop sets finetune.label_drop for each generator.
+	LabelDrop float64 `yaml:"label_drop"`
+	// Beta1 sets finetune.beta1 for each generator.
+	Beta1 float64 `yaml:"beta1"`
 
 	// ClassRate is the class embedding's learning rate, such as 0.32. Each generator's
 	// adapter.class_multiplier is this over the method's own rate, and at least 1.

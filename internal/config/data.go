@@ -28,52 +28,67 @@ const (
 
 // Data says where images come from.
 type Data struct {
-	Kind string `yaml:"kind"` // how the images are stored, or which set is drawn by code
-	// Public declares that the images may be seen by anybody: real ones are
-	// shown and exact accuracies printed. Drawn data are.
+	// Kind says how the images are stored, or which built-in set is drawn.
+	Kind string `yaml:"kind"`
+	// Public declares that anybody may see the images, so that real ones are shown and accuracies are exact. It must be
+	// true for drawn sets.
 	Public bool `yaml:"public"`
 
-	Folder     string   `yaml:"folder,omitempty"`      // of files; --data names another
-	Beside     string   `yaml:"-"`                     // the config file's folder, where a relative Folder is looked for, too
-	Images     []string `yaml:"images,omitempty"`      // idx, strip, npz: files in the folder instead of the kind's names
-	Labels     []string `yaml:"labels,omitempty"`      // idx, strip, npz: one for each of Images
-	ClassNames []string `yaml:"class_names,omitempty"` // of labels 0, 1, ...; public data may leave them out
+	// Folder is the folder or archive that holds the images. The flag --data overrides it.
+	Folder string `yaml:"folder,omitempty"`
+	Beside string `yaml:"-"` // the config file's folder, where a relative Folder is looked for, too
+	// Images lists the image files of the kinds idx, strip and npz, if they do not have the usual names.
+	Images []string `yaml:"images,omitempty"`
+	// Labels lists one label file for each entry of Images.
+	Labels []string `yaml:"labels,omitempty"`
+	// ClassNames lists the names of the labels 0, 1 and so on. The list is published, and is required for private images.
+	ClassNames []string `yaml:"class_names,omitempty"`
 
-	// How the files of kind folder are read, where a folder is not a class (dataset.Layout).
-	Archives string   `yaml:"archives,omitempty"` // folders: each archive is a folder of its name; merge: it is unpacked where it lies
-	Split    Split    `yaml:"split,omitempty"`    // which images are trained on; without it, guessed from the names of folders
-	Table    Table    `yaml:"table,omitempty"`
-	Paths    string   `yaml:"paths,omitempty"`  // what images' paths are like, such as CLASS/*/*
-	Ignore   []string `yaml:"ignore,omitempty"` // names of files and folders that are not read
-	Links    string   `yaml:"links,omitempty"`  // refuse, as without it, or follow those out of the folder
-	Slices   Slices   `yaml:"slices,omitempty"`
+	// Archives says how archives in the folder are read: each as a folder of its name (folders), or unpacked in place
+	// (merge).
+	Archives string `yaml:"archives,omitempty"`
+	Split    Split  `yaml:"split,omitempty"` // which images are trained on; without it, guessed from the names of folders
+	Table    Table  `yaml:"table,omitempty"`
+	// Paths is the pattern of the images' paths, with CLASS in the place of the class, such as CLASS/*/*.
+	Paths string `yaml:"paths,omitempty"`
+	// Ignore lists names of files and folders that are not read, with * as a wildcard.
+	Ignore []string `yaml:"ignore,omitempty"`
+	// Links says whether symbolic links that lead out of the folder are refused, which is the default, or followed.
+	Links  string `yaml:"links,omitempty"`
+	Slices Slices `yaml:"slices,omitempty"`
 
 	Transform Transform `yaml:"transform,omitempty"`
 	// Unusable says what becomes of image files that cannot be used: refuse, as without it, or
 	// leave_out, each for itself.
 	Unusable string `yaml:"unusable,omitempty"` // folder
-	// Corrupt is Unusable of the first release, which read PNG and JPEG files alone: leave_out
-	// leaves out all others, too, so that its runs go on with the images that they began with.
-	Corrupt string `yaml:"corrupt,omitempty"` // folder
+	// Corrupt is the first release's name for Unusable. Its leave_out also skips all formats but PNG and JPEG, so that old
+	// runs resume with the same images.
+	Corrupt string `yaml:"corrupt,omitempty"`
 
-	TrainImages int    `yaml:"train_images,omitempty"` // drawn: how many
-	TestImages  int    `yaml:"test_images,omitempty"`  // held-out images of drawn-private and drawn-parts
-	Classes     int    `yaml:"classes,omitempty"`      // number of classes of drawn-public, drawn-objects, drawn-surfaces and drawn-scenes
-	Side        int    `yaml:"side"`                   // drawn-surfaces, drawn-scenes, drawn-parts: in pixels
-	Colour      bool   `yaml:"colour"`                 // drawn-surfaces, drawn-scenes, drawn-parts: RGB, not grey
-	Seed        uint64 `yaml:"seed"`                   // of the drawn images
+	// TrainImages is the number of training images of a drawn set.
+	TrainImages int `yaml:"train_images,omitempty"`
+	// TestImages is the number of test images of the kinds drawn-private and drawn-parts.
+	TestImages int `yaml:"test_images,omitempty"`
+	// Classes is the number of classes of the kinds drawn-public, drawn-objects, drawn-surfaces and drawn-scenes.
+	Classes int `yaml:"classes,omitempty"`
+	// Side is the side, in pixels, of images of the kinds drawn-surfaces, drawn-scenes and drawn-parts.
+	Side int `yaml:"side"`
+	// Colour makes images of the kinds drawn-surfaces, drawn-scenes and drawn-parts RGB instead of grey.
+	Colour bool `yaml:"colour"`
+	// Seed seeds the images of a drawn set.
+	Seed uint64 `yaml:"seed"`
 
 	// Units is a table that gives every image its unit, such as its patient
 	// (dataset.Grouping), within the folder or beside the config: a unit's images are
 	// sampled, averaged and clipped as one. Without it each image is a unit.
 	Units string `yaml:"units,omitempty"` // not drawn
-	// UnitColumn is the column of that file which names the units; without it, unit or the
-	// only one that is called after persons. Without a file it is a column of Table.
+	// UnitColumn names the column that holds the units, in Units or else in Table. By default it is the column unit, or
+	// the only one with a name like patient_id.
 	UnitColumn string `yaml:"unit_column,omitempty"`
-	// UnitFolder, in the place of a file, makes a unit of the images in folders of one name:
-	// 1, the folder that an image lies in, 2, the one above it, and so on.
+	// UnitFolder makes one unit of the images in folders of the same name: 1 means an image's own folder, 2 the one above
+	// it, and so on.
 	UnitFolder int `yaml:"unit_folder,omitempty"`
-	// UnitTag, in the place of both, is PatientID: a unit is the DICOM files of one patient.
+	// UnitTag makes one unit of the DICOM files that share this tag, which must be PatientID.
 	UnitTag string `yaml:"unit_tag,omitempty"`
 	// UnitPattern says where a file's name holds its unit, with * for anything: UNIT_slice* reads
 	// patient001 from patient001_slice003.png.
@@ -81,9 +96,8 @@ type Data struct {
 	// UnitArray names the numpy array, such as patient_id, that holds the unit of each training image.
 	UnitArray string `yaml:"unit_array,omitempty"`
 
-	// NominalSize is the declared number of private images or, with a unit file,
-	// of its units; the sampling rate follows from it. It is public: never the
-	// count of files or lines.
+	// NominalSize is the declared number of private images or, if they are grouped, of units. It sets the sampling rate
+	// and is published, so give a rough figure and not the exact count.
 	NominalSize int `yaml:"nominal_size,omitempty"`
 	// SkipChecks lists the checks before the first charge that only warn, and do not refuse the run.
 	SkipChecks []string `yaml:"skip_checks,omitempty"`
@@ -91,23 +105,35 @@ type Data struct {
 
 // Table is a table within the data folder that gives the images their classes. Without a label each class is a column that holds 1.
 type Table struct {
-	File  string `yaml:"file,omitempty"`  // within the data folder
-	Image string `yaml:"image,omitempty"` // the column that names the images
-	Label string `yaml:"label,omitempty"` // the column of their classes
+	// File is the path of the table within the data folder.
+	File string `yaml:"file,omitempty"`
+	// Image names the column that identifies the images.
+	Image string `yaml:"image,omitempty"`
+	// Label names the column that holds the classes.
+	Label string `yaml:"label,omitempty"`
 
-	Sheet     string `yaml:"sheet,omitempty"`     // of a workbook; default: the first
-	NoHeader  bool   `yaml:"no_header,omitempty"` // the first line is a row, and the columns are called 1, 2, ...
-	Separator string `yaml:"separator,omitempty"` // between the columns of a table without a header; default: a comma
-	Match     string `yaml:"match,omitempty"`     // a row with other folders than its image names it (name), or not (path)
+	// Sheet names the sheet of a workbook. By default the first is read.
+	Sheet string `yaml:"sheet,omitempty"`
+	// NoHeader says that the first line holds data. The columns are then called 1, 2 and so on.
+	NoHeader bool `yaml:"no_header,omitempty"`
+	// Separator is the character between the columns of a table without a header. By default it is a comma.
+	Separator string `yaml:"separator,omitempty"`
+	// Match says whether a row matches an image by its file name alone (name), or only if their folders agree too (path).
+	Match string `yaml:"match,omitempty"`
 }
 
 // Split says which images of a folder are trained on, and which are held out (dataset.Splits).
 type Split struct {
-	Train      string   `yaml:"train,omitempty"`       // the folder of the training images; . is the data folder
-	Test       []string `yaml:"test,omitempty"`        // folders of held-out images, with * for anything within a name
-	TestTables []string `yaml:"test_tables,omitempty"` // tables whose images are held out
-	TestColumn string   `yaml:"test_column,omitempty"` // a column of the table of labels that marks held-out rows
-	TestValues []string `yaml:"test_values,omitempty"` // the values that do
+	// Train is the folder of the training images. A dot means the data folder itself.
+	Train string `yaml:"train,omitempty"`
+	// Test lists the folders of the test images, with * as a wildcard within a name.
+	Test []string `yaml:"test,omitempty"`
+	// TestTables lists the tables that name test images.
+	TestTables []string `yaml:"test_tables,omitempty"`
+	// TestColumn names the column of data.table that marks test images.
+	TestColumn string `yaml:"test_column,omitempty"`
+	// TestValues lists the values of TestColumn that mark a test image.
+	TestValues []string `yaml:"test_values,omitempty"`
 }
 
 func (s Split) check(c *checker, files, table bool) {
@@ -129,13 +155,20 @@ func (s Split) check(c *checker, files, table bool) {
 // Transform brings images to one shape (dataset.Transform), in the order of its
 // keys: the network never pads or scales by itself.
 type Transform struct {
-	Upright    bool   `yaml:"upright,omitempty"`    // PNG files, too, as their EXIF data say
-	Window     Window `yaml:"window,omitempty"`     // of images with more than 8 bits a channel
-	Background string `yaml:"background,omitempty"` // white or black, of transparent pixels
-	Channels   string `yaml:"channels,omitempty"`   // grey or rgb
-	Resize     []int  `yaml:"resize,omitempty"`     // to [height, width]
-	Crop       []int  `yaml:"crop,omitempty"`       // to [height, width], the middle
-	Pad        []int  `yaml:"pad,omitempty"`        // to [height, width], with black
+	// Upright applies the EXIF orientation of every file, PNG files included.
+	Upright bool `yaml:"upright,omitempty"`
+	// Window sets the values that become black and white in images of more than 8 bits a channel.
+	Window Window `yaml:"window,omitempty"`
+	// Background is the colour behind transparent pixels.
+	Background string `yaml:"background,omitempty"`
+	// Channels converts every image to grey or to RGB.
+	Channels string `yaml:"channels,omitempty"`
+	// Resize scales every image to [height, width].
+	Resize []int `yaml:"resize,omitempty"`
+	// Crop keeps the central [height, width] pixels of every image.
+	Crop []int `yaml:"crop,omitempty"`
+	// Pad adds a black border that brings every image to [height, width].
+	Pad []int `yaml:"pad,omitempty"`
 	// KeepProportions makes Resize scale both axes alike, and pad the shorter one with black.
 	KeepProportions bool `yaml:"keep_proportions,omitempty"`
 }

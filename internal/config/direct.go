@@ -5,13 +5,16 @@ import "reflect"
 // Direct makes a run train a classifier on the private images in place of a generator. The
 // section finetune says how; there is no base, and no image is drawn.
 type Direct struct {
-	Image []int `yaml:"image"` // [channels, height, width]; public, as a base's shape is
-	// Each of finetune.copies is turned within ±Degrees, magnified within 1±Scale, moved within
-	// ±Shift of its side and, with Mirror, mirrored every other time.
+	// Image is the [channels, height, width] of the classifier's input. It is public.
+	Image []int `yaml:"image"`
+	// Degrees is the largest random rotation of an augmented copy.
 	Degrees float64 `yaml:"degrees"`
-	Scale   float64 `yaml:"scale"`
-	Shift   float64 `yaml:"shift"`
-	Mirror  bool    `yaml:"mirror"`
+	// Scale is the largest relative change in the size of an augmented copy.
+	Scale float64 `yaml:"scale"`
+	// Shift is the largest random shift of an augmented copy, as a fraction of its side.
+	Shift float64 `yaml:"shift"`
+	// Mirror flips half of the augmented copies from left to right.
+	Mirror bool `yaml:"mirror"`
 }
 
 // DefaultDirect is the section before its keys are read, if there is one.

@@ -1,13 +1,17 @@
 package config
 
-// Distill configures images that are painted from private clusters of the teacher's features.
+// Distill configures images that are optimised to match private clusters of the teacher's features.
 type Distill struct {
-	Epsilon  float64 `yaml:"epsilon"`  // what the clusters would cost by themselves
-	Clusters int     `yaml:"clusters"` // of each class; 0: as many as the noise allows
-	Rounds   int     `yaml:"rounds"`   // of k-means, each on all images
-	// PerClass is how many images of each class are painted, before all others.
+	// Epsilon is the ε that the clusters alone would cost. It is part of the run's budget.
+	Epsilon float64 `yaml:"epsilon"`
+	// Clusters is the number of clusters for each class. With 0 there are as many as the noise allows.
+	Clusters int `yaml:"clusters"`
+	// Rounds is the number of k-means rounds, each of which uses all images.
+	Rounds int `yaml:"rounds"`
+	// PerClass is the number of distilled images for each class. They come first in the output.
 	PerClass int `yaml:"per_class"`
-	Steps    int `yaml:"steps"` // of descent, for each of them
+	// Steps is the number of gradient steps that optimise each distilled image.
+	Steps int `yaml:"steps"`
 }
 
 // DefaultDistill is the section before its keys are read, if there is one.

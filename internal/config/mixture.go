@@ -2,10 +2,12 @@ package config
 
 // Mixture configures a private mixture of Gaussians for each class, from whose samples diffusion starts.
 type Mixture struct {
-	Share      float64 `yaml:"share"`      // of privacy.epsilon, which it would cost by itself
-	Components int     `yaml:"components"` // of each class; 0: as many as the noise allows
-	// Noise is added to a sample before the network denoises it, in standard deviations of its
-	// component. More leaves more to the network; 0 hands the mixture's samples out as they are.
+	// Share sets the mixture's noise, so that the mixture alone would cost this fraction of privacy.epsilon.
+	Share float64 `yaml:"share"`
+	// Components is the number of Gaussians for each class. With 0 there are as many as the noise allows.
+	Components int `yaml:"components"`
+	// Noise is the amount of noise that is added to a sample before the network denoises it, in standard deviations of its
+	// Gaussian. With more, the network changes more; with 0, the mixture's samples are the output.
 	Noise float64 `yaml:"noise"`
 }
 

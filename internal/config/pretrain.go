@@ -7,27 +7,30 @@ import (
 
 // PretrainSpec is the training of a base model on public images.
 type PretrainSpec struct {
-	Name string `yaml:"name"` // of the base
-	Seed uint64 `yaml:"seed"` // of the initial weights and all draws
+	// Name is the name of the new base.
+	Name string `yaml:"name"`
+	// Seed seeds the initial weights and all random draws.
+	Seed uint64 `yaml:"seed"`
 	Data Data   `yaml:"data"`
-	// Start is the base whose weights the training begins with: the first of
-	// two steps, or one made elsewhere. Without it weights are drawn.
+	// Start names a base from whose weights the training begins. Without it the initial weights are random.
 	Start string `yaml:"start,omitempty"`
-	// Classes is what the network is told of an image: its class in the data
-	// (the default), which of BroadClasses it belongs to, or nothing.
-	Classes      string       `yaml:"classes,omitempty"`       // own, broad or none
-	BroadClasses [][]string   `yaml:"broad_classes,omitempty"` // names of the data's classes, each in one list
+	// Classes selects the label that the network gets: an image's class in the data (own, the default), its group in
+	// BroadClasses (broad), or no label (none).
+	Classes string `yaml:"classes,omitempty"`
+	// BroadClasses groups the data's class names into lists, each of which becomes one class.
+	BroadClasses [][]string   `yaml:"broad_classes,omitempty"`
 	UNet         UNet         `yaml:"unet"`
 	Codec        Codec        `yaml:"codec"`
 	Autoencoder  *Autoencoder `yaml:"autoencoder,omitempty"` // nil: the network works on what its start does, else on pixels
 	// PrototypeChannel gives the network an extra input image, of as many channels: the
 	// mean of other drawings of the class.
-	PrototypeChannel bool   `yaml:"prototype_channel"`
-	Prediction       string `yaml:"prediction"` // the network's target
-	Schedule         string `yaml:"schedule"`   // of the noise
-	Train            Train  `yaml:"train"`
-	// Grids is how many pictures of samples are drawn on the way, evenly, the
-	// last at the end.
+	PrototypeChannel bool `yaml:"prototype_channel"`
+	// Prediction selects the quantity that the network learns to predict.
+	Prediction string `yaml:"prediction"`
+	// Schedule selects the noise schedule of the diffusion.
+	Schedule string `yaml:"schedule"`
+	Train    Train  `yaml:"train"`
+	// Grids is the number of sample grids that are saved at even intervals, the last at the end of the training.
 	Grids int `yaml:"grids"`
 	// Knowledge is what runs on private images find beside the network; nil: nothing.
 	Knowledge *Knowledge `yaml:"knowledge,omitempty"`
@@ -38,17 +41,21 @@ type PretrainSpec struct {
 // Knowledge is public knowledge that a base brings along: a network that tells what images
 // show, and some of the images themselves.
 type Knowledge struct {
-	// Encoder is a ResNet's folder or hf: name, builtin:edges, or a file that 'dploda features'
-	// wrote; "": the base has none.
+	// Encoder names the feature network that is stored with the base: a ResNet's folder or hf: name, builtin:edges, or a
+	// file from 'dploda features'. Without it the base has none.
 	Encoder string `yaml:"encoder"`
-	Side    int    `yaml:"side"` // in pixels, to which images are scaled; 0: 96 for a ResNet, 28 for edges
-	// Stages is after how many of its four a ResNet is cut; 0: it stays whole.
+	// Side is the side, in pixels, to which images are scaled for the encoder. With 0 it is 96 for a ResNet and 28 for
+	// edges.
+	Side int `yaml:"side"`
+	// Stages is the number of a ResNet's four stages to keep. With 0 all are kept.
 	Stages int `yaml:"stages"`
-	// Images is how many of the public images come along, of every class alike. Runs may hand
-	// some out, and quote where they are from and under which licence.
-	Images  int    `yaml:"images"`
-	Source  string `yaml:"source"`  // where the images are from
-	Licence string `yaml:"licence"` // under which they may be passed on
+	// Images is the number of public images that are stored with the base, equally many of each class. Runs may hand some
+	// of them out.
+	Images int `yaml:"images"`
+	// Source says where the public images come from. Runs that hand them out quote it.
+	Source string `yaml:"source"`
+	// Licence names the licence under which the public images may be passed on.
+	Licence string `yaml:"licence"`
 }
 
 // The values of classes.
@@ -61,34 +68,53 @@ const (
 // UNet holds the keys of UNet2DModel's config.json that a config chooses;
 // channels in and out follow from data and codec. Its JSON is that file's.
 type UNet struct {
-	SampleSize        Size     `yaml:"sample_size" json:"sample_size"`               // of the network's input, in pixels
-	BlockOutChannels  []int    `yaml:"block_out_channels" json:"block_out_channels"` // channels of each level
-	LayersPerBlock    int      `yaml:"layers_per_block" json:"layers_per_block"`     // residual blocks of each level
-	DownBlockTypes    []string `yaml:"down_block_types" json:"down_block_types"`     // DownBlock2D or AttnDownBlock2D for each level
-	UpBlockTypes      []string `yaml:"up_block_types" json:"up_block_types"`         // UpBlock2D or AttnUpBlock2D for each level
-	NormNumGroups     int      `yaml:"norm_num_groups" json:"norm_num_groups"`       // groups of each group normalisation
-	NormEps           float64  `yaml:"norm_eps" json:"norm_eps"`                     // added to its variance
-	AttentionHeadDim  int      `yaml:"attention_head_dim" json:"attention_head_dim"` // channels of an attention head
-	AddAttention      bool     `yaml:"add_attention" json:"add_attention"`           // in the middle block
-	DownsamplePadding int      `yaml:"downsample_padding" json:"downsample_padding"` // of the strided convolutions
-	FlipSinToCos      bool     `yaml:"flip_sin_to_cos" json:"flip_sin_to_cos"`       // cosines first in the time embedding
-	FreqShift         int      `yaml:"freq_shift" json:"freq_shift"`                 // of the time embedding's frequencies
+	// SampleSize is the size of the network's input, in pixels.
+	SampleSize Size `yaml:"sample_size" json:"sample_size"`
+	// BlockOutChannels lists the number of channels at each level.
+	BlockOutChannels []int `yaml:"block_out_channels" json:"block_out_channels"`
+	// LayersPerBlock is the number of residual blocks at each level.
+	LayersPerBlock int `yaml:"layers_per_block" json:"layers_per_block"`
+	// DownBlockTypes lists DownBlock2D or AttnDownBlock2D for each level.
+	DownBlockTypes []string `yaml:"down_block_types" json:"down_block_types"`
+	// UpBlockTypes lists UpBlock2D or AttnUpBlock2D for each level.
+	UpBlockTypes []string `yaml:"up_block_types" json:"up_block_types"`
+	// NormNumGroups is the number of groups in each group normalisation.
+	NormNumGroups int `yaml:"norm_num_groups" json:"norm_num_groups"`
+	// NormEps is added to the variance in each group normalisation.
+	NormEps float64 `yaml:"norm_eps" json:"norm_eps"`
+	// AttentionHeadDim is the number of channels of an attention head.
+	AttentionHeadDim int `yaml:"attention_head_dim" json:"attention_head_dim"`
+	// AddAttention adds an attention layer to the middle block.
+	AddAttention bool `yaml:"add_attention" json:"add_attention"`
+	// DownsamplePadding is the padding of the strided convolutions.
+	DownsamplePadding int `yaml:"downsample_padding" json:"downsample_padding"`
+	// FlipSinToCos puts the cosines before the sines in the time embedding.
+	FlipSinToCos bool `yaml:"flip_sin_to_cos" json:"flip_sin_to_cos"`
+	// FreqShift shifts the frequencies of the time embedding, as in diffusers.
+	FreqShift int `yaml:"freq_shift" json:"freq_shift"`
 }
 
 // Codec turns images into the network's input.
 type Codec struct {
-	Unshuffle int `yaml:"unshuffle"` // n x n pixels become channels; 1: none
+	// Unshuffle is the side of the pixel blocks that are moved into channels. With 1 images stay as they are.
+	Unshuffle int `yaml:"unshuffle"`
 }
 
 // Train configures pre-training.
 type Train struct {
-	Images       int     `yaml:"images"`        // seen in total, repetitions counted
-	Batch        int     `yaml:"batch"`         // images of a step
-	LearningRate float64 `yaml:"learning_rate"` // falls to 0 as a half cosine
-	WeightDecay  float64 `yaml:"weight_decay"`  // decoupled, as in AdamW
-	EMA          float64 `yaml:"ema"`           // decay of the average that becomes the base
-	Warmup       int     `yaml:"warmup"`        // steps of rising learning rate
-	ConditionMix Mix     `yaml:"condition_mix"`
+	// Images is the total number of images to train on, repetitions included.
+	Images int `yaml:"images"`
+	// Batch is the number of images in a step.
+	Batch int `yaml:"batch"`
+	// LearningRate is the peak learning rate. It falls to 0 along a half cosine.
+	LearningRate float64 `yaml:"learning_rate"`
+	// WeightDecay is the decoupled weight decay, as in AdamW.
+	WeightDecay float64 `yaml:"weight_decay"`
+	// EMA is the decay of the moving average of the weights, which becomes the base.
+	EMA float64 `yaml:"ema"`
+	// Warmup is the number of steps in which the learning rate rises to its peak.
+	Warmup       int `yaml:"warmup"`
+	ConditionMix Mix `yaml:"condition_mix"`
 	// Optimizer is adamw or muon, which orthogonalises the updates of the hidden layers' weights.
 	Optimizer string `yaml:"optimizer"`
 	// ZeroInit starts the class embedding and the last layer of every residual branch at zero, not
@@ -108,23 +134,35 @@ type Train struct {
 // (augment.Handwriting): each image is drawn anew a few times before the
 // training begins, so that prototypes are means of such drawings too.
 type Handwriting struct {
-	Copies  int     `yaml:"copies"`  // drawings of each image
-	InkBox  float64 `yaml:"ink_box"` // the longer side of the ink's box, as a share of the image's
-	Degrees float64 `yaml:"degrees"` // largest rotation
-	Shear   float64 `yaml:"shear"`   // sideways per height
-	Scale   float64 `yaml:"scale"`   // of each axis, within 1±scale
-	Shift   float64 `yaml:"shift"`   // share of the side
-	Stroke  float64 `yaml:"stroke"`  // most pixels by which strokes grow on each side
-	Ink     float64 `yaml:"ink"`     // then each pixel's ink times this, full ink at most
+	// Copies is the number of variants that are drawn of each image.
+	Copies int `yaml:"copies"`
+	// InkBox is the longer side of the ink's bounding box, as a fraction of the image's side.
+	InkBox float64 `yaml:"ink_box"`
+	// Degrees is the largest random rotation.
+	Degrees float64 `yaml:"degrees"`
+	// Shear is the largest random horizontal shift for each pixel of height.
+	Shear float64 `yaml:"shear"`
+	// Scale is the largest relative change in the length of each axis.
+	Scale float64 `yaml:"scale"`
+	// Shift is the largest random shift, as a fraction of the image's side.
+	Shift float64 `yaml:"shift"`
+	// Stroke is the largest number of pixels by which strokes grow on each side.
+	Stroke float64 `yaml:"stroke"`
+	// Ink multiplies each pixel's intensity at the end, up to full intensity.
+	Ink float64 `yaml:"ink"`
 }
 
 // Mix is how often an image is trained under which condition; the shares sum
 // to 1.
 type Mix struct {
-	None      float64 `yaml:"none"`      // share without a condition
-	Class     float64 `yaml:"class"`     // share with the class alone
-	Both      float64 `yaml:"both"`      // share with class and prototype
-	Prototype float64 `yaml:"prototype"` // share with the prototype alone
+	// None is the fraction of images that are trained without a condition.
+	None float64 `yaml:"none"`
+	// Class is the fraction of images that are trained with their class alone.
+	Class float64 `yaml:"class"`
+	// Both is the fraction of images that are trained with their class and a prototype.
+	Both float64 `yaml:"both"`
+	// Prototype is the fraction of images that are trained with a prototype alone.
+	Prototype float64 `yaml:"prototype"`
 }
 
 // defaultPretrain is a pre-training before its file is read.

@@ -5,25 +5,32 @@ import "slices"
 // RunSpec is one run: private images in, synthetic images, a classifier's
 // accuracy and a privacy statement out.
 type RunSpec struct {
-	Name            string      `yaml:"name"` // of the run, in reports and job lists
-	Seed            uint64      `yaml:"seed"` // of sampling and of the classifier; never of noise or samples
-	Data            Data        `yaml:"data"`
-	DataShare       float64     `yaml:"data_share"`      // each unit's chance to be trained on, by a coin of Seed and its images
-	Base            string      `yaml:"base"`            // builtin:NAME, hf:OWNER/NAME or a UNet2DModel folder
-	Image           []int       `yaml:"image,omitempty"` // [channels, height, width] of the images, where the base was made for others
-	Privacy         Privacy     `yaml:"privacy"`
-	Prototypes      *Prototypes `yaml:"prototypes,omitempty"` // nil: no such stage
-	Teacher         *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
-	Distill         *Distill    `yaml:"distill,omitempty"`    // nil: no such stage
-	Mixture         *Mixture    `yaml:"mixture,omitempty"`    // nil: diffusion starts from pure noise
-	Direct          *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
-	Score           *Score      `yaml:"score,omitempty"`      // nil: no such stage
-	Adapter         Adapter     `yaml:"adapter"`
-	Finetune        Finetune    `yaml:"finetune"`
-	Sample          Sample      `yaml:"sample"`
-	Evaluate        Evaluate    `yaml:"evaluate"`
-	Workers         Workers     `yaml:"workers"`
-	CheckpointEvery int         `yaml:"checkpoint_every"` // steps between checkpoints
+	// Name identifies the run in reports and job lists.
+	Name string `yaml:"name"`
+	// Seed seeds the synthetic images and the classifier's training. It never affects the privacy noise or the Poisson
+	// samples.
+	Seed uint64 `yaml:"seed"`
+	Data Data   `yaml:"data"`
+	// DataShare is the probability that a unit is trained on. The choice depends only on Seed and the unit's images.
+	DataShare float64 `yaml:"data_share"`
+	// Base is the public model to fine-tune: builtin:NAME, hf:OWNER/NAME or a UNet2DModel folder.
+	Base string `yaml:"base"`
+	// Image is the [channels, height, width] at which the base works, if that is not the shape it was trained on.
+	Image      []int       `yaml:"image,omitempty"`
+	Privacy    Privacy     `yaml:"privacy"`
+	Prototypes *Prototypes `yaml:"prototypes,omitempty"` // nil: no such stage
+	Teacher    *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
+	Distill    *Distill    `yaml:"distill,omitempty"`    // nil: no such stage
+	Mixture    *Mixture    `yaml:"mixture,omitempty"`    // nil: diffusion starts from pure noise
+	Direct     *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
+	Score      *Score      `yaml:"score,omitempty"`      // nil: no such stage
+	Adapter    Adapter     `yaml:"adapter"`
+	Finetune   Finetune    `yaml:"finetune"`
+	Sample     Sample      `yaml:"sample"`
+	Evaluate   Evaluate    `yaml:"evaluate"`
+	Workers    Workers     `yaml:"workers"`
+	// CheckpointEvery is the number of steps between checkpoints.
+	CheckpointEvery int `yaml:"checkpoint_every"`
 
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
 }
@@ -32,9 +39,11 @@ type RunSpec struct {
 type Privacy struct {
 	// Domain is the registered data domain to which a run on private images is
 	// charged.
-	Domain  string  `yaml:"domain,omitempty"`
-	Epsilon float64 `yaml:"epsilon"` // ε of all phases together
-	Delta   float64 `yaml:"delta"`   // δ; less than one over data.nominal_size
+	Domain string `yaml:"domain,omitempty"`
+	// Epsilon is the ε that all phases of the run spend together.
+	Epsilon float64 `yaml:"epsilon"`
+	// Delta is the run's δ. It must be less than one over data.nominal_size.
+	Delta float64 `yaml:"delta"`
 	// Adjacency says which data sets ε compares: one unit more or less
 	// (add-remove), or one unit exchanged (replace-one), which needs more noise.
 	Adjacency string `yaml:"adjacency"`
@@ -48,19 +57,29 @@ const (
 
 // Prototypes configures the release of class and cluster means.
 type Prototypes struct {
-	Clusters        int     `yaml:"clusters"`         // of each class
-	Rounds          int     `yaml:"rounds"`           // of k-means, the first of class means
-	NoiseMultiplier float64 `yaml:"noise_multiplier"` // of each round
-	Size            int     `yaml:"size"`             // images are pooled to Size x Size
+	// Clusters is the number of means that are released for each class.
+	Clusters int `yaml:"clusters"`
+	// Rounds is the number of k-means rounds. The first releases the class means.
+	Rounds int `yaml:"rounds"`
+	// NoiseMultiplier is the noise's standard deviation in each round, divided by the sensitivity.
+	NoiseMultiplier float64 `yaml:"noise_multiplier"`
+	// Size is the side, in pixels, to which images are pooled before they are averaged.
+	Size int `yaml:"size"`
 }
 
 // Adapter says what is trained on top of the base.
 type Adapter struct {
-	Kind         string   `yaml:"kind"`         // the method
-	Rank         int      `yaml:"rank"`         // channels inside each adapter
-	Alpha        float64  `yaml:"alpha"`        // the adapter is scaled by Alpha/Rank
-	Nonlinearity string   `yaml:"nonlinearity"` // between the two layers of a LoDA adapter
-	Targets      []string `yaml:"targets"`      // conv, up, attention, time, all, or module names with *
+	// Kind selects what is trained: LoDA or LoRA adapters, the base's own weights (full), or only the class embedding
+	// (none).
+	Kind string `yaml:"kind"`
+	// Rank is the number of channels inside each adapter.
+	Rank int `yaml:"rank"`
+	// Alpha scales each adapter's output by Alpha / Rank.
+	Alpha float64 `yaml:"alpha"`
+	// Nonlinearity is the activation between the two layers of a LoDA adapter.
+	Nonlinearity string `yaml:"nonlinearity"`
+	// Targets lists the layers to adapt: conv, up, attention, time, all, or module names with * as a wildcard.
+	Targets []string `yaml:"targets"`
 	// BaseClasses says that the base's classes are the run's, in their order: each embedding then
 	// starts from the base's, not from its row for "no label".
 	BaseClasses bool `yaml:"base_classes"`
@@ -71,62 +90,89 @@ type Adapter struct {
 
 // Finetune configures DP-SGD.
 type Finetune struct {
-	Batch             int       `yaml:"batch"`               // nominal: the mean of the Poisson sample's size, in images or units
-	Steps             int       `yaml:"steps"`               // of DP-SGD
-	Copies            int       `yaml:"copies"`              // noise and time draws an example, spread over its unit's images, averaged before clipping
-	Clip              float64   `yaml:"clip"`                // clipping norm (L2) of each example's gradient
-	Optimizer         string    `yaml:"optimizer"`           // dp-adam takes the noise's variance out of Adam's second moment
-	LearningRate      float64   `yaml:"learning_rate"`       // at the first step
-	FinalLearningRate float64   `yaml:"final_learning_rate"` // reached linearly at the last step
-	Beta1             float64   `yaml:"beta1"`               // decay of Adam's first moment
-	Beta2             float64   `yaml:"beta2"`               // decay of Adam's second moment
-	EMA               float64   `yaml:"ema"`                 // decay of the average that samples; 0: none
-	TimeRange         []float64 `yaml:"time_range"`          // part [lo, hi] of the diffusion time that is trained
-	TimePower         float64   `yaml:"time_power"`          // the place in it is a uniform number to this power: above 1, low noise is trained more
-	LabelDrop         float64   `yaml:"label_drop"`          // share of draws without a label
+	// Batch is the expected number of images, or units, in the Poisson sample of a step.
+	Batch int `yaml:"batch"`
+	// Steps is the number of DP-SGD steps.
+	Steps int `yaml:"steps"`
+	// Copies is the number of noise and timestep draws whose gradients are averaged before clipping. A unit's draws are
+	// spread over its images.
+	Copies int `yaml:"copies"`
+	// Clip is the L2 norm to which each example's gradient is clipped.
+	Clip float64 `yaml:"clip"`
+	// Optimizer selects the update rule. The choice dp-adam subtracts the noise's variance from Adam's second moment.
+	Optimizer string `yaml:"optimizer"`
+	// LearningRate is the learning rate of the first step.
+	LearningRate float64 `yaml:"learning_rate"`
+	// FinalLearningRate is the learning rate of the last step. The rate falls to it linearly.
+	FinalLearningRate float64 `yaml:"final_learning_rate"`
+	// Beta1 is the decay of Adam's first moment.
+	Beta1 float64 `yaml:"beta1"`
+	// Beta2 is the decay of Adam's second moment.
+	Beta2 float64 `yaml:"beta2"`
+	// EMA is the decay of the moving average of the weights, which is used for sampling. With 0 the last weights are used.
+	EMA float64 `yaml:"ema"`
+	// TimeRange is the part [low, high] of the diffusion time that is trained, where 0 is a clean image and 1 is pure
+	// noise.
+	TimeRange []float64 `yaml:"time_range"`
+	// TimePower raises the uniform draw of the diffusion time to this power. Above 1, low noise levels are trained more
+	// often.
+	TimePower float64 `yaml:"time_power"`
+	// LabelDrop is the fraction of draws that are trained without their label, for classifier-free guidance.
+	LabelDrop float64 `yaml:"label_drop"`
 
 	// TrainingCurve releases a noisy mean loss and share of clipped gradients
 	// with every step, at 0.1 % more noise each.
-	TrainingCurve bool         `yaml:"training_curve"`
-	LossBound     float64      `yaml:"loss_bound"` // larger losses count as this much in the curve
-	AdaptiveClip  AdaptiveClip `yaml:"adaptive_clip"`
+	TrainingCurve bool `yaml:"training_curve"`
+	// LossBound is the value to which each example's loss is clamped in the training curve.
+	LossBound    float64      `yaml:"loss_bound"`
+	AdaptiveClip AdaptiveClip `yaml:"adaptive_clip"`
 }
 
-// AdaptiveClip moves the clipping norm, which begins at Clip, to a quantile of
+// AdaptiveClip moves the clipping norm, which begins at finetune.clip, to a quantile of
 // the gradients' norms (Andrew, Thakkar, McMahan, Ramaswamy 2021).
 type AdaptiveClip struct {
-	Quantile     float64 `yaml:"quantile"`      // share of gradients to leave unclipped; 0: Clip stays
-	LearningRate float64 `yaml:"learning_rate"` // of the norm's logarithm
+	// Quantile is the fraction of gradients that should stay unclipped. With 0 the clipping norm stays at finetune.clip.
+	Quantile float64 `yaml:"quantile"`
+	// LearningRate is the step size for the logarithm of the clipping norm.
+	LearningRate float64 `yaml:"learning_rate"`
 }
 
 // Sample configures the synthetic images.
 type Sample struct {
-	Images   int     `yaml:"images" json:"images"`     // how many are generated
-	Sampler  string  `yaml:"sampler" json:"sampler"`   // solver of the reverse diffusion
-	Steps    int     `yaml:"steps" json:"steps"`       // denoising steps of each image
-	Guidance float64 `yaml:"guidance" json:"guidance"` // w of classifier-free guidance; 0: none
-	Eta      float64 `yaml:"eta" json:"eta"`           // ddim: 0 deterministic, 1 as ddpm
+	// Images is the number of synthetic images to generate.
+	Images int `yaml:"images" json:"images"`
+	// Sampler selects the solver of the reverse diffusion.
+	Sampler string `yaml:"sampler" json:"sampler"`
+	// Steps is the number of denoising steps for each image.
+	Steps int `yaml:"steps" json:"steps"`
+	// Guidance is the weight of classifier-free guidance. With 0 there is none.
+	Guidance float64 `yaml:"guidance" json:"guidance"`
+	// Eta sets how much fresh noise the ddim sampler adds: none at 0, and as much as ddpm at 1.
+	Eta float64 `yaml:"eta" json:"eta"`
 }
 
 // Evaluate configures the classifiers that are trained on synthetic images.
 type Evaluate struct {
-	// Classifiers are cnn and wrn-16-4. The first gives the headline and judges
-	// every other row; an empty list trains none.
-	Classifiers  []string `yaml:"classifiers"`
-	Epochs       int      `yaml:"epochs"`        // passes over the synthetic images
-	Batch        int      `yaml:"batch"`         // images of a step
-	LearningRate float64  `yaml:"learning_rate"` // of the cnn; wrn-16-4 has its own
-	Augment      bool     `yaml:"augment"`       // augments the training images
-	// HoldOut is the share of a training set that its classifier does not see.
-	// Choose takes the epoch that does best on it, or the last. Real held-out
-	// images choose nothing.
+	// Classifiers lists the networks to train on the synthetic images. The first gives the main accuracy and scores the
+	// baselines. An empty list trains none.
+	Classifiers []string `yaml:"classifiers"`
+	// Epochs is the number of passes over the synthetic images.
+	Epochs int `yaml:"epochs"`
+	// Batch is the number of images in a training step of the classifier.
+	Batch int `yaml:"batch"`
+	// LearningRate is the learning rate of the cnn. It does not affect wrn-16-4.
+	LearningRate float64 `yaml:"learning_rate"`
+	// Augment turns on random augmentation of the classifier's training images.
+	Augment bool `yaml:"augment"`
+	// HoldOut is the fraction of a classifier's training set that is kept for validation.
 	HoldOut float64 `yaml:"hold_out"`
-	Choose  string  `yaml:"choose"`
+	// Choose selects the epoch with the best validation accuracy, or the last. Real test images never affect the choice.
+	Choose string `yaml:"choose"`
 	// Baselines trains the classifiers that the run's own is compared with, for images declared
 	// public. They take longer than it does.
 	Baselines bool `yaml:"baselines"`
-	// Features is a file by 'dploda features', builtin:NAME, or a ResNet's folder or hf: name: a classifier of
-	// public images, in whose features the Fréchet distance is taken. "" for none.
+	// Features names the public network in whose features the Fréchet distance is computed: a file from 'dploda features',
+	// builtin:NAME, or a ResNet's folder or hf: name. Without it no distance is computed.
 	Features string `yaml:"features,omitempty"`
 }
 
@@ -140,16 +186,22 @@ const (
 
 // Workers says how the work is done; it does not change what comes out.
 type Workers struct {
-	Count     int  `yaml:"count"`     // workers on this machine
-	Min       int  `yaml:"min"`       // fewer than this: the run waits
-	Processes bool `yaml:"processes"` // each a process of its own
-	Threads   int  `yaml:"threads"`   // of each; 0: the cores divided among them, in a cluster all that each has
-	// Kinds are those of the workers' devices, as 'dploda status' shows them, and Speeds how
-	// fast a worker of each is against the others. None: that of the workers that are there
-	// when the run begins, or on one machine that of its device.
-	Kinds      []string  `yaml:"kinds,omitempty"`
-	Speeds     []float64 `yaml:"speeds,omitempty"`
-	MicroBatch int       `yaml:"micro_batch"` // examples that a device computes at once; 0: as many as it takes
+	// Count is the number of workers on this machine.
+	Count int `yaml:"count"`
+	// Min is the number of workers below which the run waits.
+	Min int `yaml:"min"`
+	// Processes runs each worker as a separate process.
+	Processes bool `yaml:"processes"`
+	// Threads is the number of threads of each worker. With 0, workers on one machine divide its cores, and a cluster's
+	// workers use all of theirs.
+	Threads int `yaml:"threads"`
+	// Kinds lists the kinds of device that may compute, as 'dploda status' shows them. By default it is the kind of the
+	// workers that are present when the run begins.
+	Kinds []string `yaml:"kinds,omitempty"`
+	// Speeds gives the relative speed of one worker for each entry of Kinds.
+	Speeds []float64 `yaml:"speeds,omitempty"`
+	// MicroBatch is the number of examples that a device computes at once. With 0 the device chooses.
+	MicroBatch int `yaml:"micro_batch"`
 }
 
 // Limits that keep a mistyped number from asking for absurd resources.

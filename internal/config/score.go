@@ -5,8 +5,10 @@ import "math"
 // Score keeps some of the units out of training, and releases a noisy count of those that the
 // run's classifier gets right.
 type Score struct {
-	HeldOut float64 `yaml:"held_out"` // each unit's chance to be one of them
-	Epsilon float64 `yaml:"epsilon"`  // what the count would cost by itself; training gets what that leaves
+	// HeldOut is the probability that a unit is kept out of training and used for the score.
+	HeldOut float64 `yaml:"held_out"`
+	// Epsilon is the ε that the score alone would cost. It is part of the run's budget.
+	Epsilon float64 `yaml:"epsilon"`
 }
 
 // DefaultScore is the section before its keys are read, if there is one.

@@ -57,12 +57,18 @@ func describeKeys(src *source, defaults any, examples []example) (keys []key) {
 
 // meaning is a key's comment or a section's type's, with keys in the place of Go's names.
 func (s *source) meaning(k config.Key) string {
+	describe := func(owner reflect.Type, name, comment string) string {
+		if rest, ok := strings.CutPrefix(comment, name); ok {
+			comment = code(k.Path) + rest
+		}
+		return withKeys(owner, predicate("", comment))
+	}
 	if t := k.Section(); t != nil {
-		return withKeys(t, code(k.Path)+strings.TrimPrefix(predicate("", s.types[t.Name()]), t.Name()))
+		return describe(t, t.Name(), s.types[t.Name()])
 	}
 	fields := s.fields[k.Owner.Name()]
 	f := fields[slices.IndexFunc(fields, func(f field) bool { return f.name == k.Field.Name })]
-	return withKeys(k.Owner, predicate(f.name, f.comment))
+	return describe(k.Owner, f.name, f.comment)
 }
 
 var exported = regexp.MustCompile(`(^|[^\w-])[A-Z]\w+`)

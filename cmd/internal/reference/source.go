@@ -81,16 +81,11 @@ func (s *source) addType(t *ast.TypeSpec, comment string) {
 	if !ok {
 		return
 	}
-	var docs []string // a doc comment may speak of the fields that follow, too
 	for _, f := range structure.Fields.List {
 		for _, name := range f.Names {
 			comment := cmp.Or(oneLine(f.Doc), oneLine(f.Comment))
-			if i := slices.IndexFunc(docs, regexp.MustCompile(`\b`+name.Name+`\b`).MatchString); comment == "" && i >= 0 {
-				comment = docs[i]
-			}
 			s.fields[t.Name.Name] = append(s.fields[t.Name.Name], field{name.Name, comment})
 		}
-		docs = slices.Insert(docs, 0, oneLine(f.Doc))
 	}
 }
 
