@@ -71,7 +71,7 @@ func TestDistilledImagesComeFirstAndAreCharged(t *testing.T) {
 	}
 	path := filepath.Join(opts.Out, "share", sampling.ClustersFile)
 	must(t, os.WriteFile(path, fileOf(t, opts.Out, "share", sampling.TeacherFile), 0o600))
-	if _, err := sampling.Open(files); err == nil || !strings.Contains(err.Error(), "clusters.safetensors: it is damaged") {
+	if _, err := sampling.Open(files); err == nil || !strings.Contains(err.Error(), "clusters.safetensors is damaged") {
 		t.Errorf("with another file: %v", err)
 	}
 	must(t, os.Remove(path))

@@ -34,11 +34,11 @@ func TestPrototypesOfColourImages(t *testing.T) {
 	must(t, err)
 	t.Cleanup(func() { run.folder.Close() })
 	m := trained(t, run)
-	if n := m.Centers.Spec.Pixels(); n != 3*8*8 {
+	if n := m.centers().Spec.Pixels(); n != 3*8*8 {
 		t.Errorf("a prototype has %d pixels", n)
 	}
 	must(t, run.saveModel(m))
-	if back, err := run.loadModel(); err != nil || !slices.Equal(back.Centers.Pixels, m.Centers.Pixels) {
+	if back, err := run.loadModel(); err != nil || !slices.Equal(back.centers().Pixels, m.centers().Pixels) {
 		t.Errorf("other prototypes come back, %v", err)
 	}
 	const n = 6

@@ -102,7 +102,7 @@ func AuditTeacher(images, steps int) (audit.Training, error) {
 
 // AuditClusters is the clustering among Attacks.
 func AuditClusters(images, steps int) (audit.Training, error) {
-	return audited(clusters.Method, 0, images, steps)
+	return audited(clusters.On(teacher.Method), 0, images, steps)
 }
 
 // AuditDirect is the direct classifier among Attacks.
@@ -112,5 +112,5 @@ func AuditDirect(images, steps int) (audit.Training, error) {
 
 // AuditScore is the score among Attacks.
 func AuditScore(units, steps int) (audit.Training, error) {
-	return audited(score.Method, 0, units, steps)
+	return audited(score.AuditedOn(direct.Method), 0, units, steps)
 }

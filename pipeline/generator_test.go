@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -35,16 +36,18 @@ func trained(t testing.TB, r *run) *model {
 	if !ok {
 		return m
 	}
-	m.Centers = prototype.New(p.Spec)
-	for i := range m.Centers.Pixels {
-		m.Centers.Pixels[i] = float32(s.Float64())
+	m.Chain = []sampler.Link{prototypes.Link{Centers: prototype.New(p.Spec)}}
+	for i := range m.centers().Pixels {
+		m.centers().Pixels[i] = float32(s.Float64())
 	}
-	m.Centers.Round = 2
-	file, err := sampling.EncodePrototypes(m.Centers, r.Base.Hash)
+	m.centers().Round = 2
+	file, err := sampling.EncodePrototypes(m.centers(), r.Base.Hash)
 	must(t, err)
 	m.files = map[string][]byte{sampling.PrototypesFile: file}
 	return m
 }
+
+func (m *model) centers() *prototype.Centers { return m.Chain[0].(prototypes.Link).Centers }
 
 // saveModel writes such a model as the run's learners would.
 func (r *run) saveModel(m *model) error {
@@ -54,7 +57,7 @@ func (r *run) saveModel(m *model) error {
 		return err
 	}
 	if l, ok := phase.Find[*prototypes.Learner](learners); ok {
-		l.Centers = m.Centers
+		l.Centers = m.centers()
 	}
 	descent := learners[r.TrainerIndex].(*dpsgd.Learner)
 	descent.Weights = m.Adapter.Flat()
@@ -67,11 +70,11 @@ func (r *run) saveModel(m *model) error {
 func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 	r := tinyRun(t)
 	m := trained(t, r)
-	for _, sampler := range []string{"ddpm", "ddim", "dpm++"} {
-		r.Spec.Sample.Sampler, r.Spec.Sample.Steps = sampler, 3
-		images := func(centers *prototype.Centers, n, threads int) [][]byte {
+	for _, kind := range []string{"ddpm", "ddim", "dpm++"} {
+		r.Spec.Sample.Sampler, r.Spec.Sample.Steps = kind, 3
+		images := func(chain []sampler.Link, n, threads int) [][]byte {
 			g := r.generator(m.Adapter)
-			g.Centers, g.Threads = centers, threads
+			g.Chain, g.Threads = chain, threads
 			d, err := g.Sample(context.Background(), n)
 			if err != nil {
 				t.Fatal(err)
@@ -88,18 +91,18 @@ func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 			}
 			return all
 		}
-		many := images(m.Centers, 21, 2)
-		few := images(m.Centers, 7, 1)
+		many := images(m.Chain, 21, 2)
+		few := images(m.Chain, 7, 1)
 		for i := range few {
 			if !bytes.Equal(few[i], many[i]) {
-				t.Fatalf("%s: image %d of 7 by one thread is not image %d of 21 by two", sampler, i, i)
+				t.Fatalf("%s: image %d of 7 by one thread is not image %d of 21 by two", kind, i, i)
 			}
 		}
 		if bytes.Equal(many[0], many[3]) {
-			t.Errorf("%s: two images of a class are the same", sampler)
+			t.Errorf("%s: two images of a class are the same", kind)
 		}
 		if without := images(nil, 7, 1); bytes.Equal(bytes.Join(without, nil), bytes.Join(few, nil)) {
-			t.Errorf("%s: the prototypes change nothing", sampler)
+			t.Errorf("%s: the prototypes change nothing", kind)
 		}
 	}
 }

@@ -9,27 +9,28 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // model is a generator, with the released files that workers make the same one of.
 type model struct {
-	*sampling.Generator
+	*sampler.Generator
 	recipe results.Recipe
 	files  map[string][]byte // by their names in share/
 }
 
 // generator samples from the base with an adapter alone.
-func (r *run) generator(a *adapter.Adapter) *sampling.Generator {
-	g := r.BaseGenerator(r.dev, r.train.Classes(), sampling.Key(r.drawID(), nil), runtime.NumCPU())
+func (r *run) generator(a *adapter.Adapter) *sampler.Generator {
+	g := r.BaseGenerator(r.dev, r.train.Classes(), sampler.Key(r.drawID(), nil), runtime.NumCPU())
 	g.Adapter = a
 	return g
 }
 
 // loadModel reads what the private phases left in share/.
 func (r *run) loadModel() (*model, error) {
-	path := r.folder.Share(sampling.AdapterFile)
+	path := r.folder.Share(sampler.AdapterFile)
 	a, err := adapter.Load(path, r.Base.Base)
 	if err != nil {
 		return nil, err
@@ -46,7 +47,7 @@ func (r *run) loadModel() (*model, error) {
 			}
 		}
 	}
-	if err := m.Attach(recipe, m.files); err != nil {
+	if err := m.Attach(runplan.Formats(), recipe, m.files); err != nil {
 		return nil, fmt.Errorf("%s: %w", r.folder.Share(), err)
 	}
 	return m, nil
@@ -61,7 +62,7 @@ func (r *run) ablated(m *model, untrained bool, files ...string) (_ *model, err 
 			return nil, err
 		}
 	}
-	return part, part.Attach(&part.recipe, part.files)
+	return part, part.Attach(runplan.Formats(), &part.recipe, part.files)
 }
 
 // recipe says how the run samples, before the phases have added to it; nil where it does not.

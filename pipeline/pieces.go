@@ -15,8 +15,8 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // The phases after the private ones. Their parameters, pieces and results are
@@ -36,8 +36,8 @@ func (noSteps) Accumulate(context.Context, uint64, [32]byte, []uint32, []int32) 
 // sampleTask draws images.
 type sampleTask struct {
 	noSteps
-	factory *taskFactory
-	drawer  *sampling.Drawer
+	factory  *taskFactory
+	compiled *sampler.Compiled
 }
 
 // samplingFrom is what a sampling's parameters say: which model it draws from.
@@ -61,7 +61,7 @@ func encodeSampling(m *model) ([]byte, error) {
 }
 
 // decodeSampling is the inverse of encodeSampling on a worker.
-func (f *taskFactory) decodeSampling(state []byte) (g *sampling.Generator, err error) {
+func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err error) {
 	var from samplingFrom
 	if err := json.Unmarshal(state, &from); err != nil {
 		return nil, fmt.Errorf("the sampling's parameters are damaged: %w", err)
@@ -78,7 +78,7 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampling.Generator, err e
 	}
 	weights := g.Adapter.Flat()
 	from.swapReleased()
-	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), g.Attach(&from.Recipe, from.Files))
+	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), g.Attach(runplan.Formats(), &from.Recipe, from.Files))
 }
 
 // SetParameters implements worker.Task.
@@ -88,14 +88,14 @@ func (t *sampleTask) SetParameters(state []byte) error {
 	if err != nil {
 		return err
 	}
-	t.drawer, err = g.Compile()
+	t.compiled, err = g.Compile()
 	return err
 }
 
 // Drop implements worker.Dropper.
 func (t *sampleTask) Drop() {
-	if t.drawer != nil {
-		t.drawer = nil
+	if t.compiled != nil {
+		t.compiled = nil
 		debug.FreeOSMemory()
 	}
 }
@@ -111,16 +111,12 @@ func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	if len(body) != 16 {
 		return nil, fmt.Errorf("a part of a sampling is described in %d bytes", len(body))
 	}
-	from, to, size := binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:]), t.drawer.Base.Codec().Size()
-	if from >= to || to-from > uint64(mostInPart(size+4*t.drawer.LabelSize())) {
+	from, to, size := binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:]), t.compiled.Base.Codec().Size()
+	if from >= to || to-from > uint64(mostInPart(size+4*t.compiled.LabelSize())) {
 		return nil, fmt.Errorf("a part of a sampling from image %d to %d", from, to)
 	}
 	pixels, first := make([]byte, int(to-from)*size), int(from)
-	indices := func(yield func(int) bool) {
-		for i := first; i < int(to) && yield(i); i++ {
-		}
-	}
-	err := t.drawer.Draw(ctx, indices, func(i int, image []uint8) error {
+	err := t.compiled.Draw(ctx, sampler.Range(first, int(to)), func(i int, image []uint8) error {
 		copy(pixels[(i-first)*size:], image)
 		return nil
 	})
@@ -130,7 +126,7 @@ func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	labels, err := t.drawer.Label(ctx, first, pixels)
+	labels, err := t.compiled.Label(ctx, first, pixels)
 	return floatbits.Append(pixels, labels), err
 }
 

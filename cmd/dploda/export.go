@@ -20,10 +20,9 @@ func newExport() *cobra.Command {
 and the base, and costs no privacy. The formats are
 
   diffusers  a folder for DiffusionPipeline.from_pretrained: with --base alone the base
-             as it is; of a run the base with everything trained merged into it,
-             the classes' embedding included. That is exact for LoRA, full and
-             none. LoDA's adapters are not linear and cannot be merged:
-             examples/python/load_adapter.py attaches them
+             as it is; of a run the base with all that it trained. LoRA and full
+             fine-tuning are merged into the network; the pipeline attaches
+             LoDA's adapters, which are not linear
   peft       a folder for PeftModel.from_pretrained: LoRA only
   npz        the run's own synthetic images
   check      random inputs and what dploda predicts on them, by which the

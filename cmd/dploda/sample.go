@@ -2,7 +2,10 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -18,7 +21,7 @@ func sharedFlags(cmd *cobra.Command, files *sampling.SharedFiles) {
 	flags.StringVar(&files.Run, "run", "", "a run's folder, or its share/ wherever it was copied")
 	flags.StringVar(&files.Base, "base", "", "the base that the run was built on: a folder, builtin:NAME or hf:OWNER/NAME (default: the run's, or a shipped one)")
 	flags.StringVar(&files.Adapter, "adapter", "", "without --run: the run's adapter.safetensors")
-	flags.StringVar(&files.Prototypes, "prototypes", "", "without --run: the run's prototypes.safetensors, if it had prototypes")
+	flags.StringVar(&files.Prototypes, "prototypes", "", "without --run: the run's prototypes.safetensors, if it does not lie beside the adapter")
 }
 
 // summarized is the report of sample or export.
@@ -45,6 +48,7 @@ func newSample() *cobra.Command {
 	var images, steps int
 	var guidance, eta float64
 	var seed uint64
+	var counts []string
 	cmd := &cobra.Command{
 		Use:   "sample --run RUN --out DIR",
 		Short: "Generate more synthetic images from a finished run",
@@ -70,6 +74,10 @@ same folder goes on where it was stopped.
 			if slices.Equal(opts.Classes, []string{"balanced"}) || len(opts.Classes) == 0 {
 				opts.Classes = nil
 			}
+			var err error
+			if opts.Counts, err = parseCounts(counts); err != nil {
+				return err
+			}
 			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return sampling.Sample(cmd.Context(), opts, obs) })
 		},
 	}
@@ -78,6 +86,8 @@ same folder goes on where it was stopped.
 	flags.StringVar(&opts.Out, "out", "", "folder for the images (required)")
 	flags.IntVar(&images, "n", 0, "number of images (default as many as the run drew)")
 	flags.StringSliceVar(&opts.Classes, "classes", nil, "names of classes, drawn in turn (default balanced: all)")
+	flags.StringVar(&opts.Proportions, "proportions", sampling.ProportionsBalanced, "of the classes: balanced, or released for the noised proportions of the private images")
+	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: so many images of these classes, in place of --n")
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")
 	flags.Float64Var(&guidance, "guidance", 0, "classifier-free guidance, 0 for none (default the run's)")
@@ -89,4 +99,18 @@ same folder goes on where it was stopped.
 			"for other programs' evaluators rgb (samples-rgb.npz: as npz, grey images in three channels) and dpimagebench (gen.npz)")
 	flags.BoolVar(&f.json, "json", false, "print the summary (and progress) as JSON")
 	return cmd
+}
+
+// parseCounts splits at the last "=", since a class may be called ">=65".
+func parseCounts(pairs []string) (map[string]int, error) {
+	counts := map[string]int{}
+	for _, pair := range pairs {
+		at := strings.LastIndex(pair, "=")
+		n, err := strconv.Atoi(pair[at+1:])
+		if at < 0 || err != nil {
+			return nil, terminal.Usage(fmt.Errorf("--counts takes CLASS=N, not %q", pair))
+		}
+		counts[pair[:at]] += n
+	}
+	return counts, nil
 }

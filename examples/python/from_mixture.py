@@ -1,1 +1,1 @@
-../../pipeline/sampling/mixture.py
+../../pipeline/internal/method/mixture/format3/mixture.py

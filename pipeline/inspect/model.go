@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -252,7 +253,7 @@ func (f *adapterFacts) rows(t *terminal.Table) {
 		t.Row("run", "%s, %s", r.Name, r.RunID)
 		t.Row("class names", "%s", strings.Join(r.Classes, ", "))
 		t.Row("on at timesteps", "%d to %d", r.TimeRange[0], r.TimeRange[1]-1)
-		t.Row("prototypes", "%s", yesNo(r.Prototypes != ""))
+		t.Row("needs beside it", "%s", cmp.Or(strings.Join(slices.Sorted(maps.Keys(r.Hashes())), ", "), "nothing"))
 		t.Row("sampled with", "%s, %s, guidance %g", r.Sample.Sampler, terminal.Count(r.Sample.Steps, "step"), r.Sample.Guidance)
 	}
 	tensorRows(t, f.Tensors)
@@ -279,6 +280,8 @@ func inspectSafetensors(path string) (facts, error) {
 			about, err = inspectParsed(path, encoder.Parse, describeEncoder)
 		case pretrained.IsPublicImages(metadata):
 			about, err = inspectParsed(path, pretrained.ParsePublicImages, describePublic)
+		default:
+			about = describeLink(path)
 		}
 		return &tensorsFacts{header{"safetensors", path}, values, metadata, list, about}, err
 	}

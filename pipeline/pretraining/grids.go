@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // What a picture of a base under way shows. It is cheap: few classes, few
@@ -95,7 +95,7 @@ func (p *pretrainer) shownClasses() []int {
 // gridRows samples a row of images of each class.
 func (p *pretrainer) gridRows(ctx context.Context, base *pretrained.Base, classes []int, prototypes bool) ([][]images.Image, error) {
 	key := draws.SeedKey(0, "grid")
-	g := &sampling.Generator{
+	g := &sampler.Generator{
 		Base: base, Classes: make([]string, max(1, base.PublicClasses())), Times: p.preparation.Times,
 		Settings: config.Sample{Sampler: "dpm++", Steps: gridSteps}, Key: key, Threads: p.threads, Device: p.dev,
 	}
@@ -103,9 +103,9 @@ func (p *pretrainer) gridRows(ctx context.Context, base *pretrained.Base, classe
 	if err != nil {
 		return nil, err
 	}
-	requests, of := make([]diffusion.Request, len(classes)*sampling.GridColumns), draws.New(key)
+	requests, of := make([]diffusion.Request, len(classes)*sampler.GridColumns), draws.New(key)
 	for i := range requests {
-		class := classes[i/sampling.GridColumns]
+		class := classes[i/sampler.GridColumns]
 		requests[i] = diffusion.Request{Index: uint64(i), Class: class}
 		if prototypes {
 			requests[i].Prototype = make([]float32, p.flow.pixels)
@@ -114,11 +114,11 @@ func (p *pretrainer) gridRows(ctx context.Context, base *pretrained.Base, classe
 	}
 	rows := make([][]images.Image, len(classes))
 	for i := range rows {
-		rows[i] = make([]images.Image, sampling.GridColumns)
+		rows[i] = make([]images.Image, sampler.GridColumns)
 	}
 	shape := base.Codec().Image
 	err = d.Sampler.Sample(ctx, d.Denoiser, requests, func(i int, pixels []uint8) {
-		rows[i/sampling.GridColumns][i%sampling.GridColumns] = images.Image{C: shape.C, H: shape.H, W: shape.W, Pix: append([]uint8(nil), pixels...)}
+		rows[i/sampler.GridColumns][i%sampler.GridColumns] = images.Image{C: shape.C, H: shape.H, W: shape.W, Pix: append([]uint8(nil), pixels...)}
 	})
 	return rows, err
 }

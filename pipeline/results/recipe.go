@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/jsonfile"
@@ -28,6 +29,8 @@ type Recipe struct {
 	Mixture     *Starts       `json:"mixture,omitempty"`
 	Image       []int         `json:"image,omitempty"` // the config's key
 	Sample      config.Sample `json:"sample"`          // of the run's own images
+	// Files has the SHA-256 of each file beside the adapter that carries its own sampling settings.
+	Files map[string]string `json:"files,omitempty"`
 }
 
 // RecipeFormat is its version.
@@ -74,6 +77,20 @@ func (r *Recipe) validate() error {
 		return fmt.Errorf("asks for what cannot be: %w", err)
 	}
 	return nil
+}
+
+// Hashes has the SHA-256 of every file that sampling needs beside the adapter, by its name in share/.
+func (r *Recipe) Hashes() map[string]string {
+	hashes := map[string]string{"prototypes.safetensors": r.Prototypes}
+	if r.Mixture != nil {
+		hashes["mixture.safetensors"] = r.Mixture.Hash
+	}
+	if r.Teacher != nil {
+		hashes["teacher.safetensors"], hashes["clusters.safetensors"] = r.Teacher.Hash, r.Teacher.Distilling.Hash
+	}
+	maps.Copy(hashes, r.Files)
+	maps.DeleteFunc(hashes, func(_, hash string) bool { return hash == "" })
+	return hashes
 }
 
 // Times is the time range.

@@ -27,6 +27,7 @@ type Sampled struct {
 	Arithmetic string        `json:"arithmetic"` // the kind of device
 	Complete   bool          `json:"complete"`
 
+	Counts       []int         `json:"counts,omitempty"`           // of each class, where they do not take equal turns
 	Distilled    int           `json:"distilled_images,omitempty"` // so many are painted from clusters, not drawn
 	PublicImages *PublicImages `json:"public_images,omitempty"`
 }

@@ -56,7 +56,7 @@ Draws {{template "images" .}}.
     images = pipe(batch_size=4).images
 {{if not .OwnPipeline}}
 The code that diffusers is to trust is pipeline.py, which lies beside this page: its own
-pipelines give a network neither labels nor prototypes, and do not undo pixel-unshuffle.{{if .Traits.Autoencoder}}
+pipelines give a network neither labels nor adapters, and do not undo pixel-unshuffle.{{if .Traits.Autoencoder}}
 The network works on the latents of the public autoencoder in vae/.{{end}}
 {{end}}{{if .Labels}}
 Without labels the classes take turns; ` + "`class_labels=[0, 0, 1]`" + ` names them.
@@ -92,9 +92,9 @@ given as many, and diffusers can only make new ones with low_cpu_mem_usage=False
 ## Classes
 
 {{range $i, $name := .Classes}}    {{$i}}  {{printf "%q" $name}}
-{{end}}{{if .Teacher}}
-The run also had a teacher, which is no part of this model: its soft labels{{if .Teacher.Distilling.Hash}}, the distilled images{{end}}{{if .Teacher.Knowledge}} and the public images that it chose{{end}} come from ` + "`dploda sample`" + `.
-{{end}}{{end}}{{end}}
+{{end}}{{range .Exports}}{{with .Card}}
+{{.}}
+{{end}}{{end}}{{end}}{{end}}
 
 {{define "origin"}}{{with .Privacy}}
 ## Privacy

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -35,7 +36,7 @@ func writeBaseCheck(b *pretrained.Base, folder string) error {
 	}
 	tensors := c.tensors(b.Config)
 	if b.Autoencoder != nil {
-		images, err := sampled(&Generator{
+		images, err := sampled(&sampler.Generator{
 			Base: b, Classes: make([]string, max(1, b.PublicClasses())), Settings: config.Sample{Sampler: "ddim", Steps: checkSteps},
 			Key: draws.SeedKey(1, "check"), Threads: 1, Device: deviceFor(nil),
 		})
@@ -66,9 +67,9 @@ func (m *sharedModel) writeCheck(folder string) error {
 }
 
 // sampled is a generator's first images: noise [n, channels, height, width]
-// in the network's grid, class [n], prototype [n, image channels, height, width] where there
-// are some, start with its edges, palette and timestep where there is a mixture, and images [n, channels, height, width] as bytes, 0 to 255.
-func sampled(g *Generator) ([]safetensors.Tensor, error) {
+// in the network's grid, class [n], images [n, channels, height, width] as bytes, 0 to 255,
+// and what its links gave them.
+func sampled(g *sampler.Generator) ([]safetensors.Tensor, error) {
 	images, err := g.Sample(context.Background(), checkExamples)
 	if err != nil {
 		return nil, err
@@ -81,17 +82,11 @@ func sampled(g *Generator) ([]safetensors.Tensor, error) {
 	grid, size := codec.Grid(), codec.Grid().Len()
 	noise, class := make([]float32, checkExamples*size), make([]float32, checkExamples)
 	pixels := make([]float32, checkExamples*codec.Size())
-	var prototypes, starts, edges, palettes, from []float32
 	random := draws.New(g.Key)
-	indices := slices.Collect(UpTo(checkExamples))
-	for i, r := range d.requests(indices) {
+	requests := d.Requests(slices.Collect(UpTo(checkExamples)))
+	for i, r := range requests {
 		random.Stream(r.Index, 0, draws.Start).Normals(noise[i*size : (i+1)*size])
 		class[i] = float32(r.Class)
-		prototypes, starts, from = append(prototypes, r.Prototype...), append(starts, r.Start...), append(from, float32(r.From))
-		if r.Start != nil {
-			start := g.starts.of(&r, random)
-			edges, palettes = append(edges, start.Edges...), append(palettes, start.Palette...)
-		}
 		for p, b := range images.Image(i) {
 			pixels[i*codec.Size()+p] = float32(b)
 		}
@@ -101,15 +96,8 @@ func sampled(g *Generator) ([]safetensors.Tensor, error) {
 		{Name: "class", Dims: []int{checkExamples}, Data: class},
 		{Name: "images", Dims: []int{checkExamples, codec.Image.C, codec.Image.H, codec.Image.W}, Data: pixels},
 	}
-	if prototypes != nil {
-		tensors = append(tensors, safetensors.Tensor{Name: "prototype", Dims: []int{checkExamples, g.Base.PrototypeChannels(), grid.H, grid.W}, Data: prototypes})
-	}
-	if starts != nil {
-		shape := g.starts.Shape
-		tensors = append(tensors, safetensors.Tensor{Name: "start", Dims: []int{checkExamples, shape[0], shape[1], shape[2]}, Data: starts},
-			safetensors.Tensor{Name: "start_edges", Dims: []int{checkExamples, len(edges) / checkExamples}, Data: edges},
-			safetensors.Tensor{Name: "start_palette", Dims: []int{checkExamples, shape[0], len(palettes) / checkExamples / shape[0]}, Data: palettes},
-			safetensors.Tensor{Name: "start_timestep", Dims: []int{checkExamples}, Data: from})
+	for _, link := range sampler.Links[sampler.Tracer](g) {
+		tensors = append(tensors, link.Trace(d, requests)...)
 	}
 	return tensors, nil
 }
@@ -141,11 +129,7 @@ func newCheck(b *pretrained.Base, a *adapter.Adapter, times diffusion.Range) *ch
 
 // predict fills in the predictions of a base with an adapter, nil for none.
 func (c *checkBatch) predict(b *pretrained.Base, a *adapter.Adapter) error {
-	spec, set := adapter.Spec{Kind: adapter.None}, setPlain
-	if a != nil {
-		spec, set = a.Spec, a.SetParams
-	}
-	exe, err := (&Generator{Base: b, Device: deviceFor(a)}).compile(spec, set)
+	exe, err := (&sampler.Generator{Base: b, Adapter: a, Device: deviceFor(a)}).Network()
 	if err != nil {
 		return err
 	}

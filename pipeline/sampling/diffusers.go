@@ -1,13 +1,19 @@
 package sampling
 
 import (
+	"cmp"
 	_ "embed"
+	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // pipelineFile is what draws images in diffusers where its own pipelines cannot.
@@ -15,9 +21,6 @@ const pipelineFile = "pipeline.py"
 
 //go:embed pipeline.py
 var pipelineSource []byte
-
-//go:embed mixture.py
-var mixtureSource []byte // which it imports
 
 // saveForDiffusers writes a network with all that diffusers needs to draw images with it.
 // run is the one that trained it, nil for a base alone.
@@ -35,15 +38,10 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 	}
 	files := map[string][]byte{pretrained.SchedulerFile: scheduler, pretrained.PipelineIndex: index}
 	if !ownPipeline(b) {
-		files[pipelineFile], files["mixture.py"] = pipelineSource, mixtureSource
+		files[pipelineFile] = slices.Clone(pipelineSource)
 	}
-	if run != nil && run.mixture != nil {
-		files[MixtureFile] = run.mixture
-	}
-	if run != nil && run.centers != nil {
-		if files[PrototypesFile], err = EncodePrototypes(run.centers, run.base.Hash); err != nil {
-			return err
-		}
+	if run != nil {
+		run.addToPipeline(files)
 	}
 	for name, content := range files {
 		if err := disk.Write(filepath.Join(folder, name), content); err != nil {
@@ -51,6 +49,35 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 		}
 	}
 	return writeCard(folder, networkCard, &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b)})
+}
+
+// Exports are the links' parts of an export.
+func (m *sharedModel) Exports() (exports []sampler.Export) {
+	for _, link := range sampler.Links[sampler.Exporter](m.linked) {
+		exports = append(exports, link.Export(m.linked))
+	}
+	return exports
+}
+
+// addToPipeline adds to an export's files what cannot be merged into the network.
+func (m *sharedModel) addToPipeline(files map[string][]byte) {
+	if nonlinear(m.adapter.Spec) {
+		files[AdapterFile] = m.files[AdapterFile]
+	}
+	for _, e := range m.Exports() {
+		if e.File == "" {
+			continue
+		}
+		module := strings.TrimSuffix(e.File, filepath.Ext(e.File))
+		files[e.File], files[module+".py"] = m.files[e.File], e.Module
+		// diffusers finds a pipeline's modules by the import lines in its source.
+		files[pipelineFile] = fmt.Appendf(files[pipelineFile], "\nfrom .%s import link\nLINKS[%q] = link\n", module, e.File)
+	}
+}
+
+// nonlinear adapters cannot be merged into the base's weights.
+func nonlinear(s adapter.Spec) bool {
+	return s.Kind == adapter.LoDA && cmp.Or(s.Nonlinearity, adapter.Identity) != adapter.Identity
 }
 
 // ownPipeline says whether diffusers' own pipelines can draw with the network: they give it
@@ -84,9 +111,15 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 			labels[strconv.Itoa(i)] = name
 		}
 		index["id2label"] = labels
-		index["has_prototypes"] = run.centers != nil
-		if m := run.Mixture; m != nil {
-			index["start"] = map[string]any{"noise": m.Noise, "end": run.TimeRange[1]}
+		links := map[string]any{}
+		for _, e := range run.Exports() {
+			if e.File != "" {
+				links[e.File] = e.Settings
+			}
+		}
+		index["links"] = links
+		if s := run.adapter.Spec; nonlinear(s) {
+			index["adapter"] = map[string]any{"scale": s.Alpha / float64(s.Rank), "nonlinearity": s.Nonlinearity, "time_range": run.TimeRange}
 		}
 		index["guidance_scale"] = 1 + run.Sample.Guidance // diffusers counts from no guidance
 	}

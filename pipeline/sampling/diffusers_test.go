@@ -135,8 +135,7 @@ func TestDiffusersDraws(t *testing.T) {
 		to(ExportDiffusers, SharedFiles{Base: filepath.Join("..", "..", "model", "pretrained", "testdata", "elsewhere")}, "elsewhere"),
 		to(ExportDiffusers, SharedFiles{Base: "builtin:demo"}, "unshuffled"),
 	}
-	for name, prototypes := range map[string]bool{"with-prototypes": true, "without": false} {
-		r := tinyShare(t, asLoRA, prototypes)
+	for name, r := range map[string]*released{"with-prototypes": tinyShare(t, asLoRA, true), "without": tinyShare(t, asLoRA, false), "loda": tinyShare(t, asLoDA, true)} {
 		must(t, os.Mkdir(filepath.Join(root, name), 0o755))
 		to(ExportCheck, r.files, name, "check")
 		folders = append(folders, to(ExportDiffusers, r.files, name, "merged"))

@@ -10,12 +10,13 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // The formats of Export.
 const (
-	ExportDiffusers = "diffusers" // a pipeline's folder: a base, or a base with an adapter merged into it
+	ExportDiffusers = "diffusers" // a pipeline's folder: a base, or a base with what a run put on it
 	ExportPEFT      = "peft"      // a folder for PeftModel.from_pretrained
 	ExportNPZ       = "npz"       // the run's own images
 	ExportCheck     = "check"     // inputs, and what dploda predicts on them
@@ -69,15 +70,21 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 	if err != nil {
 		return nil, err
 	}
-	if t := m.TimeRange; opts.Format != ExportCheck && m.Mixture == nil && (t[0] > 0 || t[1] < m.base.Traits.Timesteps) {
+	_, started := sampler.First[sampler.Starter](m.linked) // within the time range
+	if t := m.TimeRange; opts.Format != ExportCheck && !nonlinear(m.adapter.Spec) && !started && (t[0] > 0 || t[1] < m.base.Traits.Timesteps) {
 		report.Notes = append(report.Notes, fmt.Sprintf("the run sampled with its adapters at timesteps %d to %d only, and outside with the base's own weights: "+
 			"this folder has them at all timesteps", t[0], t[1]-1))
 	}
 	switch opts.Format {
 	case ExportDiffusers:
-		merged, err := m.adapter.Merge(m.base.Base)
+		linear := *m.adapter
+		if nonlinear(linear.Spec) {
+			linear.Spec.Kind = adapter.None // leaves the class embedding
+			report.Notes = append(report.Notes, fmt.Sprintf("LoDA's adapters cannot be merged, so the pipeline attaches those in %s: its UNet2DModel alone does not have them", AdapterFile))
+		}
+		merged, err := linear.Merge(m.base.Base)
 		if err != nil {
-			return nil, fmt.Errorf("%w: export the base with --base and attach the adapter with examples/python/load_adapter.py", err)
+			return nil, err
 		}
 		b := &pretrained.Base{Base: merged, Traits: m.base.Traits, Autoencoder: m.base.Autoencoder}
 		b.Traits.NoLabelRow = b.Traits.NoLabelRow || m.adapter.Spec.Classes > 0
@@ -88,7 +95,7 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 			return nil, fmt.Errorf("the run trained no adapter, but weights of the network itself (kind %s): give --format %s", kind, ExportDiffusers)
 		}
 		if err := m.adapter.FitsPEFT(); err != nil {
-			return nil, fmt.Errorf("%w: attach this one with examples/python/load_adapter.py", err)
+			return nil, fmt.Errorf("%w: give --format %s", err, ExportDiffusers)
 		}
 		report.Notes = append(report.Notes, fmt.Sprintf("the adapter brings its own class embedding: load the base with "+
 			"num_class_embeds=%d, ignore_mismatched_sizes=True and low_cpu_mem_usage=False, as %s shows", m.rows(), cardFile))

@@ -175,8 +175,7 @@ func TestExportsThatCannotBe(t *testing.T) {
 		files            SharedFiles
 		format, out, say string
 	}{
-		{loda, ExportDiffusers, "", "nonlinearity silu is not linear and cannot be merged into the base's weights: export the base with --base and attach the adapter with examples/python/load_adapter.py"},
-		{loda, ExportPEFT, "", `PEFT knows no adapter of kind loda with nonlinearity "silu"; only LoRA can be exported: attach this one with examples/python/load_adapter.py`},
+		{loda, ExportPEFT, "", `PEFT knows no adapter of kind loda with nonlinearity "silu"; only LoRA can be exported: give --format diffusers`},
 		{full.files, ExportPEFT, "", "the run trained no adapter, but weights of the network itself (kind full): give --format diffusers"},
 		{base, ExportPEFT, "", "a base is no adapter: --format peft needs --run or --adapter"},
 		{base, ExportNPZ, "", "no fine-tuned model is given: give --run RUN"},

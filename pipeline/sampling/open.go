@@ -1,6 +1,9 @@
 package sampling
 
 import (
+	"runtime"
+	"slices"
+
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/model/adapter"
@@ -14,12 +17,15 @@ func Open(files SharedFiles) (*Generator, error) {
 	if err != nil {
 		return nil, err
 	}
-	dev := deviceFor(m.adapter)
-	s, err := m.plan(SampleOptions{}, dev)
+	key, err := m.key(nil)
 	if err != nil {
 		return nil, err
 	}
-	return m.generator(s, dev, 0)
+	g := &Generator{
+		Base: m.base, Adapter: m.adapter, Times: m.Times(), Classes: m.Classes, Turn: slices.Collect(UpTo(len(m.Classes))),
+		Settings: m.Sample, Key: key, Threads: runtime.NumCPU(), Device: deviceFor(m.adapter),
+	}
+	return g, g.Attach(m.Recipe, m.files)
 }
 
 // deviceFor is what gives the bytes of an adapter's run again, where this process has it. A base

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -87,7 +88,7 @@ func difference(a, b reflect.Value) (key string, was, is []byte) {
 // fingerprint ties a part to what it is a part of.
 func (f *sampling) fingerprint() []byte {
 	content, _ := json.Marshal(f.Sampled) // plain values: cannot fail
-	return []byte(sha256Hex(content))
+	return []byte(sampler.Hash(content))
 }
 
 // The sections of a part.
@@ -158,7 +159,7 @@ func (f *sampling) read(ref checkpoint.Ref, part int) (pixels []uint8, labels []
 }
 
 // draw draws what is missing and returns how many images that was.
-func (f *sampling) draw(ctx context.Context, g *Generator, obs watch.Observer) (drawn int, err error) {
+func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Observer) (drawn int, err error) {
 	before := 0
 	for part := range f.parts {
 		from, to := f.span(part)
@@ -210,7 +211,7 @@ type openPart struct {
 }
 
 // add takes an image into its part and stores the part that it completes.
-func (f *sampling) add(ctx context.Context, d *Drawer, open map[int]*openPart, i int, image []uint8) error {
+func (f *sampling) add(ctx context.Context, d *sampler.Compiled, open map[int]*openPart, i int, image []uint8) error {
 	part := i / f.inPart()
 	from, to := f.span(part)
 	p := open[part]
@@ -240,7 +241,7 @@ func (f *sampling) add(ctx context.Context, d *Drawer, open map[int]*openPart, i
 }
 
 // join writes the formats from the parts and removes these.
-func (f *sampling) join(ctx context.Context, g *Generator, obs watch.Observer) error {
+func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Observer) error {
 	obs.Stage("write the images")
 	for _, format := range []string{FormatNPZ, FormatRGB, FormatDPImageBench, FormatFolder, FormatGrid} {
 		if !slices.Contains(f.Formats, format) {
@@ -257,7 +258,7 @@ func (f *sampling) join(ctx context.Context, g *Generator, obs watch.Observer) e
 	return os.RemoveAll(filepath.Join(f.path, partsFolder))
 }
 
-func (f *sampling) joinInto(ctx context.Context, format string, g *Generator) error {
+func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Generator) error {
 	path := filepath.Join(f.path, formatFile[format])
 	layout := images.Layout{
 		Images: f.Sample.Images, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class,
@@ -307,7 +308,7 @@ func (f *sampling) joinInto(ctx context.Context, format string, g *Generator) er
 }
 
 // GridColumns is how many images of a class a picture shows.
-const GridColumns = 8
+const GridColumns = sampler.GridColumns
 
 // gridWriter is an images.Writer that keeps the first images of each class.
 type gridWriter struct {

@@ -5,13 +5,16 @@
     images = pipe(batch_size=8).images
 
 `dploda export` wrote it, since UNet2DModel alone does not say how images go in: through
-an autoencoder and pixel-unshuffle, under a class's label, beside a prototype of their class,
-starting from a sample of a mixture.
+an autoencoder and pixel-unshuffle, under a class's label, with adapters, and through the
+links that the run's other files supply.
 """
 
 import inspect
 import pathlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from functools import partial
+from types import SimpleNamespace
 from typing import Optional, Union
 
 import torch
@@ -21,9 +24,24 @@ from huggingface_hub import hf_hub_download
 from safetensors.torch import load_file
 from torch.nn import functional as F
 
-from .mixture import denoise, starts
+ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
 
-PROTOTYPES, MIXTURE = "prototypes.safetensors", "mixture.safetensors"
+# The export appends a function link(job, tensors, settings) for each further file. It reads the job's
+# classes, randn, steps, scheduler, grey and latent, and may set
+#   condition: channels that the network gets beside the image;
+#   denoise(predict, noise): what replaces the scheduler's loop;
+#   steer(estimate, step): what changes that loop's estimates of the images.
+LINKS: dict[str, Callable[..., None]] = {}
+
+
+def loda(
+    down: torch.Tensor, up: torch.Tensor, nonlinearity: Callable[[torch.Tensor], torch.Tensor],
+    layer: torch.nn.Module, inputs: tuple[torch.Tensor, ...], output: torch.Tensor,
+) -> torch.Tensor:
+    """A forward hook that adds up(nonlinearity(down(x))) to a layer's output (arXiv 2406.05257)."""
+    if down.dim() == 4:
+        return output + F.conv2d(nonlinearity(F.conv2d(inputs[0], down, stride=layer.stride, padding=layer.padding)), up)
+    return output + F.linear(nonlinearity(F.linear(inputs[0], down)), up)
 
 
 class DplodaPipeline(DiffusionPipeline):
@@ -37,17 +55,17 @@ class DplodaPipeline(DiffusionPipeline):
         vae: Optional[Union[AutoencoderKL, AutoencoderTiny, VQModel]] = None,  # on whose latents the network works
         unshuffle: int = 1,  # images come out of the network as pixel_unshuffle(unshuffle) makes them
         no_label_row: bool = False,  # the class embedding's last row stands for "no label"
-        has_prototypes: bool = False,  # PROTOTYPES lies beside this file
         guidance_scale: Union[int, float] = 1,  # 1: no guidance
         id2label: Optional[dict] = None,  # diffusers compares these types, and does not know "dict | None"
         grey: bool = False,  # images are the mean of the network's three channels
-        start: Optional[dict] = None,  # MIXTURE lies beside this file: the noise of its samples, and the end of their timesteps
+        adapter: Optional[dict] = None,  # ADAPTER lies beside this file: its scale, nonlinearity and time_range
+        links: Optional[dict] = None,  # the settings of each of LINKS
     ) -> None:
         super().__init__()
         self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
         self.register_to_config(
-            unshuffle=unshuffle, no_label_row=no_label_row, has_prototypes=has_prototypes, guidance_scale=guidance_scale, id2label=id2label,
-            grey=grey, start=start,
+            unshuffle=unshuffle, no_label_row=no_label_row, guidance_scale=guidance_scale, id2label=id2label,
+            grey=grey, adapter=adapter, links=links,
         )
 
     def rows(self, batch_size: int, class_labels: int | str | Sequence[int | str] | None) -> torch.Tensor | None:
@@ -67,13 +85,17 @@ class DplodaPipeline(DiffusionPipeline):
         path = pathlib.Path(source, name)
         return load_file(path if path.parent.is_dir() else hf_hub_download(source, name))
 
-    def draw_prototypes(self, rows: torch.Tensor, generator: torch.Generator | list[torch.Generator] | None) -> torch.Tensor:
-        """One of the released prototypes of each image's class, in [-1, 1]."""
-        released = self.released(PROTOTYPES)
-        uniform = torch.special.ndtr(randn_tensor((len(rows), 1), generator=generator))
-        weights = released["weights"][rows].cumsum(1)
-        cluster = (weights < uniform * weights[:, -1:]).sum(1)
-        return 2 * released["prototypes"][rows, cluster] - 1
+    def adapter_hooks(self) -> list[tuple[torch.nn.Module, Callable[..., torch.Tensor]]]:
+        """Each layer whose adapter could not be merged, with the hook that applies it."""
+        if not (adapter := self.config.adapter):
+            return []
+        weights = {name.removeprefix(PREFIX): w.to(self._execution_device, self.unet.dtype) for name, w in self.released(ADAPTER).items()}
+        nonlinearity = {"silu": F.silu, "relu": F.relu}[adapter["nonlinearity"]]
+        layers = [name.removesuffix(".lora_A.weight") for name in weights if name.endswith(".lora_A.weight")]
+        return [
+            (self.unet.get_submodule(n), partial(loda, weights[n + ".lora_A.weight"], adapter["scale"] * weights[n + ".lora_B.weight"], nonlinearity))
+            for n in layers
+        ]
 
     @torch.no_grad()
     def __call__(
@@ -97,33 +119,37 @@ class DplodaPipeline(DiffusionPipeline):
             shape = (batch_size, config.out_channels, *((size, size) if isinstance(size, int) else size))
             latents = randn_tensor(shape, generator=generator, device=device, dtype=dtype)
         rows = self.rows(len(latents), class_labels)
-        if prototypes is None and self.config.has_prototypes:
-            prototypes = self.draw_prototypes(rows, generator)
-        no_prototype = latents.new_zeros(len(latents), config.in_channels - config.out_channels, *latents.shape[2:]).to(device)
-        prototypes = no_prototype if prototypes is None else prototypes.to(device, dtype)
+        job = SimpleNamespace(
+            classes=rows, randn=lambda *shape: randn_tensor(shape, generator=generator), steps=num_inference_steps, scheduler=self.scheduler,
+            grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, steer=None,
+        )
+        for file, apply in LINKS.items():
+            apply(job, self.released(file), self.config.links[file])
+        no_condition = latents.new_zeros(len(latents), config.in_channels - config.out_channels, *latents.shape[2:]).to(device)
+        condition = no_condition if job.condition is None else job.condition.to(device, dtype)
+        hooks = self.adapter_hooks()
         scale = self.config.guidance_scale if guidance_scale is None else guidance_scale
         guided = scale != 1 and rows is not None and self.config.no_label_row
         if rows is not None:
             rows = rows.to(device)
 
+        def network(x: torch.Tensor, t: torch.Tensor, labels: torch.Tensor | None) -> torch.Tensor:
+            with ExitStack() as attached:
+                if hooks and (job.denoise or int(t) in range(*self.config.adapter["time_range"])):
+                    for layer, hook in hooks:
+                        attached.enter_context(layer.register_forward_hook(hook))
+                return self.unet(x, t, class_labels=labels).sample
+
         def predict(x: torch.Tensor, t: torch.Tensor) -> torch.Tensor:
-            y = self.unet(torch.cat([x, prototypes], 1), t, class_labels=rows).sample
+            y = network(torch.cat([x, condition], 1), t, rows)
             if not guided:
                 return y
-            no_label = torch.full_like(rows, config.num_class_embeds - 1)
-            plain = self.unet(torch.cat([x, no_prototype], 1), t, class_labels=no_label).sample
+            plain = network(torch.cat([x, no_condition], 1), t, torch.full_like(rows, config.num_class_embeds - 1))
             return plain + scale * (y - plain)
 
         x = latents.to(device, dtype)
-        if (start := self.config.start) and rows is not None:
-            alpha_bar = self.scheduler.alphas_cumprod
-
-            def randn(*shape: int) -> torch.Tensor:
-                return randn_tensor(shape, generator=generator)
-
-            mixture = self.released(MIXTURE)
-            samples, first = starts(mixture, rows.cpu(), randn, alpha_bar, start["noise"], start["end"], self.config.grey)
-            x = denoise(mixture, predict, samples, first, x, alpha_bar, num_inference_steps, self.scheduler.config.prediction_type, self.vae is None)
+        if job.denoise:
+            x = job.denoise(predict, x)
         else:
             self.scheduler.set_timesteps(num_inference_steps, device=device)
             options = {"eta": eta, "use_clipped_model_output": True, "generator": generator}

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -84,7 +85,7 @@ func tinyShare(t testing.TB, spec adapter.Spec, prototypes bool) *released {
 		content, err := EncodePrototypes(r.centers, r.base.Hash)
 		must(t, err)
 		must(t, os.WriteFile(filepath.Join(r.share, PrototypesFile), content, 0o644))
-		how.Prototypes = sha256Hex(content)
+		how.Prototypes = sampler.Hash(content)
 	}
 	r.adapter.Sampling, err = how.Encode()
 	must(t, err)

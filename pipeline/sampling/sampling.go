@@ -12,14 +12,13 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/text/unicode/norm"
-
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -48,6 +47,9 @@ type SampleOptions struct {
 	Seed     *uint64 // other images than the run's own
 	Formats  []string
 	Threads  int // 0: all cores; they do not change the images
+
+	Proportions string         // of the classes; "" is ProportionsBalanced
+	Counts      map[string]int // the images of each class, in place of Images, Classes and Proportions
 }
 
 const (
@@ -135,7 +137,7 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	if err != nil {
 		return nil, err
 	}
-	s.Distilled, s.PublicImages = g.CountDistilled(s.Sample.Images), g.Credit(s.Sample.Images)
+	s.Distilled, s.PublicImages = g.Count(results.OriginDistilled, s.Sample.Images), g.Credit(s.Sample.Images)
 	folder, err := openSampling(opts.Out, s)
 	if err != nil {
 		return nil, err
@@ -143,6 +145,9 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	defer folder.close()
 	report := &SampleReport{Sampled: *s, Out: opts.Out}
 	if !folder.complete {
+		if _, err := m.handOnStatement(opts.Out); err != nil {
+			return nil, err
+		}
 		folder.labelSize = g.LabelSize()
 		obs.Stage("sample")
 		if err := folder.find(obs); err != nil {
@@ -169,6 +174,16 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	}
 	if opts.Images != nil {
 		s.Sample.Images = *opts.Images
+	}
+	var err error
+	if s.Counts, err = m.counts(opts, s.Sample.Images); err != nil {
+		return nil, err
+	}
+	if s.Counts != nil {
+		s.Sample.Images = 0
+		for _, n := range s.Counts {
+			s.Sample.Images += n
+		}
 	}
 	if opts.Sampler != "" {
 		s.Sample.Sampler = opts.Sampler
@@ -198,8 +213,7 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 		s.Turn = nil
 	}
 	for _, name := range opts.Classes {
-		// A folder's name may hold an accent as a character of its own, a keyboard gives one letter.
-		i := slices.IndexFunc(m.Classes, func(class string) bool { return norm.NFC.String(class) == norm.NFC.String(name) })
+		i := m.class(name)
 		if i < 0 {
 			return nil, badOption("the run has no class %q: --classes takes balanced, or some of %s", name, strings.Join(m.Classes, ", "))
 		}
@@ -227,7 +241,7 @@ func asFlag(err error) error {
 	return badOption("--%s %s", key, value.Problem)
 }
 
-func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads int) (*Generator, error) {
+func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads int) (*sampler.Generator, error) {
 	key, err := m.key(s.Seed)
 	if err != nil {
 		return nil, err
@@ -235,14 +249,17 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 	if threads == 0 {
 		threads = runtime.NumCPU()
 	}
-	g := &Generator{
-		Base: m.base, Adapter: m.adapter, Centers: m.centers, Teaching: m.teaching, Times: m.Times(), Classes: m.Classes,
+	g := &sampler.Generator{
+		Base: m.base, Adapter: m.adapter, Chain: m.linked.Chain, Times: m.Times(), Classes: m.Classes,
 		Settings: s.Sample, Key: key, Threads: threads, Device: dev,
 	}
 	for _, name := range s.Turn {
 		g.Turn = append(g.Turn, slices.Index(m.Classes, name))
 	}
-	return g, g.Attach(m.Recipe, map[string][]byte{MixtureFile: m.mixture})
+	if s.Counts != nil {
+		g.Turn = interleave(s.Counts)
+	}
+	return g, nil
 }
 
 // openSampling makes the folder of s or opens the one that is there, and locks

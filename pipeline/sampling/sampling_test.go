@@ -16,7 +16,6 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -224,9 +223,8 @@ func TestSharedFilesThatDoNotBelong(t *testing.T) {
 		change func(*SharedFiles)
 		want   string
 	}{
-		{func(f *SharedFiles) {}, "had prototypes: give its prototypes.safetensors with --prototypes"},
 		{func(f *SharedFiles) { f.Prototypes = "nothing" }, "there are no prototypes nothing, which belong to"},
-		{func(f *SharedFiles) { f.Prototypes = filepath.Join(r.share, AdapterFile) }, "it is damaged, or another run's"},
+		{func(f *SharedFiles) { f.Prototypes = filepath.Join(r.share, AdapterFile) }, "prototypes.safetensors is damaged, or another run's"},
 		{func(f *SharedFiles) { f.Run = other }, "--run says where adapter and prototypes are"},
 		{func(f *SharedFiles) { f.Adapter = "" }, "no fine-tuned model is given"},
 		{func(f *SharedFiles) { f.Adapter = "nothing" }, "there is no adapter nothing"},
@@ -238,31 +236,6 @@ func TestSharedFilesThatDoNotBelong(t *testing.T) {
 			t.Errorf("%+v: error %v, want one with %q", files, err, c.want)
 		}
 	}
-}
-
-// FuzzPrototypes: a file of prototypes is refused or comes back as it was.
-func FuzzPrototypes(f *testing.F) {
-	m := tinyShare(f, asLoDA, true)
-	content, err := EncodePrototypes(m.centers, "b00")
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add(content)
-	f.Add(content[:len(content)-4])
-	f.Fuzz(func(t *testing.T, content []byte) {
-		c, err := DecodePrototypes(content)
-		if err != nil {
-			return
-		}
-		if len(c.Pixels) != c.Spec.Classes*c.Spec.Clusters*c.Spec.Pixels() || len(c.Weights) != c.Spec.Classes*c.Spec.Clusters {
-			t.Fatalf("%d pixels and %d weights for %+v", len(c.Pixels), len(c.Weights), c.Spec)
-		}
-		for class := range c.Spec.Classes {
-			if k := chooseCluster(c, class, 0.5); k < 0 || k >= c.Spec.Clusters {
-				t.Fatalf("cluster %d of %d", k, c.Spec.Clusters)
-			}
-		}
-	})
 }
 
 // stopper is an observer that ends a sampling when so many parts are stored.
@@ -300,20 +273,6 @@ func contents(t *testing.T, folder string) map[string]string {
 		return err
 	}))
 	return files
-}
-
-func TestChooseCluster(t *testing.T) {
-	c := prototype.New(prototype.Spec{Classes: 2, Clusters: 3, Channels: 1, Side: 2, Rounds: 1})
-	copy(c.Weights, []float32{0, 0, 1, 0.25, 0.5, 0.25})
-	for _, tc := range []struct {
-		class int
-		u     float64
-		want  int
-	}{{0, 0, 2}, {0, 0.999999, 2}, {1, 0, 0}, {1, 0.2499, 0}, {1, 0.25, 1}, {1, 0.7499, 1}, {1, 0.75, 2}, {1, 0.999999, 2}} {
-		if got := chooseCluster(c, tc.class, tc.u); got != tc.want {
-			t.Errorf("class %d at %v: cluster %d, want %d", tc.class, tc.u, got, tc.want)
-		}
-	}
 }
 
 // TestPictureNumbersClassesAsTheRunDoes: a class whose letters the picture lacks keeps its

@@ -1,26 +1,29 @@
 package sampling
 
 import (
-	"crypto/sha256"
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
 // SharedFiles says where the files of a fine-tuned model are. Run alone
-// suffices for a run of a base that is shipped; without Run, Adapter is needed
-// and, where the run had prototypes, Prototypes.
+// suffices for a run of a base that is shipped; without Run, Adapter is needed.
+// The other files lie beside it, unless Prototypes says otherwise.
 type SharedFiles struct {
 	Run        string // a run's folder, or its share/ wherever it was copied
 	Base       string // as in a config; "" finds it by its hash: see findBase
@@ -33,9 +36,8 @@ type sharedModel struct {
 	*results.Recipe
 	base        *pretrained.Base
 	adapter     *adapter.Adapter
-	centers     *prototype.Centers // nil without prototypes
-	teaching    *Teaching          // nil without a teacher
-	mixture     []byte             // the file; nil without one
+	files       map[string][]byte  // the adapter and those beside it, by their names in share/
+	linked      *sampler.Generator // has their links, and no settings
 	adapterHash string             // sha256 of the file
 	share       string             // the folder of the adapter
 }
@@ -64,7 +66,7 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &sharedModel{adapterHash: sha256Hex(content), share: filepath.Dir(files.Adapter)}
+	m := &sharedModel{adapterHash: sampler.Hash(content), share: filepath.Dir(files.Adapter)}
 	if m.Recipe, err = results.ParseRecipe(h.Sampling); err != nil {
 		return nil, fmt.Errorf("%s %w", files.Adapter, err)
 	}
@@ -80,15 +82,51 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	if err := m.fits(); err != nil {
 		return nil, fmt.Errorf("%s %w", files.Adapter, err)
 	}
-	if m.teaching, err = ReadTeaching(m.share, m.Recipe, m.base); err != nil {
+	flagged, err := files.flagged(m.Recipe)
+	if err != nil {
 		return nil, err
 	}
-	if m.Mixture != nil {
-		if m.mixture, err = readBeside(filepath.Join(m.share, MixtureFile)); err != nil {
+	if m.files, err = readReleased(m.share, m.Recipe, flagged); err != nil {
+		return nil, err
+	}
+	m.files[AdapterFile] = content
+	m.linked = &sampler.Generator{Base: m.base, Times: m.Times(), Classes: m.Classes}
+	if err := m.linked.Attach(runplan.Formats(), m.Recipe, m.files); err != nil {
+		return nil, fmt.Errorf("%s: %w", m.share, err)
+	}
+	return m, m.verify()
+}
+
+// verify checks the files against the hashes in the statement, if one lies beside them. The run ids
+// are not compared first: the damage may be in the adapter's.
+func (m *sharedModel) verify() error {
+	s, err := results.ReadStatement(m.share)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(m.files)) {
+		if err == nil {
+			err = s.CheckFile(name, m.files[name])
+		}
+	}
+	return err
+}
+
+// readReleased reads the files that a recipe names, from share unless paths says otherwise.
+func readReleased(share string, recipe *results.Recipe, paths map[string]string) (files map[string][]byte, err error) {
+	files = map[string][]byte{}
+	for _, name := range slices.Sorted(maps.Keys(recipe.Hashes())) {
+		if !slices.ContainsFunc(runplan.Formats(), func(f sampler.Format) bool { return f.File == name }) {
+			return nil, fmt.Errorf("the adapter is sampled with %q, which this dploda cannot read: use a later one", name)
+		}
+		path := cmp.Or(paths[name], filepath.Join(share, name))
+		if files[name], err = os.ReadFile(path); errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("the adapter needs more files, and %s is missing: copy it there from the run's share/", path)
+		} else if err != nil {
 			return nil, err
 		}
 	}
-	return m, m.loadPrototypes(files)
+	return files, nil
 }
 
 // RunOf returns the id of the run that made the adapter in a folder, "" if none lies there.
@@ -117,34 +155,6 @@ func (m *sharedModel) fits() error {
 		return fmt.Errorf("was trained with another autoencoder than base %s has (sha256 %.12q, not %.12q): give its run's base with --base", m.base.Source, m.Recipe.Autoencoder, m.base.Traits.Autoencoder)
 	case m.TimeRange[1] > m.base.Traits.Timesteps:
 		return fmt.Errorf("has a time range up to %d, but its base has %d timesteps", m.TimeRange[1], m.base.Traits.Timesteps)
-	}
-	return nil
-}
-
-func (m *sharedModel) loadPrototypes(files SharedFiles) error {
-	switch {
-	case m.Recipe.Prototypes == "" && files.Prototypes == "":
-		return nil
-	case m.Recipe.Prototypes == "":
-		return badOption("the run of %s had no prototypes: leave --prototypes out", files.Adapter)
-	case files.Prototypes == "":
-		return badOption("the run of %s had prototypes: give its %s with --prototypes", files.Adapter, PrototypesFile)
-	}
-	content, err := os.ReadFile(files.Prototypes)
-	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("there are no prototypes %s, which belong to %s", files.Prototypes, files.Adapter)
-	}
-	if err != nil {
-		return err
-	}
-	if sha256Hex(content) != m.Recipe.Prototypes {
-		return fmt.Errorf("%s does not belong to %s: it is damaged, or another run's", files.Prototypes, files.Adapter)
-	}
-	if m.centers, err = DecodePrototypes(content); err != nil {
-		return fmt.Errorf("%s %w", files.Prototypes, err)
-	}
-	if s := m.centers.Spec; s.Classes != len(m.Classes) || s.Channels != m.base.PrototypeChannels() || s.Side != m.base.Config.SampleHeight {
-		return fmt.Errorf("%s has prototypes of %d classes, %d channels and side %d, which do not fit %s and its base", files.Prototypes, s.Classes, s.Channels, s.Side, files.Adapter)
 	}
 	return nil
 }
@@ -187,9 +197,6 @@ func (f *SharedFiles) fromRun() (base string, err error) {
 		return "", fmt.Errorf("%s is neither a run's folder nor its share/: it has neither run.json nor %s", f.Run, AdapterFile)
 	}
 	f.Adapter = filepath.Join(share, AdapterFile)
-	if disk.Exists(share, PrototypesFile) {
-		f.Prototypes = filepath.Join(share, PrototypesFile)
-	}
 	return base, nil
 }
 
@@ -218,9 +225,4 @@ func (m *sharedModel) key(seed *uint64) ([32]byte, error) {
 		return [32]byte{}, err
 	}
 	return Key(id, seed), nil
-}
-
-func sha256Hex(content []byte) string {
-	sum := sha256.Sum256(content)
-	return hex.EncodeToString(sum[:])
 }

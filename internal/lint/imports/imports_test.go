@@ -66,12 +66,11 @@ var layers = map[string][]string{
 	"cmd/internal/bench/ring": {"internal/bench", "internal/network/bus", "internal/network/certs", "internal/network/wire", "ringallreduce"},
 
 	// Models are op lists and mathematics; no DP, ranks or files of a run.
-	"dataset/drawn":                            {"dataset", "model/fmath"},
-	"internal/numeric/resample":                {"internal/device"},
-	"internal/numeric/dct":                     {"internal/device", "model/fmath"},
-	"pipeline/internal/method/mixture/format3": {"internal/numeric/dct", "internal/device", "internal/format/floatbits", "internal/format/safetensors", "model/draws", "model/fmath"},
-	"pipeline/internal/denoise":                {"internal/numeric/dct", "internal/device", "model", "worker/task"},
-	"model":                                    {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/format/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
+	"dataset/drawn":             {"dataset", "model/fmath"},
+	"internal/numeric/resample": {"internal/device"},
+	"internal/numeric/dct":      {"internal/device", "model/fmath"},
+	"pipeline/internal/denoise": {"internal/numeric/dct", "internal/device", "model", "worker/task"},
+	"model":                     {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/format/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
 	// ... but for the public bases, which are files, and have names in a cluster.
 	"model/pretrained": {"model", "internal/device", "internal/storage/disk", "internal/format/safetensors", "coordinator/bases", "dataset"},
 
@@ -119,31 +118,32 @@ var layers = map[string][]string{
 	"pipeline/statedir": {"pipeline/privacy", "coordinator", "checkpoint", "dp", "internal"}, // no model
 	// A phase describes its releases; the run alone has the ledger, the noise and the fleet.
 	"pipeline/internal/phase": {
-		"pipeline/privacy", "pipeline/results", "pipeline/sampling", "pipeline/pretraining", "pipeline/watch",
+		"pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
 	"pipeline/internal/method": {
-		"pipeline/internal/phase", "pipeline/privacy", "pipeline/results", "pipeline/sampling", "pipeline/pretraining", "pipeline/watch",
+		"pipeline/internal/phase", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
 	// What is known before a run: no private image, no ledger's file, no noise.
-	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "coordinator/blobs", "worker", "model", "dataset", "internal"},
-	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "coordinator/blobs", "worker", "model", "dataset", "internal"},
+	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/preflight": {"pipeline/internal/forecast", "pipeline/internal/runplan", "dp/plan", "dataset", "internal"},
 	"pipeline/internal/evaluate":  {"pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
-	"pipeline/internal/report":    {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/sampling", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/report":    {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/metrics":   {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.
-	"pipeline/sampling": {"pipeline/internal/method/mixture/format3", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
+	"pipeline/internal/sampler": {"pipeline/results", "model", "worker/task", "dataset", "internal"},
+	"pipeline/sampling":         {"pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/internal/method", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
 	// What people see of a run, which it cannot change.
 	"pipeline/page": {"pipeline/privacy", "pipeline/results", "pipeline/watch", "dp/ledger", "dataset", "internal"},
 	// Public images: no part of the privacy mechanism.
 	"pipeline/pretraining": {
-		"pipeline/internal/denoise", "pipeline/crew", "pipeline/inputs", "pipeline/sampling", "pipeline/watch",
+		"pipeline/internal/denoise", "pipeline/crew", "pipeline/inputs", "pipeline/internal/sampler", "pipeline/watch",
 		"model", "worker", "coordinator", "checkpoint", "dataset", "internal",
 	},
-	"pipeline/inspect": {"audit", "pipeline/privacy", "pipeline/results", "model", "dp/ledger", "checkpoint", "coordinator", "dataset", "internal"},
+	"pipeline/inspect": {"pipeline/internal/runplan", "audit", "pipeline/privacy", "pipeline/results", "model", "dp/ledger", "checkpoint", "coordinator", "dataset", "internal"},
 	// The processes of a cluster give coordinator and pipeline their surroundings.
 	"cluster": {"pipeline", "coordinator", "checkpoint", "worker", "internal"},
 	// ... and disturbs whole clusters, whose ledgers it reads.
@@ -273,18 +273,21 @@ func allowed(layer, target string) bool {
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
-// namesAPhase allows a phase's package to other phases, to the registry, and to what keeps released names.
+// namesAPhase allows a method's packages only to that method, to the registry, and to what keeps released names.
 func namesAPhase(file, target string) bool {
-	const phases = "pipeline/internal/method/"
+	const methods = "pipeline/internal/method/"
 	file = filepath.ToSlash(file)
-	return strings.HasPrefix(target, phases) && target != phases+"mixture/format3" && !strings.HasPrefix(file, phases) &&
-		file != "pipeline/internal/runplan/phases.go" && !strings.HasSuffix(file, "/compat.go")
+	rest, ok := strings.CutPrefix(target, methods)
+	name, _, _ := strings.Cut(rest, "/")
+	return ok && !within(file, methods+name) && file != "pipeline/internal/runplan/phases.go" && !strings.HasSuffix(file, "/compat.go")
 }
 
 // TestLayersCanFail proves that the check refuses what it should.
 func TestLayersCanFail(t *testing.T) {
-	if !namesAPhase("pipeline/run.go", "pipeline/internal/method/teacher") {
-		t.Error("the run may import a phase")
+	for _, file := range []string{"pipeline/run.go", "pipeline/internal/sampler/draw.go", "pipeline/internal/method/clusters/link.go"} {
+		if !namesAPhase(file, "pipeline/internal/method/teacher") {
+			t.Errorf("%s may import a method", file)
+		}
 	}
 	for _, c := range []struct {
 		layer, target string

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
-	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // WorkDataImages is the size of WorkData.
@@ -44,14 +44,14 @@ func FinetuneStep(r *runplan.Plan, data dataset.Dataset, dev device.Device, thre
 }
 
 // SampleStep draws n images, or latents, and forgets them.
-func SampleStep(g *sampling.Generator, n int) (*bench.Step, error) {
+func SampleStep(g *sampler.Generator, n int) (*bench.Step, error) {
 	d, err := g.Compile()
 	if err != nil {
 		return nil, err
 	}
 	d.Sampler.Decoder = undecoded{}
 	return &bench.Step{Images: n, Run: func(ctx context.Context) error {
-		return d.Draw(ctx, sampling.UpTo(n), func(int, []uint8) error { return nil })
+		return d.Draw(ctx, sampler.Range(0, n), func(int, []uint8) error { return nil })
 	}}, nil
 }
 

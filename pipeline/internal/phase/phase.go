@@ -1,5 +1,5 @@
 // Package phase is the interface between a run and the methods that read private images. Each
-// method is a package below this one and a line in pipeline's registry. Sampling of units, noise,
+// method is a package in pipeline/internal/method and a line in pipeline's registry. Sampling of units, noise,
 // ledger, checkpoints and failover are the run's, and the same for all. See docs/adding.md.
 package phase
 
@@ -19,8 +19,8 @@ import (
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/watch"
 	"github.com/dploda/dploda/worker"
 )
@@ -30,6 +30,8 @@ type Method struct {
 	// New checks the config's section against the base and calibrates the noise. It returns nil
 	// if the config does not ask for the phase.
 	New func(*Run) (Phase, error)
+	// Format, unless nil, reads the file by which the method takes part in sampling.
+	Format *sampler.Format
 	// Draft, unless nil, chooses the section for `dploda init` from public values: it sets it in
 	// the run's Spec and returns it as commented YAML.
 	Draft func(*Run) (string, error)
@@ -104,7 +106,7 @@ type Info struct {
 	Releases string
 	Assumes  []string
 
-	File       string          // what it leaves in share/ for sampling.Generator.Attach
+	File       string          // what it leaves in share/ for sampling
 	SoftLabels bool            // it gives each image a probability for each class
 	Public     dataset.Dataset // public images that it may hand out
 	Ablations  []Ablation
@@ -205,9 +207,9 @@ type Work struct {
 // Outcome is a run whose private phases are over.
 type Outcome struct {
 	Report       *results.Report
-	EpsilonAlone *float64            // of the phase's charges; nil in test mode
-	Generator    *sampling.Generator // of the run's images; nil where it makes none
-	Test         dataset.Dataset     // real held-out images; nil unless the data are declared public
+	EpsilonAlone *float64           // of the phase's charges; nil in test mode
+	Generator    *sampler.Generator // of the run's images; nil where it makes none
+	Test         dataset.Dataset    // real held-out images; nil unless the data are declared public
 	Folder       *rundir.Folder
 	Device       device.Device
 	Observer     watch.Observer

@@ -12,9 +12,9 @@ import (
 	"github.com/dploda/dploda/internal/display/charts"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // writePage draws what is not drawn yet and writes the page.
@@ -41,20 +41,20 @@ func (r *Run) writePage(report *results.Report, statement *privacy.Statement) er
 }
 
 // DrawSamples writes share/samples.png: no private image is in it.
-func (r *Run) DrawSamples(m *sampling.Generator, synthetic, before dataset.Dataset, origins results.Origins) error {
+func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, origins results.Origins) error {
 	grid := images.Grid{
 		Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: synthetic.Classes(), Scale: 2,
 		Panels: []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, nil)}},
 	}
-	others := r.afterTitle()
+	others, distilled := r.afterTitle(), func(i int) bool { return m.Origin(i) == results.OriginDistilled }
 	if origins.Public > 0 && origins.Drawn > 0 {
 		others += ": drawn, or the surest public images"
 	} else if origins.Public > 0 {
 		others += ": public images, the surest"
 	}
 	for _, panel := range []images.Panel{
-		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(synthetic, m.IsDistilled)},
-		{Title: others, Rows: rowsOf(synthetic, func(i int) bool { return !m.IsDistilled(i) })},
+		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(synthetic, distilled)},
+		{Title: others, Rows: rowsOf(synthetic, func(i int) bool { return !distilled(i) })},
 	} {
 		if len(slices.Concat(panel.Rows...)) > 0 {
 			grid.Panels = append(grid.Panels, panel)
@@ -90,11 +90,11 @@ func rowsOf(d dataset.Dataset, shown func(i int) bool) [][]images.Image {
 	c, h, w := d.Shape()
 	for i, full := 0, 0; i < d.Len() && full < classes; i++ {
 		k := d.Label(i)
-		if len(rows[k]) == sampling.GridColumns || shown != nil && !shown(i) {
+		if len(rows[k]) == sampler.GridColumns || shown != nil && !shown(i) {
 			continue
 		}
 		rows[k] = append(rows[k], images.Image{C: c, H: h, W: w, Pix: d.Image(i)})
-		if len(rows[k]) == sampling.GridColumns {
+		if len(rows[k]) == sampler.GridColumns {
 			full++
 		}
 	}

@@ -17,9 +17,9 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // Run is a run whose private phases have ended.
@@ -127,7 +127,7 @@ func (r *Run) AddPhases(ctx context.Context, outcome phase.Outcome) error {
 // WriteStatement writes privacy.json and PRIVACY.md: from the ledger alone,
 // but for what the run's configuration declares public. g is nil where the run makes no
 // images; retaken are kinds of device that computed steps which were planned for others.
-func (r *Run) WriteStatement(g *sampling.Generator, retaken []string) (*privacy.Statement, error) {
+func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.Statement, error) {
 	s, err := privacy.NewStatement(r.Ledger, r.ID)
 	if err != nil {
 		return nil, err
@@ -146,7 +146,7 @@ func (r *Run) WriteStatement(g *sampling.Generator, retaken []string) (*privacy.
 		s.Describe(p.About().Releases, p.About().Assumes...)
 	}
 	if n := r.Spec.Sample.Images; g != nil {
-		origins := results.CountOrigins(n, g.CountDistilled(n), g.Credit(n))
+		origins := results.CountOrigins(n, g.Count(results.OriginDistilled, n), g.Credit(n))
 		s.HandsOut(origins.String(), origins.Public)
 	}
 	if err := s.HashFiles(r.Folder.Share()); err != nil {

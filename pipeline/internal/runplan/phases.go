@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/method/teacher"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // Methods is the registry of all that reads private images, in the order in which runs take it.
@@ -21,10 +22,20 @@ var Methods = []phase.Method{
 	mixture.Method,
 	prototypes.Method,
 	teacher.Method,
-	clusters.Method,
+	clusters.On(teacher.Method),
 	finetune.Method,
 	direct.Method,
-	score.Method,
+	score.AuditedOn(direct.Method),
+}
+
+// Formats are the methods' files that take part in sampling, in the order of the chain.
+func Formats() (formats []sampler.Format) {
+	for _, m := range Methods {
+		if m.Format != nil {
+			formats = append(formats, *m.Format)
+		}
+	}
+	return formats
 }
 
 // Releases yields the mechanisms of a calibrated run, each with its phase.

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // checkSampling refuses before the first step what would fail after the last.
@@ -30,8 +30,8 @@ func (r *Plan) checkSampling() error {
 
 // BaseGenerator samples these classes with the config's settings. It has no adapter and no
 // prototypes yet.
-func (r *Plan) BaseGenerator(dev device.Device, classes []string, key draws.Key, threads int) *sampling.Generator {
-	return &sampling.Generator{Base: r.Base, Times: r.Generative.Times(), Classes: classes, Settings: r.Spec.Sample, Key: key, Threads: threads, Device: dev}
+func (r *Plan) BaseGenerator(dev device.Device, classes []string, key draws.Key, threads int) *sampler.Generator {
+	return &sampler.Generator{Base: r.Base, Times: r.Generative.Times(), Classes: classes, Settings: r.Spec.Sample, Key: key, Threads: threads, Device: dev}
 }
 
 // minPerClass is how many images a public class has at least, for a classifier to learn it.
@@ -39,7 +39,7 @@ const minPerClass = 10
 
 // WithPublicClasses turns a generator without an adapter to the base's own classes, of which
 // there must be some: all, or as many of them as the report's images allow.
-func (r *Plan) WithPublicClasses(g *sampling.Generator) *sampling.Generator {
+func (r *Plan) WithPublicClasses(g *sampler.Generator) *sampler.Generator {
 	if !r.Base.Traits.NoLabelRow {
 		g.Settings.Guidance = 0
 	}
@@ -92,7 +92,7 @@ func (r *Plan) labelBytes() int {
 }
 
 // Untrained samples with the adapter before any private step, where only time counts.
-func (r *Plan) Untrained(dev device.Device, threads int) (g *sampling.Generator, err error) {
+func (r *Plan) Untrained(dev device.Device, threads int) (g *sampler.Generator, err error) {
 	g = r.BaseGenerator(dev, r.Classes, draws.Key{}, threads)
 	g.Adapter, err = r.Generative.Start()
 	return g, err

@@ -13,24 +13,30 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/distill"
-	"github.com/dploda/dploda/model/encoder"
-	"github.com/dploda/dploda/pipeline/internal/method/teacher"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
 
-// Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Audit: audited, Attack: audit.Attack{Name: "clustering"}}
+// On registers the phase, which clusters the features of an earlier method.
+func On(features phase.Method) phase.Method {
+	return phase.Method{New: newPhase, Format: &format, Draft: draft, Attack: audit.Attack{Name: "clustering"},
+		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, features) }}
+}
+
+type featurePhase interface {
+	phase.Phase
+	featureSource
+}
 
 type clusters struct {
 	phase.Info
-	spec    distill.Spec
-	encoder *encoder.Encoder
-	images  int // that are distilled if every class has a cluster
-	run     *phase.Run
+	spec   distill.Spec
+	source featurePhase
+	images int // that are distilled if every class has a cluster
+	run    *phase.Run
 }
 
 // maxValues bounds the clusters' sums, which every worker gets before every round.
@@ -40,9 +46,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if r.Spec.Distill == nil {
 		return nil, nil
 	}
-	t, _ := phase.Find[*teacher.Phase](r.Phases) // the config's check demands it
-	if err := t.Encoder.Invertible(); err != nil {
-		return nil, fmt.Errorf("distill: the teacher's encoder is %s, and %w", t.Encoder.Name, err)
+	t, _ := phase.Find[featurePhase](r.Phases) // the config's check demands it
+	if err := t.FeatureEncoder().Invertible(); err != nil {
+		return nil, fmt.Errorf("distill: the teacher's encoder is %s, and %w", t.FeatureEncoder().Name, err)
 	}
 	return calibrate(r)
 }
@@ -53,10 +59,10 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 	if err != nil {
 		return nil, fmt.Errorf("calibrate the noise to distill.epsilon %g: %w", c.Epsilon, err)
 	}
-	t, _ := phase.Find[*teacher.Phase](r.Phases)
-	p := &clusters{run: r, encoder: t.Encoder, images: min(r.Spec.Sample.Images, classes*c.PerClass), spec: distill.Spec{
+	t, _ := phase.Find[featurePhase](r.Phases)
+	p := &clusters{run: r, source: t, images: min(r.Spec.Sample.Images, classes*c.PerClass), spec: distill.Spec{
 		Classes: classes, PerClass: cmp.Or(c.Clusters, distill.Affordable(r.Spec.Nominal()/classes, z*distill.Norm)),
-		Dimensions: t.Encoder.Dimensions(), Channels: r.Base.Traits.Image[0],
+		Dimensions: t.FeatureEncoder().Dimensions(), Channels: r.Base.Traits.Image[0],
 	}}
 	m, err := plan.New(plan.Spec{
 		Phase: "clusters", SampleRate: 1, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
@@ -68,7 +74,7 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 	if err != nil {
 		return nil, fmt.Errorf("distill: %d clusters of each of %d classes: %w; lower distill.clusters", p.spec.PerClass, classes, err)
 	}
-	p.Info = phase.Info{Name: "distill", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower distill.epsilon", File: sampling.ClustersFile}
+	p.Info = phase.Info{Name: "distill", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower distill.epsilon", File: File}
 	p.Releases = p.File + " holds, for each cluster of a class, a noised count and noised sums of the private images' features and 8x8 thumbnails; distilled images are painted from these"
 	if p.images < r.Spec.Sample.Images {
 		p.Ablations = []phase.Ablation{{Images: p.images, Accuracy: func(r *results.Report) **float64 {
@@ -95,8 +101,9 @@ func (p *clusters) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learne
 }
 
 func (p *clusters) Report(_ context.Context, o *phase.Outcome) error {
-	d := &results.Distilled{Images: o.Generator.CountDistilled(p.run.Spec.Sample.Images), Rounds: p.run.Spec.Distill.Rounds, EpsilonAlone: o.EpsilonAlone}
-	for k, motifs := range o.Generator.Teaching.Motifs {
+	d := &results.Distilled{Images: o.Generator.Count(results.OriginDistilled, p.run.Spec.Sample.Images), Rounds: p.run.Spec.Distill.Rounds, EpsilonAlone: o.EpsilonAlone}
+	link, _ := sampler.First[*Link](o.Generator)
+	for k, motifs := range link.Motifs {
 		if d.Clusters += len(motifs); len(motifs) == 0 {
 			d.Without = append(d.Without, p.run.Classes[k])
 		}
@@ -127,7 +134,7 @@ func (p *clusters) Forecast() phase.Forecast {
 			d.Epsilon, terminal.Count(d.Clusters, "cluster"), d.ClusterImages, p.run.Counted(), d.LeastImages, terminal.Count(d.Images, "image")),
 		Details: d, NotDrawn: p.images,
 		// A round takes about as long as a step of the teacher.
-		Work: []phase.Work{{Name: teacher.Name, Images: n * c.Rounds}, {Name: p.Name, Images: p.images, Repeat: c.Steps, Step: p.paint}},
+		Work: []phase.Work{{Name: p.source.About().Name, Images: n * c.Rounds}, {Name: p.Name, Images: p.images, Repeat: c.Steps, Step: p.paint}},
 	}
 	const margin = 3 // times the least count: below, pictures are mostly noise
 	if d.ClusterImages < margin*d.LeastImages {
@@ -138,7 +145,7 @@ func (p *clusters) Forecast() phase.Forecast {
 
 // paint is one gradient step of feature inversion.
 func (p *clusters) paint(_ context.Context, w *phase.Worker) (*bench.Step, error) {
-	painter, err := distill.NewPainter(w.Device, 1, p.encoder, p.run.Base.Codec().Image)
+	painter, err := distill.NewPainter(w.Device, 1, p.source.FeatureEncoder(), p.run.Base.Codec().Image)
 	if err != nil {
 		return nil, err
 	}
@@ -175,9 +182,9 @@ distill:
 }
 
 // audited paints nothing, so the shipped encoder serves.
-func audited(r *phase.Run, steps int) error {
+func audited(r *phase.Run, steps int, features phase.Method) error {
 	r.Spec.Distill = &config.Distill{Epsilon: 1, Clusters: 4, Rounds: steps}
-	if err := teacher.Method.Audit(r, steps); err != nil {
+	if err := features.Audit(r, steps); err != nil {
 		return err
 	}
 	return r.Add(phase.Method{New: calibrate})

@@ -17,11 +17,10 @@ import (
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/pretraining"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -37,6 +36,12 @@ type finetune struct {
 	adapter adapter.Spec
 	run     *phase.Run
 }
+
+// An earlier phase and its learner may fill the base's conditioning channels.
+type (
+	conditioningPhase   interface{ ConditionSpec() prototype.Spec }
+	conditioningLearner interface{ Conditions() []byte }
+)
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	if r.Base == nil {
@@ -88,8 +93,8 @@ func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) 
 		if g.Preparation.Tables, g.Time, err = base.Schedule(); err != nil {
 			return err
 		}
-		if conditions, ok := phase.Find[*prototypes.Phase](p.run.Phases); ok {
-			g.Centers, g.Preparation.Mix = prototype.New(conditions.Spec), diffusion.Mix{None: drop, Both: 1 - drop}
+		if conditions, ok := phase.Find[conditioningPhase](p.run.Phases); ok {
+			g.Centers, g.Preparation.Mix = prototype.New(conditions.ConditionSpec()), diffusion.Mix{None: drop, Both: 1 - drop}
 		}
 		g.Latents = w.Latents
 		return g.Preparation.Validate()
@@ -110,15 +115,15 @@ func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learne
 			return err
 		}
 		a.Device = out.Device
-		return a.Save(out.Folder.Share(sampling.AdapterFile))
+		return a.Save(out.Folder.Share(sampler.AdapterFile))
 	}}
 	for _, q := range a.Parameters() {
 		if q.Name == unet.ClassEmbedding+".weight" {
 			model.Group = dpsgd.Group{Offset: q.Offset, Len: q.Len(), RateScale: float32(p.run.Spec.Adapter.ClassMultiplier)}
 		}
 	}
-	if conditions, ok := phase.Find[*prototypes.Learner](c.Earlier); ok {
-		model.Conditions = conditions.Parameters
+	if conditions, ok := phase.Find[conditioningLearner](c.Earlier); ok {
+		model.Conditions = conditions.Conditions
 	}
 	return dpsgd.NewLearner(p.run.Spec.Finetune, m, model)
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -26,7 +25,7 @@ import (
 const name = "mixture"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Tune: tune, Audit: audited, Attack: audit.Attack{Name: name}}
+var Method = phase.Method{New: newPhase, Format: &format3.Format, Draft: draft, Tune: tune, Audit: audited, Attack: audit.Attack{Name: name}}
 
 type gaussians struct {
 	phase.Info
@@ -81,12 +80,12 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	n := r.BaselineImages()
 	return &gaussians{run: r, spec: spec, Info: phase.Info{
-		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: sampling.MixtureFile,
-		Releases: sampling.MixtureFile + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
+		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: format3.File,
+		Releases: format3.File + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
 			{Images: n, Hard: true, Row: results.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
-			{Title: "from the mixture, without adapters", Files: []string{sampling.MixtureFile}, Untrained: true, Images: n, Row: results.Ablation{
+			{Title: "from the mixture, without adapters", Files: []string{format3.File}, Untrained: true, Images: n, Row: results.Ablation{
 				TrainedOn: fmt.Sprintf("%d images, the mixture and the frozen base", n), Meaning: "Without a gradient step: what fine-tuning adds stands against it."}},
 		},
 	}}, nil

@@ -16,7 +16,6 @@ import (
 	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -24,7 +23,7 @@ import (
 const name = "prototypes"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Unused: unused, Audit: audited, Attack: audit.Attack{Name: "set of prototypes"}}
+var Method = phase.Method{New: newPhase, Format: &format, Draft: draft, Unused: unused, Audit: audited, Attack: audit.Attack{Name: "set of prototypes"}}
 
 // Phase implements phase.Phase.
 type Phase struct {
@@ -65,10 +64,10 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	epsilon, err := r.Epsilon(m)
 	n := r.BaselineImages()
 	return &Phase{run: r, Spec: s, Info: phase.Info{
-		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "raise prototypes.noise_multiplier", File: sampling.PrototypesFile,
-		Releases: sampling.PrototypesFile + " holds noised mean pictures of the private images, one for each cluster of a class, and the clusters' noised shares",
+		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "raise prototypes.noise_multiplier", File: File,
+		Releases: File + " holds noised mean pictures of the private images, one for each cluster of a class, and the clusters' noised shares",
 		Ablations: []phase.Ablation{
-			{Title: "with prototypes alone", Files: []string{sampling.PrototypesFile}, Untrained: true, Images: n,
+			{Title: "with prototypes alone", Files: []string{File}, Untrained: true, Images: n,
 				Accuracy: func(r *results.Report) **float64 { return &r.Prototypes.Accuracy }},
 			{Title: "without prototypes", Images: n, Accuracy: func(r *results.Report) **float64 { return &r.Prototypes.AdapterAccuracy }},
 			{Images: n, Hard: true, Accuracy: func(r *results.Report) **float64 { return &r.Prototypes.BothAccuracy }},
@@ -79,6 +78,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 func (p *Phase) task(m plan.Mechanism, w *phase.Worker) *task.Prototypes {
 	return &task.Prototypes{Mechanism: m, Data: w.Data, Latents: w.Latents, Units: w.Units, Centers: prototype.New(p.Spec)}
 }
+
+// ConditionSpec tells fine-tuning what the network is conditioned on.
+func (p *Phase) ConditionSpec() prototype.Spec { return p.Spec }
 
 // Task implements phase.Phase.
 func (p *Phase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
@@ -121,6 +123,9 @@ func (l *Learner) Parameters() []byte {
 	return data
 }
 
+// Conditions go to the workers with the parameters of fine-tuning.
+func (l *Learner) Conditions() []byte { return l.Parameters() }
+
 // MarshalState implements coordinator.Learner.
 func (l *Learner) MarshalState() ([]byte, error) { return l.Centers.MarshalBinary() }
 
@@ -129,15 +134,15 @@ func (l *Learner) UnmarshalState(state []byte) error { return l.Centers.Unmarsha
 
 // Tensors implements coordinator.Tensors.
 func (l *Learner) Tensors() ([]checkpoint.Section, error) {
-	content, err := sampling.EncodePrototypes(l.Centers, l.base)
-	return []checkpoint.Section{{Name: sampling.PrototypesFile, Data: content}}, err
+	content, err := Encode(l.Centers, l.base)
+	return []checkpoint.Section{{Name: File, Data: content}}, err
 }
 
 // Save implements phase.Learner.
 func (l *Learner) Save(out *phase.Output) error {
-	content, err := sampling.EncodePrototypes(l.Centers, l.base)
+	content, err := Encode(l.Centers, l.base)
 	if err == nil {
-		out.Recipe.Prototypes, err = out.Share(sampling.PrototypesFile, content)
+		out.Recipe.Prototypes, err = out.Share(File, content)
 	}
 	return err
 }

@@ -14,14 +14,16 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/pipeline/internal/method/direct"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
 
-// Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Unused: unused, Audit: audited, Attack: audit.Attack{Name: "score", Design: audit.OneByOne}}
+// AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
+func AuditedOn(trainer phase.Method) phase.Method {
+	return phase.Method{New: newPhase, Draft: draft, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
+		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) }}
+}
 
 // file keeps the count for the report.
 const file = "private/score.json"
@@ -122,10 +124,9 @@ score:
 `, c.HeldOut, c.Epsilon), nil
 }
 
-// audited scores an untrained direct classifier.
-func audited(r *phase.Run, steps int) error {
+func audited(r *phase.Run, steps int, trainer phase.Method) error {
 	r.Spec.Score = &config.Score{HeldOut: 0.5, Epsilon: 1}
-	if err := direct.Method.Audit(r, steps); err != nil {
+	if err := trainer.Audit(r, steps); err != nil {
 		return err
 	}
 	return r.Add(phase.Method{New: newPhase})

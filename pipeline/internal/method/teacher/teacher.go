@@ -17,8 +17,8 @@ import (
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/teacher"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -27,7 +27,7 @@ import (
 const Name = "teacher"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Draft: draft, Audit: audited, Attack: audit.Attack{Name: Name}}
+var Method = phase.Method{New: newPhase, Format: &format, Draft: draft, Audit: audited, Attack: audit.Attack{Name: Name}}
 
 // Phase implements phase.Phase.
 type Phase struct {
@@ -62,9 +62,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, fmt.Errorf("teacher: %w", err)
 	}
 	p := &Phase{run: r, Encoder: e, spec: s, Info: phase.Info{
-		Name: Name, Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower teacher.epsilon", File: sampling.TeacherFile, SoftLabels: true,
+		Name: Name, Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower teacher.epsilon", File: File, SoftLabels: true,
 		Note:      "its first step computes the features of all images, and takes longest",
-		Releases:  sampling.TeacherFile + " holds each class's noised count and noised sum of features, and a classifier fitted to noised gradients",
+		Releases:  File + " holds each class's noised count and noised sum of features, and a classifier fitted to noised gradients",
 		Assumes:   []string{fmt.Sprintf("holds only if the public encoder (%s, sha256 %s) has not learned from the private images", e.Name, e.Hash)},
 		Ablations: []phase.Ablation{{Images: r.Spec.Sample.Images, Hard: true, Accuracy: func(r *results.Report) **float64 { return &r.Teacher.HardAccuracy }}},
 	}}
@@ -79,6 +79,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	return p, nil
 }
+
+// FeatureEncoder lets later phases work on the same features.
+func (p *Phase) FeatureEncoder() *encoder.Encoder { return p.Encoder }
 
 // Check implements phase.Checker: it refuses an encoder whose features are not numbers.
 func (p *Phase) Check(ctx context.Context, w *phase.Worker) error {
@@ -121,7 +124,8 @@ func (p *Phase) rule(t *teacher.Teacher) *results.Rule {
 
 // Report implements phase.Phase.
 func (p *Phase) Report(ctx context.Context, o *phase.Outcome) error {
-	t, e := o.Generator.Teaching.Teacher, o.Generator.Teaching.Encoder
+	link, _ := sampler.First[*Link](o.Generator)
+	t, e := link.Teacher, link.Encoder
 	section := &results.Teacher{EpsilonAlone: o.EpsilonAlone, Steps: p.spec.Steps, Encoder: e.Name, EncoderHash: e.Hash, Licence: e.Licence, Rule: p.rule(t)}
 	o.Report.Teacher, o.Report.PublicImages = section, o.Generator.Credit(p.run.Spec.Sample.Images)
 	for k, name := range p.run.Classes {

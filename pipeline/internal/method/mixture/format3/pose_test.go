@@ -64,7 +64,7 @@ func inPyTorch(t *testing.T, script string, input any) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(python, "-B", "-c", script)
-	cmd.Env, cmd.Stdin = append(os.Environ(), "PYTHONPATH=../../pipeline/sampling"), bytes.NewReader(text)
+	cmd.Env, cmd.Stdin = append(os.Environ(), "PYTHONPATH=."), bytes.NewReader(text)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)
 	}

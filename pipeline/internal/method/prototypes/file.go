@@ -1,4 +1,4 @@
-package sampling
+package prototypes
 
 import (
 	"errors"
@@ -9,15 +9,12 @@ import (
 	"github.com/dploda/dploda/model/prototype"
 )
 
-// The files in share/ that are the fine-tuned model.
-const (
-	AdapterFile    = "adapter.safetensors"
-	PrototypesFile = "prototypes.safetensors"
-)
+// File lies beside the adapter of a run that had prototypes.
+const File = "prototypes.safetensors"
 
-// EncodePrototypes is prototypes.safetensors: the centres
+// Encode is prototypes.safetensors: the centres
 // [class][cluster][channel][side][side] and their weights [class][cluster].
-func EncodePrototypes(c *prototype.Centers, base string) ([]byte, error) {
+func Encode(c *prototype.Centers, base string) ([]byte, error) {
 	pixels, weights := c.Dense()
 	return safetensors.Encode([]safetensors.Tensor{
 		{Name: "prototypes", Dims: pixels.Shape(), Data: c.Pixels},
@@ -25,9 +22,9 @@ func EncodePrototypes(c *prototype.Centers, base string) ([]byte, error) {
 	}, map[string]string{"base": base})
 }
 
-// DecodePrototypes is the inverse of EncodePrototypes. What it returns serves to
+// Decode is the inverse of Encode. What it returns serves to
 // sample: no more rounds can follow. The words of its errors follow a path.
-func DecodePrototypes(content []byte) (*prototype.Centers, error) {
+func Decode(content []byte) (*prototype.Centers, error) {
 	stored, _, err := safetensors.Decode(content)
 	if err != nil {
 		return nil, fmt.Errorf("is not a readable safetensors file: %w", err)

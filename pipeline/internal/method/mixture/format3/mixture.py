@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from torch.nn import functional as F
@@ -263,3 +263,10 @@ def denoise(
         x = to_grid(guide(mixture, start, estimate.mean(1, keepdim=True) if start.values.shape[1] == 1 else estimate))
         noise = (noisy - a * x) / s
     return x
+
+
+def link(job: Any, mixture: dict[str, torch.Tensor], settings: dict[str, Any]) -> None:
+    """Makes an exported pipeline start from the mixture."""
+    alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
+    start, first = starts(mixture, job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
+    job.denoise = lambda predict, noise: denoise(mixture, predict, start, first, noise, alpha_bar, job.steps, prediction, not job.latent)

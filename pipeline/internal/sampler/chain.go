@@ -1,0 +1,142 @@
+package sampler
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+
+	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// AdapterFile is the name in share/ of the adapter, whose metadata hold the recipe.
+const AdapterFile = "adapter.safetensors"
+
+// A Format is a kind of released file that takes part in sampling.
+type Format struct {
+	File string // its name in share/
+	// Open reads the file by the version that it stores, and checks it against the generator's
+	// base, classes and earlier links.
+	Open func(g *Generator, recipe *results.Recipe, content []byte) (Link, error)
+	// Describe is the headline of `dploda inspect`; an error says that the file is something else.
+	Describe func(content []byte) (string, error)
+}
+
+// A Link is an opened file. It implements those of the interfaces below that it has a part in.
+type Link any
+
+// A Starter sets the image and the timestep from which a request is denoised, in place of pure noise.
+// Goroutines call it at once, each with its own random.
+type Starter interface {
+	Start(c *Compiled, r *diffusion.Request, random *draws.Draws)
+}
+
+// A Conditioner then sets what the network is told of the image, or how its estimates are steered.
+// It is called in the same way.
+type Conditioner interface {
+	Condition(c *Compiled, r *diffusion.Request, random *draws.Draws)
+}
+
+// A Supplier makes the first images of a class in place of the network. Later links go first.
+type Supplier interface {
+	Origin() string      // as samples.npz names it
+	Quota(class int) int // how many images of the class it makes
+	Renderer(*Generator) (Renderer, error)
+}
+
+// A Renderer makes images, at best Batch at a time.
+type Renderer struct {
+	Batch  int
+	Render func(ctx context.Context, c *Compiled, indices []int, out Sink) error
+}
+
+// A Sink takes an image as bytes in CHW order, and must copy what it keeps.
+type Sink = func(index int, image []uint8) error
+
+// A Crediter hands out images that others have made.
+type Crediter interface {
+	Credit(g *Generator, n int) *results.PublicImages
+}
+
+// A Labeler gives each image a probability for each class.
+type Labeler interface {
+	Labels(*Generator) (LabelFunc, error)
+	// Balance corrects the labels of a whole set, in place.
+	Balance(g *Generator, soft []float32)
+}
+
+// A LabelFunc returns the soft labels, one after another, of the images from index first on.
+type LabelFunc func(ctx context.Context, g *Generator, first int, pixels []uint8) ([]float32, error)
+
+// A Counter knows the noised number of units in each class.
+type Counter interface {
+	ClassCounts() []float32
+}
+
+// A Noter has something to tell those who get the images.
+type Noter interface {
+	Note() string
+}
+
+// An Exporter has a part in an exported diffusers pipeline.
+type Exporter interface {
+	Export(*Generator) Export
+}
+
+// Export is a link's part of a diffusers pipeline.
+type Export struct {
+	File     string         // the released one, which the pipeline gets; "" if the link is left out
+	Module   []byte         // Python source that defines link(job, tensors, settings): see pipeline.py
+	Settings map[string]any // for that function
+	Card     string         // a paragraph of the model card
+}
+
+// A Tracer says what it has given to requests, so that other programs can draw the same images.
+type Tracer interface {
+	Trace(c *Compiled, requests []diffusion.Request) []safetensors.Tensor
+}
+
+// Attach appends the link of each format whose file is among files, by their names in share/.
+func (g *Generator) Attach(formats []Format, recipe *results.Recipe, files map[string][]byte) error {
+	hashes := recipe.Hashes()
+	for _, f := range formats {
+		content := files[f.File]
+		if content == nil {
+			continue
+		}
+		if want := hashes[f.File]; want != "" && want != Hash(content) {
+			return fmt.Errorf("%s is damaged, or another run's", f.File)
+		}
+		link, err := f.Open(g, recipe, content)
+		if err != nil {
+			return fmt.Errorf("%s: %w", f.File, err)
+		}
+		if link != nil { // else the recipe does not use it
+			g.Chain = append(g.Chain, link)
+		}
+	}
+	return nil
+}
+
+// Hash names a file in a recipe.
+func Hash(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
+// Links returns the generator's links that are a T, in order.
+func Links[T any](g *Generator) (links []T) {
+	for _, link := range g.Chain {
+		if t, ok := link.(T); ok {
+			links = append(links, t)
+		}
+	}
+	return links
+}
+
+// First returns the first of them.
+func First[T any](g *Generator) (link T, ok bool) {
+	if links := Links[T](g); len(links) > 0 {
+		return links[0], true
+	}
+	return link, false
+}

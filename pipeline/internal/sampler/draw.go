@@ -1,0 +1,129 @@
+package sampler
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// Compiled is a generator whose networks are on its device.
+type Compiled struct {
+	*Generator
+	Sampler   *diffusion.Sampler
+	Denoiser  *diffusion.Denoiser
+	renderers map[string]Renderer // of the suppliers, by origin
+	label     LabelFunc           // nil without soft labels
+}
+
+// Compile compiles the networks for the generator's device.
+func (g *Generator) Compile() (_ *Compiled, err error) {
+	c := &Compiled{Generator: g, renderers: map[string]Renderer{}, Sampler: &diffusion.Sampler{
+		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Codec(),
+		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
+		Guidance: float32(g.Settings.Guidance), Key: g.Key, Threads: g.Device.Streams(g.Threads),
+	}}
+	if c.Denoiser, err = g.denoiser(); err != nil {
+		return nil, err
+	}
+	if c.Sampler.Tables, err = g.Base.Traits.Tables(); err != nil {
+		return nil, err
+	}
+	if a := g.Base.Autoencoder; a != nil {
+		if c.Sampler.Decoder, err = a.Decoder(g.Device, max(1, g.Threads), g.Base.Codec().Image); err != nil {
+			return nil, err
+		}
+	}
+	for _, s := range Links[Supplier](g) {
+		if c.renderers[s.Origin()], err = s.Renderer(g); err != nil {
+			return nil, err
+		}
+	}
+	if l, ok := First[Labeler](g); ok {
+		c.label, err = l.Labels(g)
+	}
+	return c, err
+}
+
+// batchGroups is how many groups of lanes each thread samples between two barriers: enough to
+// hide the wait, and too few for the requests to take much memory.
+const batchGroups = 64
+
+// Draw makes the images of the given indices and hands them to out in any order, but never two
+// at once. The first error ends the work.
+func (c *Compiled) Draw(ctx context.Context, indices iter.Seq[int], out Sink) error {
+	renderers := map[string]Renderer{results.OriginDrawn: {batchGroups * max(c.Sampler.Threads, 1) * c.Denoiser.Lanes, denoise}}
+	maps.Copy(renderers, c.renderers)
+	pending := map[string][]int{}
+	for i := range indices {
+		origin := c.Origin(i)
+		if pending[origin] = append(pending[origin], i); len(pending[origin]) < renderers[origin].Batch {
+			continue
+		}
+		if err := renderers[origin].Render(ctx, c, pending[origin], out); err != nil {
+			return err
+		}
+		delete(pending, origin)
+	}
+	for origin, batch := range pending {
+		if err := renderers[origin].Render(ctx, c, batch, out); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func denoise(ctx context.Context, c *Compiled, indices []int, out Sink) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var failed error
+	err := c.Sampler.Sample(ctx, c.Denoiser, c.Requests(indices), func(i int, image []uint8) {
+		if failed != nil {
+			return
+		}
+		if failed = out(indices[i], image); failed != nil {
+			cancel()
+		}
+	})
+	return cmp.Or(failed, err)
+}
+
+// Requests passes the images of the given indices through the chain's starters and conditioners.
+func (c *Compiled) Requests(indices []int) []diffusion.Request {
+	requests := make([]diffusion.Request, len(indices))
+	starters, conditioners := Links[Starter](c.Generator), Links[Conditioner](c.Generator)
+	for at, i := range indices {
+		requests[at] = diffusion.Request{Index: uint64(i), Class: c.Class(i)}
+	}
+	var wg sync.WaitGroup
+	for chunk := range slices.Chunk(requests, len(requests)/max(1, c.Threads)+1) {
+		wg.Go(func() {
+			random := draws.New(c.Key)
+			for i := range chunk {
+				for _, link := range starters {
+					link.Start(c, &chunk[i], random)
+				}
+				for _, link := range conditioners {
+					link.Condition(c, &chunk[i], random)
+				}
+			}
+		})
+	}
+	wg.Wait()
+	return requests
+}
+
+// Label is the chain's LabelFunc, and returns nil where it has none. The labels of a whole set
+// then go to Balance.
+func (c *Compiled) Label(ctx context.Context, first int, pixels []uint8) ([]float32, error) {
+	if c.label == nil {
+		return nil, nil
+	}
+	return c.label(ctx, c.Generator, first, pixels)
+}

@@ -1,0 +1,143 @@
+package sampling
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/model/distill"
+	"github.com/dploda/dploda/model/encoder"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/teacher"
+	"github.com/dploda/dploda/pipeline/internal/method/clusters"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
+	teachermethod "github.com/dploda/dploda/pipeline/internal/method/teacher"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// The files that single methods leave beside the adapter.
+const (
+	MixtureFile    = format3.File
+	PrototypesFile = prototypes.File
+	TeacherFile    = teachermethod.File
+	ClustersFile   = clusters.File
+)
+
+// link is that of a file, from the exported field where it has one.
+func (g *Generator) link(file string) sampler.Link {
+	switch t := g.Teaching; {
+	case file == PrototypesFile && g.Centers != nil:
+		return prototypes.Link{Centers: g.Centers}
+	case file == TeacherFile && t != nil:
+		return &teachermethod.Link{Settings: t.Teaching, Teacher: t.Teacher, Encoder: t.Encoder, Chosen: t.chosen}
+	case file == ClustersFile && t != nil && t.Motifs != nil:
+		return &clusters.Link{Settings: t.Distilling, Encoder: t.Encoder, Motifs: t.Motifs}
+	}
+	return g.links[file]
+}
+
+func (g *Generator) setLink(file string, link sampler.Link, content []byte) {
+	switch l := link.(type) {
+	case prototypes.Link:
+		g.Centers = l.Centers
+	case *teachermethod.Link:
+		g.Teaching = teachingOf(l, content)
+	case *clusters.Link:
+		g.Teaching.Clusters, g.Teaching.Motifs = content, l.Motifs
+	default:
+		links := map[string]sampler.Link{} // copies of the generator keep theirs
+		maps.Copy(links, g.links)
+		links[file], g.links = link, links
+	}
+}
+
+// EncodePrototypes is prototypes.safetensors: the centres
+// [class][cluster][channel][side][side] and their weights [class][cluster].
+func EncodePrototypes(c *prototype.Centers, base string) ([]byte, error) {
+	return prototypes.Encode(c, base)
+}
+
+// DecodePrototypes is the inverse of EncodePrototypes. What it returns serves to
+// sample: no more rounds can follow. The words of its errors follow a path.
+func DecodePrototypes(content []byte) (*prototype.Centers, error) { return prototypes.Decode(content) }
+
+// flagged returns the files that have a flag of their own, by their names in share/.
+func (f SharedFiles) flagged(recipe *results.Recipe) (map[string]string, error) {
+	switch {
+	case f.Prototypes == "":
+		return nil, nil
+	case recipe.Prototypes == "":
+		return nil, badOption("the run of %s had no prototypes: leave --prototypes out", f.Adapter)
+	case !disk.Exists(f.Prototypes):
+		return nil, fmt.Errorf("there are no prototypes %s, which belong to %s", f.Prototypes, f.Adapter)
+	}
+	return map[string]string{PrototypesFile: f.Prototypes}, nil
+}
+
+// Teaching is a teacher at work for a Generator.
+type Teaching struct {
+	results.Teaching
+	File    []byte // the teacher's
+	Teacher *teacher.Teacher
+	Encoder *encoder.Encoder
+	// Clusters is their file and Motifs are by class; nil where no image is distilled.
+	Clusters []byte
+	Motifs   [][]distill.Motif
+	chosen   [][]int
+}
+
+func teachingOf(l *teachermethod.Link, file []byte) *Teaching {
+	return &Teaching{Teaching: l.Settings, File: file, Teacher: l.Teacher, Encoder: l.Encoder, chosen: l.Chosen}
+}
+
+var errOtherFile = errors.New("it is damaged, or another run's")
+
+// NewTeaching holds a teacher's file against a recipe, its number of classes and a base.
+func NewTeaching(how results.Teaching, file []byte, classes int, base *pretrained.Base) (*Teaching, error) {
+	if sampler.Hash(file) != how.Hash {
+		return nil, errOtherFile
+	}
+	l, err := teachermethod.Open(how, file, classes, base)
+	if err != nil {
+		return nil, err
+	}
+	return teachingOf(l, file), nil
+}
+
+// SetClusters holds the file of the clusters against the recipe's part on distilling, which there
+// must be, and the base.
+func (t *Teaching) SetClusters(file []byte, base *pretrained.Base) error {
+	if sampler.Hash(file) != t.Distilling.Hash {
+		return errOtherFile
+	}
+	l, err := clusters.Open(t.Distilling, file, t.Teacher.Classes(), t.Encoder, base)
+	if err == nil {
+		t.Clusters, t.Motifs = file, l.Motifs
+	}
+	return err
+}
+
+// ReadTeaching is NewTeaching of the file in a run's share/; nil where the recipe has no teacher.
+func ReadTeaching(share string, recipe *results.Recipe, base *pretrained.Base) (*Teaching, error) {
+	files, err := readReleased(share, &results.Recipe{Teacher: recipe.Teacher}, nil)
+	if err != nil {
+		return nil, err
+	}
+	g := &Generator{Base: base, Classes: recipe.Classes}
+	if err := g.Attach(recipe, files); err != nil {
+		return nil, err
+	}
+	return g.Teaching, nil
+}
+
+// IsDistilled reports that image i is distilled: one of the first of its class.
+func (g *Generator) IsDistilled(i int) bool { return g.internal().Origin(i) == results.OriginDistilled }
+
+// CountDistilled is how many of the first n images are.
+func (g *Generator) CountDistilled(n int) (count int) {
+	return g.internal().Count(results.OriginDistilled, n)
+}
