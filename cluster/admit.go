@@ -18,7 +18,7 @@ import (
 // it may have been taken offline, or brought here.
 func (n *node) admit(q certs.Application) (certs.Admission, error) {
 	if n.o.authority == "" || !certs.HasAuthority(n.o.authority) {
-		return certs.Admission{}, api.Refused{Err: fmt.Errorf("coordinator %s does not hold the authority's key: join at the machine that printed the line, or get a certificate with 'dploda certs issue'", n.id.Name)}
+		return certs.Admission{}, api.Refused{Err: fmt.Errorf("coordinator %s does not hold the authority's key: join at the machine that printed the line, or get a line for a worker with 'dploda cluster invite' on %[1]s", n.id.Name)}
 	}
 	n.admitting.Lock()
 	defer n.admitting.Unlock()

@@ -268,17 +268,19 @@ func (n *node) run(ctx context.Context) error {
 			}
 		})
 	}
+	checks := newImageChecks(n)
 	mux := http.NewServeMux()
 	mux.Handle("/replica/", n.site.Handler())
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
-		RequireProof: n.requireProof,
+		RequireProof: n.requireProof, CheckImages: checks.poll,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait
 	defer fail(nil)      // likewise
 	do("admin port", n.serveAdmin)
 	do("membership", n.watchMembership)
+	do("checking images", checks.serve)
 	if err := n.join(ctx); err != nil {
 		if cause := context.Cause(ctx); !errors.Is(cause, context.Canceled) {
 			return cause

@@ -45,7 +45,7 @@ func WorkerIdentity(ctx context.Context, e Enrolment) (*certs.Identity, error) {
 	}
 	http := peer.NewJoinClient(token.Authority)
 	defer http.CloseIdleConnections()
-	client, err := api.NewClient(api.ClientOptions{Addresses: e.Join, HTTP: http})
+	client, err := api.NewClient(api.ClientOptions{Addresses: e.Join, HTTP: http, Patience: joinRequest})
 	if err != nil {
 		return nil, err
 	}

@@ -200,6 +200,13 @@ func (f *fleets) recheck() {
 	}
 }
 
+// now is the current fleet, or nil.
+func (f *fleets) now() *natsfleet.Fleet {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.current
+}
+
 // members are the workers of the current fleet, with those that could not join.
 func (f *fleets) members() []natsfleet.Member {
 	if f == nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/pretraining"
+	"github.com/dploda/dploda/pipeline/statedir"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -110,6 +111,9 @@ func (n *node) carryOut(parent context.Context, j jobs.Job) {
 		n.finish(parent, j.Job, jobs.Stopped, "it goes on from its last checkpoint with 'dploda start'")
 	default:
 		n.log.Error("the job cannot go on here", "id", j.Job.Short(), "cause", err)
+		if errors.Is(err, statedir.ErrSecondBudget) {
+			n.attempt.ready() // so that the job fails, instead of moving to a coordinator that cannot see that ledger
+		}
 		_, leads := n.site.Leads()
 		passes := ofThisMachine(err) || endsNow(server)
 		if lacks := !passes && n.attempt.failed(sentence(err), unreadable(n.imagesOf(j)) != nil); leads && !passes && !lacks {

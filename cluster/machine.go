@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
@@ -25,6 +26,9 @@ type MachineOptions struct {
 	// Worker is the worker's options, but for identity, addresses and log. Its Data is the
 	// coordinator's, too.
 	Worker WorkerOptions
+	// FromSite and FromRuns are as in CoordinatorOptions, for a cluster's first machine.
+	FromSite string
+	FromRuns []string
 	// Founded, unless nil, is called when a new cluster answers for the first time.
 	Founded func()
 	Log     *slog.Logger
@@ -48,6 +52,9 @@ func ServeMachine(ctx context.Context, o MachineOptions) error {
 		return err
 	}
 	first := known == nil && len(o.Join) == 0
+	if !first && !o.Folder.hasLedger() {
+		o.FromSite = "" // the state folder was lost, and the other coordinators have the ledger
+	}
 	o.Join = slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.Join, known))))
 	reachable := o.Join
 	if id.Role == certs.Coordinator {
@@ -95,7 +102,7 @@ func ServeMachine(ctx context.Context, o MachineOptions) error {
 	return ServeCoordinator(ctx, CoordinatorOptions{
 		Identity: o.Folder.node(), State: o.Folder.state(), authority: o.Folder.Authority(), Init: first, Join: o.Join,
 		Listen: a.listen(listenPort), Bus: a.listen(busPort), Routes: a.listen(routesPort), Advertise: a.Host, Admin: a.admin(coordinatorAdminPort),
-		Link: o.Link, Data: o.Worker.Data, Log: o.Log, opened: opened,
+		Link: o.Link, Data: o.Worker.Data, Log: o.Log, FromSite: o.FromSite, FromRuns: o.FromRuns, opened: opened,
 	})
 }
 
@@ -112,17 +119,18 @@ func (o MachineOptions) serveWorker(ctx context.Context, id *certs.Identity, coo
 }
 
 // keepCoordinators keeps the folder's list of coordinators current, so that the machine starts
-// again when the one that it joined at is gone. It closes answers once there is such a list.
+// again when the one that it joined at is gone; likewise the operator's, if that identity is here.
+// It closes answers once there is such a list.
 func (o MachineOptions) keepCoordinators(ctx context.Context, id *certs.Identity, ask, saved []string, answers chan<- struct{}) {
 	http := peer.NewClient(id, "")
 	defer http.CloseIdleConnections()
 	answered := sync.OnceFunc(func() { close(answers) })
-	client, err := api.NewClient(api.ClientOptions{Addresses: ask, HTTP: http})
+	client, err := api.NewClient(api.ClientOptions{Addresses: ask, HTTP: http, RememberIn: o.Folder.Operator()})
 	if err != nil {
 		answered() // the worker says the same of these addresses
 		return
 	}
-	longest := lastRetry
+	longest := time.Second
 	for pause := firstRetry; clock.Sleep(ctx, pause) == nil; pause = min(2*pause, longest) {
 		if urls, err := client.Bus(ctx); err != nil || len(urls) == 0 {
 			continue
@@ -135,6 +143,8 @@ func (o MachineOptions) keepCoordinators(ctx context.Context, id *certs.Identity
 			}
 		}
 		answered()
-		longest = relearn
+		if id.Role != certs.Coordinator { // a coordinator asks itself, which is cheap
+			longest = relearn
+		}
 	}
 }

@@ -1,16 +1,20 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
+	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -36,6 +40,13 @@ func (f MachineFolder) coordinators() string { return filepath.Join(string(f), "
 // Joined reports whether the machine has an identity.
 func (f MachineFolder) Joined() bool { return disk.Exists(f.node()) }
 
+// HadLedger reports whether the machine has ever been part of a running cluster.
+func (f MachineFolder) HadLedger() bool {
+	return f.hasLedger() || f.Joined() && disk.Exists(f.coordinators())
+}
+
+func (f MachineFolder) hasLedger() bool { return replica.HasLog(filepath.Join(f.state(), "ledger")) }
+
 // Found makes a new cluster's authority and the identities of its first coordinator and operator.
 func (f MachineFolder) Found(name string) error {
 	if err := f.prepare(name); err != nil {
@@ -58,6 +69,7 @@ func (f MachineFolder) Found(name string) error {
 
 // Join gets this machine's identity from the coordinator at an address. A machine that has one
 // keeps it, so the same line starts it again when the token has expired, or without one.
+// An empty name stands for the host's.
 func (f MachineFolder) Join(ctx context.Context, address, token, name string) error {
 	if f.Joined() {
 		return f.checkCluster(token)
@@ -65,6 +77,10 @@ func (f MachineFolder) Join(ctx context.Context, address, token, name string) er
 	if token == "" {
 		return errors.New("the token is missing: copy the whole line that 'dploda cluster start' or 'dploda cluster invite' printed")
 	}
+	if _, err := api.ParseToken(token); err == nil {
+		return f.enrol(ctx, address, token, name)
+	}
+	name = cmp.Or(name, MachineName())
 	invitation, err := certs.ParseInvitation(token)
 	if err != nil {
 		return err
@@ -84,10 +100,50 @@ func (f MachineFolder) Join(ctx context.Context, address, token, name string) er
 	}
 	applicant := invitation.Apply(name)
 	answer, err := client.JoinMachine(ctx, applicant.Application)
-	if err != nil {
+	if err != nil && !errors.As(err, new(api.Refused)) {
+		return fmt.Errorf("%w; if that machine is down, 'dploda cluster invite' on another coordinator prints a line for a worker", err)
+	} else if err != nil {
 		return err
 	}
 	return applicant.Save(f.node(), answer)
+}
+
+// enrol joins as a worker by a one-time token, which any coordinator takes. Unlike the authority,
+// they do not number equal host names, so the default name gets a random suffix.
+func (f MachineFolder) enrol(ctx context.Context, address, token, name string) error {
+	if name == "" {
+		host, suffix := MachineName(), "-"+strings.ToLower(rand.Text()[:4])
+		name = host[:min(len(host), certs.MaxMachineName-len(suffix))] + suffix
+	}
+	if err := f.prepare(name); err != nil {
+		return err
+	}
+	if err := f.saveCoordinators([]string{address}); err != nil {
+		return err
+	}
+	_, err := WorkerIdentity(ctx, Enrolment{Folder: f.node(), Token: token, Name: name, Join: []string{address}})
+	return err
+}
+
+// WorkerToken has this machine's running coordinator make a one-time token for a worker. It needs
+// neither the authority nor an operator, both of which may be gone with the first machine.
+func (f MachineFolder) WorkerToken(ctx context.Context, valid time.Duration) (api.Token, error) {
+	address, _, err := f.Served()
+	if err != nil {
+		return api.Token{}, err
+	}
+	id, err := certs.Load(f.node())
+	if err != nil {
+		return api.Token{}, err
+	}
+	http := peer.NewClient(id, "")
+	defer http.CloseIdleConnections()
+	client, err := api.NewClient(api.ClientOptions{Addresses: []string{address}, HTTP: http, Patience: joinRequest})
+	if err != nil {
+		return api.Token{}, err
+	}
+	token := api.NewToken(id.AuthorityKey())
+	return token, client.CreateToken(ctx, token, "", valid)
 }
 
 // checkCluster refuses a token for another cluster or role than the machine has.
@@ -125,7 +181,7 @@ func (f MachineFolder) served() string { return filepath.Join(string(f), "served
 func (f MachineFolder) Served() (address, link string, err error) {
 	text, err := os.ReadFile(f.served())
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("no coordinator has run in %s, and machines join at the one that holds the authority's key", f)
+		err = fmt.Errorf("no coordinator has run in %s: run this on a coordinator, with its --dir", f)
 	}
 	address, link, _ = strings.Cut(strings.TrimSpace(string(text)), " ")
 	return address, link, err

@@ -25,11 +25,12 @@ import (
 
 // WorkerOptions say who a worker is and what it works with.
 type WorkerOptions struct {
-	Identity *certs.Identity
-	Join     []string       // HOST:PORT of coordinators
-	Data     inputs.Folders // of the private images, in place of the jobs' own
-	Threads  int            // 0: as many as the jobs say, or all cores
-	Cache    string         // folder of the jobs' bases; "" is $XDG_CACHE_HOME/dploda/bases
+	Identity   *certs.Identity
+	Join       []string       // HOST:PORT of coordinators
+	RememberIn string         // as in api.ClientOptions
+	Data       inputs.Folders // of the private images, in place of the jobs' own
+	Threads    int            // 0: as many as the jobs say, or all cores
+	Cache      string         // folder of the jobs' bases; "" is $XDG_CACHE_HOME/dploda/bases
 	// KeepImages is a private folder in which images are kept as they were decoded; "" for none.
 	KeepImages string
 	// RingListen is HOST:PORT where a ring's neighbours connect straight to this
@@ -65,7 +66,7 @@ func ServeWorker(ctx context.Context, o WorkerOptions) error {
 	}
 	http := peer.NewClient(o.Identity, "")
 	defer http.CloseIdleConnections()
-	client, err := api.NewClient(api.ClientOptions{Addresses: o.Join, HTTP: http})
+	client, err := api.NewClient(api.ClientOptions{Addresses: o.Join, RememberIn: o.RememberIn, HTTP: http})
 	if err != nil {
 		return err
 	}

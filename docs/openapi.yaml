@@ -219,6 +219,15 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Done"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/image-checks:
+    post:
+      tags: [jobs]
+      operationId: checkImages
+      summary: Ask every machine for the images of a job; repeat the request until the answer is done
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/ImageCheckRequest"}}}}
+      responses:
+        "200": {description: The check so far, content: {application/json: {schema: {$ref: "#/components/schemas/ImageCheck"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/workers/require-proof:
     post:
       tags: [nodes]
@@ -369,6 +378,34 @@ components:
         config_hash: {$ref: "#/components/schemas/Hash", description: "of its config; not told by coordinators of 0639aa8"}
         data: {type: string, description: as it was submitted}
         test_seed: {type: integer, minimum: 0, description: as it was submitted}
+
+    ImageCheckRequest:
+      type: object
+      required: [id, kind, config]
+      properties:
+        id: {$ref: "#/components/schemas/ID", description: random; a new one starts a new check}
+        kind: {enum: [run, pretrain]}
+        config: {type: string, description: as in SubmitRequest}
+        data: {type: string, description: as in SubmitRequest}
+        key: {$ref: "#/components/schemas/Hash", description: between coordinators only}
+
+    ImageCheck:
+      type: object
+      required: [done]
+      properties:
+        done: {type: boolean}
+        nodes: {type: array, items: {$ref: "#/components/schemas/NodeImages"}}
+        digest: {$ref: "#/components/schemas/Hash", description: between coordinators only}
+
+    NodeImages:
+      type: object
+      required: [name, role, state]
+      properties:
+        name: {type: string}
+        role: {enum: [coordinator, worker]}
+        state: {enum: [present, missing, different, charged, unknown], description: charged means by another ledger on that machine}
+        folder: {type: string, description: where a coordinator looked}
+        text: {type: string, description: "why, unless the images are present"}
 
     Checkpoint:
       type: object

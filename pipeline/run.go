@@ -228,6 +228,9 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.refusePrivate(); err != nil {
 		return err
 	}
+	if err := r.refuseSecondBudget(); err != nil {
+		return err
+	}
 	r.tellOwner()
 	r.tellOfDelta()
 	if err := r.checkShape("images", r.train); err != nil {

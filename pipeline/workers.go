@@ -14,8 +14,10 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/metrics"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
@@ -63,6 +65,21 @@ func (r *run) newCrew(ctx context.Context) (*crew.Crew, error) {
 		Run: r.identity.RunID, Kind: r.dev.Kind(), Job: content, Count: w.Count, Need: max(1, w.Min),
 		Processes: w.Processes, Log: r.log, Goroutine: r.goroutineWorker,
 	}, r.broken)
+}
+
+// countWorkers is the config's count on one machine. On a cluster it is the most that this
+// coordinator has led at once, in a private step or now.
+func (r *run) countWorkers() (int, error) {
+	if r.opts.Replica == nil {
+		return r.Spec.Workers.Count, nil
+	}
+	most, err := metrics.MostWorkers(r.folder.Path(rundir.MetricsFile))
+	if r.workers != nil {
+		if now, err := r.workers.Provide(crew.ThisTerm); err == nil {
+			most = max(most, len(now.Workers()))
+		}
+	}
+	return max(most, 1), err
 }
 
 // job is what the workers are told of the run.

@@ -27,14 +27,17 @@ type clusterFlags struct {
 	output
 }
 
-func (f *clusterFlags) register(cmd *cobra.Command) {
-	var addresses []string
+func clusterFromEnvironment() []string {
 	if env := os.Getenv("DPLODA_CLUSTER"); env != "" {
-		addresses = strings.Split(env, ",")
+		return strings.Split(env, ",")
 	}
+	return nil
+}
+
+func (f *clusterFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.json, "json", false, "print JSON")
-	flags.StringSliceVar(&f.addresses, "cluster", addresses, "HOST:PORT of coordinators, one is enough (default $DPLODA_CLUSTER)")
+	flags.StringSliceVar(&f.addresses, "cluster", clusterFromEnvironment(), "HOST:PORT of coordinators, one is enough (default $DPLODA_CLUSTER)")
 	flags.StringVar(&f.identity, "identity", os.Getenv("DPLODA_IDENTITY"), "folder of the operator's certificate and key (default $DPLODA_IDENTITY)")
 }
 
@@ -51,15 +54,17 @@ func (f *clusterFlags) connect(cmd *cobra.Command) (*api.Client, *certs.Identity
 	if err != nil {
 		return nil, nil, nil, terminal.Usage(fmt.Errorf("--identity: %w", err))
 	}
-	http := peer.NewClient(id, "")
-	client, err := api.NewClient(api.ClientOptions{
-		Addresses: f.addresses, HTTP: http, Patience: leaderTimeout,
-		Waiting: func(reason string) { fmt.Fprintf(cmd.ErrOrStderr(), "waiting: %s\n", reason) },
-	})
+	client, end, err := f.newClient(id, func(reason string) { fmt.Fprintf(cmd.ErrOrStderr(), "waiting: %s\n", reason) })
 	if err != nil {
 		return nil, nil, nil, terminal.Usage(fmt.Errorf("--cluster: %w", err))
 	}
-	return client, id, http.CloseIdleConnections, nil
+	return client, id, end, nil
+}
+
+func (f *clusterFlags) newClient(id *certs.Identity, waiting func(reason string)) (_ *api.Client, end func(), _ error) {
+	http := peer.NewClient(id, "")
+	client, err := api.NewClient(api.ClientOptions{Addresses: f.addresses, RememberIn: f.identity, HTTP: http, Patience: leaderTimeout, Waiting: waiting})
+	return client, http.CloseIdleConnections, err
 }
 
 // everywhere are the addresses of all coordinators, or of those that were given if the cluster

@@ -251,6 +251,7 @@ func TestSubmitAndWait(t *testing.T) {
 	loss := 0.25
 	f.mu.Lock()
 	f.progress = &api.Progress{Job: id, Name: "tiny", Stage: "finetune", Done: 3, Total: 3, Unit: "steps", Epsilon: 1.5, Budget: 10, Loss: &loss}
+	f.workers = []api.Worker{{Name: "w2", State: api.WorkerRefused, Text: "it has no images"}}
 	before := f.looked
 	f.mu.Unlock()
 	seen := func() bool { f.mu.Lock(); defer f.mu.Unlock(); return f.looked > before+8 }
@@ -269,14 +270,17 @@ func TestSubmitAndWait(t *testing.T) {
 	if text := p.stderr.String(); !strings.Contains(text, "finetune: 3/3 steps, ε 1.50 of 10, loss 0.250") {
 		t.Errorf("no progress is shown: %s", text)
 	}
+	if text := p.stderr.String(); strings.Count(text, "worker w2 is refused: it has no images") != 1 {
+		t.Errorf("the refused worker is not named once: %s", text)
+	}
 	if !strings.Contains(p.stdout.String(), "is complete: 2 files in "+filepath.Join(out, "share")) {
 		t.Error(p.stdout.String())
 	}
 	if got := string(read(t, out, "share", "grids", "report.tar.txt")); got != "content of report.tar" {
 		t.Errorf("fetched %q", got)
 	}
-	// The same again, by a command of its own; never over what is there.
-	again := []string{"fetch", id.Short(), "--cluster", f.replicas[1].port.Addr(), "--identity", filepath.Join(f.folder, "op"), "--out"}
+	// The same again, by a command of its own that is given only the dead coordinator; never over what is there.
+	again := []string{"fetch", id.Short(), "--cluster", f.replicas[0].port.Addr(), "--identity", filepath.Join(f.folder, "op"), "--out"}
 	if code, stdout, stderr := run(t, append(again, filepath.Join(t.TempDir(), "other"))...); code != 0 || !strings.Contains(stdout, "is complete: 2 files in ") {
 		t.Error(code, stdout, stderr)
 	}
@@ -381,6 +385,7 @@ func TestClusterCommands(t *testing.T) {
 	}
 	refuse("job "+id+" (mine) has this config and runs: 'dploda wait "+id+" --out run/tiny' waits for it and fetches what it leaves; --again queues a second one\n", "submit", "testdata/tiny.yaml")
 	refuse("job "+id+" (mine) goes on; 'dploda wait", "wait", "mine", "--timeout", "10ms")
+	f.apply(jobs.StageDone{Job: j.Job, Stage: "sample", Files: []jobs.File{}}) // else a second submit would replace it
 	expect("stops after its step; its run keeps what it reserved", "stop", "mine")
 	f.apply(jobs.Finish{Job: j.Job, Outcome: jobs.Stopped, Text: "stopped as asked"})
 	refuse("has this config and is stopped: 'dploda start "+id+"' lets it go on; --again queues", "submit", "testdata/tiny.yaml")

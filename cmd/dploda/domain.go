@@ -117,11 +117,21 @@ func newDomainRegister() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec.Name = args[0]
 			if there, err := f.onCluster(cmd, func(c *api.Client) error {
+				others, err := localLedgers(cmd.Context(), c)
+				if err != nil {
+					return err
+				}
+				if err := others.RefuseDomain(spec.Name); err != nil {
+					return err
+				}
 				if err := c.Register(cmd.Context(), api.NewDomain(spec)); err != nil {
 					return err
 				}
 				return f.showClusterDomains(cmd, c, spec.Name)
 			}); there {
+				return err
+			}
+			if err := refuseClusterCharges(cmd.Context(), spec.Name); err != nil {
 				return err
 			}
 			facts, err := statedir.RegisterDomain(f.state, spec)

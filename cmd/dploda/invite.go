@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -25,10 +26,7 @@ const longestInvitation = 30 * 24 * time.Hour
 
 // write makes the invitations and writes their join commands.
 func (i invitations) write(out io.Writer, folder cluster.MachineFolder, address, link string) error {
-	expires, flags := time.Now().Add(i.valid), ""
-	if link == cluster.LinkDirect {
-		flags = " --link " + link
-	}
+	expires := time.Now().Add(i.valid)
 	fmt.Fprintf(out, "These commands are secret, and good until %s.\n\n", expires.Format("2006-01-02 15:04 MST"))
 	for _, line := range []struct {
 		role certs.Role
@@ -45,9 +43,31 @@ func (i invitations) write(out io.Writer, folder cluster.MachineFolder, address,
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(out, line.text+":\n\n  DPLODA_TOKEN=%s dploda cluster join %s%s\n\n", terminal.Count(line.uses, "machine"), invitation.Reveal(), terminal.Quote(address), flags)
+		fmt.Fprintf(out, line.text+":\n\n%s\n", terminal.Count(line.uses, "machine"), joinLine(invitation.Reveal(), address, link))
 	}
 	return nil
+}
+
+// writeTokens is write on a coordinator without the authority: one line for each worker.
+func (i invitations) writeTokens(ctx context.Context, out io.Writer, folder cluster.MachineFolder, address, link string) error {
+	lines := ""
+	for range i.workers {
+		token, err := folder.WorkerToken(ctx, i.valid)
+		if err != nil {
+			return err
+		}
+		lines += joinLine(token.Reveal(), address, link)
+	}
+	_, err := fmt.Fprintf(out, "The authority's key is not here, so only workers can join. Each command is secret, admits one machine, and is good for %v (--workers prints more):\n\n%s\n", i.valid, lines)
+	return err
+}
+
+func joinLine(token, address, link string) string {
+	flags := ""
+	if link == cluster.LinkDirect {
+		flags = " --link " + link
+	}
+	return fmt.Sprintf("  DPLODA_TOKEN=%s dploda cluster join %s%s\n", token, terminal.Quote(address), flags)
 }
 
 func newClusterInvite() *cobra.Command {
@@ -60,10 +80,14 @@ func newClusterInvite() *cobra.Command {
 		Long: `invite runs on the machine that holds the authority's key, and prints invitations for
 'dploda cluster join'. Whoever has a coordinator's can join and read what coordinators
 know. If one got out, --withdraw ends all; 'dploda certs show' and 'dploda certs revoke'
-on the authority's folder list and shut out those who have used them.`,
+on the authority's folder list and shut out those who have used them.
+
+On any other coordinator, invite prints one-time commands for workers, one unless --workers
+asks for more. They work while the first machine is down, and --withdraw does not end them.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			folder, err := machineFolder(dir)
+			authority := certs.HasAuthority(folder.Authority())
 			switch {
 			case err != nil:
 				return err
@@ -71,7 +95,7 @@ on the authority's folder list and shut out those who have used them.`,
 				return terminal.Usage(errors.New("--coordinators and --workers say how many machines may join; give at least one"))
 			case i.valid < time.Second || i.valid > longestInvitation:
 				return terminal.Usage(fmt.Errorf("--valid must be from a second to %.0fh, such as 1h", longestInvitation.Hours()))
-			case !certs.HasAuthority(folder.Authority()):
+			case !authority && (withdraw || i.workers == 0 || i.coordinators > 0 && cmd.Flags().Changed("coordinators")):
 				return fmt.Errorf("%s holds no authority's key: run this on the cluster's first machine, with its --dir, or bring that folder back", folder.Authority())
 			case withdraw:
 				if err := certs.Withdraw(folder.Authority()); err != nil {
@@ -84,7 +108,13 @@ on the authority's folder list and shut out those who have used them.`,
 			if err != nil {
 				return err
 			}
-			return i.write(cmd.OutOrStdout(), folder, address, link)
+			if authority {
+				return i.write(cmd.OutOrStdout(), folder, address, link)
+			}
+			if !cmd.Flags().Changed("workers") {
+				i.workers = 1
+			}
+			return i.writeTokens(cmd.Context(), cmd.OutOrStdout(), folder, address, link)
 		},
 	}
 	flags := cmd.Flags()

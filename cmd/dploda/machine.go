@@ -49,11 +49,11 @@ func machineFolder(given string) (cluster.MachineFolder, error) {
 		path, err := filepath.Abs(given)
 		return cluster.MachineFolder(path), err
 	}
-	state, err := statedir.Dir("")
+	dir, err := statedir.ClusterDir()
 	if err != nil {
 		return "", terminal.Usage(errors.New("there is no home folder for this machine's certificate and ledger: give --dir"))
 	}
-	return cluster.MachineFolder(state + "-cluster"), nil
+	return cluster.MachineFolder(dir), nil
 }
 
 func (f *machineFlags) serve(cmd *cobra.Command) error {
@@ -63,6 +63,7 @@ func (f *machineFlags) serve(cmd *cobra.Command) error {
 
 func newClusterStart() *cobra.Command {
 	var f machineFlags
+	var newLedger bool
 	cmd := &cobra.Command{
 		Use:   "start HOST[:PORT]",
 		Short: "Start a cluster on its first machine and print the join commands",
@@ -70,6 +71,9 @@ func newClusterStart() *cobra.Command {
 worker, and prints the commands with which others join. HOST is where they reach
 this one; it uses six ports from PORT on (default 7400). The same command starts this
 machine again later.
+
+If 'dploda run' has a ledger on this machine, start offers to carry it into the cluster, so
+that the same images keep one budget. --from-site or --new-ledger answers in advance.
 
 The authority's key stays in the folder "authority" of --dir. Back it up, and take it
 offline when all machines have joined: whoever has it can be any node.`,
@@ -79,6 +83,9 @@ offline when all machines have joined: whoever has it can be any node.`,
 				return terminal.Usage(err)
 			}
 			if f.Folder, err = machineFolder(f.dir); err != nil {
+				return err
+			}
+			if err := f.chooseLedger(cmd, newLedger); err != nil {
 				return err
 			}
 			if !f.Folder.Joined() {
@@ -94,6 +101,10 @@ offline when all machines have joined: whoever has it can be any node.`,
 		},
 	}
 	f.register(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.FromSite, "from-site", "", "the state folder of 'dploda run', whose ledger the new cluster takes over for good")
+	flags.StringArrayVar(&f.FromRuns, "from-run", nil, "with --from-site: the folder (--out) of an unfinished run that is to go on in the cluster")
+	flags.BoolVar(&newLedger, "new-ledger", false, "start with an empty ledger, without offering to carry this machine's over")
 	return cmd
 }
 
@@ -109,8 +120,8 @@ func (f *machineFlags) welcome(out io.Writer) {
 	} else {
 		fmt.Fprintf(&b, "For the commands with which other machines join, run here:\n\n  dploda cluster invite --dir %s\n\n", terminal.Quote(string(f.Folder)))
 	}
-	fmt.Fprintf(out, "\nThe cluster runs. %sTo use it, in another terminal:\n\n  %s\n  dploda status\n\nWhen all machines have joined, move %s to a safe place offline.\n\n",
-		b.String(), exportLine([]string{f.Address.String()}, f.Folder.Operator()), f.Folder.Authority())
+	fmt.Fprintf(out, "\nThe cluster runs. %sTo use it, in another terminal:\n\n  %s\n  dploda status\n\nWhen all machines have joined, copy %s to where you work, and move %s to a safe place offline.\n\n",
+		b.String(), exportLine([]string{f.Address.String()}, f.Folder.Operator()), f.Folder.Operator(), f.Folder.Authority())
 }
 
 // exportLine makes a shell an operator's.
@@ -124,12 +135,12 @@ func newClusterJoin() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "join HOST[:PORT]",
 		Short: "Join a cluster with the command that its first machine printed",
-		Long: `join gets this machine's certificate from the cluster's first machine at HOST, and serves
+		Long: `join gets this machine's certificate from the coordinator at HOST, and serves
 the cluster: as a worker, or with a coordinator's token as coordinator and worker. The
 token comes in $DPLODA_TOKEN, where other users cannot read it. It names the role and pins
 the cluster's authority. The same command starts this machine again later, and then
 needs no token.`,
-		Args: oneArg("the address of the cluster's first machine"),
+		Args: oneArg("the address of the coordinator that printed the command"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			first, err := cluster.ParseAddress(args[0])
 			if err != nil {
@@ -152,7 +163,7 @@ needs no token.`,
 					return fmt.Errorf("--address: %w", err)
 				}
 			}
-			if err := f.Folder.Join(cmd.Context(), first.String(), token, cmp.Or(f.name, cluster.MachineName())); err != nil {
+			if err := f.Folder.Join(cmd.Context(), first.String(), token, f.name); err != nil {
 				return err
 			}
 			f.Join = []string{first.String()}

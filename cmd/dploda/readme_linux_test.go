@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -24,14 +25,14 @@ func readmesCluster(t *testing.T) (blocks [][]string) {
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, strings.Split(regexp.MustCompile(` +#.*`).ReplaceAllString(block[1], ""), "\n"))
 	}
-	if len(blocks) != 3 || len(blocks[0]) != 1 || len(blocks[1]) != 3 {
-		t.Fatalf("want one line for a trial, three for a cluster, and a job: %q", blocks)
+	if len(blocks) != 3 || len(blocks[0]) != 1 || len(blocks[1]) != 3 || len(blocks[2]) != 7 {
+		t.Fatalf("want one line for a trial, three for a cluster, and seven for a job: %q", blocks)
 	}
 	return blocks
 }
 
-// pseudoTerminal returns the path for a program, and what was written there.
-func pseudoTerminal(t *testing.T) (path string, shown *transcript) {
+// pseudoTerminal returns the path for a program, what was written there, and where to type.
+func pseudoTerminal(t *testing.T) (path string, shown *transcript, keyboard *os.File) {
 	t.Helper()
 	master, err := os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
@@ -52,20 +53,21 @@ func pseudoTerminal(t *testing.T) (path string, shown *transcript) {
 	}
 	t.Cleanup(func() { held.Close() })
 	go func() { _, _ = io.Copy(shown, master) }()
-	return path, shown
+	return path, shown, master
 }
 
 // machines are network namespaces 10.0.0.1, 10.0.0.2 and so on, each with a home folder. They reach
-// only each other.
+// only each other, and each sees a folder of its own at the path work.
 type machines struct {
 	t     *testing.T
 	net   *islands
 	homes map[string]string
+	work  string
 }
 
 func newMachines(t *testing.T, names ...string) *machines {
 	t.Helper()
-	m := &machines{t, &islands{t: t, prefix: fmt.Sprintf("dploda%d-readme-", os.Getpid())}, map[string]string{}}
+	m := &machines{t, &islands{t: t, prefix: fmt.Sprintf("dploda%d-readme-", os.Getpid())}, map[string]string{}, t.TempDir()}
 	m.net.build(names, func(i int) string { return fmt.Sprint("10.0.0.", i) })
 	for _, name := range names {
 		m.homes[name] = t.TempDir()
@@ -78,17 +80,30 @@ func (m *machines) shell(name string, lines ...string) *process {
 	m.t.Helper()
 	last := len(lines) - 1
 	script := strings.Join(append(lines[:last:last], "exec env "+lines[last]), "\n")
+	script = fmt.Sprintf("mount --bind ~ %q && cd / || exit\n%s", m.work, script) // ip gives it a mount namespace
 	return startProgram(m.t, "ip", "netns", "exec", m.net.space(name), "env", "-u", "XDG_STATE_HOME", "HOME="+m.homes[name], "bash", "-c", script)
 }
 
-// TestReadmesCluster types the README's lines into four machines that have nothing but the program.
-// Only the tokens are filled in, and the job is a smaller one. The first machine dies meanwhile.
+// expect waits for the program, which must end with this code and have printed these texts.
+func (p *process) expect(code int, texts ...string) string {
+	p.t.Helper()
+	got, said := p.wait(), p.stderr.String()+p.stdout.String()
+	p.t.Logf("%s\n%s", p.cmd.Args[len(p.cmd.Args)-1], said)
+	if got != code || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(said, text) }) {
+		p.t.Fatalf("exit code %d, want %d and %q", got, code, texts)
+	}
+	return said
+}
+
+// TestReadmesCluster types the README's lines into machines that have nothing but the program. The
+// tokens are filled in, the job is smaller, and the test copies the images. The operator first
+// forgets two steps, and the first machine dies during the job.
 func TestReadmesCluster(t *testing.T) {
 	needNamespaces(t)
 	blocks := readmesCluster(t)
-	m := newMachines(t, "m1", "m2", "m3", "m4")
-	terminal, shown := pseudoTerminal(t)
-	s := &site{t: t, whole: t, names: []string{"m1", "m2", "m3", "m4"}, running: map[string]*process{}}
+	m := newMachines(t, "m1", "m2", "m3", "m4", "m5")
+	terminal, shown, _ := pseudoTerminal(t)
+	s := &site{t: t, whole: t, names: []string{"m1", "m2", "m3", "m4", "m5"}, running: map[string]*process{}}
 	t.Cleanup(s.tell)
 	s.running["m1"] = m.shell("m1", blocks[1][0]+" >"+terminal)
 	s.wait("the lines for the others", func() bool { return strings.Contains(shown.String(), "offline") })
@@ -115,17 +130,37 @@ func TestReadmesCluster(t *testing.T) {
 	}
 	s.waitSlowly("three coordinators and four workers", complete)
 
-	out := t.TempDir()
-	submit := strings.NewReplacer("pipeline/demo.yaml", longTiny(t, "1"), "run/cluster", out).Replace(blocks[2][1])
-	job := m.shell("m1", export, submit)
-	s.wait("some steps", func() bool {
+	operate := func(line string) *process {
+		const smaller = "export DPLODA_FINETUNE_STEPS=4 DPLODA_FINETUNE_BATCH=32 DPLODA_MIXTURE_COMPONENTS=1 DPLODA_SAMPLE_IMAGES=32 DPLODA_SAMPLE_STEPS=2 DPLODA_EVALUATE_EPOCHS=1 DPLODA_WORKERS_MIN=2"
+		return m.shell("m1", "cd "+m.work, export, smaller, line)
+	}
+	copyImages := func(names ...string) {
+		for _, name := range names {
+			writeTintedClasses(t, filepath.Join(m.homes[name], "pictures"))
+		}
+	}
+	draft, register, submit, exportLedger, verify := blocks[2][2], blocks[2][3], blocks[2][4], blocks[2][5], blocks[2][6]
+	copyImages("m1", "m2", "m3")
+	operate(strings.Replace(draft, "5000", "1500", 1)).expect(0)
+	operate(submit).expect(1, "missing on worker", "is not registered")
+	copyImages("m4", "m5")
+	operate(register).expect(0)
+	job := operate(submit)
+	job.until(func() bool {
 		metrics, _ := filepath.Glob(filepath.Join(m.homes["m2"], ".local/state/dploda-cluster/state/jobs/*/run/metrics.jsonl"))
-		return len(metrics) == 1 && strings.Count(string(read(t, metrics[0])), "\n") > 5
+		return len(metrics) == 1 && strings.Count(string(read(t, metrics[0])), "\n") > 2
 	})
 	s.kill("m1", "m4")
-	if code := job.wait(); code != 0 || !exists(out, "share", "adapter.safetensors") {
-		t.Fatalf("the job ends with %d:\n%s", code, job.stderr.String())
-	}
+	m.shell("m5", typed["m4"]).expect(1, "'dploda cluster invite' on another coordinator")
+	invited := m.shell("m2", "dploda cluster invite").expect(0)
+	s.running["m5"] = m.shell("m5", regexp.MustCompile(`DPLODA_TOKEN=.*`).FindString(invited))
+	job.expect(0, "which spent nothing", "on held-out units", " workers\n")
+	s.waitSlowly("a new worker, without the first machine", func() bool { return strings.Count(status(), " "+api.WorkerReady+" ") == 3 })
+	operate(exportLedger).expect(0)
+	operate(verify).expect(0, "verified")
+	operate("dploda fetch pictures --out again").expect(0, "privacy spent")
+	operate("dploda submit run.yaml").expect(1, "spends its ε once more")
+	s.kill("m5")
 	for name, line := range map[string]string{"m1": blocks[1][0], "m4": typed["m4"]} {
 		s.running[name] = m.shell(name, line)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
@@ -80,6 +81,11 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 	}
 	if opts.TestSeed != nil && flags.Changed("state") {
 		f.note(cmd, "--state is only asked for private images: a run in test mode has a throw-away ledger in "+filepath.Join(f.out, "private", "state"))
+	}
+	if !spec.Data.Public && !disk.Exists(f.out, "stages", rundir.MarkAdmitted) {
+		if err := refuseClusterCharges(cmd.Context(), spec.Privacy.Domain); err != nil {
+			return err
+		}
 	}
 	observer, end := newObserver(f.json)
 	watched := &runPage{

@@ -26,13 +26,14 @@ import (
 // submitFlags are those of submit besides the cluster's.
 type submitFlags struct {
 	resultFlags
-	data     string
-	name     string
-	wait     bool
-	testSeed uint64
-	pretrain bool
-	run      string
-	again    bool
+	data      string
+	name      string
+	wait      bool
+	testSeed  uint64
+	pretrain  bool
+	run       string
+	again     bool
+	unchecked bool
 }
 
 func newSubmit() *cobra.Command {
@@ -47,8 +48,12 @@ images are those of the cluster's machines, and no image travels. With --wait it
 fetches the results that may be shared into --out, and ends with 0 only if the job is complete. Ending it stops nothing:
 the job goes on, 'dploda wait' waits for it again, and 'dploda stop' stops it.
 
+Before it queues the job, submit asks every machine to read the images, and names those that lack
+them. A relative folder that they do not find means the same path as on this machine.
+
 A config that has a job already, on the same images, is refused, and the command named that goes on
 with that job or fetches what it has left: to carry it out once more (--again) spends its ε once more.
+A failed or stopped job that spent nothing is simply replaced.
 
 --continue RUN goes on with a run that 'dploda run' began before its site became the
 cluster, or that was restored from a checkpoint, with the config that it was begun
@@ -81,10 +86,8 @@ are as if it had never been.`,
 			if err := q.Check(); err != nil {
 				return err
 			}
-			if f.run == "" && !f.again {
-				if err := f.refuseSecond(cmd, c, q); err != nil {
-					return err
-				}
+			if err := f.clearWay(cmd, c, q); err != nil {
+				return err
 			}
 			if q.spec != nil { // a run, which spends a budget
 				here := *q.spec
@@ -120,6 +123,7 @@ are as if it had never been.`,
 	flags.BoolVar(&f.wait, "wait", false, "show the progress until the job ends, then fetch its share/")
 	flags.StringVar(&f.out, "out", "", "where --wait writes share/ (default run/NAME for a config file NAME.yaml)")
 	flags.BoolVar(&f.again, "again", false, "submit it though the cluster has a job with this config, whatever became of that one")
+	flags.BoolVar(&f.unchecked, "no-image-check", false, "queue the job without asking the machines for its images, which may arrive later")
 	flags.StringVar(&f.run, "continue", "", "the whole id of a run of the ledger that was begun before the cluster")
 	flags.Uint64Var(&f.testSeed, "test-seed", 0, "make every draw a function of this seed: reproducible and NOT private; only for public data")
 	return cmd
@@ -128,8 +132,10 @@ are as if it had never been.`,
 // submission is a request and what belongs to it on this machine.
 type submission struct {
 	api.SubmitRequest
-	base *bases.Source // to be uploaded; nil: none
-	spec *config.RunSpec
+	base     *bases.Source // to be uploaded; nil: none
+	spec     *config.RunSpec
+	images   config.Data
+	withData func(config.Data) string // the config with another data section
 }
 
 // request checks the config here, where its file can be named.
@@ -180,6 +186,7 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 	if q.base != nil {
 		named.Base = q.base.Hash().Name()
 	}
+	q.images, q.withData = named.Data, func(d config.Data) string { named.Data = d; return string(named.Resolved()) }
 	q.Config = string(named.Resolved())
 	return nil
 }
@@ -216,6 +223,7 @@ func (f *submitFlags) readPretrain(cmd *cobra.Command, path string, q *submissio
 		spec.Knowledge = nil
 		f.note(cmd, fmt.Sprintf("a cluster makes the network alone: add what the section knowledge asks for to the base that comes of it, with 'dploda features %s --base FOLDER'", terminal.Quote(path)))
 	}
+	q.images, q.withData = spec.Data, func(d config.Data) string { spec.Data = d; return string(spec.Resolved()) }
 	q.Config = string(spec.Resolved())
 	return nil
 }
@@ -242,31 +250,27 @@ func (f *submitFlags) mayContinue(cmd *cobra.Command, c *api.Client, q *submissi
 	return err
 }
 
-// refuseSecond refuses what the cluster carries out, or has carried out, already.
-func (f *submitFlags) refuseSecond(cmd *cobra.Command, c *api.Client, q *submission) error {
-	_, _ = c.Status(cmd.Context()) // so that the leader is asked next: another one may know less
-	list, err := c.Jobs(cmd.Context())
+// clearWay makes the checks that precede a new job, and replaces earlier ones that spent nothing.
+func (f *submitFlags) clearWay(cmd *cobra.Command, c *api.Client, q *submission) error {
+	others, err := localLedgers(cmd.Context(), c)
 	if err != nil {
 		return err
 	}
-	j, found := q.Duplicate(list)
-	if !found {
-		return nil
+	var replaced []api.Job
+	if f.run == "" && !f.again {
+		if replaced, err = f.earlierJobs(cmd, c, q, others.Known); err != nil {
+			return err
+		}
 	}
-	cost := ""
-	if q.spec != nil && !q.spec.Data.Public {
-		cost = " and spends its ε once more"
+	if f.run == "" && q.spec != nil {
+		if err := refuseLocalCharges(others, q.spec, q.Data); err != nil {
+			return err
+		}
 	}
-	return fmt.Errorf("%s has this config and %s: %s; --again queues a second one%s", jobName(j), stateText(j), f.goOn(j), cost)
-}
-
-// goOn is the command that leads from a job to its results.
-func (f *submitFlags) goOn(j api.Job) string {
-	switch j.State {
-	case jobs.Completed:
-		return fmt.Sprintf("'dploda fetch %s --out %s' fetches what it has left", j.Job.Short(), f.out)
-	case jobs.FailedEnd, jobs.StoppedAt:
-		return fmt.Sprintf("'dploda start %s' lets it go on", j.Job.Short())
+	if !q.images.Drawn() && !f.unchecked {
+		if err := f.checkImages(cmd, c, q); err != nil {
+			return err
+		}
 	}
-	return fmt.Sprintf("'dploda wait %s --out %s' waits for it and fetches what it leaves", j.Job.Short(), f.out)
+	return f.replace(cmd, c, replaced)
 }

@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -13,6 +15,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -92,6 +95,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 // follow shows the job's progress until it or ctx ends, and returns the job as it is then.
 func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observer) (api.Job, error) {
 	stage, lost := "", false
+	refused := map[string]string{} // why, by worker
 	for !j.State.Ended() {
 		if clock.Sleep(ctx, watchEvery) != nil {
 			break
@@ -111,6 +115,12 @@ func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observ
 		}
 		j, lost = now, false
 		if s, err := c.Status(ctx); err == nil && s.Job != nil && s.Job.Job == j.Job {
+			for _, w := range s.Workers {
+				if w.State == api.WorkerRefused && refused[w.Name] != w.Text {
+					refused[w.Name] = w.Text
+					observer.Note(terminal.Harmless(fmt.Sprintf("worker %s is refused: %s", w.Name, w.Text)))
+				}
+			}
 			if s.Job.Stage != stage {
 				stage = s.Job.Stage
 				observer.Stage(stage)
@@ -126,6 +136,9 @@ func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observ
 // outcome is nil for a job that is complete, and says of another one that ended what became of it.
 func outcome(j api.Job) error {
 	if err := ending(j); err != nil {
+		if j.State == jobs.FailedEnd && len(j.Stages)+len(j.Checkpoints) == 0 {
+			return fmt.Errorf("%w; 'dploda logs %s' tells more. Remove the cause and submit the config again, which replaces a job that spent nothing", err, j.Job.Short())
+		}
 		return fmt.Errorf("%w; 'dploda logs %s' tells more, 'dploda start %s' lets it go on", err, j.Job.Short(), j.Job.Short())
 	}
 	return nil
@@ -145,5 +158,11 @@ func (f *resultFlags) fetch(cmd *cobra.Command, c *api.Client, j api.Job) error 
 	if err != nil {
 		return err
 	}
-	return f.show(cmd, j, fmt.Sprintf("%s is complete: %d files in %s\n", jobName(j), n, filepath.Join(f.out, "share")))
+	share := filepath.Join(f.out, "share")
+	text := fmt.Sprintf("%s is complete: %d files in %s\n", jobName(j), n, share)
+	var report results.Report // a pre-training has none
+	if content, err := os.ReadFile(filepath.Join(share, "report.json")); err == nil && j.Kind == jobs.Run && json.Unmarshal(content, &report) == nil {
+		text += report.SharedSummary(f.out)
+	}
+	return f.show(cmd, j, text)
 }

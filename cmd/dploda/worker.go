@@ -38,7 +38,7 @@ of 'dploda token create', for which it gets one.`,
 			if err := choice.Process().Claim(); err != nil {
 				return err
 			}
-			o.Log = format.New(os.Stderr)
+			o.Log, o.RememberIn = format.New(os.Stderr), identity
 			if !cmd.Flags().Changed("token") { // not the flag's default, which the help would print
 				token = os.Getenv("DPLODA_TOKEN")
 			}

@@ -75,6 +75,9 @@ func newSite(t *testing.T, replicas int) *site {
 		h := NewHandler(Options{
 			Cluster: f, From: peer.From, Page: f.page, Admit: s.admit, Now: func() time.Time { return s.now },
 			RequireProof: f.Current,
+			CheckImages: func(context.Context, ImageCheckRequest) (ImageCheck, error) {
+				return ImageCheck{Done: true, Nodes: []NodeImages{{Name: "c1", Role: "coordinator", State: ImagesPresent}}}, nil
+			},
 		})
 		go func() { f.done <- f.port.Serve(h) }()
 		s.replicas = append(s.replicas, f)

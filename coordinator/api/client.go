@@ -38,17 +38,22 @@ type Client struct {
 	http      *http.Client
 	timeout   time.Duration
 	waiting   func(reason string)
+	folder    string // ClientOptions.RememberIn
 
-	mu       sync.Mutex
-	last     string   // the coordinator that answered last
-	learned  []string // others that the cluster told of
-	answered bool
+	mu         sync.Mutex
+	last       string   // the coordinator that answered last
+	learned    []string // others that the cluster told of
+	remembered []string // as in the folder
+	answered   bool
 }
 
 // ClientOptions of NewClient.
 type ClientOptions struct {
 	Addresses []string     // HOST:PORT of coordinators, tried in turn
 	HTTP      *http.Client // with the identity of who asks
+	// RememberIn is an existing folder in which the addresses of all coordinators are kept for
+	// later clients, so that they outlive those in Addresses; "" for none.
+	RememberIn string
 	// Patience is how long a cluster that has answered before may be without a
 	// leader, or out of reach. One that never answered is asked once.
 	Patience time.Duration
@@ -69,7 +74,9 @@ func NewClient(o ClientOptions) (*Client, error) {
 	if o.Waiting == nil {
 		o.Waiting = func(string) {}
 	}
-	return &Client{addresses: o.Addresses, http: o.HTTP, timeout: o.Patience, waiting: o.Waiting}, nil
+	c := &Client{addresses: o.Addresses, http: o.HTTP, timeout: o.Patience, waiting: o.Waiting, folder: o.RememberIn}
+	c.recall()
+	return c, nil
 }
 
 func checkAddress(a string) error {
@@ -83,7 +90,7 @@ func checkAddress(a string) error {
 func (c *Client) candidates() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	list := slices.Concat(c.addresses, c.learned)
+	list := slices.Concat(c.addresses, c.learned, c.remembered)
 	if c.last != "" {
 		list = slices.Insert(list, 0, c.last)
 	}
@@ -111,6 +118,7 @@ func (c *Client) learn(addresses []string) {
 			c.learned = append(c.learned, a)
 		}
 	}
+	c.remember()
 }
 
 func (c *Client) note(address string) {
@@ -168,6 +176,9 @@ func (c *Client) open(ctx context.Context, address, method, path string, body []
 		return nil, unreachable{cause(err)}
 	}
 	if resp.StatusCode == http.StatusOK {
+		if c.folder != "" { // other clients may mean one coordinator alone
+			c.learn(resp.Header.Values(coordinatorsHeader))
+		}
 		return resp, nil
 	}
 	defer resp.Body.Close()

@@ -48,6 +48,8 @@ type Options struct {
 	Admit func(certs.Application) (certs.Admission, error)
 	// RequireProof makes all workers prove that they hold a job's private images; nil: no such route.
 	RequireProof func(context.Context) error
+	// CheckImages starts a check unless it is under way, and returns its state; nil: no such route.
+	CheckImages func(context.Context, ImageCheckRequest) (ImageCheck, error)
 	// Page returns a page for people by its path, fs.ErrNotExist for one that there is not; nil:
 	// there are none.
 	Page func(path string) ([]byte, error)
@@ -92,7 +94,7 @@ func NewHandler(o Options) http.Handler {
 		"POST /v1/jobs/{job}/start":              {operators, h.start},
 		"GET /v1/jobs/{job}/files":               {operators, h.files},
 		"GET /v1/status":                         {inside, h.status},
-		"POST /v1/tokens":                        {operators, withBody(h.token)},
+		"POST /v1/tokens":                        {inside, withBody(h.token)},
 		"POST /v1/workers/{name}/evict":          {inside, h.evict},
 		"POST /v1/workers/{name}/admit":          {operators, h.readmit},
 		"GET /v1/replicas":                       {inside, h.replicas},
@@ -113,6 +115,9 @@ func NewHandler(o Options) http.Handler {
 	if o.RequireProof != nil {
 		mux.Handle("POST /v1/workers/require-proof", h.guard(operators, asJSON(h.requireProof)))
 	}
+	if o.CheckImages != nil {
+		mux.Handle("POST /v1/image-checks", h.guard(inside, asJSON(withBody(h.checkImages))))
+	}
 	if o.Page != nil {
 		mux.Handle("GET /v1/page/{path...}", h.guard(operators, h.page))
 	}
@@ -127,7 +132,11 @@ func NewHandler(o Options) http.Handler {
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		setDeadlines(w, time.Now().Add(requestTime))
-		w.Header().Set(replicaHeader, o.Cluster.Status().Replica)
+		status := o.Cluster.Status()
+		w.Header().Set(replicaHeader, status.Replica)
+		if _, certified := o.From(r); certified {
+			nameCoordinators(w, status)
+		}
 		w.Header().Set(versionHeader, buildinfo.Version)
 		if r.ContentLength > maxBody {
 			h.fail(w, &http.MaxBytesError{Limit: maxBody})

@@ -119,6 +119,7 @@ func TestEveryFieldIsDescribed(t *testing.T) {
 		"NewDomain": reflect.TypeFor[NewDomain](), "Revision": reflect.TypeFor[Revision](), "TokenRequest": reflect.TypeFor[TokenRequest](),
 		"JoinRequest": reflect.TypeFor[JoinRequest](), "Grant": reflect.TypeFor[certs.Grant](), "TransferRequest": reflect.TypeFor[TransferRequest](),
 		"Application": reflect.TypeFor[certs.Application](), "Admission": reflect.TypeFor[certs.Admission](), "LostWorker": reflect.TypeFor[LostWorker](), "Reserve": reflect.TypeFor[Reserve](),
+		"ImageCheckRequest": reflect.TypeFor[ImageCheckRequest](), "ImageCheck": reflect.TypeFor[ImageCheck](), "NodeImages": reflect.TypeFor[NodeImages](),
 		"BusReply": reflect.TypeFor[BusReply](), "NewReplica": reflect.TypeFor[NewReplica](), "BaseReply": reflect.TypeFor[BaseReply](),
 	}
 	for name, s := range schemas {
@@ -237,6 +238,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	}{
 		{operator, "POST /v1/jobs", "", SubmitRequest{Job: job, Kind: jobs.Run, Config: readConfig(t)}},
 		{operator, "GET /v1/jobs", "", nil},
+		{operator, "POST /v1/image-checks", "", ImageCheckRequest{ID: job, Kind: jobs.Run, Config: readConfig(t)}},
 		{operator, "POST /v1/jobs/{job}/stop", "abcd", nil},
 		{operator, "POST /v1/jobs/{job}/start", "abcd", nil},
 		{nil, "", "", []jobs.Entry{jobs.Begin{Job: job, Run: jobs.ID{7}}, jobs.StageDone{Job: job, Stage: "sample", Files: []jobs.File{s.file("share/sample.tar", "images")}}}},

@@ -256,10 +256,11 @@ func TestFind(t *testing.T) {
 		return Job{Submit: Submit{Job: ID{0xab, 0xcd, n}, Name: name}, State: s}
 	}
 	v := View{Jobs: []Job{job(1, "x", FailedEnd), job(2, "x", Running), job(3, "y", FailedEnd), job(4, "y", Completed), job(5, "abcd02", Completed), job(6, "z", StoppedAt)}}
+	v.Jobs = append(v.Jobs, job(7, "w", Completed), job(8, "w", FailedEnd))
 	for text, want := range map[string]string{
-		"abcd01": "1", "ABCD03": "3", "x": "2", "z": "6",
-		"abcd": "6 jobs fit abcd", "ab": "there is no job ab", "1234": "there is no job 1234",
-		"y":      "2 jobs fit y: abcd0300 (y, failed), abcd0400 (y, complete); give the id of one",
+		"abcd01": "1", "ABCD03": "3", "x": "2", "y": "4", "z": "6",
+		"abcd": "8 jobs fit abcd", "ab": "there is no job ab", "1234": "there is no job 1234",
+		"w":      "2 jobs fit w: abcd0700 (w, complete), abcd0800 (w, failed); give the id of one",
 		"abcd02": "2 jobs fit abcd02", // a name that looks like another one's id
 	} {
 		if j, err := v.Find(text); err != nil && !strings.Contains(err.Error(), want) || err == nil && want != fmt.Sprint(j.Job[2]) {

@@ -90,7 +90,8 @@ func (v View) Job(id ID) (Job, bool) {
 const minPrefix = 4
 
 // Find returns the one job whose id begins with text, or whose name it is; of several with one
-// name, the one that has not ended. The error is a sentence for the person who gave it.
+// name, the one that has not ended, or else the newest if it alone is complete.
+// The error is a sentence for the person who gave it.
 func (v View) Find(text string) (Job, error) {
 	return Find(v.Jobs, text, func(j Job) (ID, string, State) { return j.Job, j.Name, j.State })
 }
@@ -99,7 +100,7 @@ func (v View) Find(text string) (Job, error) {
 func Find[J any](list []J, text string, of func(J) (ID, string, State)) (found J, err error) {
 	var fitting, going []J
 	var which []string
-	byID := false
+	byID, complete, newest := false, 0, State("")
 	for _, j := range list {
 		id, name, state := of(j)
 		begins := len(text) >= minPrefix && strings.HasPrefix(id.String(), strings.ToLower(text))
@@ -109,6 +110,9 @@ func Find[J any](list []J, text string, of func(J) (ID, string, State)) (found J
 		byID = byID || begins
 		fitting = append(fitting, j)
 		which = append(which, fmt.Sprintf("%s (%s, %s)", id.Short(), name, state))
+		if newest = state; state == Completed {
+			complete++
+		}
 		if !state.Ended() {
 			going = append(going, j)
 		}
@@ -118,6 +122,8 @@ func Find[J any](list []J, text string, of func(J) (ID, string, State)) (found J
 		return fitting[0], nil
 	case len(going) == 1 && !byID:
 		return going[0], nil
+	case len(going) == 0 && complete == 1 && newest == Completed && !byID:
+		return fitting[len(fitting)-1], nil
 	case len(fitting) == 0:
 		return found, fmt.Errorf("there is no job %s; 'dploda jobs' lists those that there are, until they are forgotten: give a name, or %d or more of an id's first digits", text, minPrefix)
 	}

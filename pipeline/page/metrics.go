@@ -31,6 +31,7 @@ type metrics struct {
 	rest   []byte // of a line that is not at its end
 	points []Point
 	last   Point
+	phase  string // of last
 	seen   int
 	every  int // of how many steps one is kept
 }
@@ -62,9 +63,13 @@ func (m *metrics) read() error {
 			return err
 		}
 		lines = rest
-		var p Point
+		var p struct {
+			Point
+			Phase string `json:"phase"`
+		}
 		if json.Unmarshal(line, &p) == nil { // a damaged line is the run's to complain of
-			m.add(p)
+			m.add(p.Point)
+			m.phase = p.Phase
 		}
 	}
 }

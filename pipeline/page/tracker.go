@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -19,7 +18,7 @@ import (
 // the run's Observer. Its methods may be called from any goroutine.
 type Tracker struct {
 	folder string
-	direct bool // the run trains a classifier, and draws nothing
+	plan   []plannedStage
 
 	mu       sync.Mutex
 	run      Run // what is not in the folder
@@ -42,7 +41,7 @@ const (
 // TrackRun follows the run of this config in a folder, which need not be there yet.
 func TrackRun(spec *config.RunSpec, folder string, testMode bool) *Tracker {
 	return &Tracker{
-		folder: folder, direct: spec.Direct != nil, metrics: metrics{path: filepath.Join(folder, rundir.MetricsFile)},
+		folder: folder, plan: planStages(spec), metrics: metrics{path: filepath.Join(folder, rundir.MetricsFile)},
 		run: Run{Name: spec.Name, State: Running, TestMode: testMode, Budget: spec.Privacy.Epsilon, Delta: spec.Privacy.Delta},
 	}
 }
@@ -125,25 +124,6 @@ func (t *Tracker) Look() (*Run, error) {
 		r.Samples = append(r.Samples, Samples{t.classes[k], picture, len(row)})
 	}
 	return &r, nil
-}
-
-// stages says where the run is, by the marks of its folder.
-func (t *Tracker) stages() (list []Stage) {
-	place := "now"
-	stages := []struct{ mark, name string }{{rundir.StageFinetune, "fine-tune"}, {rundir.StageSample, "sample"}, {rundir.StageReport, "evaluate and report"}}
-	if t.direct {
-		stages[0].name = "train"
-		stages = slices.Delete(stages, 1, 2)
-	}
-	for _, s := range stages {
-		if disk.Exists(t.folder, "stages", s.mark) {
-			list = append(list, Stage{s.name, "done"})
-			continue
-		}
-		list = append(list, Stage{s.name, place})
-		place = "next"
-	}
-	return list
 }
 
 // Log is the end of the log in the run's folder.

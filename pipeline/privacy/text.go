@@ -93,9 +93,9 @@ their own, and what they spent adds to this run's.
 {{else if .Domain.Overdrawn}}The data domain is **overdrawn**: a cluster was restored from a checkpoint, and the
 charges that may have been lost with its ledger are more than its budget allowed. What
 all of its runs spent together is in 'dploda domain show {{.Domain.Domain}}'.
-{{else}}Other runs on the same images, trials of settings among them, are charged to the
+{{else}}Other runs that this ledger admits on the same images, trials of settings among them, are charged to the
 same data domain: together they stay within its ε = {{printf "%g" .Domain.Limit}} at δ = {{printf "%g" .Domain.Delta}}, under any
-name. That is the promise to whoever sees the outputs of all of them. If the budget was
+name. Whatever another ledger has spent on these images adds to that. If the budget was
 raised since, a newer export of the ledger says so.
 {{end}}{{if .DataPublic}}
 The accuracies in report.json were measured exactly, on real images{{if not .Direct}} and with classifiers trained on real images{{end}}:

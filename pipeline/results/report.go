@@ -209,9 +209,16 @@ func (r *Report) Training() string {
 
 // Summary is the report for a terminal.
 func (r *Report) Summary(runDir string) string {
+	return r.SharedSummary(runDir) + fmt.Sprintf(summaryLine, "keep to yourself", runDir+"/private")
+}
+
+const summaryLine = "  %-26s %s\n"
+
+// SharedSummary is Summary for a folder that holds share/ alone, as fetched from a cluster.
+func (r *Report) SharedSummary(runDir string) string {
 	var b strings.Builder
 	line := func(label, format string, args ...any) {
-		fmt.Fprintf(&b, "  %-26s %s\n", label, fmt.Sprintf(format, args...))
+		fmt.Fprintf(&b, summaryLine, label, fmt.Sprintf(format, args...))
 	}
 	accuracy := func(label string, a *float64) {
 		if a != nil {
@@ -290,7 +297,6 @@ func (r *Report) Summary(runDir string) string {
 	if !r.TestMode {
 		line("privacy statement", "%s", runDir+"/share/PRIVACY.md")
 	}
-	line("keep to yourself", "%s", runDir+"/private")
 	return b.String()
 }
 

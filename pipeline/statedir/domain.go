@@ -74,6 +74,13 @@ func RegisterDomain(state string, s DomainSpec) (*privacy.Domain, error) {
 	if _, err := s.entry(); err != nil {
 		return nil, terminal.Usage(err) // before a state folder is made
 	}
+	dir, err := Dir(state)
+	if err != nil {
+		return nil, err
+	}
+	if err := (Others{State: dir}).RefuseDomain(s.Name); err != nil {
+		return nil, err
+	}
 	return changeDomain(state, s.Name, func(site *coordinator.Site) error {
 		if err := s.Register(site); err != nil {
 			return err

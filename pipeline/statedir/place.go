@@ -31,9 +31,7 @@ func RefuseCopy(dir string) error {
 	if err != nil || os.SameFile(here, there) {
 		return nil
 	}
-	own, err1 := os.ReadFile(filepath.Join(dir, "site.key"))
-	others, err2 := os.ReadFile(filepath.Join(before, "site.key"))
-	if err1 != nil || err2 != nil || !bytes.Equal(own, others) {
+	if !sameSite(dir, before) {
 		return nil // another site's, or images that are no secret alone
 	}
 	// All coordinators of a cluster have one key, and each an id of its own.

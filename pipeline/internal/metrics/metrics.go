@@ -116,6 +116,15 @@ func AddSamples(folder *rundir.Folder) error {
 	return rundir.Explain(folder.Share(rundir.EventsFile), errors.Join(err, events.Close()))
 }
 
+// MostWorkers is the largest number of workers that were ready at a step.
+func MostWorkers(path string) (most int, err error) {
+	err = each(path, func(m Numbered) error {
+		most = max(most, m.Workers)
+		return nil
+	})
+	return most, err
+}
+
 // Losses are the released ones of a phase, by its steps.
 func Losses(path, phase string) (steps, losses, smoothed []float64, err error) {
 	err = each(path, func(m Numbered) error {

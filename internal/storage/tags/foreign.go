@@ -1,0 +1,57 @@
+package tags
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// Versions lists the data versions that have tags in a state folder. It includes pending ones,
+// because a follower confirms a version only when it first reads it.
+func Versions(stateDir string) (versions [][16]byte) {
+	entries, _ := os.ReadDir(filepath.Join(stateDir, folder)) // no folder, no versions
+	for _, e := range entries {
+		name, ok := strings.CutSuffix(strings.TrimSuffix(e.Name(), pending), suffix)
+		if version, err := hex.DecodeString(name); ok && err == nil && len(version) == 16 {
+			versions = append(versions, [16]byte(version))
+		}
+	}
+	return versions
+}
+
+// Overlapping returns those of a state folder's versions that share an image with tagsOf. It
+// writes nothing, so another process may be using the folder.
+func Overlapping(stateDir string, versions [][16]byte, tagsOf func(key []byte) ([]Tag, error)) (found [][16]byte, _ error) {
+	if len(versions) == 0 {
+		return nil, nil
+	}
+	s, err := Open(stateDir, len(versions))
+	if err != nil {
+		return nil, err
+	}
+	ours, err := tagsOf(s.key)
+	if err != nil {
+		return nil, err
+	}
+	for _, version := range versions {
+		b, err := os.ReadFile(s.path(version) + pending) // first, for it may be confirmed meanwhile
+		if errors.Is(err, fs.ErrNotExist) {
+			b, err = os.ReadFile(s.path(version))
+		}
+		if err != nil {
+			return nil, err
+		}
+		known, err := decode(s.key, version, b)
+		if err != nil {
+			return nil, fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
+		}
+		if Share(known, ours) {
+			found = append(found, version)
+		}
+	}
+	return found, nil
+}
