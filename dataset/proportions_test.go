@@ -15,11 +15,24 @@ func TestKeepProportions(t *testing.T) {
 		{[2]int{100, 1000}, [2]int{3, 32}, [2]int{3, 32}},
 		{[2]int{1000, 1}, [2]int{32, 32}, [2]int{32, 1}},
 	} {
-		white := codec.Image{C: 1, H: c.from[0], W: c.from[1], Pix: bytes.Repeat([]byte{255}, c.from[0]*c.from[1])}
-		got, err := Transform{Resize: c.box, KeepProportions: true}.apply(white)
-		want, _ := Transform{Resize: c.want, Pad: c.box}.apply(white)
-		if err != nil || !bytes.Equal(got.Pix, want.Pix) {
-			t.Errorf("%v in %v is not %v with padding (%v)", c.from, c.box, c.want, err)
+		if h, w := (Transform{Resize: c.box, KeepProportions: true}).Scaled(c.from[0], c.from[1]); [2]int{h, w} != c.want {
+			t.Errorf("%v in %v becomes %dx%d, want %v", c.from, c.box, h, w, c.want)
+		}
+	}
+}
+
+func TestMarginsFadeToTheEdgesMedian(t *testing.T) {
+	line := []uint8{20, 100, 20}
+	for _, c := range []struct {
+		from, box [2]int
+		want      []uint8
+	}{
+		{[2]int{1, 3}, [2]int{4, 3}, []uint8{20, 80, 20, 20, 100, 20, 20, 80, 20, 20, 60, 20}},
+		{[2]int{3, 1}, [2]int{3, 4}, []uint8{20, 20, 20, 20, 80, 100, 80, 60, 20, 20, 20, 20}},
+	} {
+		got, err := Transform{Resize: c.box, KeepProportions: true}.apply(codec.Image{C: 1, H: c.from[0], W: c.from[1], Pix: line})
+		if err != nil || !bytes.Equal(got.Pix, c.want) {
+			t.Errorf("%v in %v: %v, want %v (%v)", c.from, c.box, got.Pix, c.want, err)
 		}
 	}
 }

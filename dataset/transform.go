@@ -27,7 +27,7 @@ type Transform struct {
 	// pixel centres. The arithmetic is exact up to
 	// one rounding to the nearest byte, so all machines agree.
 	Resize [2]int
-	// KeepProportions makes Resize scale both axes alike, and pad the shorter one with black.
+	// KeepProportions makes Resize scale both axes alike, and fill the margins with the colours of the image's edges.
 	KeepProportions bool
 	// Crop keeps the middle; where it cannot be in the middle, half a pixel
 	// further up and left.
@@ -76,7 +76,7 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 	}
 	if h, w := t.Resize[0], t.Resize[1]; h > 0 && (h != p.H || w != p.W) {
 		ih, iw := t.Scaled(p.H, p.W)
-		p = move(resize(p, ih, iw), h, w, (h-ih)/2, (w-iw)/2)
+		p = extend(resize(p, ih, iw), h, w)
 	}
 	if h, w := t.Crop[0], t.Crop[1]; h > 0 {
 		if h > p.H || w > p.W {
@@ -91,19 +91,6 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 		p = move(p, h, w, (h-p.H)/2, (w-p.W)/2)
 	}
 	return p, nil
-}
-
-// Scaled is the size to which Resize scales an image, before any padding.
-func (t Transform) Scaled(height, width int) (h, w int) {
-	h, w = t.Resize[0], t.Resize[1]
-	if !t.KeepProportions {
-		return h, w
-	}
-	atFullWidth, atFullHeight := max((2*height*w+width)/(2*width), 1), max((2*width*h+height)/(2*height), 1)
-	if atFullWidth == h || atFullHeight == w { // the proportions are Resize's, but for rounding
-		return h, w
-	}
-	return min(atFullWidth, h), min(atFullHeight, w)
 }
 
 // move puts a picture's corner at row top and column left of h x w black

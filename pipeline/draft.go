@@ -6,6 +6,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/internal/draft"
+	"github.com/dploda/dploda/pipeline/internal/forecast"
 )
 
 // DraftOptions are what `dploda init` is told besides the folder; package draft documents them.
@@ -46,5 +47,8 @@ func (d *Draft) Owner() string { return d.inner().Owner() }
 // Next is what to type after the config was written to path.
 func (d *Draft) Next(path string) string {
 	row := d.Forecast.Rows[0]
+	if row.Verdict == forecast.Good { // of an average class, which would flatter; Owner judges the smallest
+		return d.inner().Next(path, row.Advice)
+	}
 	return d.inner().Next(path, label(row)+row.Advice)
 }

@@ -169,7 +169,7 @@ type Transform struct {
 	Crop []int `yaml:"crop,omitempty"`
 	// Pad adds a black border that brings every image to [height, width].
 	Pad []int `yaml:"pad,omitempty"`
-	// KeepProportions makes Resize scale both axes alike, and pad the shorter one with black.
+	// KeepProportions makes Resize scale both axes alike, and fill the margins with the colours of the image's edges.
 	KeepProportions bool `yaml:"keep_proportions,omitempty"`
 }
 

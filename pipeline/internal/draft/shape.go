@@ -149,7 +149,7 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
 	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
-		fmt.Sprintf("be padded with black to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too, unless you crop or tile yours to one shape")
+		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too, unless you crop or tile yours to one shape")
 	if own := d.base.Traits.Image; onPixels && side > max(maxPixelSize, own[1], own[2]) {
 		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/latents.md)",
 			d.base.Source, own[1], own[2], maxPixelSize))

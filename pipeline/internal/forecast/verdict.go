@@ -71,7 +71,7 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 const unknowable = ". This judges the noise alone: small details, such as lesions or lettering, may be lost at any ε"
 
 // The thresholds of phase.Forecast.ClassSignal, from runs with known accuracy: docs/planning.md.
-const minSignal, goodSignal = 30, 200
+const minSignal, goodSignal = 50, 200
 
 // judgeClasses applies where a phase before DP-SGD gives the images their classes. DP-SGD then only refines
 // them, and gains even under much noise.

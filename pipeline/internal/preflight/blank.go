@@ -63,12 +63,8 @@ func blankRemedy(t config.Transform) string {
 // contrast is the difference between an image's largest and smallest value, without its padding.
 func (d Data) contrast(i int) int {
 	c, h, w := d.Images.Shape()
-	pixels, box := d.Images.Image(i), image.Rect(0, 0, w, h)
-	if t := d.Config.Transform; t.Pad != nil || t.KeepProportions {
-		if inner := nonBlack(pixels, h, w); isPadded(t, inner, box) {
-			box = inner
-		}
-	}
+	pixels := d.Images.Image(i)
+	box := unpadded(d.Config.Transform, pixels, h, w)
 	low, high := uint8(255), uint8(0)
 	for channel := range c {
 		for y := box.Min.Y; y < box.Max.Y; y++ {
@@ -77,7 +73,23 @@ func (d Data) contrast(i int) int {
 			}
 		}
 	}
-	return int(high - low)
+	return max(int(high)-int(low), 0)
+}
+
+// unpadded is the part of an image that the transform's padding surrounds.
+func unpadded(t config.Transform, pixels []uint8, h, w int) image.Rectangle {
+	centred := func(size []int) image.Rectangle {
+		return image.Rect(0, 0, size[1], size[0]).Add(image.Pt(w-size[1], h-size[0]).Div(2))
+	}
+	switch {
+	case t.Pad == nil:
+		return image.Rect(0, 0, w, h)
+	case t.Crop != nil:
+		return centred(t.Crop)
+	case t.Resize != nil:
+		return centred(t.Resize)
+	}
+	return nonBlack(pixels, h, w) // each file has its own size
 }
 
 // nonBlack is the bounding box of the pixels that are not black.
@@ -93,18 +105,4 @@ func nonBlack(pixels []uint8, h, w int) (box image.Rectangle) {
 		box = box.Union(image.Rect(left, row%h, right, row%h+1))
 	}
 	return box
-}
-
-// isPadded reports whether the black around inner can be the transform's padding: inner is centred,
-// and as high or as wide as the steps before the padding leave it.
-func isPadded(t config.Transform, inner, whole image.Rectangle) bool {
-	offCentre := whole.Max.Sub(inner.Max).Sub(inner.Min) // each of two paddings may round by a pixel
-	if inner.Empty() || !offCentre.In(image.Rect(-1, -1, 3, 3)) {
-		return false
-	}
-	size := t.Crop
-	if size == nil {
-		size = t.Resize
-	}
-	return size == nil || inner.Dy() == size[0] || inner.Dx() == size[1]
 }
