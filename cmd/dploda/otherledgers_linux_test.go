@@ -15,7 +15,7 @@ func TestTheSameImagesGetNoSecondBudget(t *testing.T) {
 	testtier.Need(t, "starts clusters of its own")
 	t.Parallel()
 	home, address := t.TempDir(), ownLoopback(7600)
-	writeTintedClasses(t, filepath.Join(home, "pictures"))
+	writeTintedClasses(t, filepath.Join(home, "pictures"), 200)
 	const config = `name: n
 data: {kind: folder, folder: pictures, class_names: [basophil, platelet], nominal_size: 400, transform: {resize: [28, 28]}}
 privacy: {domain: pictures, epsilon: 8}

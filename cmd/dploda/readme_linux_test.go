@@ -136,7 +136,7 @@ func TestReadmesCluster(t *testing.T) {
 	}
 	copyImages := func(names ...string) {
 		for _, name := range names {
-			writeTintedClasses(t, filepath.Join(m.homes[name], "pictures"))
+			writeTintedClasses(t, filepath.Join(m.homes[name], "pictures"), 750)
 		}
 	}
 	draft, register, submit, exportLedger, verify := blocks[2][2], blocks[2][3], blocks[2][4], blocks[2][5], blocks[2][6]

@@ -29,7 +29,7 @@ func TestTutorial(t *testing.T) {
 		t.Fatal(err)
 	}
 	work := t.TempDir()
-	writeTintedClasses(t, filepath.Join(work, "cells"))
+	writeTintedClasses(t, filepath.Join(work, "cells"), 200)
 	env := append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "XDG_CACHE_HOME="+t.TempDir(),
 		"PYTHONPATH="+filepath.Join(root, "python", "src"), "PYTHONDONTWRITEBYTECODE=1",
 		"DPLODA_FINETUNE_STEPS=2", "DPLODA_FINETUNE_BATCH=64", "DPLODA_MIXTURE_COMPONENTS=1",
@@ -70,14 +70,14 @@ func TestTutorial(t *testing.T) {
 }
 
 // writeTintedClasses writes noisy images of 40x40 pixels, a red class and a green one.
-func writeTintedClasses(t *testing.T, folder string) {
+func writeTintedClasses(t *testing.T, folder string, perClass int) {
 	t.Helper()
 	random := rand.New(rand.NewPCG(1, 2))
 	for channel, class := range []string{"basophil", "platelet"} {
 		if err := os.MkdirAll(filepath.Join(folder, class), 0o700); err != nil {
 			t.Fatal(err)
 		}
-		for i := range 200 {
+		for i := range perClass {
 			m := image.NewRGBA(image.Rect(0, 0, 40, 40))
 			for p := range m.Pix {
 				switch p % 4 {

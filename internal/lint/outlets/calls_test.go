@@ -6,6 +6,7 @@ var allowedCalls = map[string]string{
 	`cluster: n.log.Error("a machine could not be admitted", "cause", err)`:                                                                "paths in the authority's folder",
 	`cluster: n.log.Info("a machine is admitted by invitation", "name", q.Name, "role", q.Role)`:                                           member,
 	`cluster: o.Log.Error("this machine's worker has ended; its coordinator goes on, and a restart brings the worker back", "cause", err)`: freeText,
+	`cmd/dploda: observer.Note(terminal.Harmless(fmt.Sprintf("worker %s is refused: %s", w.Name, w.Text)))`:                                freeText,
 	`cluster: o.Log.Info("this machine serves the cluster", "name", id.Name, "role", id.Role, "cluster", id.Cluster)`:                      member,
 	`cluster: o.Log.Warn("the coordinators' addresses could not be saved", "cause", err)`:                                                  "a file's path",
 	`cluster: o.Log.Warn("this machine's address could not be saved", "cause", err)`:                                                       "a file's path",

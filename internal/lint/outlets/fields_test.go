@@ -81,6 +81,24 @@ var fields = map[string]map[string]string{
 		"Contributions int":           "a number of the program's version",
 		"Kind string":                 "the device; a worker fills it in for itself",
 	},
+	// What any certified worker is told before it has proved that it holds the images.
+	"pipeline/crew.Challenge": {
+		"Config string": setting,
+		"Pretrain bool": setting,
+		"Data string":   "the path of a folder",
+		"Key [32]byte":  "random; no digest under it is sent to a worker",
+	},
+	"internal/network/wire.Challenge": {
+		"Nonce [32]byte":   "random",
+		"BeatEvery uint32": setting,
+		"Inquiry bool":     "whether an operator is about to submit a job",
+		"Body []byte":      "a pipeline/crew.Challenge",
+	},
+	"internal/network/wire.Proof": {
+		"Nonce [32]byte":   "random",
+		"MACs [2][32]byte": "private: sealed for the coordinator, and valid in one session",
+		"Reason string":    freeText,
+	},
 	"internal/network/wire.Hello": {
 		"Kind string":  "the device",
 		"Key [32]byte": key,
@@ -331,6 +349,18 @@ var fields = map[string]map[string]string{
 		"Attempt *Attempt":   "an api.Attempt",
 		"Lost []LostWorker":  "an api.LostWorker each",
 		"Reserve *Reserve":   "an api.Reserve",
+	},
+	"coordinator/api.ImageCheck": {
+		"Done bool":          "tells how long reading took, as a job's status does",
+		"Nodes []NodeImages": "an api.NodeImages each",
+		"Digest jobs.Hash":   "private: between coordinators only (TestEveryMachineIsAskedForTheImages)",
+	},
+	"coordinator/api.NodeImages": {
+		"Name string":   member,
+		"Role string":   member,
+		"State string":  "whether a job could use the images, which its status would tell as well",
+		"Folder string": "the path of a folder",
+		"Text string":   freeText,
 	},
 	"coordinator/api.LostWorker": {
 		"Name string":    member,
