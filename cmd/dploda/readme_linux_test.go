@@ -131,7 +131,7 @@ func TestReadmesCluster(t *testing.T) {
 	s.waitSlowly("three coordinators and four workers", complete)
 
 	operate := func(line string) *process {
-		const smaller = "export DPLODA_FINETUNE_STEPS=4 DPLODA_FINETUNE_BATCH=32 DPLODA_MIXTURE_COMPONENTS=1 DPLODA_SAMPLE_IMAGES=32 DPLODA_SAMPLE_STEPS=2 DPLODA_EVALUATE_EPOCHS=1 DPLODA_WORKERS_MIN=2"
+		const smaller = "export DPLODA_FINETUNE_STEPS=4 DPLODA_FINETUNE_BATCH=32 DPLODA_MIXTURE_COMPONENTS=1 DPLODA_SAMPLE_IMAGES=32 DPLODA_SAMPLE_STEPS=2 DPLODA_EVALUATE_EPOCHS=1"
 		return m.shell("m1", "cd "+m.work, export, smaller, line)
 	}
 	copyImages := func(names ...string) {
