@@ -234,6 +234,9 @@ func TestPhasesCostWhatTheyDeclare(t *testing.T) {
 				if m.Nominal() != int64(nominal) {
 					t.Errorf("%s is sized for %d units, not %d", m.Phase, m.Nominal(), nominal)
 				}
+				if m.Capacity() < plan.SlackNominal*nominal {
+					t.Errorf("%s has room for only %d units", m.Phase, m.Capacity())
+				}
 				if p == r.Trainer {
 					continue
 				}

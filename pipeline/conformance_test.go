@@ -28,6 +28,8 @@ import (
 // specimen is a method's small instance, with mechanisms that add no noise to speak of.
 type specimen struct {
 	*phase.Run
+	method     phase.Method
+	mode       mode
 	name       string // of its package
 	owners     []phase.Phase
 	mechanisms []plan.Mechanism // of the phase and of those that it may build on
@@ -48,26 +50,37 @@ func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem()
 // eachMethod runs a subtest for every registered method.
 func eachMethod(t *testing.T, test func(*testing.T, *specimen)) {
 	for _, method := range runplan.Methods {
-		r, err := auditedRun(method, specimenImages, specimenSteps)
-		must(t, err)
-		last := r.Phases[len(r.Phases)-1]
-		s := &specimen{Run: r, name: packageOf(last)}
-		for _, p := range r.Phases {
-			s.own = len(s.mechanisms)
-			for _, m := range p.About().Mechanisms {
-				if p.About().HeldOut() != last.About().HeldOut() {
-					continue
-				}
-				spec := plan.Spec{Phase: m.Phase, SampleRate: 1, Nominal: specimenImages, NoiseMultiplier: 1e-3, ClipNorm: m.ClipNorm, Dim: m.Dim, Steps: m.Steps}
-				if _, ok := p.(phase.Trainer); ok {
-					spec.ClipNorm, spec.Steps, spec.LossBound, spec.ClipShare = 1e-3, specimenSteps, 1, true
-				}
-				m, err := plan.New(spec)
-				must(t, err)
-				s.owners, s.mechanisms = append(s.owners, p), append(s.mechanisms, m)
-			}
-		}
+		s := newSpecimen(t, method)
 		t.Run(s.name, func(t *testing.T) { test(t, s) })
+	}
+}
+
+func newSpecimen(t *testing.T, method phase.Method) *specimen {
+	r, err := auditedRun(method, specimenImages, specimenSteps)
+	must(t, err)
+	last := r.Phases[len(r.Phases)-1]
+	s := &specimen{Run: r, method: method, name: packageOf(last)}
+	for _, p := range r.Phases {
+		s.own = len(s.mechanisms)
+		for _, m := range p.About().Mechanisms {
+			if p.About().HeldOut() != last.About().HeldOut() {
+				continue
+			}
+			spec := plan.Spec{Phase: m.Phase, SampleRate: 1, Nominal: specimenImages, NoiseMultiplier: 1e-3, ClipNorm: m.ClipNorm, Dim: m.Dim, Steps: m.Steps}
+			if _, ok := p.(phase.Trainer); ok {
+				spec.ClipNorm, spec.Steps, spec.LossBound, spec.ClipShare = 1e-3, specimenSteps, 1, true
+			}
+			m, err := plan.New(spec)
+			must(t, err)
+			s.owners, s.mechanisms = append(s.owners, p), append(s.mechanisms, m)
+		}
+	}
+	return s
+}
+
+func (s *specimen) addHeadroom() {
+	for i, m := range s.mechanisms {
+		s.mechanisms[i] = m.WithHeadroom()
 	}
 }
 
@@ -81,8 +94,7 @@ type labelled struct {
 
 // populate draws units of one image each or, if grouped, of one to three images of several classes.
 func (s *specimen) populate(t *testing.T, grouped bool) (units population) {
-	data, err := auditedImages(s.Run, specimenImages)
-	must(t, err)
+	data := s.mode.images(t, s.Run)
 	for i := 0; i < data.Len(); {
 		var unit []labelled
 		for n := 0; i < data.Len() && (n == 0 || grouped && n < 3-len(units)%3); i, n = i+1, n+1 {
@@ -107,6 +119,8 @@ func (s *specimen) tasks(t *testing.T, units population, dev device.Device, thre
 	data, err := dataset.NewMemory(shape[0], shape[1], shape[2], drawn.ShapeNames(), pixels, labels)
 	must(t, err)
 	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads}
+	w.Latents, err = encoding{Plan: &runplan.Plan{Run: *s.Run}, dev: dev, threads: threads}.latents(t.Context(), data)
+	must(t, err)
 	for i, m := range s.mechanisms {
 		task, err := s.owners[i].Task(m, new(w))
 		must(t, err)
@@ -191,7 +205,7 @@ func plus(a, b []int32) []int32 {
 // of norm at most Δ. So a unit more or less moves it by Δ at most, and one exchanged by 2Δ.
 func TestPhasesHaveTheirSensitivity(t *testing.T) {
 	t.Parallel()
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMode(t, func(t *testing.T, s *specimen) {
 		for _, grouped := range []bool{false, true} {
 			units, dev := s.populate(t, grouped), cpu.New()
 			last, ids := len(units)-1, idsBelow(len(units))
@@ -223,7 +237,7 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 // integers of one that took every step alone.
 func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	t.Parallel()
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMode(t, func(t *testing.T, s *specimen) {
 		units, dev := s.populate(t, true), cpu.New()
 		ids := idsBelow(len(units))
 		slices.Reverse(ids)
@@ -252,6 +266,15 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 				}
 			}
 			fmt.Fprintf(&got, "%s, version %d: %.8x\n", kind, task.Version, h.Sum(nil))
+		}
+		for _, m := range modes {
+			dev, err := cpu.OfKind("cpu-f32-4")
+			must(t, err)
+			s, h := m.specimen(t, s), sha256.New()
+			for _, r := range s.ownReleases(t, s.populate(t, true), dev) {
+				must(t, binary.Write(h, binary.LittleEndian, r.sum))
+			}
+			fmt.Fprintf(&got, "%s, version %d: %.8x\n", m.name, task.Version, h.Sum(nil))
 		}
 		if want, _ := os.ReadFile(s.testdata("contributions.txt")); got.String() != string(want) {
 			t.Errorf("%s has\n%sand the contributions are\n%s", s.testdata("contributions.txt"), want, &got)

@@ -41,9 +41,11 @@ var (
 var kinds = [2][]float32{normals(random("dark"), 40), normals(random("bright"), 40)}
 
 // clustered has 600 dark and 300 bright images of class 0, and 5 of class 1.
-func clustered(t testing.TB, noise float32) *Clustering {
+func clustered(t testing.TB, noise float32) *Clustering { return clusteredIn(t, 4, noise) }
+
+func clusteredIn(t testing.TB, rounds int, noise float32) *Clustering {
 	c, chance := NewClustering(small, float64(noise)), random("noise")
-	for round := range 4 {
+	for round := range rounds {
 		sum, images := make([]float32, small.Dim()), random("images")
 		kernel.AddScaled(sum, noise, normals(chance, len(sum)))
 		for i := range 905 {
@@ -70,6 +72,19 @@ func TestKindsAreFoundAndRareClassesAreNot(t *testing.T) {
 		brightness := dot(m.Thumbnail, slices.Repeat([]float32{1.0 / 64}, 64))
 		if dot(want, m.Features) < 0.98 || math.Abs(m.Images-600/float64(1+kind)) > 40 || math.Abs(brightness-float64(1+kind)/3) > 0.03 {
 			t.Errorf("kind %d: cosine %.3f, %.0f images of brightness %.2f", kind, dot(want, m.Features), m.Images, brightness)
+		}
+	}
+}
+
+// After any round, the motifs' mean thumbnail has the brightness of the class.
+func TestAShortClusteringHasMotifs(t *testing.T) {
+	for rounds := 1; rounds < 4; rounds++ {
+		var brightness float64
+		for _, m := range clusteredIn(t, rounds, 2).Motifs()[0] {
+			brightness += m.Images / 900 * dot(m.Thumbnail, slices.Repeat([]float32{1.0 / 64}, 64))
+		}
+		if math.Abs(brightness-4.0/9) > 0.03 {
+			t.Errorf("after %d rounds the brightness is %.3f", rounds, brightness)
 		}
 	}
 }

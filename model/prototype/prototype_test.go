@@ -74,6 +74,12 @@ func TestUpdateFindsTwoClusters(t *testing.T) {
 		if err := c.Update(sumsOf(c, images, 1), 0); err != nil {
 			t.Fatal(err)
 		}
+		// The phase may end after any round: the centres then show what all images share.
+		for k := range s.Clusters {
+			if p := c.Center(1, k); p[0] < 0.8 || p[15] > 0.1 || c.Weights[2+k] == 0 {
+				t.Errorf("after round %d, centre %d is %v", c.Round, k, p)
+			}
+		}
 	}
 	for _, im := range [][]float32{left, top} {
 		k := c.Nearest(im, 1)

@@ -5,14 +5,16 @@ import (
 	"math"
 	"testing"
 
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/draws"
 )
 
 // After any round the samples have their class's brightness. Once the mixture calls itself usable,
 // they also vary in it and have their class's texture. Unfinished, they would be one flat grey.
 func TestAShortFitKeepsWhatWasReleased(t *testing.T) {
+	testtier.Need(t, "takes some seconds")
 	t.Parallel()
-	const n, drawn = 500, 100
+	const n, drawn = 1000, 200
 	for _, components := range []int{1, 2} {
 		s := Choose(shape, 2, components, n, 1)
 		whole := New(s, 1)

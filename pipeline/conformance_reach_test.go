@@ -1,0 +1,180 @@
+package pipeline
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/internal/testkit/testtier"
+)
+
+// privatePackages compute contributions. The devices have a conformance suite of their own.
+var privatePackages = []string{"./internal/method/...", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+
+// mayBeUnreached are the statements that no mode needs to reach, each with the reason.
+var mayBeUnreached = map[string]string{
+	"accumulate: clear(sum)":                        "wipes after an error",
+	"Start: a.KeepClasses(p.run.Base.Base)":         "copies public weights",
+	"contribute: t.scale[lane] = 0":                 "zeroes an example whose loss is not a number",
+	"stretch: return":                               "leaves a zero vector",
+	"LoadExample: return nil":                       "only pre-training has no class",
+	"measure: return make([]float32, g.features())": "returns a constant",
+	"rotation: return affine{}":                     "returns a constant",
+}
+
+// Every statement that a phase's task can reach is run by the test of sensitivity, unless it only
+// returns an error. A new branch on private values thus needs a mode that takes it.
+func TestConformanceReachesAllPrivateCode(t *testing.T) {
+	testtier.Need(t, "builds this package's tests again, with coverage")
+	profile := filepath.Join(t.TempDir(), "profile")
+	goCommand(t, "test", "-vet=off", "-run=^TestPhasesHaveTheirSensitivity$", "-coverpkg="+strings.Join(privatePackages, ","), "-coverprofile="+profile, ".")
+	unreached := map[string]bool{} // by FILE:LINE
+	for line := range strings.Lines(string(fileOf(t, profile))) {
+		file, block, _ := strings.Cut(line, ":")
+		var from, to, column, statements, count int
+		if _, err := fmt.Sscanf(block, "%d.%d,%d.%d %d %d", &from, &column, &to, &column, &statements, &count); err == nil && count == 0 {
+			for at := from; at <= to; at++ {
+				unreached[fmt.Sprint(file, ":", at)] = true
+			}
+		}
+	}
+	code, excused := loadCode(t), map[string]bool{}
+	for _, f := range code.reachableFromTasks() {
+		for n := range ast.Preorder(f.Body) {
+			for _, s := range statementsOf(n) {
+				at := code.files.Position(s.Pos())
+				if !isSimple(s) || returnsError(s) || !unreached[fmt.Sprint(at.Filename, ":", at.Line)] {
+					continue
+				}
+				name := f.Name.Name + ": " + strings.TrimSpace(code.lines[at.Filename][at.Line-1])
+				if excused[name] = true; mayBeUnreached[name] == "" {
+					t.Errorf("%v: no mode reaches %q", at, name)
+				}
+			}
+		}
+	}
+	for name := range mayBeUnreached {
+		if !excused[name] {
+			t.Errorf("%q is reached or gone: remove it from mayBeUnreached", name)
+		}
+	}
+}
+
+func statementsOf(n ast.Node) []ast.Stmt {
+	switch n := n.(type) {
+	case *ast.BlockStmt:
+		return n.List
+	case *ast.CaseClause:
+		return n.Body
+	}
+	return nil
+}
+
+func isSimple(s ast.Stmt) bool {
+	switch s.(type) {
+	case *ast.AssignStmt, *ast.ExprStmt, *ast.IncDecStmt, *ast.ReturnStmt, *ast.BranchStmt:
+		return true
+	}
+	return false
+}
+
+func goCommand(t *testing.T, args ...string) []byte {
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s%s", cmd, err, out, &stderr)
+	}
+	return out
+}
+
+// privateCode is privatePackages, type-checked. Files are named as in a coverage profile.
+type privateCode struct {
+	files     *token.FileSet
+	lines     map[string][]string
+	info      types.Info
+	functions map[string]*ast.FuncDecl // by their full names
+}
+
+func loadCode(t *testing.T) *privateCode {
+	c := &privateCode{files: token.NewFileSet(), lines: map[string][]string{}, functions: map[string]*ast.FuncDecl{}, info: types.Info{
+		Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
+	}}
+	exports := map[string]string{}
+	checker := types.Config{Importer: importer.ForCompiler(c.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })}
+	list := json.NewDecoder(bytes.NewReader(goCommand(t, append([]string{"list", "-deps", "-export", "-json"}, privatePackages...)...)))
+	for list.More() {
+		var p struct {
+			ImportPath, Dir, Export string
+			GoFiles                 []string
+			DepOnly                 bool
+		}
+		must(t, list.Decode(&p))
+		if exports[p.ImportPath] = p.Export; p.DepOnly {
+			continue
+		}
+		var files []*ast.File
+		var declarations []ast.Decl
+		for _, base := range p.GoFiles {
+			name, source := path.Join(p.ImportPath, base), string(fileOf(t, p.Dir, base))
+			file, err := parser.ParseFile(c.files, name, source, 0)
+			must(t, err)
+			files, declarations, c.lines[name] = append(files, file), append(declarations, file.Decls...), strings.Split(source, "\n")
+		}
+		_, err := checker.Check(p.ImportPath, c.files, files, &c.info)
+		must(t, err)
+		for _, d := range declarations {
+			if f, ok := d.(*ast.FuncDecl); ok && f.Body != nil {
+				c.functions[c.info.Defs[f.Name].(*types.Func).FullName()] = f
+			}
+		}
+	}
+	return c
+}
+
+// reachableFromTasks are the methods Task and Accumulate, and the functions that these name, transitively.
+func (c *privateCode) reachableFromTasks() (found []*ast.FuncDecl) {
+	for _, f := range c.functions {
+		if f.Name.Name == "Task" || f.Name.Name == "Accumulate" {
+			found = append(found, f)
+		}
+	}
+	for i := 0; i < len(found); i++ {
+		for n := range ast.Preorder(found[i].Body) {
+			name, _ := n.(*ast.Ident)
+			if used, ok := c.info.Uses[name].(*types.Func); ok {
+				if f := c.functions[used.Origin().FullName()]; f != nil && !slices.Contains(found, f) {
+					found = append(found, f)
+				}
+			}
+		}
+	}
+	return found
+}
+
+// returnsError reports whether a statement passes on an error or makes a new one.
+func returnsError(s ast.Stmt) bool {
+	r, ok := s.(*ast.ReturnStmt)
+	if !ok || len(r.Results) == 0 {
+		return false
+	}
+	last := r.Results[len(r.Results)-1]
+	if call, ok := last.(*ast.CallExpr); ok {
+		last = call.Fun
+	}
+	return slices.Contains([]string{"err", "ctx.Err", "fmt.Errorf", "errors.New"}, types.ExprString(last))
+}
