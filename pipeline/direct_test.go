@@ -101,8 +101,9 @@ func TestAScoreIsChargedAndNothingElseIsCounted(t *testing.T) {
 	s, err := results.ReadStatement(filepath.Join(o.Out, "share"))
 	must(t, err)
 	training, count := s.Mechanisms[1], s.Mechanisms[2]
+	weight := math.Hypot(task.ScoreTotalWeight, task.ScoreClassWeight/math.Sqrt(3)) // of a total, with its three classes
 	// A share amplifies nothing: all of it is in every step.
-	if s.NominalSize != 90 || training.SampleRate != 1 || count.Phase != phaseScore || count.StepsCharged != 1 || s.EpsilonGranted > 8 || math.Abs(report.Score.Noise/count.NoiseMultiplier-1) > 1e-3 {
+	if s.NominalSize != 90 || training.SampleRate != 1 || count.Phase != phaseScore || count.StepsCharged != 1 || s.EpsilonGranted > 8 || math.Abs(report.Score.Noise*weight/count.NoiseMultiplier-1) > 1e-3 {
 		t.Errorf("%+v", s)
 	}
 	if uses := strings.Join(s.OtherUses, "\n"); strings.Contains(uses, "no accuracy") || !strings.Contains(uses, "probability 0.5") {
