@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/pipeline/pretraining"
 )
 
@@ -27,6 +28,9 @@ bases as their samples do. Choosing a base by private images is not covered by a
 			}
 			if opts.Images < 1 || opts.Threads < 0 {
 				return terminal.Usage(errors.New("--images must be at least 1, and --threads 0 (all cores) or more"))
+			}
+			if _, err := f.download(cmd, &args[0], hub.Base); err != nil {
+				return err
 			}
 			opts.State = siteBeside(opts.State)
 			scores, err := pretraining.Denoising(cmd.Context(), args[0], opts)

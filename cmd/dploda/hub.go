@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -40,6 +41,9 @@ func (o output) download(cmd *cobra.Command, source *string, kind hub.Kind) (pin
 			shown = n
 			observer.Progress(watch.Progress{Stage: stage, Done: n, Total: int((total + megabyte - 1) / megabyte), Unit: "MB"})
 		}
+	}
+	client.Retrying = func(cause error, wait time.Duration) {
+		observer.Note(fmt.Sprintf("%v; trying again in %v", cause, wait.Round(time.Second)))
 	}
 	model, err := client.Fetch(cmd.Context(), ref, kind)
 	if err != nil {

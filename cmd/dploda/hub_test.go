@@ -42,6 +42,8 @@ func TestABaseByItsName(t *testing.T) {
 	for _, args := range [][]string{
 		{"run", drafted, "--dry-run"}, {"run", config, "--out", out},
 		{"sample", "--run", out, "--n", "2", "--out", filepath.Join(folder, "more")},
+		{"inspect", name},
+		{"denoise", name, "--data", privateImages(t, 12), "--images", "8", "--state", t.TempDir()},
 		{"export", "--format", "diffusers", "--base", name, "--out", filepath.Join(folder, "exported")},
 	} {
 		if code, _, stderr := run(t, args...); code != 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/inspect"
@@ -24,6 +25,9 @@ base model, an adapter, samples, a checkpoint blob, a ledger export, metrics,
 a report, a privacy statement or what 'dploda audit --json' printed.`,
 		Args: oneArg("the file"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if _, err := f.download(cmd, &args[0], hub.Base); err != nil {
+				return err
+			}
 			v, text, err := inspect.Path(args[0])
 			if err != nil {
 				return err

@@ -1,6 +1,7 @@
 package bases
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -12,14 +13,20 @@ import (
 // Source is a base in files of this machine.
 type Source struct {
 	Manifest
-	paths []string // of Manifest.Files
+	paths    []string          // of Manifest.Files
+	contents map[string][]byte // of the files that are in memory, by name
 }
 
 // Open hashes the files of the base in folder, given by what a base calls them.
 // They are going to be everybody's: links and whatever else is no plain file are
 // refused, and so are files that are too long to be a base's.
 func Open(folder string, paths map[string]string) (*Source, error) {
-	s := &Source{}
+	return OpenWith(folder, paths, nil)
+}
+
+// OpenWith is Open, but takes the files that contents names from there instead of from their paths.
+func OpenWith(folder string, paths map[string]string, contents map[string][]byte) (*Source, error) {
+	s := &Source{contents: contents}
 	for _, known := range files {
 		path, ok := paths[known.name]
 		if !ok {
@@ -30,7 +37,7 @@ func Open(folder string, paths map[string]string) (*Source, error) {
 				return nil, err
 			}
 		}
-		f, err := hashFile(path, known.name, known.most)
+		f, err := s.hashFile(path, known.name, known.most)
 		if err != nil {
 			return nil, err
 		}
@@ -50,9 +57,12 @@ func refuseLink(path string) error {
 	return err
 }
 
-func hashFile(path, name string, most int64) (f File, err error) {
+func (s *Source) hashFile(path, name string, most int64) (f File, err error) {
 	if err := refuseLink(path); err != nil {
 		return f, err
+	}
+	if content, ok := s.contents[name]; ok {
+		return hashPieces(bytes.NewReader(content), File{Name: name, Size: int64(len(content))}, path, most)
 	}
 	file, err := os.OpenFile(path, openFlags, 0) // it may have become a link, or a pipe
 	if err != nil {
@@ -65,10 +75,14 @@ func hashFile(path, name string, most int64) (f File, err error) {
 		return f, err
 	case !info.Mode().IsRegular():
 		return f, fmt.Errorf("%s is not a plain file, so it is no part of a base", path)
-	case info.Size() < 1 || info.Size() > most:
-		return f, fmt.Errorf("%s has %d bytes; this file of a base may have 1 to %d", path, info.Size(), most)
 	}
-	f = File{Name: name, Size: info.Size()}
+	return hashPieces(file, File{Name: name, Size: info.Size()}, path, most)
+}
+
+func hashPieces(file io.Reader, f File, path string, most int64) (File, error) {
+	if f.Size < 1 || f.Size > most {
+		return f, fmt.Errorf("%s has %d bytes; this file of a base may have 1 to %d", path, f.Size, most)
+	}
 	piece := make([]byte, PieceSize)
 	for k := 0; int64(k)*PieceSize < f.Size; k++ {
 		b := piece[:f.length(k)]
@@ -86,6 +100,9 @@ func (s *Source) Piece(k int) ([]byte, error) {
 		if k >= len(f.Pieces) {
 			k -= len(f.Pieces)
 			continue
+		}
+		if content, ok := s.contents[f.Name]; ok {
+			return readPiece(bytes.NewReader(content), f, k)
 		}
 		file, err := os.OpenFile(s.paths[i], openFlags, 0)
 		if err != nil {

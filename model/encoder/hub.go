@@ -65,7 +65,7 @@ func Load(folder string, side int) (*Network, error) {
 	}
 	n.Licence = licence(filepath.Join(folder, cardFile))
 	path = filepath.Join(folder, weightsFile)
-	tensors, _, err := safetensors.ReadSome(path, func(name string) bool {
+	tensors, _, err := safetensors.ReadWeights(path, func(name string) bool {
 		return !strings.HasPrefix(name, "fc.") && !strings.HasSuffix(name, ".num_batches_tracked")
 	})
 	if errors.Is(err, fs.ErrNotExist) {
@@ -188,7 +188,16 @@ func normOf(conv string) (norm, name string) {
 }
 
 // WeightsHash is the SHA-256 of the weights in a folder that Load takes, as the hub shows it.
+// Shards are hashed as one file.
 func WeightsHash(folder string) (string, error) {
-	content, err := os.ReadFile(filepath.Join(folder, weightsFile))
-	return hashOf(content), err
+	files, err := safetensors.WeightFiles(filepath.Join(folder, weightsFile))
+	var all []byte
+	for _, file := range files {
+		content, err := os.ReadFile(file)
+		if err != nil {
+			return "", err
+		}
+		all = append(all, content...)
+	}
+	return hashOf(all), err
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/coordinator/bases"
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/unet"
 )
@@ -55,10 +56,19 @@ func Open(source, config string) (*bases.Source, error) {
 	if err != nil || files == nil {
 		return nil, err
 	}
+	merged := map[string][]byte{}
 	for name, path := range files {
+		if filepath.Base(path) == unet.WeightsFile {
+			path = safetensors.Locate(path)
+		}
+		if safetensors.IsIndex(path) {
+			if merged[name], err = mergeShards(files[name]); err != nil {
+				return nil, err
+			}
+		}
 		files[name] = cachedBlob(folder, path)
 	}
-	base, err := bases.Open(folder, files)
+	base, err := bases.OpenWith(folder, files, merged)
 	if err != nil {
 		return nil, err
 	}
@@ -66,13 +76,27 @@ func Open(source, config string) (*bases.Source, error) {
 	return base, err
 }
 
+// mergeShards returns sharded weights as the single file that a cluster stores.
+func mergeShards(path string) ([]byte, error) {
+	tensors, metadata, err := safetensors.ReadWeights(path, nil)
+	if err != nil {
+		return nil, err
+	}
+	return safetensors.Encode(tensors, metadata)
+}
+
 // cachedBlob is the file that path links to, if folder is a snapshot in the hub's cache and that
-// file a blob of the same repository; else path. No other link is followed into a cluster.
+// file a blob of the same repository or of the cache's shared store; else path. No other link is
+// followed into a cluster.
 func cachedBlob(folder, path string) string {
 	snapshot, err1 := filepath.EvalSymlinks(folder)
 	blob, err2 := filepath.EvalSymlinks(path)
-	if err1 != nil || err2 != nil || filepath.Base(filepath.Dir(snapshot)) != "snapshots" || filepath.Dir(blob) != filepath.Join(snapshot, "..", "..", "blobs") {
+	if err1 != nil || err2 != nil || filepath.Base(filepath.Dir(snapshot)) != "snapshots" {
 		return path
 	}
-	return blob
+	repo, name := filepath.Join(snapshot, "..", ".."), filepath.Base(blob)
+	if blob == filepath.Join(repo, "blobs", name) || len(name) == 64 && blob == filepath.Join(repo, "..", "blobs", name[:2], name) {
+		return blob
+	}
+	return path
 }

@@ -182,8 +182,8 @@ func TestLoadBaseErrors(t *testing.T) {
 		{"bad config", func(f string) error { return os.WriteFile(filepath.Join(f, unet.ConfigFile), []byte("{}"), 0o644) }, "config.json: sample_size is missing"},
 		{"no weights", func(f string) error { return os.Remove(filepath.Join(f, unet.WeightsFile)) }, "save a .bin checkpoint again with safe_serialization=True"},
 		{"variant", func(f string) error {
-			return os.Rename(filepath.Join(f, unet.WeightsFile), filepath.Join(f, "diffusion_pytorch_model.fp16.safetensors"))
-		}, "there is diffusion_pytorch_model.fp16.safetensors: load that variant"},
+			return os.Rename(filepath.Join(f, unet.WeightsFile), filepath.Join(f, "diffusion_pytorch_model.non_ema.safetensors"))
+		}, "there is diffusion_pytorch_model.non_ema.safetensors: load that variant"},
 		{"not finite", func(f string) error {
 			path := filepath.Join(f, unet.WeightsFile)
 			tensors, _, err := safetensors.Read(path)

@@ -19,6 +19,7 @@ var allowedCalls = map[string]string{
 	`pipeline/pretraining: log.Info("complete")`:                                                                               noImages,
 	`pipeline/pretraining: log.Info("stopped as asked")`:                                                                       noImages,
 	// Published models, and the stage before a comparison's cells.
+	`cmd/dploda: observer.Note(fmt.Sprintf("%v; trying again in %v", cause, wait.Round(time.Second)))`:                                "the hub's host, and a status or a network error without its address",
 	`cmd/dploda: observer.Note(fmt.Sprintf("%s is %s", ref, model.Pinned))`:                                                           "names a model on the hub",
 	`cmd/dploda: observer.Progress(watch.Progress{Stage: stage, Done: n, Total: int((total + megabyte - 1) / megabyte), Unit: "MB"})`: "the size of a model on the hub",
 	`pipeline/compare: obs.Stage("check the images for every cell")`:                                                                  noImages,

@@ -8,17 +8,19 @@ import (
 	"hash"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // repoCache is one repository's folder in the cache:
 //
-//	blobs/ETAG               a file's content
+//	blobs/ETAG               a file's content, or a link into the cache's shared store
 //	snapshots/COMMIT/FILE    a relative link to its blob
 //	refs/REVISION            the commit that a branch or tag had
 //	.no_exist/COMMIT/FILE    empty; the commit has no such file
@@ -83,15 +85,37 @@ func (s snapshot) knows(name string) bool {
 	return s.has(name) || disk.Exists(s.path(".no_exist", s.commit, name))
 }
 
+// shards lists the files that the indexes among names refer to.
+func (s snapshot) shards(names ...string) (files []string, err error) {
+	for _, name := range names {
+		if !safetensors.IsIndex(name) || !s.has(name) {
+			continue
+		}
+		shards, err := safetensors.Shards(s.file(name))
+		if err != nil {
+			return nil, err
+		}
+		for _, shard := range shards {
+			files = append(files, path.Join(path.Dir(name), shard))
+		}
+	}
+	return files, nil
+}
+
+func (s snapshot) hasRequired(k Kind) bool {
+	shards, err := s.shards(k.wanted(s.has)...)
+	return k.missing(s.has) == "" && err == nil && all(shards, s.has)
+}
+
 // complete reports that the hub has nothing to add.
 func (s snapshot) complete(k Kind) bool {
-	return k.missing(s.has) == "" && all(k.wanted(s.has), s.knows)
+	return s.hasRequired(k) && all(k.wanted(s.has), s.knows)
 }
 
 // usable is complete for a snapshot that another client has made, which marks no absent files.
 func (s snapshot) usable(k Kind) bool {
 	undamaged := func(name string) bool { return s.has(name) || !disk.Exists(s.file(name)) }
-	return k.missing(s.has) == "" && all(k.wanted(s.has), undamaged) && (slices.ContainsFunc(k.decisive, s.has) || all(k.decisive, s.knows))
+	return s.hasRequired(k) && all(k.wanted(s.has), undamaged) && (slices.ContainsFunc(k.decisive, s.has) || all(k.decisive, s.knows))
 }
 
 func all(names []string, holds func(string) bool) bool {
@@ -101,7 +125,7 @@ func all(names []string, holds func(string) bool) bool {
 // link makes a blob the snapshot's file.
 func (s snapshot) link(name, etag string) error {
 	file, blob := s.file(name), s.path("blobs", etag)
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
 		return err
 	}
 	target, err := filepath.Rel(filepath.Dir(file), blob)
@@ -112,13 +136,30 @@ func (s snapshot) link(name, etag string) error {
 		_ = os.Remove(file) // a damaged one
 		// Another process may have been first; a file system without links takes the blob itself.
 		if err = os.Symlink(target, file); err != nil && !disk.Exists(file) {
-			if err := os.Rename(blob, file); err != nil {
+			if err := disk.Rename(blob, file); err != nil {
 				return err
 			}
 		}
 	}
 	s.intact[name] = true
 	return nil
+}
+
+// weightsHash is the SHA-256 of a weights file or, for an index, of its shards' hashes, one a line.
+func (s snapshot) weightsHash(name string) (string, error) {
+	if !safetensors.IsIndex(name) {
+		return s.sha256(name)
+	}
+	shards, err := s.shards(name)
+	h := sha256.New()
+	for _, shard := range shards {
+		sum, err := s.sha256(shard)
+		if err != nil {
+			return "", err
+		}
+		fmt.Fprintln(h, sum)
+	}
+	return hex.EncodeToString(h.Sum(nil)), err
 }
 
 // sha256 is that of a file that the snapshot has.
@@ -130,10 +171,10 @@ func (s snapshot) sha256(name string) (string, error) {
 }
 
 func write(path, content string) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 		return err
 	}
-	return disk.Replace(path, []byte(content), 0o644)
+	return disk.Replace(path, []byte(content), 0o666)
 }
 
 // An ETag is the SHA-256 of a file in LFS, and git's object id of any other.

@@ -20,6 +20,8 @@ const (
 	tokenVariable = "HF_TOKEN"
 	// tokenPathVariable is the file that holds the token otherwise; by default $HF_HOME/token.
 	tokenPathVariable = "HF_TOKEN_PATH"
+	// anonymousVariable, set to 1, keeps the token from being sent.
+	anonymousVariable = "HF_HUB_DISABLE_IMPLICIT_TOKEN"
 	// offlineVariable, set to 1, takes models from the cache only.
 	offlineVariable = "HF_HUB_OFFLINE"
 	// homeVariable is the folder of the hub's cache and token; by default $XDG_CACHE_HOME/huggingface.
@@ -49,10 +51,17 @@ func FromEnvironment() (*Client, error) {
 	seconds, _ := strconv.ParseUint(os.Getenv(timeoutVariable), 10, 31)
 	cache, err := filepath.Abs(cmp.Or(path(cacheVariable), filepath.Join(home, "hub")))
 	return &Client{
-		Endpoint: strings.TrimRight(cmp.Or(os.Getenv(endpointVariable), "https://huggingface.co"), "/"),
-		Token:    strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),
-		Cache:    cache,
-		Offline:  slices.Contains([]string{"1", "ON", "YES", "TRUE"}, strings.ToUpper(os.Getenv(offlineVariable))),
-		Timeout:  time.Duration(cmp.Or(seconds, 10)) * time.Second,
+		Endpoint:  strings.TrimRight(cmp.Or(os.Getenv(endpointVariable), "https://huggingface.co"), "/"),
+		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),
+		Cache:     cache,
+		Offline:   isTrue(os.Getenv(offlineVariable)),
+		Anonymous: isTrue(os.Getenv(anonymousVariable)),
+		Timeout:   time.Duration(cmp.Or(seconds, 10)) * time.Second,
+		Retries:   5,
+		Backoff:   time.Second,
 	}, err
+}
+
+func isTrue(value string) bool {
+	return slices.Contains([]string{"1", "ON", "YES", "TRUE"}, strings.ToUpper(value))
 }

@@ -1,7 +1,9 @@
 package hub
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -14,11 +16,16 @@ import (
 
 // Client fetches from one hub into one cache.
 type Client struct {
-	Endpoint string // without a final slash
-	Token    string
-	Cache    string
-	Offline  bool
-	Timeout  time.Duration // of silence, in any request
+	Endpoint  string // without a final slash
+	Token     string
+	Anonymous bool // the token is not sent
+	Cache     string
+	Offline   bool
+	Timeout   time.Duration // of silence, in any request
+	Retries   int           // after a transient failure
+	Backoff   time.Duration // before the first retry
+	// Retrying, if set, is told of a failure and of the wait before the next attempt.
+	Retrying func(cause error, wait time.Duration)
 	// Progress, if set, is told how many bytes of a model's download have come.
 	Progress func(done, total int64)
 }
@@ -35,7 +42,11 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 	cache := c.cacheOf(ref.Repo)
 	s := cache.snapshot(cache.commit(ref.Revision))
 	if !s.complete(kind) {
-		fetched, err := c.download(ctx, ref, s, kind)
+		client := *c
+		if s.usable(kind) {
+			client.Retries = 0 // the cache will do
+		}
+		fetched, err := client.download(ctx, ref, s, kind)
 		switch away := errors.As(err, new(unreachable)); {
 		case err == nil:
 			s = fetched
@@ -48,7 +59,7 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 		}
 	}
 	weights := kind.required[0][slices.IndexFunc(kind.required[0], s.has)]
-	sum, err := s.sha256(weights)
+	sum, err := s.weightsHash(weights)
 	if err == nil && !strings.HasPrefix(sum, ref.SHA256) {
 		err = fmt.Errorf("%s: at commit %s, %s has the SHA-256 %s, not the one that is pinned", ref, s.commit, weights, sum)
 	}
@@ -58,7 +69,7 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 // download completes the snapshot that the cache has begun, or else that of the revision's commit today.
 func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (snapshot, error) {
 	if c.Offline {
-		return s, unreachable{errors.New(offlineVariable + " is set")}
+		return s, unreachable{error: errors.New(offlineVariable + " is set")}
 	}
 	revision := ref.Revision
 	if s.commit != "" {
@@ -77,31 +88,42 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (
 	if name := kind.missing(listed); name != "" {
 		return s, fmt.Errorf("it has no %s: it is a model of another kind, or has pickled weights only, which are never read", name)
 	}
-	var files []remoteFile
+	var present []string
 	for _, name := range kind.wanted(listed) {
-		switch {
-		case !listed(name):
-			err = write(s.path(".no_exist", commit, name), "")
-		case !s.has(name):
-			var f remoteFile
-			f, err = c.stat(ctx, ref.Repo, commit, name)
-			files = append(files, f)
-		}
-		if err != nil {
+		if listed(name) {
+			present = append(present, name)
+		} else if err := write(s.path(".no_exist", commit, name), ""); err != nil {
 			return s, err
 		}
 	}
-	if err := c.store(ctx, s, files); err != nil || ref.Revision == commit {
+	if err := c.store(ctx, ref.Repo, s, present); err != nil {
+		return s, err
+	}
+	shards, err := s.shards(present...)
+	if err != nil {
+		return s, err
+	}
+	for _, name := range shards {
+		if !listed(name) {
+			return s, fmt.Errorf("it lacks the shard %s, which its index lists", name)
+		}
+	}
+	if err := c.store(ctx, ref.Repo, s, shards); err != nil || ref.Revision == commit {
 		return s, err
 	}
 	return s, write(s.path("refs", ref.Revision), commit)
 }
 
 // store brings files into a snapshot. A blob that another commit has too is not downloaded again.
-func (c *Client) store(ctx context.Context, s snapshot, files []remoteFile) error {
+func (c *Client) store(ctx context.Context, repo string, s snapshot, names []string) error {
+	var files []remoteFile
 	var done, total int64
-	for _, f := range files {
-		total += f.size
+	for _, name := range slices.DeleteFunc(slices.Clone(names), s.has) {
+		f, err := c.stat(ctx, repo, s.commit, name)
+		if err != nil {
+			return err
+		}
+		files, total = append(files, f), total+f.size
 	}
 	for _, f := range files {
 		if !matches(s.path("blobs", f.etag), f.etag) {
@@ -124,23 +146,20 @@ func (c *Client) store(ctx context.Context, s snapshot, files []remoteFile) erro
 
 // storeBlob gives a blob its name once its hash is right, so several processes need no lock.
 func (c *Client) storeBlob(ctx context.Context, cache repoCache, f remoteFile, progress func(int64)) error {
-	if err := os.MkdirAll(cache.path("blobs"), 0o755); err != nil {
+	if err := os.MkdirAll(cache.path("blobs"), 0o777); err != nil {
 		return err
 	}
-	partial, err := os.CreateTemp(cache.path("blobs"), f.etag+".*.incomplete")
+	// The suffix is the one by which huggingface_hub knows an unfinished download.
+	partial, err := os.OpenFile(cache.path("blobs", f.etag+"."+rand.Text()[:8]+".incomplete"), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 	if err != nil {
 		return err
 	}
 	defer os.Remove(partial.Name())
-	defer partial.Close()
-	if err := c.get(ctx, f, partial, progress); err != nil {
-		return err
-	}
-	if err := errors.Join(partial.Chmod(0o644), partial.Sync()); err != nil {
+	if err := cmp.Or(c.get(ctx, f, partial, progress), partial.Sync(), partial.Close()); err != nil {
 		return err
 	}
 	if !matches(partial.Name(), f.etag) {
 		return fmt.Errorf("%s came with another hash than the hub names, and was not kept: try again, or check %s", f.name, endpointVariable)
 	}
-	return os.Rename(partial.Name(), cache.path("blobs", f.etag))
+	return disk.Rename(partial.Name(), cache.path("blobs", f.etag))
 }

@@ -121,7 +121,7 @@ func TestAnotherClientsCache(t *testing.T) {
 func TestFailuresLeaveNoWeights(t *testing.T) {
 	for want, spoil := range map[string]func(*hubtest.Hub, *Client){
 		"HF_HUB_OFFLINE is set": func(_ *hubtest.Hub, c *Client) { c.Offline = true },
-		"needs HF_TOKEN":        func(h *hubtest.Hub, c *Client) { h.Token, c.Token = "another", "secret" },
+		"IMPLICIT_TOKEN is set": func(h *hubtest.Hub, c *Client) { h.Token, c.Token, c.Anonymous = "secret", "secret", true },
 		"is no address":         func(_ *hubtest.Hub, c *Client) { c.Endpoint = "secret" },
 		"pickled weights only":  func(h *hubtest.Hub, _ *Client) { delete(h.Files, "unet/"+weightsFile) },
 		"came with another hash": func(h *hubtest.Hub, _ *Client) {
@@ -155,12 +155,12 @@ func TestFailuresLeaveNoWeights(t *testing.T) {
 
 func TestFromEnvironment(t *testing.T) {
 	home := t.TempDir()
-	for _, name := range []string{endpointVariable, tokenVariable, tokenPathVariable, offlineVariable, homeVariable, cacheVariable, timeoutVariable, "XDG_CACHE_HOME"} {
+	for _, name := range []string{endpointVariable, tokenVariable, tokenPathVariable, anonymousVariable, offlineVariable, homeVariable, cacheVariable, timeoutVariable, "XDG_CACHE_HOME"} {
 		t.Setenv(name, "")
 	}
 	t.Setenv("HOME", home)
 	must(t, write(filepath.Join(home, "hf", "token"), "from-file\n"))
-	want := Client{Endpoint: "https://huggingface.co", Cache: home + "/.cache/huggingface/hub", Timeout: 10 * time.Second}
+	want := Client{Endpoint: "https://huggingface.co", Cache: home + "/.cache/huggingface/hub", Timeout: 10 * time.Second, Retries: 5, Backoff: time.Second}
 	for _, step := range []struct {
 		name, value string
 		change      func()
@@ -170,6 +170,7 @@ func TestFromEnvironment(t *testing.T) {
 		{homeVariable, "~/hf", func() { want.Cache, want.Token = home+"/hf/hub", "from-file" }},
 		{cacheVariable, "/models", func() { want.Cache = "/models" }},
 		{tokenVariable, "given", func() { want.Token = "given" }},
+		{anonymousVariable, "1", func() { want.Anonymous = true }},
 		{offlineVariable, "true", func() { want.Offline = true }},
 		{endpointVariable, "https://mirror.example/", func() { want.Endpoint = "https://mirror.example" }},
 		{timeoutVariable, "300", func() { want.Timeout = 5 * time.Minute }},
@@ -196,4 +197,32 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q is %+v", text, ref)
 		}
 	})
+}
+
+func TestVariantsAndShards(t *testing.T) {
+	const half, index = "unet/diffusion_pytorch_model.fp16.safetensors", "unet/" + weightsFile + ".index.json"
+	h, c := pipelineHub(t)
+	delete(h.Files, "unet/"+weightsFile)
+	h.Files[half] = weights
+	m, err := fetch(t, c, fmt.Sprintf("#sha256=%x", sha256.Sum256(weights)))
+	if must(t, err); !slices.Contains(filesIn(t, m.Folder), half) {
+		t.Errorf("it has %q", filesIn(t, m.Folder))
+	}
+
+	c.Cache = t.TempDir()
+	h.Files[index] = []byte(`{"weight_map": {"a": "1.safetensors", "b": "2.safetensors"}}`)
+	h.Files["unet/1.safetensors"] = []byte("one")
+	_, err = fetch(t, c, "")
+	refused(t, err, "lacks the shard unet/2.safetensors")
+	h.Files["unet/2.safetensors"] = []byte("two")
+	m, err = fetch(t, c, "")
+	must(t, err)
+	if got := filesIn(t, m.Folder); slices.Contains(got, half) || !slices.Contains(got, "unet/2.safetensors") {
+		t.Errorf("it has %q", got)
+	}
+
+	must(t, os.Remove(filepath.Join(m.Folder, "unet", "2.safetensors")))
+	h.Files["unet/2.safetensors"] = []byte("changed")
+	_, err = fetch(t, c, "#sha256="+m.Pinned.SHA256)
+	refused(t, err, "not the one that is pinned")
 }

@@ -1,6 +1,10 @@
 package hub
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/format/safetensors"
+)
 
 // Kind says which files of a repository make a model.
 type Kind struct {
@@ -9,6 +13,8 @@ type Kind struct {
 	// decisive are files that a model may lack, but is another model without.
 	decisive []string
 	optional []string
+	// parts are folders that may hold a further network.
+	parts []string
 }
 
 const (
@@ -21,22 +27,37 @@ const (
 var (
 	// Base is a UNet2DModel, alone or in a diffusers pipeline.
 	Base = Kind{
-		required: [][]string{{weightsFile, "unet/" + weightsFile}, {configFile, "unet/" + configFile}},
+		required: [][]string{variants(weightsFile, "unet/"+weightsFile), {configFile, "unet/" + configFile}},
 		decisive: []string{schedulerFile, "scheduler/" + schedulerFile, "unet/" + schedulerFile, "dploda.json", "unet/dploda.json"},
 		optional: []string{
 			"model_index.json", "encoder.safetensors", "public.safetensors", "unet/encoder.safetensors", "unet/public.safetensors",
-			"vae/" + configFile, "vae/" + weightsFile, "vqvae/" + configFile, "vqvae/" + weightsFile,
 		},
+		parts: []string{"vae/", "vqvae/"},
 	}
 	// Autoencoder is one of diffusers, in a repository of its own.
-	Autoencoder = Kind{required: [][]string{{weightsFile}, {configFile}}, optional: []string{"README.md"}}
+	Autoencoder = Kind{required: [][]string{variants(weightsFile), {configFile}}, optional: []string{"README.md"}}
 	// Encoder is a ResNet of timm. Its card names its licence.
-	Encoder = Kind{required: [][]string{{"model.safetensors"}, {configFile}}, optional: []string{"README.md"}}
+	Encoder = Kind{required: [][]string{variants("model.safetensors"), {configFile}}, optional: []string{"README.md"}}
 )
 
-// wanted are the files to look for: of a required group none after the first that exists.
+// variants lists the plain files first, and then the other forms of each.
+func variants(plain ...string) []string {
+	names := slices.Clone(plain)
+	for _, name := range plain {
+		names = append(names, safetensors.Variants(name)[1:]...)
+	}
+	return names
+}
+
+// wanted are the files to look for: of a group none after the first that exists.
 func (k Kind) wanted(exists func(string) bool) (files []string) {
-	for _, group := range k.required {
+	groups := slices.Clone(k.required)
+	for _, part := range k.parts {
+		if groups = append(groups, []string{part + configFile}); exists(part + configFile) {
+			groups = append(groups, variants(part+weightsFile))
+		}
+	}
+	for _, group := range groups {
 		if i := slices.IndexFunc(group, exists); i >= 0 {
 			group = group[:i+1]
 		}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -15,9 +16,6 @@ import (
 
 	"github.com/dploda/dploda/internal/process/buildinfo"
 )
-
-// unreachable says that the hub gave no answer of its own.
-type unreachable struct{ error }
 
 const (
 	maxListing   = 16 << 20 // bytes
@@ -31,12 +29,19 @@ func (c *Client) listing(ctx context.Context, repo, revision string) (commit str
 		Siblings []struct{ RFilename string }
 	}
 	address := c.Endpoint + "/api/models/" + repo + "/revision/" + url.PathEscape(revision)
-	err = c.do(ctx, http.MethodGet, address, func(_ *http.Response, body io.Reader) error {
+	read := func(_ *http.Response, body io.Reader) error {
 		content, err := io.ReadAll(io.LimitReader(body, maxListing))
 		if err == nil && (json.Unmarshal(content, &info) != nil || !commitPattern.MatchString(info.SHA)) {
-			err = unreachable{fmt.Errorf("what answers at %s is not the hub", c.host())} // a proxy's login page
+			err = unreachable{error: fmt.Errorf("what answers at %s is not the hub", c.host())} // a proxy's login page
 		}
 		return err
+	}
+	err = c.retry(ctx, func() (bool, error) {
+		err := c.do(ctx, http.MethodGet, address, 0, read)
+		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+			err = unreachable{error: err} // a machine without a network is told so at once
+		}
+		return false, err
 	})
 	for _, s := range info.Siblings {
 		names = append(names, s.RFilename)
@@ -52,7 +57,7 @@ type remoteFile struct {
 
 func (c *Client) stat(ctx context.Context, repo, commit, name string) (remoteFile, error) {
 	f := remoteFile{name: name, address: c.Endpoint + "/" + repo + "/resolve/" + commit + "/" + name}
-	err := c.do(ctx, http.MethodHead, f.address, func(r *http.Response, _ io.Reader) (err error) {
+	read := func(r *http.Response, _ io.Reader) (err error) {
 		// For a file in LFS the hub redirects, and tells of the file behind that.
 		f.etag = strings.Trim(strings.TrimPrefix(cmp.Or(r.Header.Get("X-Linked-Etag"), r.Header.Get("ETag")), "W/"), `"`)
 		f.size, err = strconv.ParseInt(cmp.Or(r.Header.Get("X-Linked-Size"), r.Header.Get("Content-Length")), 10, 64)
@@ -60,21 +65,33 @@ func (c *Client) stat(ctx context.Context, repo, commit, name string) (remoteFil
 			return fmt.Errorf("%s names no hash and size for %s", c.host(), name)
 		}
 		return nil
-	})
+	}
+	err := c.retry(ctx, func() (bool, error) { return false, c.do(ctx, http.MethodHead, f.address, 0, read) })
 	return f, err
 }
 
-// get writes at most the file's size.
+// get downloads a file, and resumes where a connection was cut.
 func (c *Client) get(ctx context.Context, f remoteFile, to io.Writer, progress func(int64)) error {
-	return c.do(ctx, http.MethodGet, f.address, func(_ *http.Response, body io.Reader) error {
-		var done int64
-		_, err := io.Copy(to, io.LimitReader(readFunc(func(b []byte) (int, error) {
-			n, err := body.Read(b)
-			done += int64(n)
+	var done int64
+	read := func(r *http.Response, body io.Reader) (err error) {
+		if r.StatusCode != http.StatusPartialContent { // the server has ignored the range
+			_, err = io.CopyN(io.Discard, body, done)
+		}
+		for err == nil && done < f.size {
+			var n int64
+			n, err = io.CopyN(to, body, min(f.size-done, 1<<20))
+			done += n
 			progress(done)
-			return n, err
-		}), f.size))
+		}
+		if err == io.EOF {
+			return c.lost(ctx, io.ErrUnexpectedEOF)
+		}
 		return err
+	}
+	return c.retry(ctx, func() (bool, error) {
+		before := done
+		err := c.do(ctx, http.MethodGet, f.address, done, read)
+		return done > before, err
 	})
 }
 
@@ -82,8 +99,9 @@ type readFunc func([]byte) (int, error)
 
 func (f readFunc) Read(b []byte) (int, error) { return f(b) }
 
-// do makes a request and has a successful answer read. It gives up after c.Timeout of silence.
-func (c *Client) do(ctx context.Context, method, address string, read func(*http.Response, io.Reader) error) error {
+// do requests the bytes from offset on, and has a successful answer read. It gives up after
+// c.Timeout of silence.
+func (c *Client) do(ctx context.Context, method, address string, offset int64, read func(*http.Response, io.Reader) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(c.Timeout, func() { cancel(fmt.Errorf("silent for %v; see %s", c.Timeout, timeoutVariable)) })
@@ -94,7 +112,10 @@ func (c *Client) do(ctx context.Context, method, address string, read func(*http
 	}
 	request.Header.Set("User-Agent", "dploda/"+buildinfo.Version)
 	request.Header.Set("Accept-Encoding", "identity") // so that Content-Length is the file's
-	if c.Token != "" {
+	if offset > 0 {
+		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", offset))
+	}
+	if c.sendsToken() {
 		request.Header.Set("Authorization", "Bearer "+c.Token)
 	}
 	response, err := (&http.Client{CheckRedirect: redirect}).Do(request)
@@ -102,11 +123,8 @@ func (c *Client) do(ctx context.Context, method, address string, read func(*http
 		return c.lost(ctx, err)
 	}
 	defer response.Body.Close()
-	switch code := response.StatusCode; {
-	case code == http.StatusUnauthorized, code == http.StatusForbidden, code == http.StatusNotFound:
-		return fmt.Errorf("%s answers %s: check the name and the revision; a private or gated model needs %s", c.host(), http.StatusText(code), tokenVariable)
-	case code >= http.StatusBadRequest:
-		return unreachable{fmt.Errorf("%s answers %d %s", c.host(), code, http.StatusText(code))}
+	if response.StatusCode >= http.StatusBadRequest {
+		return c.statusError(response)
 	}
 	return read(response, readFunc(func(b []byte) (int, error) {
 		n, err := response.Body.Read(b)
@@ -117,6 +135,8 @@ func (c *Client) do(ctx context.Context, method, address string, read func(*http
 		return n, err
 	}))
 }
+
+func (c *Client) sendsToken() bool { return c.Token != "" && !c.Anonymous }
 
 // redirect keeps the token from the hosts that serve large files.
 func redirect(next *http.Request, via []*http.Request) error {
@@ -137,7 +157,7 @@ func (c *Client) lost(ctx context.Context, err error) error {
 	if inner := new(url.Error); errors.As(err, &inner) {
 		err = inner.Err
 	}
-	return unreachable{fmt.Errorf("%s cannot be reached (%w)", c.host(), cmp.Or(context.Cause(ctx), err))}
+	return unreachable{error: fmt.Errorf("%s cannot be reached (%w)", c.host(), cmp.Or(context.Cause(ctx), err)), transient: true}
 }
 
 // host is the endpoint without a password that it may hold.

@@ -29,7 +29,7 @@ func ReadConfig(path string) ([]byte, error) { return disk.ReadRegular(path, max
 
 // ReadWeights returns the tensors of a folder and their file's metadata.
 func ReadWeights(folder string) ([]safetensors.Tensor, map[string]string, error) {
-	tensors, metadata, err := safetensors.Read(filepath.Join(folder, WeightsFile))
+	tensors, metadata, err := safetensors.ReadWeights(filepath.Join(folder, WeightsFile), nil)
 	if !errors.Is(err, fs.ErrNotExist) {
 		return tensors, metadata, err
 	}

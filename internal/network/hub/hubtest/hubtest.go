@@ -25,6 +25,8 @@ type Hub struct {
 	Files    map[string][]byte
 	Token    string // that it demands, if any
 	Requests atomic.Int64
+	// Fail, if set, returns the status with which a request fails, or 0.
+	Fail func(answer http.Header) int
 	// Large sends a file in LFS; nil sends it as it is.
 	Large func(w http.ResponseWriter, r *http.Request, content []byte)
 }
@@ -62,6 +64,12 @@ func Start(t testing.TB, files map[string][]byte) *Hub {
 	})
 	h.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.Requests.Add(1)
+		if h.Fail != nil {
+			if status := h.Fail(w.Header()); status != 0 {
+				w.WriteHeader(status)
+				return
+			}
+		}
 		if h.Token != "" && r.Header.Get("Authorization") != "Bearer "+h.Token {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
