@@ -115,7 +115,7 @@ func checkShared(t *testing.T, out string) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	const want = "PRIVACY.md adapter.safetensors confusion.png curve.png events.out.tfevents.0000000000.dploda images privacy.json prototypes.safetensors report.html report.json samples.npz samples.png"
+	const want = "PRIVACY.md README.md adapter.safetensors confusion.png curve.png events.out.tfevents.0000000000.dploda images privacy.json prototypes.safetensors report.html report.json samples.npz samples.png"
 	if got := strings.Join(names, " "); err != nil || got != want {
 		t.Errorf("share/ holds %s, want %s (%v)", got, want, err)
 	}

@@ -181,6 +181,9 @@ func inspectImageFolder(path string, entries []fs.DirEntry) (facts, error) {
 	found := &imageFolderFacts{header: header{"image-folder", path}}
 	first := ""
 	for _, e := range entries {
+		if images.IsFolderTable(e.Name()) {
+			continue
+		}
 		if !e.IsDir() {
 			return nil, nil
 		}

@@ -50,6 +50,7 @@ func (f *sampling) inPart() int {
 func (f *sampling) close() {
 	if f.lock != nil {
 		f.lock.Close()
+		f.lock = nil
 	}
 }
 
@@ -251,10 +252,17 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 			return disk.ExplainFull(err)
 		}
 	}
+	if slices.Contains(f.Formats, FormatFolder) {
+		card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: g.Notes()}
+		if err := card.Write(f.path); err != nil {
+			return err
+		}
+	}
 	f.Complete = true
 	if err := f.save(); err != nil {
 		return err
 	}
+	f.close() // Windows deletes no open file
 	return os.RemoveAll(filepath.Join(f.path, partsFolder))
 }
 

@@ -2,11 +2,14 @@ package images
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"image/png"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -69,8 +72,31 @@ func (f *Folder) Add(image []uint8) error {
 // file is the path of image i in the folder.
 func (f *Folder) file(i int) string { return fmt.Sprintf("%s/%06d.png", f.names[f.layout.Label(i)], i) }
 
-// originsFile lies beside the classes' folders, whose names need no quoting in it.
-const originsFile = "origins.csv"
+// Tables that may lie beside the classes' folders.
+const (
+	originsFile  = "origins.csv" // the folders' names need no quoting in it
+	metadataFile = "metadata.jsonl"
+)
+
+// IsFolderTable reports whether a file beside the classes' folders is one that Folder writes.
+func IsFolderTable(name string) bool { return name == originsFile || name == metadataFile }
+
+// writeMetadata gives Hugging Face datasets the true class names, unless the folders have them.
+func (f *Folder) writeMetadata() error {
+	if slices.Equal(f.names, f.layout.Classes) {
+		return nil
+	}
+	return disk.Stream(filepath.Join(f.partial(), metadataFile), func(w io.Writer) error {
+		lines := json.NewEncoder(w)
+		lines.SetEscapeHTML(false)
+		for i := range f.layout.Images {
+			if err := lines.Encode(map[string]string{"file_name": f.file(i), "label": f.layout.Classes[f.layout.Label(i)]}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
 
 func (f *Folder) writeOrigins() error {
 	if f.layout.Origin == nil {
@@ -88,7 +114,7 @@ func (f *Folder) Close() error {
 	if f.added != f.layout.Images {
 		return f.failed(fmt.Errorf("%d images came, not %d", f.added, f.layout.Images))
 	}
-	if err := f.writeOrigins(); err != nil {
+	if err := errors.Join(f.writeOrigins(), f.writeMetadata()); err != nil {
 		return f.failed(err)
 	}
 	// Before it has its name, which says that all is there.

@@ -2,6 +2,7 @@ package images
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"image/png"
 	"os"
@@ -39,6 +40,29 @@ func TestAFoldersFilesAreCompressedEachByItself(t *testing.T) {
 		got, err := os.ReadFile(filepath.Join(path, "a", fmt.Sprintf("%06d.png", i)))
 		if err != nil || !bytes.Equal(got, want[i].Bytes()) {
 			t.Errorf("image %d has other bytes than by itself (%v)", i, err)
+		}
+	}
+}
+
+func TestRenamedClassesAreListed(t *testing.T) {
+	for class, want := range map[string]string{
+		"cat":       "",
+		"trains":    "",
+		">=65":      `{"file_name":"class-0/000000.png","label":">=65"}`,
+		"<5 mm":     `{"file_name":"_5 mm/000000.png","label":"<5 mm"}`,
+		"train":     `{"file_name":"train(class)/000000.png","label":"train"}`,
+		"dev_test2": `{"file_name":"dev(class)_test(class)2/000000.png","label":"dev_test2"}`,
+	} {
+		path := filepath.Join(t.TempDir(), "images")
+		f, err := CreateFolder(path, Layout{C: 1, H: 1, W: 1, Classes: []string{class}, Images: 1, Label: func(int) int { return 0 }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(f.Add([]uint8{0}), f.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if got, _ := os.ReadFile(filepath.Join(path, metadataFile)); string(bytes.TrimSpace(got)) != want {
+			t.Errorf("%s: %s", class, got)
 		}
 	}
 }

@@ -302,7 +302,7 @@ func TestWriteFolder(t *testing.T) {
 		}
 		return err
 	})
-	if diff := cmp.Diff([]string{"images/b c/000000.png", "images/class-0/000001.png"}, files); diff != "" {
+	if diff := cmp.Diff([]string{"images/b c/000000.png", "images/class-0/000001.png", "images/metadata.jsonl"}, files); diff != "" {
 		t.Error(diff)
 	}
 	got, err := ReadPNG(filepath.Join(path, "class-0", "000001.png"))

@@ -2,6 +2,7 @@ package images
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"unicode"
 
@@ -93,12 +94,14 @@ func writeAll(w Writer, s Set) error {
 // usual file system: letters, marks and digits of any script, spaces inside,
 // dots, dashes and underscores; not beginning with a dot, and no device of
 // Windows. Names are composed (NFC), as most systems write them.
+// Hugging Face datasets skips none of the folders, and takes none for a split.
 func SafeNames(classes []string) []string {
 	names := make([]string, len(classes))
-	taken := map[string]bool{originsFile: true}
+	taken := map[string]bool{originsFile: true, metadataFile: true}
 	for i, class := range classes {
 		name := strings.TrimRight(strings.Map(safeRune, norm.NFC.String(class)), " .")
-		if name == "" || strings.HasPrefix(name, ".") || strings.HasPrefix(name, " ") || len(name) > 100 || isDevice(name) {
+		name = nameWord.ReplaceAllStringFunc(name, markSplitWord)
+		if name == "" || strings.HasPrefix(name, "__") || strings.HasPrefix(name, ".") || strings.HasPrefix(name, " ") || len(name) > 100 || isDevice(name) {
 			name = fmt.Sprintf("class-%d", i)
 		}
 		for taken[folded(name)] {
@@ -108,6 +111,19 @@ func SafeNames(classes []string) []string {
 		names[i] = name
 	}
 	return names
+}
+
+// nameWord is a word of a folder's name, as Hugging Face datasets delimits them.
+var nameWord = regexp.MustCompile(`[^-._ 0-9]+`)
+
+// markSplitWord changes a word that would name a split. A suffix keeps the alphabetical order, by
+// which torchvision numbers classes.
+func markSplitWord(word string) string {
+	switch word {
+	case "train", "training", "validation", "valid", "val", "dev", "test", "testing", "eval", "evaluation":
+		return word + "(class)"
+	}
+	return word
 }
 
 func safeRune(r rune) rune {

@@ -1,0 +1,67 @@
+package results
+
+import (
+	"bytes"
+	_ "embed"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"text/template"
+
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// DatasetCardFile is the name by which the Hugging Face Hub and its library find a data set card.
+const DatasetCardFile = "README.md"
+
+// DatasetCard describes the folder images/ beside it. Its header tells datasets.load_dataset which
+// files to read and how the classes are numbered.
+type DatasetCard struct {
+	Run      string
+	TestMode bool
+	Classes  []string
+	Label    func(image int) int
+	Origins  Origins
+	Public   *PublicImages
+	Notes    []string // sentences about how the images were sampled
+}
+
+//go:embed datasetcard.md.tmpl
+var datasetCardText string
+
+var (
+	markup      = regexp.MustCompile("[][\\\\`*_<>&|~$#]")
+	datasetCard = template.Must(template.New(DatasetCardFile).Funcs(template.FuncMap{
+		"yaml": strconv.Quote,
+		"text": func(s string) string { return markup.ReplaceAllString(terminal.Harmless(s), `\$0`) },
+	}).Parse(datasetCardText))
+)
+
+// Write stores the card in a folder, with the privacy statement that is there.
+func (c DatasetCard) Write(folder string) error {
+	statement, err := os.ReadFile(filepath.Join(folder, StatementTextFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	images, counts := c.Origins.Drawn+c.Origins.Distilled+c.Origins.Public, make([]int, len(c.Classes))
+	for i := range images {
+		counts[c.Label(i)]++
+	}
+	var card bytes.Buffer
+	err = datasetCard.Execute(&card, struct {
+		DatasetCard
+		Images    int
+		Counts    []int
+		Balanced  bool
+		Statement string
+	}{c, images, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
+	if err != nil {
+		return err
+	}
+	return disk.Write(filepath.Join(folder, DatasetCardFile), card.Bytes())
+}
