@@ -1,14 +1,16 @@
-# What a tag becomes: see "Cutting a release" in CONTRIBUTING.md. There is no Windows build:
-# the ledger's locks and atomic files need Unix.
+# What a tag becomes: see "Cutting a release" in CONTRIBUTING.md.
 version: 2
 project_name: dploda
 
 env: [CGO_ENABLED=0]
 
+before:
+  hooks: [go run ./tools/licenses THIRD_PARTY_LICENSES.txt]
+
 builds:
   - id: cpu
     main: ./cmd/dploda
-    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
+    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64, windows_amd64]
     # A snapshot does without -trimpath, and so shares Go's build cache with the tests.
     flags: &flags ["-trimpath={{ not .IsSnapshot }}"]
     ldflags: &ldflags ["-s -X github.com/dploda/dploda/internal/process/buildinfo.Version=v{{ .Version }}"]
@@ -37,8 +39,10 @@ archives:
   - id: cpu
     ids: [cpu]
     name_template: "dploda_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
+    format_overrides: [{goos: windows, formats: [zip]}]
     files: &files
       - LICENSE
+      - THIRD_PARTY_LICENSES.txt
       - README.md
       - CHANGELOG.md
       - {src: deploy/release/Dockerfile, strip_parent: true}

@@ -9,6 +9,7 @@ RUN go mod download
 COPY . .
 # Static: the image below holds no C library.
 RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -o /out/dploda ./cmd/dploda
+RUN go run ./tools/licenses /out/THIRD_PARTY_LICENSES.txt
 # Empty folders with the right owner: a new volume takes both from the image.
 RUN mkdir -p /out/state /out/tmp && chmod 0700 /out/state && chmod 1777 /out/tmp
 
@@ -17,6 +18,8 @@ FROM build AS build-cuda
 RUN CGO_ENABLED=0 go build -trimpath -ldflags="-s -w" -tags cuda -o /out/dploda ./cmd/dploda
 
 FROM debian:13-slim AS cuda
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /src/LICENSE /out/THIRD_PARTY_LICENSES.txt /usr/share/doc/dploda/
 COPY --from=build-cuda /out/dploda /usr/local/bin/dploda
 COPY --from=build-cuda --chown=65532:65532 /out/state /var/lib/dploda
 USER 65532:65532
@@ -26,6 +29,8 @@ ENTRYPOINT ["/usr/local/bin/dploda"]
 CMD ["--help"]
 
 FROM scratch
+COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /src/LICENSE /out/THIRD_PARTY_LICENSES.txt /usr/share/doc/dploda/
 COPY --from=build /out/dploda /usr/local/bin/dploda
 COPY --from=build --chown=65532:65532 /out/state /var/lib/dploda
 COPY --from=build --chown=65532:65532 /out/tmp /tmp

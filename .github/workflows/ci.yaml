@@ -23,9 +23,48 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x # go.mod names the oldest patch that works
+          check-latest: true
       - uses: mamba-org/setup-micromamba@v2
       # As root, it installs Debian's packages and makes network namespaces.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
           sudo env "PATH=$PATH" CI=true .ci/run
+
+  vulnerabilities:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags cuda ./...
+
+  desktop:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [macos-15, windows-2025]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: 1.26.x
+          check-latest: true
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      - run: go test ./internal/storage/disk ./dataset/internal/spool ./internal/device/cpu/kernel
+      - if: runner.os == 'macOS'
+        run: go test ./internal/network/bus
+      - run: python -m pip install ./python -r python/tests/requirements.txt
+      - run: dploda demo --page off
+      - run: python -m unittest discover -b -s python/tests # among them, a run that is stopped and resumed

@@ -18,8 +18,10 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: 1.26.x # go.mod names the oldest patch that works
+          check-latest: true
           cache: false
+      - run: go run golang.org/x/vuln/cmd/govulncheck@latest -tags cuda ./...
       - uses: goreleaser/goreleaser-action@v6
         with:
           version: v2.11.2
