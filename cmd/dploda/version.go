@@ -8,10 +8,12 @@ import (
 
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 func newVersion() *cobra.Command {
-	return &cobra.Command{
+	var f output
+	cmd := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version, the device and its kinds",
 		Args:  noArgs,
@@ -20,8 +22,10 @@ func newVersion() *cobra.Command {
 			if kinds := choice.Process().Kinds(); len(kinds) > 1 {
 				text += "its kinds: " + strings.Join(kinds, ", ") + "\n"
 			}
-			_, err := fmt.Fprint(cmd.OutOrStdout(), text)
-			return err
+			state, _ := statedir.Dir("") // "" for a user without a home
+			return f.show(cmd, map[string]string{"version": buildinfo.Version, "device": choice.Description(), "state_folder": state}, text)
 		},
 	}
+	cmd.Flags().BoolVar(&f.json, "json", false, "print the version, the device and the default state folder as JSON")
+	return cmd
 }

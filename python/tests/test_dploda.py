@@ -34,7 +34,7 @@ class Test(unittest.TestCase):
     def setUpClass(cls) -> None:
         cls.work = Path(tempfile.mkdtemp(prefix="with space "))
         cls.addClassCleanup(shutil.rmtree, cls.work)
-        subprocess.run(["tar", "-xJf", STORE, "-C", cls.work], check=True)
+        shutil.unpack_archive(STORE, cls.work)
         cls.site = cls.work / "store/site"
 
     def stored(self, name: str) -> dploda.Share:
@@ -43,6 +43,7 @@ class Test(unittest.TestCase):
     def test_the_command_is_installed(self) -> None:
         script = Path(sysconfig.get_path("scripts"), "dploda")
         self.assertEqual(subprocess.check_output([script, "version"], text=True), dploda.command("version"))
+        self.assertIn(f"dploda {dploda.__version__},", dploda.command("version"))
 
     def test_a_run_from_images_to_a_verified_statement(self) -> None:
         config, state = self.work / "run.yaml", self.work / "state"

@@ -1,6 +1,17 @@
-"""Runs the dploda program, and opens what a run hands out."""
+"""Synthetic images under differential privacy: a wrapper around the dploda program."""
 
-from dploda.program import Error, command
+from dploda import program
+from dploda.program import Error, Interrupted, command
+from dploda.results import Budget, Plan, Score
 from dploda.share import Dataset, Samples, Share, run
+from dploda.synthesizer import Synthesizer
 
-__all__ = ["Dataset", "Error", "Samples", "Share", "command", "run"]
+__all__ = ["Budget", "Dataset", "Error", "Interrupted", "Plan", "Samples", "Score", "Share", "Synthesizer", "command", "run"]
+
+__version__: str
+
+
+def __getattr__(name: str) -> str:
+    if name == "__version__":  # on demand, so that importing the package starts no process
+        return str(program.query("version")["version"])
+    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -1,55 +1,119 @@
 """The dploda program that this package brings."""
 
 import collections
+import json
 import os
+import re
+import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import NoReturn
+from typing import Any, NoReturn
 
-PROGRAM = Path(__file__).with_name("bin") / "dploda"
+PROGRAM = Path(__file__).with_name("bin") / ("dploda.exe" if sys.platform == "win32" else "dploda")
 
 StrPath = str | os.PathLike[str]
 
+PRIVATE_MARK = "for the owner's eyes only: "
+WITHHELD = "dploda: the reason may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
+# Errors in the command line, which are reported before any image is read.
+USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |.* exists already; choose another)")
+
 
 class Error(RuntimeError):
-    """The program failed. The message is the end of its error output."""
+    """The program failed. The message is the end of its error output, without the private lines in details."""
 
-    def __init__(self, message: str, returncode: int, stdout: str) -> None:
+    def __init__(self, message: str, returncode: int, stdout: str, details: str = "") -> None:
         super().__init__(message)
         self.returncode = returncode
         self.stdout = stdout
+        self.details = details
 
 
-def command(*args: StrPath | float) -> str:
-    """Runs `dploda ARGS` and returns its standard output.
+class Interrupted(Error):
+    """A signal stopped the program before it had finished. The same call resumes."""
 
-    Progress goes to sys.stderr, where a notebook shows it. After a KeyboardInterrupt the program
-    is given time to write a checkpoint. Raises Error if it fails.
-    """
+
+class ErrorOutput:
+    """Passes on the program's standard error, except for what tells of private images."""
+
+    def __init__(self, words: list[str], echo: Callable[[str], object], show_private: bool) -> None:
+        self.echo = echo
+        self.show_private = show_private
+        # These commands describe private images, and do not mark the errors that do so.
+        self.private_errors = words[:1] == ["init"] or words[:2] == ["inspect", "data"]
+        self.in_private_error = False
+        self.stopped = False
+        self.last: collections.deque[str] = collections.deque(maxlen=10)
+        self.withheld: list[str] = []
+
+    def add(self, line: str) -> None:
+        self.stopped |= line.startswith("stopped; ")
+        is_error = line.startswith("dploda: ")
+        private = PRIVATE_MARK in line or self.in_private_error or (is_error and self.private_errors and not USAGE_ERROR.match(line))
+        if private and not self.show_private:
+            self.withheld.append(line)
+            if not is_error:
+                return
+            self.in_private_error, line = True, WITHHELD  # an error comes last, and may have several lines
+        if not line.startswith('{"event":'):
+            self.last.append(line)
+        self.echo(line)
+
+
+def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False) -> str:
+    """Runs the program, calls echo with each line of its standard error, and returns its standard output."""
     words = [os.fspath(arg) if isinstance(arg, os.PathLike) else str(arg) for arg in args]
-    last: collections.deque[str] = collections.deque(maxlen=10)
+    errors = ErrorOutput(words, echo, show_private)
+    env = os.environ | {"DPLODA_OWNER_NOTES": "stderr" if show_private else ""}
     with tempfile.TemporaryFile() as output:
         # In a session of its own it gets one signal for Ctrl-C, ours, and not the terminal's too.
         with subprocess.Popen([PROGRAM, *words], stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE,
-                              encoding="utf-8", errors="replace", start_new_session=True) as process:
+                              encoding="utf-8", errors="replace", env=env, start_new_session=True) as process:
             assert process.stderr is not None
             try:
                 for line in process.stderr:
-                    sys.stderr.write(line)
-                    last.append(line)
+                    errors.add(line)
             except BaseException:
                 process.terminate()
-                sys.stderr.write(process.communicate()[1])
+                for line in process.stderr:
+                    errors.add(line)
                 raise
         output.seek(0)
         stdout = output.read().decode(errors="replace")
-    if process.returncode != 0:
-        raise Error("".join(last).strip() or f"dploda ended with {process.returncode}", process.returncode, stdout)
+    if process.returncode != 0 or errors.stopped:
+        kind = Interrupted if errors.stopped or process.returncode < 0 else Error
+        raise kind("".join(errors.last).strip() or f"dploda ended with {process.returncode}", process.returncode, stdout, "".join(errors.withheld))
     return stdout
+
+
+def command(*args: StrPath | float, show_private: bool = False) -> str:
+    """Runs `dploda ARGS` and returns its standard output.
+
+    Progress goes to sys.stderr, where a notebook shows and saves it, so lines that name private
+    files or counts are left out unless show_private is set. After a KeyboardInterrupt the program
+    is given time to write a checkpoint. Raises Error if it fails, and Interrupted if it is stopped.
+    """
+    return execute(args, sys.stderr.write, show_private)
+
+
+def query(*args: StrPath | float) -> Any:
+    """Runs `dploda ARGS --json` silently, and returns the decoded answer."""
+    return json.loads(execute([*args, "--json"], lambda line: None))
+
+
+def flags(options: Mapping[str, Any]) -> list[str]:
+    """Turns keywords into flags. None leaves a flag out, and a list repeats it."""
+    return [f"--{name.replace('_', '-')}={item}"
+            for name, value in options.items() if value is not None
+            for item in (value if isinstance(value, list | tuple) else [value])]
 
 
 def main() -> NoReturn:
     """The command `dploda`."""
+    if sys.platform == "win32":  # where exec would return to the shell at once
+        signal.signal(signal.SIGINT, lambda *_: None)  # Ctrl-C reaches the program itself
+        sys.exit(subprocess.call([PROGRAM, *sys.argv[1:]]))
     os.execv(PROGRAM, [str(PROGRAM), *sys.argv[1:]])

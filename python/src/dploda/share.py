@@ -8,7 +8,9 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
+from dploda.display import share_html
 from dploda.program import StrPath, command
+from dploda.results import Score
 
 
 @dataclass(frozen=True)
@@ -67,6 +69,13 @@ class Share:
     def report(self) -> dict[str, Any]:
         return dict(json.loads((self.folder / "report.json").read_bytes()))
 
+    def score(self) -> Score | None:
+        """None if the run has measured nothing on real images."""
+        return Score.from_report(self.report())
+
+    def _repr_html_(self) -> str:
+        return share_html(self.folder)
+
     def statement(self) -> dict[str, Any]:
         """privacy.json as it stands, not verified."""
         return dict(json.loads((self.folder / "privacy.json").read_bytes()))
@@ -77,7 +86,10 @@ class Share:
         return dict(json.loads(command("ledger", "verify", self.folder / "privacy.json", "--json", *ledger)))
 
 
-def run(config: StrPath, out: StrPath, *flags: StrPath | float) -> Share:
-    """Carries out a config in the folder out, or resumes it there; flags are those of `dploda run`."""
-    command("run", config, "--out", out, *flags)
+def run(config: StrPath, out: StrPath, *flags: StrPath | float, show_private: bool = False) -> Share:
+    """Carries out a config in the folder out, or resumes it there; flags are those of `dploda run`.
+
+    Raises Interrupted if a signal stops the run.
+    """
+    command("run", config, "--out", out, *flags, show_private=show_private)
     return Share(Path(out, "share"), ledger=Path(out, "private", "ledger.export"))

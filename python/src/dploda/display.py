@@ -1,0 +1,45 @@
+"""How a finished run looks in a notebook. Only files of share/ are read."""
+
+import base64
+import html
+import json
+from decimal import ROUND_CEILING, Decimal
+from pathlib import Path
+from typing import Any
+
+from dploda.results import Score
+
+
+def share_html(folder: Path) -> str:
+    report, picture = folder / "report.json", folder / "samples.png"
+    rows = report_rows(json.loads(report.read_bytes())) if report.exists() else {}
+    left = 'style="text-align: left"'
+    text = "<table>" + "".join(f"<tr><th {left}>{key}</th><td {left}>{html.escape(value)}</td></tr>" for key, value in rows.items()) + "</table>"
+    if picture.exists():
+        text += f'<img alt="samples of each class" style="max-width: 100%" src="data:image/png;base64,{base64.b64encode(picture.read_bytes()).decode()}">'
+    return text
+
+
+def report_rows(report: dict[str, Any]) -> dict[str, str]:
+    rows = {"run": report["name"], "privacy": "none: the run was in test mode"}
+    if report["epsilon_spent"] is not None:
+        spent = Decimal(str(report["epsilon_spent"])).quantize(Decimal("0.001"), ROUND_CEILING)
+        rows["privacy"] = f"ε {spent} spent of {report['epsilon_budget']:g}, at δ {report['delta']:g}"
+    if "failure" in report:
+        rows["the run failed"] = f"the images are {report['failure']['images']}"
+    if report.get("ended_short"):
+        rows["ended early"] = ", ".join(f"{p['phase']} after {p['steps']} of {p['steps_planned']} steps" for p in report["ended_short"])
+    return rows | score_rows(Score.from_report(report))
+
+
+def score_rows(score: Score | None) -> dict[str, str]:
+    title = "accuracy on real images"
+    if score is None or score.accuracy is None:
+        return {title: "not measured" if score is None else "too few were held out to measure it"}
+    rows = {title: f"{score.accuracy:.1%}" + (f" ± {score.error:.1%}" if score.error else "")}
+    if score.majority_accuracy is not None:
+        rows["always answering the largest class"] = f"{score.majority_accuracy:.1%}"
+    if score.balanced_accuracy is not None:
+        measured = sum(recall is not None for recall in score.recall.values())
+        rows["balanced accuracy"] = f"{score.balanced_accuracy:.1%}, over {measured} of {len(score.recall)} classes"
+    return rows

@@ -1,0 +1,65 @@
+"""The program's answers as typed values."""
+
+from dataclasses import dataclass, field
+from typing import Any
+
+
+@dataclass(frozen=True)
+class Plan:
+    """What a run would cost and give, as `dploda plan` forecasts it."""
+
+    epsilon: float
+    delta: float
+    unit: str  # what is protected: "image" or "group"
+    verdict: str
+    advice: str
+    problem: str | None  # why there can be no such run; then the figures are None
+    noise_multiplier: float | None
+    steps: int | None
+    memory_bytes: int | None
+    hours: float | None  # on this machine; None unless it was measured
+    notes: tuple[str, ...]
+    details: dict[str, Any] = field(repr=False, compare=False)  # all of `dploda plan --json`
+
+    @classmethod
+    def from_json(cls, forecast: dict[str, Any]) -> "Plan":
+        row = forecast["rows"][0]
+        return cls(row["epsilon"], forecast["delta"], forecast["unit"], row["verdict"], row["advice"], row.get("problem"),
+                   row.get("noise_multiplier"), row.get("steps"), row.get("memory_bytes"), row.get("hours", {}).get("total"),
+                   tuple(forecast["notes"]), forecast)
+
+
+@dataclass(frozen=True)
+class Budget:
+    """A data domain's privacy budget, as the ledger has it."""
+
+    domain: str
+    epsilon: float  # of all runs together
+    delta: float | None  # None until the domain is registered, unless it was given
+    epsilon_spent: float | None  # None once several runs compose through the Rényi filter
+    fraction_left: float  # of the filter, from 0 to 1; what is left is no difference of ε
+    runs: int
+
+    @classmethod
+    def from_json(cls, domain: dict[str, Any]) -> "Budget":
+        return cls(domain["domain"], domain["epsilon"], domain["delta"], domain["epsilon_spent"], domain["filter"]["left"], len(domain["runs"]))
+
+
+@dataclass(frozen=True)
+class Score:
+    """How the run's classifier does on held-out real images. None stands for a figure that the noise hides."""
+
+    accuracy: float | None
+    error: float | None = None  # of accuracy, as report.json has it
+    balanced_accuracy: float | None = None  # the mean of the recalls
+    majority_accuracy: float | None = None  # of always answering the largest class
+    recall: dict[str, float | None] = field(default_factory=dict)
+
+    @classmethod
+    def from_report(cls, report: dict[str, Any]) -> "Score | None":
+        if "score" not in report:
+            return cls(report["classifier_accuracy"]) if "classifier_accuracy" in report else None
+        score = report["score"]
+        by_class = score.get("by_class", {})
+        return cls(score.get("accuracy"), score.get("error"), by_class.get("balanced_accuracy"), by_class.get("majority_accuracy"),
+                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])})

@@ -1,0 +1,196 @@
+"""Tests of Synthesizer against the real program, with runs of a few steps."""
+
+import contextlib
+import importlib.util
+import io
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+from unittest import mock
+
+import dploda
+import numpy as np
+from dploda import staging
+from dploda.examples import Examples
+from dploda.progress import Progress
+
+NAMES = ["train", "++", '>=65, "é"']
+LABELS = np.arange(120) % 3
+IMAGES = np.random.default_rng(1).integers(0, 256, (120, 28, 28), dtype=np.uint8)
+PATIENTS = [f"secret-{i // 2}" for i in range(120)]
+QUICK: dict[str, Any] = {
+    "epsilon": 2, "nominal_size": 100, "class_names": NAMES, "base": "builtin:demo", "mixture": None, "prototypes": None,
+    "finetune": {"batch": 8, "time_range": None}, "finetune__steps": 2, "sample": {"images": 6, "steps": 2}, "evaluate": {"classifiers": []},
+}
+
+
+def needs(*modules: str) -> Callable[[Any], Any]:
+    return unittest.skipUnless(all(map(importlib.util.find_spec, modules)), f"it needs {', '.join(modules)}")
+
+
+class Case(unittest.TestCase):
+    def setUp(self) -> None:
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        self.work = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="with space ", ignore_cleanup_errors=True)))
+        self.stderr = stack.enter_context(contextlib.redirect_stderr(io.StringIO()))
+
+    def synthesizer(self, name: str = "cells", **changes: Any) -> dploda.Synthesizer:
+        return dploda.Synthesizer(name, state=self.work / "state", **QUICK | changes)
+
+    def ledger(self) -> str:
+        return dploda.command("ledger", "show", "--json", "--state", self.work / "state")
+
+    def files(self) -> list[str]:
+        from PIL import Image
+
+        paths = [self.work / "files" / "abc"[label] / f"secret{i}.png" for i, label in enumerate(LABELS)]
+        for path, image in zip(paths, IMAGES, strict=True):
+            path.parent.mkdir(parents=True, exist_ok=True)
+            Image.fromarray(image).save(path)
+        return list(map(str, paths))
+
+
+class Runs(Case):
+    def test_a_second_fit_spends_nothing(self) -> None:
+        labels = np.array(NAMES)[LABELS]
+        synth = self.synthesizer(domain_epsilon=20)  # room for a second run
+        self.assertEqual((synth.plan().steps, synth.budget().fraction_left), (2, 1))
+        self.assertEqual(synth.plan(IMAGES, labels, PATIENTS).unit, "group")
+        x, y = synth.fit(IMAGES, labels, groups=PATIENTS).sample(4)
+        self.assertEqual((x.shape, y.tolist()), ((4, 28, 28, 1), NAMES + NAMES[:1]))
+        self.assertEqual(sorted(synth.sample(counts={NAMES[2]: 2, "++": 1})[1]), ["++", NAMES[2], NAMES[2]])
+        self.assertEqual(synth.share.statement()["unit"], "group")
+        self.assertTrue(synth.save(self.work / "copy").verify()["verified"])
+        self.assertTrue(0.5 < synth.budget().fraction_left < 1)
+        self.assertIn("2/2 steps", self.stderr.getvalue())
+        self.assertNotIn("secret-", self.stderr.getvalue())
+        self.assertEqual(list(self.work.rglob("*.npy")), [])
+
+        spent = self.ledger()
+        np.testing.assert_array_equal(self.synthesizer().fit(IMAGES, labels, groups=PATIENTS).sample(4)[0], x)
+        with self.assertRaisesRegex(ValueError, "differs from then: data"):
+            self.synthesizer().fit(255 - IMAGES, labels, groups=PATIENTS)
+        with self.assertRaisesRegex(ValueError, "differs from then: epsilon"):
+            self.synthesizer(epsilon=1).sample(4)
+        self.assertEqual(self.ledger(), spent)
+        with self.assertRaisesRegex(dploda.Error, "cells"):
+            self.synthesizer("renamed").fit(IMAGES, labels, groups=PATIENTS)
+
+    def test_a_stopped_run_raises_and_resumes(self) -> None:
+        synth = self.synthesizer(finetune__steps=20, domain_epsilon=20)
+        processes, popen = [], subprocess.Popen
+
+        def start(*args: Any, **keywords: Any) -> Any:
+            processes.append(popen(*args, **keywords))
+            return processes[-1]
+
+        with mock.patch("subprocess.Popen", start), mock.patch.object(Progress, "advance", lambda *_: processes and processes.pop().terminate()):
+            with self.assertRaises(dploda.Error if sys.platform == "win32" else dploda.Interrupted):
+                synth.fit(IMAGES, LABELS)
+        with mock.patch.object(Progress, "advance", side_effect=[KeyboardInterrupt] + [None] * 100), self.assertRaises(KeyboardInterrupt):
+            synth.fit(IMAGES, LABELS)
+        with self.assertRaisesRegex(RuntimeError, "has not finished"):
+            synth.sample(1)
+        with self.assertRaises(dploda.Error):
+            synth.fit(255 - IMAGES, LABELS)
+        self.assertEqual(synth.fit(IMAGES, LABELS).sample(3)[1].tolist(), [0, 1, 2])
+        self.assertEqual(synth.budget().runs, 1)
+
+    def test_a_misspelt_key_is_refused(self) -> None:
+        with self.assertRaisesRegex(dploda.Error, "stpes"):
+            self.synthesizer(finetune__stpes=3).fit(IMAGES, LABELS)
+
+    @needs("pandas", "datasets", "PIL")
+    def test_from_a_data_frame_to_a_hub_data_set(self) -> None:
+        import datasets
+        import pandas
+
+        frame = pandas.DataFrame({"path": self.files(), "dx": np.array(NAMES)[LABELS], "patient": PATIENTS}).sample(frac=1, random_state=0)
+        share = self.synthesizer().fit(frame, "dx", groups="patient").share
+        self.assertEqual(share.statement()["unit"], "group")
+        cache = str(self.work / "cache")
+        loaded = datasets.load_dataset(str(share.folder), split="train", cache_dir=cache)
+        self.assertEqual((loaded.features["label"].names, list(loaded["label"])), (NAMES, [0, 1, 2] * 2))
+        np.testing.assert_array_equal([np.asarray(image) for image in loaded["image"]], share.samples().images[..., 0])
+        without_card = datasets.load_dataset(str(share.folder / "images"), split="train", cache_dir=cache)
+        self.assertEqual(list(without_card["label"]), NAMES * 2)
+
+    @needs("PIL")
+    def test_private_names_are_shown_only_on_request(self) -> None:
+        Path(self.files()[7]).write_bytes(b"torn")
+        for show in False, True:
+            with self.assertRaises(dploda.Error) as in_run:
+                self.synthesizer(class_names=list("abc"), show_private=show).fit(self.work / "files")
+            with self.assertRaises(dploda.Error) as in_init:
+                dploda.command("init", self.work / "files", "--paths=*/CLASS", "--nominal-size=100", "--out", self.work / "run.yaml", show_private=show)
+            for text in str(in_run.exception), str(in_init.exception), self.stderr.getvalue():
+                self.assertEqual("secret" in text, show, text)
+
+    @needs("PIL")
+    @unittest.skipIf(sys.platform == "win32", "clusters need Unix")
+    def test_on_a_cluster(self) -> None:
+        self.files()
+        address, log = "127.0.0.1:17940", self.work / "cluster.log"
+        with open(log, "w") as output:
+            node = subprocess.Popen([dploda.program.PROGRAM, "cluster", "start", address, "--dir", self.work / "node", "--cache", self.work / "cache"],
+                                    env=os.environ | {"XDG_STATE_HOME": str(self.work)}, stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+        self.addCleanup(node.wait)
+        self.addCleanup(node.kill)
+        deadline = time.monotonic() + 120
+        while "worker joined" not in log.read_text(encoding="utf-8"):
+            self.assertTrue(node.poll() is None and time.monotonic() < deadline, "the cluster did not start")
+            time.sleep(0.1)
+        settings: dict[str, Any] = {"class_names": list("abc"), "cluster": address, "identity": self.work / "node/operator", "domain_epsilon": 20}
+        synth = self.synthesizer(**settings).fit(self.work / "files")
+        shutil.rmtree(self.work / "state")  # the cluster still knows the job
+        with self.assertRaisesRegex(ValueError, "other settings"):
+            self.synthesizer(epsilon=1, **settings).fit(self.work / "files")
+        self.assertEqual(len(synth.fit(self.work / "files").sample(2)[0]), 2)
+        self.assertTrue(synth.share.verify()["verified"] and (synth.share.folder / "README.md").exists())
+        self.assertEqual(synth.budget().runs, 1)
+
+
+class Containers(Case):
+    def staged(self, data: Any, labels: Any = None, names: Any = NAMES, groups: Any = None) -> str:
+        folder = Path(tempfile.mkdtemp(dir=self.work))
+        staging.stage(Examples(data, labels, groups, None, names), NAMES, folder)
+        return staging.digest(folder, contents=True)
+
+    def test_labels_in_any_form(self) -> None:
+        want = self.staged(IMAGES, LABELS)
+        for labels in LABELS[:, None], LABELS.astype(float), np.eye(3)[LABELS], [NAMES[k] for k in LABELS]:
+            self.assertEqual(self.staged(np.asfortranarray(IMAGES), labels), want)
+        self.assertEqual(self.staged(IMAGES, LABELS + 1, names=[1, 2, 3]), want)
+        self.assertNotEqual(self.staged(IMAGES, LABELS[::-1]), want)
+
+    def test_bad_labels_and_groups_are_not_quoted(self) -> None:
+        for labels, groups in (LABELS - 1, None), (PATIENTS, None), (LABELS[1:], None), (LABELS, [*PATIENTS[1:], np.nan]), (None, None):
+            with self.assertRaises(ValueError) as refusal:
+                self.staged(IMAGES, labels, groups=groups)
+            self.assertNotRegex(str(refusal.exception), r"secret|\d")
+
+    @needs("torch")
+    def test_torch(self) -> None:
+        import torch
+
+        data = torch.utils.data.TensorDataset(torch.tensor(IMAGES), torch.tensor(2 - LABELS))
+        data.classes = NAMES[::-1]
+        self.assertEqual(self.staged(torch.utils.data.Subset(data, range(50))), self.staged(IMAGES[:50], LABELS[:50]))
+
+    @needs("datasets", "PIL")
+    def test_hugging_face(self) -> None:
+        import datasets
+
+        paths = self.files()
+        features = datasets.Features({"img": datasets.Image(), "label": datasets.ClassLabel(names=NAMES[::-1]), "who": datasets.Value("string")})
+        for images in paths, [Path(path).read_bytes() for path in paths]:
+            data = datasets.Dataset.from_dict({"img": images, "label": 2 - LABELS, "who": PATIENTS}, features)
+            self.assertEqual(self.staged(data, groups="who"), self.staged(paths, LABELS, groups=PATIENTS))
