@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 
@@ -39,6 +41,9 @@ func TestTheCheckRefusesOnlyNewRuns(t *testing.T) {
 	spec.Data.SkipChecks = nil
 	_, err = Run(t.Context(), spec, opts, nil)
 	must(t, err)
+	if s, err := results.ReadStatement(filepath.Join(opts.Out, "share")); err != nil || !slices.Equal(s.Settings.ClassNames, spec.Data.ClassNames) {
+		t.Errorf("the statement does not list the declared classes (%v)", err)
+	}
 }
 
 // A coordinator's error enters the raft log.

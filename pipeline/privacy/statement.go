@@ -41,6 +41,9 @@ type Statement struct {
 	NominalSize int64            `json:"nominal_size"` // units, declared; never the true number
 	Mechanisms  []StatementPhase `json:"mechanisms"`
 
+	// Settings is nil in the statements of releases up to 6cf3527.
+	Settings *Settings `json:"settings_declared_public,omitempty"`
+
 	// Domain is the data domain that the run was charged to, with all its runs.
 	Domain *Domain `json:"domain"`
 	// DataPublic says that the images are declared public, and that report.json
@@ -160,6 +163,8 @@ var (
 		"the workers and the coordinator that computed it are trusted, and so are the disks they kept the ledger on",
 		secretDestroyed,
 		"covers the spending that this ledger recorded; not other ledgers, copies or uses of the same images",
+		"does not cover the settings, such as classes, colour, size and window, which the owner declared public",
+		"does not cover the fact that the images passed the input checks: unless the owner overruled these, no class is empty and the nominal size is roughly right",
 		"does not cover timing: who watched the machines work saw how long steps took",
 	}
 )

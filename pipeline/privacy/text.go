@@ -79,9 +79,10 @@ Besides:
 
 {{range .OtherUses}}- {{.}}
 {{end}}
-## What the statement covers
+` + settingsText + `## What the statement covers
 
-It covers everything in this folder: {{if .Direct}}the classifier{{else}}the adapter, the {{or .Images "images"}}{{end}}, the
+It covers everything in this folder but the declared settings:
+{{if .Direct}}the classifier{{else}}the adapter, the {{or .Images "images"}}{{end}}, the
 pictures and the figures are computed from the released sums and from public
 data{{if .EarlierAdapters}}, and from the earlier private adapters: **what those runs spent adds to this
 run's ε**, for the images that they were trained on. Their own statements say how much.{{else}} alone.{{end}}

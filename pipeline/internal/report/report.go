@@ -138,6 +138,11 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	if a := r.Base.Autoencoder; a != nil {
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
+	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
+	s.Settings = &privacy.Settings{
+		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2],
+		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop,
+	}
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if r.Spec.Partial() {
 		s.OfShare(r.Spec.DataShare)
