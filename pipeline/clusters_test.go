@@ -14,8 +14,6 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -162,37 +160,5 @@ func TestDistillingIsForecast(t *testing.T) {
 	}
 	if h := f.Rows[0].Hours; !(h.Distill > 0 && h.Total > h.Distill) {
 		t.Errorf("hours %+v", h)
-	}
-}
-
-// A draft distils where the encoder can paint and classes are large, and leaves fine-tuning room.
-func TestADraftDistilsWhereItCan(t *testing.T) {
-	spec, _ := distilling(t)
-	for _, c := range []struct {
-		base    string
-		nominal int
-		want    bool
-	}{{spec.Base, 30_000, true}, {spec.Base, 3_000, false}, {tinyBase(t, true), 30_000, false}} {
-		base, err := pretrained.Load(c.base)
-		must(t, err)
-		chosen := &config.RunSpec{Data: config.Data{NominalSize: c.nominal}, Privacy: config.Privacy{Epsilon: 1, Delta: 1e-5}}
-		sections := "data: {kind: drawn-private, public: true}\n"
-		for _, m := range runplan.Methods {
-			if m.Draft != nil {
-				section, err := m.Draft(&phase.Run{Spec: chosen, Base: base, Classes: []string{"a", "b", "c"}})
-				must(t, err)
-				sections += section
-			}
-		}
-		chosen, err = config.ParseRun("run.yaml", []byte(sections), nil)
-		must(t, err)
-		if chosen.Distill != nil != c.want {
-			t.Fatalf("%d images, %s: %+v", c.nominal, c.base, chosen.Distill)
-		}
-		if c.want {
-			spec.Data.NominalSize, spec.Privacy.Epsilon, spec.Teacher.Epsilon, spec.Distill.Epsilon = c.nominal, 1, chosen.Teacher.Epsilon, chosen.Distill.Epsilon
-			_, err := runplan.Resolve(spec)
-			must(t, err)
-		}
 	}
 }

@@ -89,9 +89,9 @@ type draft struct {
 	// nominal is public; all settings follow from it and never from the counts.
 	nominal   int
 	transform config.Transform
-	undecided []string // the settings that a few units decide
-	settings  settings
-	notes     []string // for the owner
+	undecided []string       // the settings that a few units decide
+	settings  config.RunSpec // the sections that recommend fills in
+	notes     []string       // for the owner
 }
 
 // New surveys a folder and writes a config for it.
@@ -222,8 +222,7 @@ func (d *draft) choose() (err error) {
 	if err := d.fitImages(); err != nil {
 		return terminal.Usage(err)
 	}
-	d.settings, err = d.chooseSettings()
-	return err
+	return d.chooseSettings()
 }
 
 // parse reads the draft's own text back.

@@ -352,62 +352,22 @@ func TestDeltaForNominalSizes(t *testing.T) {
 	}
 }
 
-// What follows from the nominal size: MNIST's gets the recorded run's settings, few
-// images get a large share in each batch, and prototypes only where their means stand
-// clear of the noise.
-func TestSettingsFollowTheNominalSize(t *testing.T) {
-	base, err := pretrained.Load("builtin:demo")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tc := range []struct {
-		n, classes int
-		epsilon    float64
-		batch      int
-		clusters   int
-	}{
-		{60_000, 10, 10, 512, 8}, {60_000, 10, 1, 1024, 6}, {3000, 10, 8, 512, 1}, {300, 2, 8, 100, 0}, {1_000_000, 1000, 8, 512, 2}, {1, 1, 8, 1, 0},
-	} {
-		d := &draft{Options: Options{Epsilon: tc.epsilon, Delta: deltaFor(tc.n)}, base: base, nominal: tc.n, found: &dataset.Found{Classes: make([]string, tc.classes)}}
-		s, err := d.chooseSettings()
-		if err != nil {
-			t.Fatal(err)
-		}
-		clusters := 0
-		if p := draftedPhases(t, d).Prototypes; p != nil {
-			clusters = p.Clusters
-		}
-		if s.Batch != tc.batch || clusters != tc.clusters || (clusters == 0) != strings.Contains(s.phases, "would be noise") {
-			t.Errorf("%d images of %d classes at ε %v: batch %d, phases %s", tc.n, tc.classes, tc.epsilon, s.Batch, s.phases)
-		}
-	}
-}
-
-// TestALargeAdapterGetsALargerBatch: a draft that 'plan' warns of is no help where another
-// batch would do. With 4,000 classes the shipped base trains as many parameters as a base for
-// photographs.
-func TestALargeAdapterGetsALargerBatch(t *testing.T) {
+// Every base gets the same methods, and the template prints every setting that was chosen.
+func TestTheConfigSaysWhatIsRecommended(t *testing.T) {
 	t.Parallel()
-	classes := make([]string, 4000)
-	for i := range classes {
-		classes[i] = fmt.Sprint("c", i)
-	}
-	for nominal, want := range map[int]int{50_000: 512, 20_000: 1024, 3000: 512} { // 3,000 are too few for any
-		found := &dataset.Found{Folder: t.TempDir(), Kind: config.KindIdx, Images: 1, Classes: classes, Sizes: []dataset.Size{{Height: 28, Width: 28, Images: 1}}, Channels: map[int]int{1: 1}}
-		d := &draft{Options: Options{Epsilon: 8, Nominal: nominal, Base: "builtin:omniglot", Known: new(dataset.Known)}, found: found, units: [][]dataset.Traits{{{Height: 28, Width: 28}}}}
-		if err := d.choose(); err != nil {
-			t.Fatal(err)
+	for _, base := range []string{pretrained.General, "builtin:demo"} { // the second has a prototype channel
+		d, spec := draftOf(t, twoClasses(t), Options{Epsilon: 8, Nominal: 14_000, Base: base})
+		if spec.Mixture == nil || spec.Score == nil || spec.Prototypes != nil || spec.Teacher != nil || spec.Distill != nil {
+			t.Errorf("%s:\n%s", base, d.text())
 		}
-		spec, err := d.parse()
-		if err != nil {
-			t.Fatal(err)
+		written := map[string]string{}
+		for _, k := range config.Keys(spec) {
+			written[k.Path] = k.Text()
 		}
-		r, err := runplan.Load(spec, spec.Base)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := d.widen(t.Context(), r); err != nil || d.settings.Batch != want {
-			t.Errorf("%d images: batch %d (%v), want %d", nominal, d.settings.Batch, err, want)
+		for _, k := range config.Keys(&d.settings) {
+			if k.Section() == nil && !k.Value.IsZero() && written[k.Path] != k.Text() {
+				t.Errorf("%s is %s, and was chosen as %s", k.Path, written[k.Path], k.Text())
+			}
 		}
 	}
 }
@@ -427,6 +387,7 @@ func TestDraftRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.base, d.Name, d.Epsilon, d.Delta = base, "x", 8, 1e-5
+	d.settings.Finetune.TimeRange = []float64{0, 1}
 	if _, err := d.parse(); err == nil || !strings.Contains(err.Error(), "the names of the 60,000 classes in") || !strings.Contains(err.Error(), "join classes") {
 		t.Errorf("60,000 classes: %v", err)
 	}
@@ -551,15 +512,6 @@ func TestDraftAsksAboutWordsInArrays(t *testing.T) {
 	if !slices.Equal(d.Spec.Data.ClassNames, o.Known.Classes) || !slices.Equal(d.Found.Counts, []int{2, 2, 1}) {
 		t.Errorf("%q with %v images", d.Spec.Data.ClassNames, d.Found.Counts)
 	}
-}
-
-// draftedPhases is a config with the sections that a draft's phases write.
-func draftedPhases(t *testing.T, d *draft) *config.RunSpec {
-	s, err := d.chooseSettings()
-	must(t, err)
-	spec, err := config.ParseRun("run.yaml", []byte("data: {kind: drawn-private, public: true}\n"+s.phases), nil)
-	must(t, err)
-	return spec
 }
 
 func must(t testing.TB, err error) {

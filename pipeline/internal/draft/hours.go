@@ -72,26 +72,23 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft) (*draft, error) 
 	if err := d.scale(h); err != nil {
 		return nil, err
 	}
-	if d.settings.FitToNoise == nil {
-		return d, nil // its search would undo the steps
-	}
 	return d, d.fitToNoise(ctx)
 }
 
 // scale changes the settings, which take h, so that they take Options.Hours. Time for training goes to
 // steps and batch alike; beyond their limits to copies.
 func (d *draft) scale(h *forecast.Hours) error {
-	s, drawing := &d.settings, h.Sample+h.Evaluate
+	s, sample, drawing := &d.settings.Finetune, &d.settings.Sample, h.Sample+h.Evaluate
 	fixed := h.Total - h.Finetune - drawing
 	factor := (d.Hours - fixed) / (h.Finetune + drawing)
 	if factor < minScale {
 		return terminal.Usage(fmt.Errorf("--hours %g is too short for these images on this machine: a run takes at least %s, and %s by default",
 			d.Hours, forecast.FormatHours(fixed+minScale*(h.Finetune+drawing)), forecast.FormatHours(h.Total)))
 	}
-	images := d.boundImages(int(min(factor, maxImageScale)*float64(s.Images)) / 100 * 100)
-	factor = max((d.Hours-fixed-drawing*float64(images)/float64(s.Images))/h.Finetune, minScale)
+	images := d.boundImages(int(min(factor, maxImageScale)*float64(sample.Images)) / 100 * 100)
+	factor = max((d.Hours-fixed-drawing*float64(images)/float64(sample.Images))/h.Finetune, minScale)
 	work := factor * float64(s.Steps*s.Batch*s.Copies)
-	s.Images = images
+	sample.Images = images
 	s.Steps = min(int(math.Sqrt(factor)*float64(s.Steps)), maxSteps)
 	batch := int(min(work/float64(s.Steps*s.Copies), float64(max(d.nominal/3, 1))))
 	if batch > 32 {

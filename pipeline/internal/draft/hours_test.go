@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 func TestSettingsScaleToTheHours(t *testing.T) {
@@ -20,22 +20,22 @@ func TestSettingsScaleToTheHours(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, h := phase.Settings{Batch: 512, Steps: 100, Copies: 1, Images: 30_000}, &forecast.Hours{Finetune: 0.5, Sample: 0.3, Evaluate: 0.1, Total: 1}
+	before, h := config.RunSpec{Finetune: config.Finetune{Batch: 512, Steps: 100, Copies: 1}, Sample: config.Sample{Images: 30_000}}, &forecast.Hours{Finetune: 0.5, Sample: 0.3, Evaluate: 0.1, Total: 1}
 	for _, hours := range []float64{0.15, 0.25, 1, 3, 40, 200} {
 		d, err := survey(twoClasses(t), Options{Hours: hours})
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.base, d.nominal, d.settings.Settings = base, 9000, before
+		d.base, d.nominal, d.settings = base, 9000, before
 		if err := d.scale(h); (err != nil) != (hours < 0.19) {
 			t.Fatalf("%g hours: %v", hours, err)
 		} else if err != nil {
 			continue
 		}
-		s := d.settings
-		takes := 0.1 + 0.5*float64(s.Batch*s.Steps*s.Copies)/51_200 + 0.4*float64(s.Images)/30_000
-		if takes > 1.001*hours || takes < 0.65*hours || s.Batch > 3000 || s.Images > 60_000 {
-			t.Errorf("%g hours: %+v takes %.2f", hours, s.Settings, takes)
+		s, images := d.settings.Finetune, d.settings.Sample.Images
+		takes := 0.1 + 0.5*float64(s.Batch*s.Steps*s.Copies)/51_200 + 0.4*float64(images)/30_000
+		if takes > 1.001*hours || takes < 0.65*hours || s.Batch > 3000 || images > 60_000 {
+			t.Errorf("%g hours: %+v takes %.2f", hours, s, takes)
 		}
 	}
 }

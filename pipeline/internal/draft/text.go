@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
 	"text/template"
@@ -36,21 +35,18 @@ type values struct {
 	Transform                  config.Transform
 	Nominal                    int
 	Epsilon, Delta             float64
-	Phases                     string
-	FinalRate                  float64
-	phase.Settings
+	Settings                   config.RunSpec
 }
 
 // text is the config. It holds no count of images but the nominal size.
 func (d *draft) text() []byte {
-	s := d.settings
 	var b strings.Builder
 	err := runYAML.Execute(&b, values{
 		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image,
 		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,
-		Phases: s.phases, Settings: s.Settings, FinalRate: math.Round(s.Rate*1e6) / 1e7, Few: d.nominal < fewImages,
+		Settings: d.settings, Few: d.nominal < fewImages,
 	})
 	if err != nil {
 		panic(err) // the template fits its values

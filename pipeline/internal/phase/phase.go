@@ -32,28 +32,12 @@ type Method struct {
 	New func(*Run) (Phase, error)
 	// Format, unless nil, reads the file by which the method takes part in sampling.
 	Format *sampler.Format
-	// Draft, unless nil, chooses the section for `dploda init` from public values: it sets it in
-	// the run's Spec and returns it as commented YAML.
-	Draft func(*Run) (string, error)
-	// Tune, unless nil, adapts init's other settings to a section that Draft wrote.
-	Tune func(*Run, *Settings) error
 	// Unused, unless nil, says what a config without the phase forgoes; "" if nothing.
 	Unused func(*Run) string
 	// Audit adds a small instance of so many steps to a run that has the demo's config and base,
 	// and may change both. `dploda audit` attacks each of its mechanisms as Attack says.
 	Audit  func(r *Run, steps int) error
 	Attack audit.Attack
-}
-
-// Settings are what `dploda init` writes beside the phases' sections.
-type Settings struct {
-	Batch, Steps, Copies, Images int
-	Rate, EMA                    float64
-	TimeRange                    [2]float64
-	// Further lines of these sections, each with a line break before it.
-	Finetune, Sample, Evaluate string
-	// FitToNoise, unless nil, replaces the search for batch and steps once DP-SGD is calibrated.
-	FitToNoise func(s *Settings, noiseMultiplier float64)
 }
 
 // Phase is a method fitted to a config. It is immutable, and holds public values only.

@@ -22,7 +22,7 @@ import (
 
 // On registers the phase, which clusters the features of an earlier method.
 func On(features phase.Method) phase.Method {
-	return phase.Method{New: newPhase, Format: &format, Draft: draft, Attack: audit.Attack{Name: "clustering"},
+	return phase.Method{New: newPhase, Format: &format, Attack: audit.Attack{Name: "clustering"},
 		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, features) }}
 }
 
@@ -158,27 +158,6 @@ func (p *clusters) paint(_ context.Context, w *phase.Worker) (*bench.Step, error
 		_, err := painter.Paint(ctx, requests)
 		return err
 	}}, nil
-}
-
-// draft gives the clusters 0.6 of ε, if the encoder is invertible and a class can afford several.
-func draft(r *phase.Run) (text string, _ error) {
-	if r.Spec.Teacher == nil || r.Base.Encoder == nil || r.Base.Encoder.Invertible() != nil {
-		return "", nil
-	}
-	c := config.DefaultDistill()
-	c.Epsilon = phase.TwoDigitsUp(min(0.6*r.Spec.Privacy.Epsilon, 20)) // very large ones compose to their sum, and would leave nothing
-	if z, err := r.Calibrate(c.Epsilon, c.Rounds+phase.SmallReserve); err != nil || distill.Affordable(r.Spec.Nominal()/len(r.Classes), z*distill.Norm) < 2 {
-		return "", nil
-	}
-	if r.Spec.Distill = c; r.Base.Public != nil {
-		text = "  # least_likeness: 0.3\n" // ends the teacher's section: public images must beat distilled ones
-	}
-	return text + fmt.Sprintf(`
-# The first images of each class are painted from private clusters of the teacher's features.
-# They show things where a small network draws none (docs/distill.md).
-distill:
-  epsilon: %g # what the clusters would cost by themselves
-`, c.Epsilon), nil
 }
 
 // audited paints nothing, so the shipped encoder serves.

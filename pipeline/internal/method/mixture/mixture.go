@@ -25,7 +25,7 @@ import (
 const name = "mixture"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format3.Format, Draft: draft, Tune: tune, Audit: audited, Attack: audit.Attack{Name: name}}
+var Method = phase.Method{New: newPhase, Format: &format3.Format, Audit: audited, Attack: audit.Attack{Name: name}}
 
 type gaussians struct {
 	phase.Info
@@ -147,57 +147,13 @@ func (p *gaussians) Forecast() phase.Forecast {
 	}
 }
 
-// manyComponents of a class halve the noise of a draft.
-const manyComponents = 8
-
-// draft leaves bases that bring another way to a class's layout to that.
-func draft(r *phase.Run) (string, error) {
-	if r.Base.PrototypeChannel() || r.Base.Encoder != nil {
-		return "", nil
-	}
-	r.Spec.Mixture = config.DefaultMixture()
-	// Many components leave the network less to mend, and more to lose. An error is the plan's to report.
-	if spec, _, err := largestDesign(r, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon); err == nil && spec.Components >= manyComponents {
-		r.Spec.Mixture.Noise /= 2
-	}
-	return fmt.Sprintf(`
-# A private mixture of Gaussians gives each image its layout, colours and class; the adapted
-# network then draws it (docs/mixture.md).
-mixture:
-  share: %g # of epsilon, that it would cost by itself
-  noise: %g # more leaves more to the network
-`, r.Spec.Mixture.Share, r.Spec.Mixture.Noise), nil
-}
-
-// tune sets what adapters need that turn a mixture's samples into images.
-func tune(r *phase.Run, s *phase.Settings) error {
-	if r.Spec.Mixture == nil {
-		return nil
-	}
-	const maxSpread = 1.0 / 3 // of a component, for a signal of 1; wider ones get no more noise
-	maxNoise := r.Spec.Mixture.Noise * maxSpread
-	if r.Base.Codec().Replicate {
-		maxNoise *= math.Sqrt(3) // it averages out over the channels
-	}
-	tables, err := r.Base.Traits.Tables()
+// Components is the number of Gaussians that a class would get, or 0 if the run can have no mixture.
+func Components(r *phase.Run) int {
+	spec, _, err := largestDesign(r, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon)
 	if err != nil {
-		return err
+		return 0
 	}
-	s.TimeRange[1] = math.Ceil(100*float64(tables.TimestepOf(maxNoise)+1)/float64(tables.Timesteps())) / 100
-	s.Batch, s.Steps, s.Copies, s.EMA, s.Images = max(1, min(512, r.Spec.Nominal()/3)), 100, 1, 0.9, 50_000
-	s.Finetune = "\n  time_power: 1.25 # its low noise more than its high\n  beta1: 0.8"
-	s.Sample = "\n  sampler: ddpm # its fresh noise cleans up what the mixture got wrong\n  steps: 3"
-	s.Evaluate = "\n  epochs: 8\n  batch: 32\n  learning_rate: 2e-3"
-	s.FitToNoise = fitRate
-	return nil
-}
-
-// fitRate lowers the learning rate with the run's signal-to-noise ratio: Adam walks as far on noise
-// alone as on signal.
-func fitRate(s *phase.Settings, noiseMultiplier float64) {
-	const fullRate, fullSignal = 0.03, 5000
-	signal := float64(s.Batch) * math.Sqrt(float64(s.Steps)) / noiseMultiplier
-	s.Rate = phase.TwoDigitsUp(fullRate * min(1, math.Sqrt(signal/fullSignal)))
+	return spec.Components
 }
 
 // audited keeps all rounds, since each stage sums another vector.

@@ -23,7 +23,7 @@ import (
 const name = "prototypes"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Draft: draft, Unused: unused, Audit: audited, Attack: audit.Attack{Name: "set of prototypes"}}
+var Method = phase.Method{New: newPhase, Format: &format, Unused: unused, Audit: audited, Attack: audit.Attack{Name: "set of prototypes"}}
 
 // Phase implements phase.Phase.
 type Phase struct {
@@ -212,29 +212,7 @@ func Choose(r *phase.Run) (*config.Prototypes, error) {
 	return nil, nil
 }
 
-func draft(r *phase.Run) (string, error) {
-	if !r.Base.PrototypeChannel() {
-		return "", nil
-	}
-	c, err := Choose(r)
-	if r.Spec.Prototypes = c; c == nil {
-		return `
-# The base could take private class means as conditions (section prototypes), but there
-# are too few images a class: their means would be noise.
-`, err
-	}
-	return fmt.Sprintf(`
-# Private class means, released before fine-tuning as conditions for it. They cost a part
-# of epsilon, which 'dploda plan' shows; without the section there are none.
-prototypes:
-  clusters: %d # means a class; more need more images a class
-  rounds: %d # of k-means; 1: class means alone
-  noise_multiplier: %g # more costs less of epsilon
-  size: %d # as the base takes them
-`, c.Clusters, c.Rounds, c.NoiseMultiplier, c.Size), nil
-}
-
-// unused speaks up only where `init` would have written the section.
+// unused speaks up only where the classes are large enough for prototypes.
 func unused(r *phase.Run) string {
 	if r.Spec.Prototypes != nil || r.Spec.Mixture != nil || !r.Base.PrototypeChannel() {
 		return ""

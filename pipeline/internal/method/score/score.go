@@ -21,7 +21,7 @@ import (
 
 // AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
 func AuditedOn(trainer phase.Method) phase.Method {
-	return phase.Method{New: newPhase, Draft: draft, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
+	return phase.Method{New: newPhase, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
 		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) }}
 }
 
@@ -100,28 +100,21 @@ func unused(r *phase.Run) string {
 		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε", r.Counted())
 }
 
-// draft holds out 500 units or 100 a class, but at most a tenth, if their count then tells something. Public
+// Recommended holds out 500 units or 100 a class, but at most a tenth, if their count then tells something. Public
 // images have an exact accuracy.
-func draft(r *phase.Run) (string, error) {
+func Recommended(r *phase.Run) *config.Score {
 	const maxError = 0.08
 	units := float64(max(500, 100*len(r.Classes)))
 	n := float64(r.Spec.Data.NominalSize)
 	c := &config.Score{HeldOut: min(phase.TwoDigitsUp(units/n), 0.1), Epsilon: phase.TwoDigitsUp(min(r.Spec.Privacy.Epsilon/5, 0.5))}
 	network := classifier.Spec{Network: classifier.CNN, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
 	if size, err := network.Parameters(); err != nil || size > maxParameters || r.Spec.Data.Public || len(r.Classes) < 2 {
-		return "", nil
+		return nil
 	}
 	if z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve); err != nil || z > maxError*c.HeldOut*n {
-		return "", nil
+		return nil
 	}
-	r.Spec.Score = c
-	return fmt.Sprintf(`
-# Tells you whether the run worked: some images are kept out of training, and a noisy count says
-# how many of them a classifier gets right that has seen only the synthetic ones.
-score:
-  held_out: %g
-  epsilon: %g # what the count would cost by itself; beside the rest it costs far less
-`, c.HeldOut, c.Epsilon), nil
+	return c
 }
 
 func audited(r *phase.Run, steps int, trainer phase.Method) error {

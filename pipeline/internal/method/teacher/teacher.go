@@ -27,7 +27,7 @@ import (
 const Name = "teacher"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Draft: draft, Audit: audited, Attack: audit.Attack{Name: Name}}
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: Name}}
 
 // Phase implements phase.Phase.
 type Phase struct {
@@ -196,31 +196,6 @@ func (p *Phase) descend(ctx context.Context, w *phase.Worker) (*bench.Step, erro
 	ids, sum := make([]uint32, w.Data.Len()), make([]int32, t.Mechanism.Dim+1)
 	err := errors.Join(t.Accumulate(ctx, 0, [32]byte{}, ids[:1], sum), t.Training.Update(0, make([]float32, t.Mechanism.Dim)))
 	return &bench.Step{Images: len(ids), Run: func(ctx context.Context) error { return t.Accumulate(ctx, 1, [32]byte{}, ids, sum) }}, err
-}
-
-// draft gives the teacher half of ε, if the classes then stand well clear of its noise.
-func draft(r *phase.Run) (string, error) {
-	// Each step takes all images times all classes, and a sum of more leaves each a coarse grid.
-	const minImages, maxProduct = 3000, 2_000_000
-	n, classes, c := r.Spec.Nominal(), len(r.Classes), config.DefaultTeacher()
-	if _, err := r.Base.TeachersEncoder(); err != nil || r.Spec.Mixture != nil || classes < 2 || n < minImages || n*classes > maxProduct {
-		return "", nil
-	}
-	c.Epsilon = r.Spec.Privacy.Epsilon / 2
-	if z, err := r.Calibrate(c.Epsilon, c.Steps+plan.DefaultReserve(c.Steps)); err != nil || float64(n/classes) < 4*teacher.LeastCount(z*teacher.Norm) {
-		return "", nil
-	}
-	r.Spec.Teacher = c
-	text := fmt.Sprintf(`
-# A private classifier that gives each image a soft label: train on the array probabilities
-# of samples.npz (docs/teacher.md). Leave the section out if you want pictures alone.
-teacher:
-  epsilon: %g # what it would cost by itself, out of privacy.epsilon
-`, c.Epsilon)
-	if r.Base.Public != nil {
-		text += "  # To hand out the base's public images where they resemble yours:\n  # public_images: if-alike\n"
-	}
-	return text, nil
 }
 
 func audited(r *phase.Run, steps int) error {
