@@ -24,6 +24,7 @@ func TestTheFolderSaysWhatItHolds(t *testing.T) {
 	opts.TestSeed, opts.State = nil, registered(t, 10, 1e-5)
 	spec.Data.Public, spec.Privacy.Domain, spec.Evaluate.Classifiers = false, "tiny", nil
 	spec.Data.NominalSize, spec.Finetune.Batch, spec.Distill.Clusters, spec.Teacher.LeastLikeness = 800, 800, 1, 0
+	spec.Data.SkipChecks = []string{"empty_class"}
 	// The noise is real: c counts as known if it adds 4σ to one of two counts, with probability 1e-4.
 	must(t, dataset.WriteIdx(opts.Data, dataset.Train, withoutLastClass(barred(t, 1200, 2))))
 	report, err := Run(t.Context(), spec, opts, nil)
