@@ -29,6 +29,7 @@ from pydicom.dataset import FileDataset, FileMetaDataset
 from pydicom.uid import UID, ExplicitVRLittleEndian
 
 warnings.simplefilter("ignore")
+DECLARE_SLICES = "say with --slices N (data.slices.count) how many slices of each volume to read; the volume is then the unit"
 H, W = 5, 7
 y, x = np.mgrid[:H, :W]
 GREY = (x * 37 + y * 53 + x * y * 11).astype(np.uint8)
@@ -296,7 +297,7 @@ def unread():
     frames = [Image.fromarray(GREY), Image.fromarray(255 - GREY)]
     for kind in ["GIF", "WEBP", "PNG"]:
         refused(f"{kind} in motion", pillow(frames[0], kind, save_all=True, append_images=frames[1:]), "is animated; keep one picture of it")
-    refused("tiff pages", pillow(frames[0], "TIFF", save_all=True, append_images=frames[1:]), "holds several pictures: save each as a file of its own")
+    refused("tiff pages", pillow(frames[0], "TIFF", save_all=True, append_images=frames[1:]), "holds several pictures: " + DECLARE_SLICES)
     refused("tiff floats", tiff(GREY / np.float32(255)), "has floating-point numbers, and nothing says which are black and white: save it with 8 or 16 bits a channel")
     refused("tiff inks", tiff(CLEAR, photometric="separated"), "is a TIFF file in the inks of a printer: save it as RGB")
     refused("tiff planes", tiff(np.moveaxis(RGB, -1, 0).copy(), photometric="rgb", planarconfig="separate"),
@@ -309,7 +310,7 @@ def unread():
     content = pillow(SMOOTH, "JPEG", "CMYK")
     refused("jpeg inks without a marker", content[:2] + content[content.index(b"Adobe") + 12:],
             "is a JPEG file in the inks of a printer that does not say which value is full ink: convert it to RGB")
-    refused("dicom frames", dicom(np.vstack([GREY, GREY]), Rows=H, NumberOfFrames="2"), "holds 2 frames: save each as a file of its own")
+    refused("dicom frames", dicom(np.vstack([GREY, GREY]), Rows=H, NumberOfFrames="2"), "holds 2 frames: " + DECLARE_SLICES)
     refused("dicom high-throughput", dicom(GREY, "1.2.840.10008.1.2.4.201", [b"1234"]),
             "is a DICOM file compressed as high-throughput JPEG 2000, which is not read: unpack it first, for example with gdcmconv --raw")
     refused("dicom cut JPEG 2000", dicom(NOISE[..., 0], "1.2.840.10008.1.2.4.90", [openjpeg(NOISE[..., 0], "")[0][:-60]]), "is truncated")

@@ -12,9 +12,10 @@ import (
 // Limits of an image file. They hold before its pixels are decoded: a file of some bytes can
 // announce any number of pixels, and one of a few kilobytes can hold them.
 const (
-	maxFileBytes = 64 << 20
-	maxPixels    = 1 << 26
-	maxScans     = 200 // of a JPEG; each is a pass over all its pixels
+	maxFileBytes   = 64 << 20
+	maxVolumeBytes = 1 << 30 // of a file where slices are declared
+	maxPixels      = 1 << 26
+	maxScans       = 200 // of a JPEG; each is a pass over all its pixels
 )
 
 func checkSize(w, h int) error {
@@ -44,8 +45,16 @@ var (
 // lease is what one file holds of the budgets. It takes the file's before the pixels', and never
 // waits for one that it holds a part of, so that no two wait for each other.
 type lease struct {
-	file  bool
-	bytes int64
+	file   bool
+	bytes  int64
+	volume bool // the file may be one
+}
+
+func (m *lease) maxBytes() int {
+	if m.volume {
+		return maxVolumeBytes
+	}
+	return maxFileBytes
 }
 
 func (m *lease) reserveFile() {

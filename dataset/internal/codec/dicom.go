@@ -19,6 +19,10 @@ func decodeDICOM(content []byte, m *lease) (Image, error) {
 	if err != nil {
 		return Image{}, err
 	}
+	return f.decode(m)
+}
+
+func (f *dicomFile) decode(m *lease) (Image, error) {
 	if err := f.check(); err != nil {
 		return Image{}, err
 	}
@@ -61,7 +65,7 @@ func (f *dicomFile) check() error {
 	case len(f.pixels) == 0:
 		return errors.New("is a DICOM file without pixels")
 	case frames > 1:
-		return fmt.Errorf("holds %d frames: save each as a file of its own", frames)
+		return needsSlices(fmt.Sprintf("holds %d frames", frames))
 	case !f.isNative() && !f.is(dicomJPEG, dicomJPEG12, dicomRLE, dicomLossless, dicomLossless1, dicomLS, dicomLSNear, dicom2000, dicom2000Lossy):
 		return fmt.Errorf("is a DICOM file compressed as %s, which is not read: %s", dicomCompression(f.syntax), unpackDICOM)
 	case channels == 0 || bits == 0 || colours == "":
@@ -73,7 +77,7 @@ func (f *dicomFile) check() error {
 	case !f.knownColours(channels, bits):
 		return fmt.Errorf("is a DICOM file with colours of the kind %q in %d channels of %d bits: save it as RGB", colours, channels, bits)
 	case bits == 16 && f.has(dicomSharedFacts):
-		return errors.New("is an enhanced DICOM image: save it as a classic one")
+		return needsSlices("is an enhanced DICOM image")
 	case bits == 16 && f.has(dicomValueTable):
 		return errors.New("is a DICOM file that maps its values by a table: save it with a rescale slope and intercept")
 	case bits == 16 && (f.number(dicomStored) < 1 || f.number(dicomStored) > f.number(dicomHighBit)+1 || f.number(dicomHighBit) > 15):

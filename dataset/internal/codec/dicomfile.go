@@ -38,7 +38,10 @@ const (
 	dicomPaletteData  = 0x0028_1201 // likewise
 	dicomValueTable   = 0x0028_3000
 	dicomWindowTable  = 0x0028_3010
+	dicomFrameWindow  = 0x0028_9132
+	dicomFrameValues  = 0x0028_9145
 	dicomSharedFacts  = 0x5200_9229 // of the frames of an enhanced image
+	dicomFrameFacts   = 0x5200_9230 // of each of them
 	dicomFloatPixels  = 0x7fe0_0008
 	dicomDoublePixels = 0x7fe0_0009
 	dicomPixels       = 0x7fe0_0010
@@ -133,13 +136,24 @@ func (r *dicomReader) skip(e dicomElement, depth int) error {
 	}
 }
 
+// contents skips an open element and returns what it holds, without the end mark.
+func (r *dicomReader) contents(e dicomElement) ([]byte, error) {
+	start := r.rest
+	if err := r.skip(e, 0); err != nil {
+		return nil, err
+	}
+	return start[:len(start)-len(r.rest)-8], nil
+}
+
 // dicomFile is what a file says of its picture.
 type dicomFile struct {
-	syntax string
-	order  binary.ByteOrder
-	facts  map[uint32][]byte
-	pixels []byte // with a compressed syntax, the fragments
-	words  bool   // pixels are of the type OW
+	syntax    string
+	order     binary.ByteOrder
+	facts     map[uint32][]byte
+	pixels    []byte   // with a compressed syntax, the fragments
+	fragments [][]byte // the table of frames, and then each fragment
+	implicit  bool
+	words     bool // pixels are of the type OW
 	// novel says that earlier releases refused the file.
 	novel bool
 }
@@ -169,18 +183,19 @@ func readDICOM(content []byte, m *lease) (*dicomFile, error) {
 		f.order, r.order = binary.BigEndian, binary.BigEndian
 	case dicomDeflated:
 		m.reserveFile()
-		plain, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(r.rest)), maxFileBytes+1))
+		plain, err := io.ReadAll(io.LimitReader(flate.NewReader(bytes.NewReader(r.rest)), int64(m.maxBytes())+1))
 		if err != nil {
 			return nil, damage(err)
 		}
-		if len(plain) > maxFileBytes {
-			return nil, fmt.Errorf("has more than %d MiB", maxFileBytes>>20)
+		if len(plain) > m.maxBytes() {
+			return nil, fmt.Errorf("has more than %d MiB", m.maxBytes()>>20)
 		}
 		r.rest = plain
 	}
 	// Some writers name one encoding and use the other: the first element tells.
 	isLetter := func(b byte) bool { return b >= 'A' && b <= 'Z' }
 	r.implicit = len(r.rest) < 6 || !isLetter(r.rest[4]) || !isLetter(r.rest[5])
+	f.implicit = r.implicit
 	f.novel = f.novel || r.implicit != (f.syntax == dicomImplicit)
 	for len(r.rest) > 0 {
 		e, err := r.next()
@@ -189,26 +204,27 @@ func readDICOM(content []byte, m *lease) (*dicomFile, error) {
 		}
 		switch {
 		case e.tag == dicomPixels && e.open:
-			f.pixels, err = r.fragments()
+			f.fragments, err = r.fragments()
+			f.pixels = bytes.Join(f.fragments[min(1, len(f.fragments)):], nil)
 			return f, err
 		case e.tag == dicomPixels:
 			f.pixels, f.words = e.value, e.kind == "OW"
 			return f, nil
 		case e.open:
-			if err := r.skip(e, 0); err != nil {
+			if e.value, err = r.contents(e); err != nil {
 				return nil, err
 			}
 		}
-		if e.tag>>16 == dicomRows>>16 || e.tag>>16 == dicomPixels>>16 || e.tag == dicomSharedFacts || e.tag == dicomPatientID {
+		if e.tag>>16 == dicomRows>>16 || e.tag>>16 == dicomPixels>>16 || e.tag == dicomSharedFacts || e.tag == dicomFrameFacts || e.tag == dicomPatientID {
 			f.facts[e.tag] = e.value
 		}
 	}
 	return f, nil
 }
 
-// fragments are those of compressed pixels, one after another, without the table of frames
+// fragments are those of compressed pixels, with the table of frames
 // before them (PS3.5, section A.4).
-func (r *dicomReader) fragments() ([]byte, error) {
+func (r *dicomReader) fragments() ([][]byte, error) {
 	var parts [][]byte
 	for {
 		e, err := r.next()
@@ -216,7 +232,7 @@ func (r *dicomReader) fragments() ([]byte, error) {
 			return nil, err
 		}
 		if e.tag == dicomSequenceEnd || e.open {
-			return bytes.Join(parts[min(1, len(parts)):], nil), nil
+			return parts, nil
 		}
 		parts = append(parts, e.value)
 	}
@@ -255,7 +271,7 @@ func PatientID(file io.Reader) (string, error) {
 	if f := formatOf(head); f == nil || f.Name != dicomName {
 		return "", nil
 	}
-	var m lease
+	m := lease{volume: true}
 	defer m.release()
 	content, err := readFile(r, &m)
 	if err != nil {

@@ -3,7 +3,6 @@ package codec
 import (
 	"encoding/binary"
 	"errors"
-	"slices"
 )
 
 // samples are the Pix of an image of p's shape and levels.
@@ -63,9 +62,7 @@ func (f *dicomFile) native(p Image) ([]uint8, error) {
 	n, depth := p.H*p.W, p.Depth()
 	if depth == 1 && f.syntax == dicomBigEndian {
 		f.novel = true
-		for i := 0; f.words && i+1 < len(f.pixels); i += 2 {
-			slices.Reverse(f.pixels[i : i+2])
-		}
+		f.swapWords()
 	}
 	if f.photometric() == "YBR_FULL_422" {
 		return f.native422(n)

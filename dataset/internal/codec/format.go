@@ -47,7 +47,7 @@ var formats = []Format{
 	{"a WebP file", []string{"RIFF????WEBP"}, decodeWebP},
 	{"a BMP file", []string{"BM????\x00\x00\x00\x00"}, decodeBMP},
 	unread("a camera's raw file", toPNG, "II*\x00????CR", "IIRO", "IIU\x00", "FUJIFILMCCD-RAW"),
-	{"a TIFF file", []string{"II*\x00", "MM\x00*"}, decodeTIFF},
+	{tiffName, []string{"II*\x00", "MM\x00*"}, decodeTIFF},
 	unread("a BigTIFF file", toPNG, "II+\x00", "MM\x00+"),
 	unread("a HEIC photo", "convert its folder with ImageMagick's mogrify -format jpg -quality 95 *.[hH][eE][iI][cC], and move the originals away", "????ftyphe", "????ftypmif1", "????ftypmsf1"),
 	unread("an AVIF photo", toPNG, "????ftypavi"),
@@ -56,7 +56,8 @@ var formats = []Format{
 	unread("a Photoshop document", toPNG, "8BPS"),
 	unread("a PDF document", toPNG, "%PDF-"),
 	unread("an OpenEXR file", toPNG, "\x76\x2f\x31\x01"),
-	unread("a NIfTI volume", toPNG, "\x5c\x01\x00\x00"+strings.Repeat("?", 340)+"n+1\x00"),
+	{niftiName, []string{nifti1Magic, nifti2Magic, gzipMagic}, refuseNIfTI},
+	{"a PBM, PGM or PPM file", netpbmMagics(), decodeNetpbm},
 	// Without its preamble a file begins with an element of group 2 or 8.
 	{dicomName, []string{
 		"DICM\x02\x00", "\x02\x00\x00\x00UL", "\x02\x00\x01\x00OB", "\x08\x00?\x00?\x00\x00\x00",

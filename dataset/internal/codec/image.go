@@ -96,7 +96,7 @@ func Use[T any](file io.Reader, use func(Image) (T, error)) (none T, err error) 
 	}
 	f := formatOf(content)
 	if f == nil {
-		return none, errors.New("is no image that is read (" + formatsRead + ")")
+		return none, errNoImage
 	}
 	p, err := f.decode(content, &m)
 	if err != nil {
@@ -110,13 +110,15 @@ func readFile(file io.Reader, m *lease) ([]byte, error) {
 	content, err := io.ReadAll(io.LimitReader(file, smallFile))
 	if err == nil && len(content) == smallFile {
 		m.reserveFile()
-		content, err = io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(content), file), maxFileBytes+1))
+		content, err = io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(content), file), int64(m.maxBytes())+1))
 	}
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("cannot be read: %w", err)
-	case len(content) > maxFileBytes:
-		return nil, fmt.Errorf("has more than %d MiB", maxFileBytes>>20)
+	case len(content) > m.maxBytes() && !m.volume && mayBeVolume(content):
+		return nil, needsSlices(fmt.Sprintf("has more than %d MiB, which only a volume may have", maxFileBytes>>20))
+	case len(content) > m.maxBytes():
+		return nil, fmt.Errorf("has more than %d MiB", m.maxBytes()>>20)
 	case len(content) == 0:
 		return nil, errors.New("is empty")
 	}
@@ -183,4 +185,7 @@ func damage(err error) error {
 	return fmt.Errorf("cannot be decoded (%s)%s", reason, remedy)
 }
 
-var errTruncated = errors.New("is truncated")
+var (
+	errTruncated = errors.New("is truncated")
+	errNoImage   = errors.New("is no image that is read (" + formatsRead + ")")
+)

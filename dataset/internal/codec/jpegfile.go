@@ -8,6 +8,8 @@ import (
 	"image"
 	"image/jpeg"
 	"iter"
+	"slices"
+	"sync"
 )
 
 // jpegLayout is what decides which decoder a JPEG file needs.
@@ -15,7 +17,7 @@ type jpegLayout struct {
 	frame                  byte // its marker
 	bits, h, w, components int
 	scans                  int
-	restarts               bool
+	restarts, huffman      bool
 }
 
 func layoutOfJPEG(content []byte) (l jpegLayout) {
@@ -23,6 +25,8 @@ func layoutOfJPEG(content []byte) (l jpegLayout) {
 		switch s := seg.body; {
 		case seg.marker == jpegScan:
 			l.scans++
+		case seg.marker == jpegHuffman:
+			l.huffman = true
 		case seg.marker == jpegRestarts:
 			l.restarts = true
 		case l.frame == 0 && len(s) >= 6 && (seg.marker < 0xd0 && seg.marker != jpegHuffman && seg.marker != 0xcc || seg.marker == jpegLSFrame):
@@ -60,6 +64,11 @@ func decodeJPEG(content []byte, m *lease) (Image, error) {
 	if l.frame == jpegLSFrame {
 		return fromPlainRaster(jpegLSRaster(content, m))
 	}
+	if l.frame == jpegBaseline && l.scans > 0 && !l.huffman && HasMagic(content, "\xff\xd8") {
+		p, err := decodeJPEG(slices.Concat(content[:2], standardHuffman(), content[2:]), m)
+		p.Earlier = refusedEarlier
+		return p, err
+	}
 	if l.bits == 12 {
 		return fromPlainRaster(jpeg12Raster(content, m))
 	}
@@ -92,6 +101,19 @@ func decodeJPEG(content []byte, m *lease) (Image, error) {
 	}
 	return p, err
 }
+
+// standardHuffman is the tables of ITU-T T.81, annex K.3, which frames of Motion JPEG leave out.
+// Package jpeg writes the same ones.
+var standardHuffman = sync.OnceValue(func() (segments []byte) {
+	var file bytes.Buffer
+	_ = jpeg.Encode(&file, image.NewRGBA(image.Rect(0, 0, 1, 1)), nil) // to memory
+	for s := range jpegSegments(file.Bytes()) {
+		if s.marker == jpegHuffman {
+			segments = append(binary.BigEndian.AppendUint16(append(segments, 0xff, jpegHuffman), uint16(2+len(s.body))), s.body...)
+		}
+	}
+	return segments
+})
 
 // restartedScans decodes a file of several scans with restart markers.
 func (l jpegLayout) restartedScans(content []byte) (image.Image, bool) {

@@ -48,6 +48,7 @@ const (
 	tiffCompression  = 259
 	tiffPhotometric  = 262
 	tiffFillOrder    = 266
+	tiffDescription  = 270
 	tiffStrips       = 273
 	tiffStripSizes   = 279
 	tiffPlanar       = 284
@@ -140,11 +141,15 @@ func severalPictures(content []byte, order binary.ByteOrder, d directory) bool {
 			break
 		}
 		d = readDirectory(content, order, d.next)
-		if len(d.entries) > 0 && d.number(order, tiffSubfileType)&5 == 0 && d.entry(order, tiffThumbnail) == nil {
+		if d.isPicture(order) {
 			return true
 		}
 	}
 	return false
+}
+
+func (d directory) isPicture(order binary.ByteOrder) bool {
+	return len(d.entries) > 0 && d.number(order, tiffSubfileType)&5 == 0 && d.entry(order, tiffThumbnail) == nil
 }
 
 // decodeTIFF applies the fill order, which the library knows for faxes alone: as libtiff does, to
@@ -179,7 +184,7 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 	case first.number(order, tiffPlanar) == 2:
 		return Image{}, errors.New("is a TIFF file with a plane for each channel: save it with the channels of a pixel together (planar configuration 1)")
 	case severalPictures(content, order, first):
-		return Image{}, errors.New("holds several pictures: save each as a file of its own")
+		return Image{}, needsSlices("holds several pictures")
 	}
 	m, err := library{tiff.DecodeConfig, tiff.Decode, 0}.read(content, mem)
 	if err != nil {

@@ -1,7 +1,95 @@
 package codec
 
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+)
+
 // Slices is dataset.Slices.
 type Slices struct {
 	Count, Middle int
 	Plane         string
+}
+
+// of are the indices of the slices in a volume of some depth: the centres of Count equal parts.
+func (s Slices) of(depth int) []int {
+	margin := 0
+	if s.Middle > 0 && s.Middle < 100 {
+		margin = depth * (100 - s.Middle) / 200
+	}
+	span := depth - 2*margin
+	indices := make([]int, min(s.Count, span))
+	for i := range indices {
+		indices[i] = margin + (2*i+1)*span/(2*len(indices))
+	}
+	return indices
+}
+
+// volume is a file of depth images, which are decoded on demand.
+type volume struct {
+	depth int
+	slice func(i int) (Image, error)
+}
+
+// needsSlices refuses a volume where no slices are declared.
+func needsSlices(what string) error {
+	return errors.New(what + ": say with --slices N (data.slices.count) how many slices of each volume to read; the volume is then the unit")
+}
+
+// UseSlices is Use for each declared slice of a volume. Any other image is one slice.
+func UseSlices[T any](file io.Reader, s Slices, use func(Image) (T, error)) ([]T, error) {
+	if s.Count <= 0 {
+		one, err := Use(file, use)
+		return []T{one}, err
+	}
+	m := lease{volume: true}
+	defer m.release()
+	v, err := openVolume(bufio.NewReader(file), s, &m)
+	if err != nil {
+		return nil, err
+	}
+	var all []T
+	for _, i := range s.of(v.depth) {
+		p, err := v.slice(i)
+		if err != nil {
+			return nil, err
+		}
+		one, err := use(p)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+func openVolume(file *bufio.Reader, s Slices, m *lease) (volume, error) {
+	head, err := file.Peek(formatHead)
+	if err != nil && err != io.EOF {
+		return volume{}, fmt.Errorf("cannot be read: %w", err)
+	}
+	f := formatOf(head)
+	switch {
+	case f == nil:
+		return volume{}, errNoImage
+	case f.Name == niftiName:
+		return readNIfTI(file, s, m)
+	}
+	content, err := readFile(file, m)
+	switch {
+	case err != nil:
+		return volume{}, err
+	case f.Name == dicomName:
+		return dicomVolume(content, m)
+	case f.Name == tiffName:
+		return tiffVolume(content, m)
+	}
+	return volume{1, func(int) (Image, error) { return f.decode(content, m) }}, nil
+}
+
+func mayBeVolume(head []byte) bool {
+	f := formatOf(head)
+	return f != nil && (f.Name == niftiName || f.Name == dicomName || f.Name == tiffName)
 }

@@ -1,0 +1,161 @@
+package codec
+
+import (
+	"bufio"
+	"compress/gzip"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+)
+
+// niftiHeader is what is used of the header of NIfTI-1 or NIfTI-2 (nifti1.h, nifti2.h).
+type niftiHeader struct {
+	order            binary.ByteOrder
+	dims             [3]int
+	series           bool // more volumes follow the first
+	voxel            numberType
+	slope, intercept float64
+	// directions[w][v] is how far voxel axis v points to the right, the front or the top (w).
+	directions [3][3]float64
+}
+
+// numberType is a kind as numpy calls it, or 'c' for RGB, and a size in bytes.
+type numberType struct {
+	kind byte
+	size int
+}
+
+var niftiTypes = map[float64]numberType{
+	2: {'u', 1}, 4: {'i', 2}, 8: {'i', 4}, 16: {'f', 4}, 64: {'f', 8}, 128: {'c', 3},
+	256: {'i', 1}, 512: {'u', 2}, 768: {'u', 4}, 1024: {'i', 8}, 1280: {'u', 8},
+}
+
+func (t numberType) read(b []byte, order binary.ByteOrder) float64 {
+	v := uint64(b[0])
+	switch t.size {
+	case 2:
+		v = uint64(order.Uint16(b))
+	case 4:
+		v = uint64(order.Uint32(b))
+	case 8:
+		v = order.Uint64(b)
+	}
+	switch unused := 64 - 8*t.size; {
+	case t.kind == 'i':
+		return float64(int64(v<<unused) >> unused)
+	case t.kind == 'u':
+		return float64(v)
+	case t.size == 4:
+		return float64(math.Float32frombits(uint32(v)))
+	}
+	return math.Float64frombits(v)
+}
+
+// niftiVersion is the types of a header's fields, and their offsets.
+type niftiVersion struct {
+	size                                                          int
+	dimType, realType, offsetType, codeType                       numberType
+	dim, datatype, pixdim, voxOffset, scale, codes, quatern, srow int
+}
+
+var (
+	nifti1 = niftiVersion{348, numberType{'i', 2}, numberType{'f', 4}, numberType{'f', 4}, numberType{'i', 2}, 40, 70, 76, 108, 112, 252, 256, 280}
+	nifti2 = niftiVersion{540, numberType{'i', 8}, numberType{'f', 8}, numberType{'i', 8}, numberType{'i', 4}, 16, 12, 104, 168, 176, 344, 352, 400}
+)
+
+// maxVoxelBytes bounds a NIfTI volume, which is streamed.
+const maxVoxelBytes = 8 << 30
+
+// openNIfTI reads the header of a plain or gzipped file, and returns a reader at the first voxel.
+func openNIfTI(file *bufio.Reader) (h niftiHeader, voxels *bufio.Reader, err error) {
+	if head, _ := file.Peek(len(gzipMagic)); string(head) == gzipMagic {
+		z, err := gzip.NewReader(file)
+		if err != nil {
+			return h, nil, damage(err)
+		}
+		file = bufio.NewReader(z)
+	}
+	head, _ := file.Peek(nifti2.size) // a shorter file has less
+	v := nifti1
+	if HasMagic(head, nifti2Magic) {
+		v = nifti2
+	} else if !HasMagic(head, nifti1Magic) {
+		return h, nil, errNoImage
+	}
+	if len(head) < v.size {
+		return h, nil, errTruncated
+	}
+	if h.order = binary.LittleEndian; head[0] == 0 {
+		h.order = binary.BigEndian
+	}
+	field := func(t numberType, at, i int) float64 { return t.read(head[at+i*t.size:], h.order) }
+	var known bool
+	if h.voxel, known = niftiTypes[field(numberType{'i', 2}, v.datatype, 0)]; !known {
+		return h, nil, errors.New("is a NIfTI volume of complex or other unusual values: save it as int16 or float32")
+	}
+	rank, offset, size := field(v.dimType, v.dim, 0), field(v.offsetType, v.voxOffset, 0), float64(h.voxel.size)
+	valid := rank >= 2 && rank <= 7 && offset >= 0 && offset <= maxFileBytes
+	h.dims[2] = 1
+	for i := 0; valid && i < int(rank); i++ {
+		n := field(v.dimType, v.dim, i+1)
+		if valid = n >= 1 && n <= 1<<20; i < 3 {
+			h.dims[i], size = int(n), size*n
+		} else if n > 1 {
+			h.series = true
+		}
+	}
+	if !valid {
+		return h, nil, errors.New("cannot be decoded (invalid NIfTI header)")
+	}
+	if size > maxVoxelBytes {
+		return h, nil, fmt.Errorf("has more than %d GiB of voxels", maxVoxelBytes>>30)
+	}
+	number := func(at, i int) float64 { return field(v.realType, at, i) }
+	if h.slope, h.intercept = number(v.scale, 0), number(v.scale, 1); h.slope == 0 || !isFinite(h.slope+h.intercept) {
+		h.slope, h.intercept = 1, 0
+	}
+	if field(v.codeType, v.codes, 1) > 0 {
+		for i := range 9 {
+			h.directions[i/3][i%3] = number(v.srow, i+i/3)
+		}
+	} else if field(v.codeType, v.codes, 0) > 0 {
+		h.directions = rotation(number(v.quatern, 0), number(v.quatern, 1), number(v.quatern, 2), number(v.pixdim, 0) < 0)
+	}
+	if _, err := io.CopyN(io.Discard, file, max(int64(offset), int64(v.size+4))); err != nil {
+		return h, nil, damage(err)
+	}
+	return h, file, nil
+}
+
+func isFinite(v float64) bool { return math.Abs(v) <= math.MaxFloat32 }
+
+// rotation is the matrix of a unit quaternion. Each product is rounded, so that no processor fuses it.
+func rotation(b, c, d float64, mirrored bool) [3][3]float64 {
+	bb, cc, dd := float64(b*b), float64(c*c), float64(d*d)
+	aa := max(0, 1-bb-cc-dd)
+	a := math.Sqrt(aa)
+	ab, ac, ad, bc, bd, cd := float64(a*b), float64(a*c), float64(a*d), float64(b*c), float64(b*d), float64(c*d)
+	r := [3][3]float64{
+		{aa + bb - cc - dd, 2 * (bc - ad), 2 * (bd + ac)},
+		{2 * (bc + ad), aa + cc - bb - dd, 2 * (cd - ab)},
+		{2 * (bd - ac), 2 * (cd + ab), aa + dd - bb - cc},
+	}
+	if mirrored {
+		r[0][2], r[1][2], r[2][2] = -r[0][2], -r[1][2], -r[2][2]
+	}
+	return r
+}
+
+// axes are the voxel axes that are nearest to right, front and top.
+func (h niftiHeader) axes() [3]int {
+	best, most := [3]int{0, 1, 2}, 0.0
+	for _, axes := range [][3]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		// The sizes of the voxels scale all six products alike.
+		if fit := math.Abs(h.directions[0][axes[0]] * h.directions[1][axes[1]] * h.directions[2][axes[2]]); fit > most {
+			best, most = axes, fit
+		}
+	}
+	return best
+}
