@@ -276,7 +276,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 			}
 			switch same := d.Register.Domain == p.admit.Domain; {
 			case !same && tags.Share(other, like):
-				return errShared(d.Register.Domain, o.Run.Public)
+				return p.store.Overlap(errShared(d.Register.Domain, o.Run.Public), other)
 			case v == own && !slices.Equal(other, p.sorted):
 				return errOtherImages(p.admit.Run)
 			case v == own: // by a process that ended before Admit

@@ -38,8 +38,12 @@ func TestEarlier(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, tag := range tagsOf(t, key, then) {
-			if !slices.Contains(known, tag) {
+		blank, err := eachStored(then, isBlank)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, tag := range then.tags {
+			if !blank[i] && !slices.Contains(known, tag) {
 				t.Fatal("an image that was charged passes for a new one")
 			}
 		}

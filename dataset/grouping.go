@@ -1,11 +1,13 @@
 package dataset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"iter"
 	"path"
+	"slices"
 	"strconv"
 	"unicode/utf8"
 
@@ -16,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
-// Grouping says what tells which images belong together. The zero value makes each image a
+// Grouping says what tells which images belong together. The zero value makes each image or volume a
 // unit of its own.
 type Grouping struct {
 	// File is a table with a row for each image, in any order. One of its columns says which
@@ -40,8 +42,24 @@ type Grouping struct {
 // people, and not the number of images.
 func (g Grouping) Of(d Dataset) (*Units, error) { return g.of(rosterOf(d)) }
 
+// Names are the names of the units, one for each image, for the owner alone. A file that is a unit
+// of its own is named by its path.
+func (g Grouping) Names(o *Opened) ([]string, error) {
+	u, err := g.named(rosterOf(o).files())
+	if err != nil {
+		return nil, err
+	}
+	names := make([]string, o.Len())
+	for image, file := range imagesInFiles(o.Len(), o.Names) {
+		if names[image] = o.Path(image); u.nameOf != nil {
+			names[image] = u.nameOf(file)
+		}
+	}
+	return names, nil
+}
+
 // Foresee is Of for images that are not decoded yet. Which of them will be left out is not
-// known then, so that some may lack a unit.
+// known then, so that some may lack a unit. A volume counts as one image.
 func (g Grouping) Foresee(s Source) (*Units, error) {
 	if s.Kind != KindFolder {
 		l, err := s.readArrays(Train) // as the files have them, of any size
@@ -67,8 +85,28 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 	return g.of(r)
 }
 
+// of groups the images of a roster, and discards the names of the units.
 func (g Grouping) of(r roster) (*Units, error) {
+	u, err := g.named(r.files())
+	if err != nil {
+		return nil, err
+	}
+	if u.nameOf = nil; len(u.images) < r.n && !r.unsure { // each slice joins the unit of its file
+		ofFile, labels := u.ofImages(), make([]uint32, r.n)
+		for image, file := range imagesInFiles(r.n, r.names) {
+			labels[image] = uint32(ofFile[file])
+		}
+		sliced := Grouped(labels)
+		u.images, u.starts, u.spelled = sliced.images, sliced.starts, nil
+	}
+	return u, nil
+}
+
+// named groups a roster of files.
+func (g Grouping) named(r roster) (*Units, error) {
 	switch {
+	case g.File != "" && r.split == Test:
+		return g.readHeldOut(r)
 	case g.File != "":
 		return g.read(r)
 	case g.Folder > 0:
@@ -91,12 +129,40 @@ type roster struct {
 	unsure  bool     // some may still be left out
 	source  *Source  // of an image folder
 	arrays  *Source  // of the other kinds
+	split   Split
+	root    string   // the folder at which names begin
+	trained []string // the paths of the training images, where a unit file serves held-out ones
+}
+
+// files is the roster with each volume once.
+func (r roster) files() roster {
+	if r.names != nil {
+		r.names = slices.Compact(slices.Clone(r.names))
+		r.n = len(r.names)
+	}
+	return r
+}
+
+// imagesInFiles yields the indices of n images, each with the index of its file.
+func imagesInFiles(n int, names []string) iter.Seq2[int, int] {
+	return func(yield func(image, file int) bool) {
+		file := -1
+		for i := range n {
+			if i == 0 || names == nil || names[i] != names[i-1] {
+				file++
+			}
+			if !yield(i, file) {
+				return
+			}
+		}
+	}
 }
 
 func rosterOf(d Dataset) roster {
 	r := roster{n: d.Len()}
 	if o, ok := d.(*Opened); ok {
 		r.names, r.source, r.arrays = o.Names, o.source, o.arrays
+		r.split, r.root = o.split, o.root
 		for _, f := range o.LeftOut {
 			r.leftOut = append(r.leftOut, f.File)
 		}
@@ -167,7 +233,7 @@ func byTag(r roster, tag string) (*Units, error) {
 	if tag != "PatientID" || r.source == nil {
 		return nil, errors.New("data.unit_tag must be PatientID, and is for DICOM files in folders")
 	}
-	l, err := r.source.list(Train)
+	l, err := r.source.list(cmp.Or(r.split, Train))
 	if err != nil {
 		return nil, errChanged
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
+	"iter"
 
 	"github.com/dploda/dploda/dataset/internal/cache"
 	"github.com/dploda/dploda/dataset/internal/codec"
@@ -29,30 +30,62 @@ func (k Kept) file(key cacheKey) cache.File {
 	return cache.At(k.Folder, k.Room, string(key), ".images")
 }
 
-// readThrough returns what is cached of a file or else what is computed of its image, with the
-// ID under which that may be cached.
-func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (v T, id cache.ID, err error) {
+// eachImage reads the files of a listing on all cores, and yields each with each of its images.
+func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(datadir.File) []T) iter.Seq2[datadir.File, T] {
+	return func(yield func(datadir.File, T) bool) {
+		for i, images := range inOrder(len(l.Images), func(i int) []T { return read(l.Images[i]) }) {
+			if progress != nil {
+				progress(i+1, len(l.Images))
+			}
+			for _, image := range images {
+				if !yield(l.Images[i], image) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// readThrough returns what is cached of a file's images or else what is computed of them, with the
+// file's ID, from which sliceID derives those under which they may be cached.
+func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
 	file, err := l.OpenFile(f)
 	if err != nil {
-		return v, id, err
+		return nil, id, err
 	}
 	defer file.Close()
 	identify := func() cache.ID {
 		if info, err := file.Stat(); err == nil {
 			if version := datadir.VersionOf(info); version != "" {
-				return sha256.Sum256(fmt.Appendf(nil, "%s%s\x00%q %s", cache.Magic, key, f.Path, version))
+				return sha256.Sum256(fmt.Appendf(nil, "%s%s\x00%q %s %v", cache.Magic, key, f.Path, version, s))
 			}
 		}
 		return cache.ID{}
 	}
 	id = identify()
-	if v, ok := cached(id); ok {
-		return v, id, nil
+	for i := range max(s.Count, 1) {
+		if v, ok := cached(sliceID(id, i, true)); ok {
+			return append(all, v), id, nil
+		}
+		v, ok := cached(sliceID(id, i, false))
+		if !ok {
+			break
+		}
+		all = append(all, v)
 	}
-	if v, err = codec.Use(file, compute); identify() != id { // it changed meanwhile
+	if all, err = codec.UseSlices(file, codec.Slices(s), compute); identify() != id { // it changed meanwhile
 		id = cache.ID{}
 	}
-	return v, id, err
+	return all, id, err
+}
+
+// sliceID identifies image i of a file. The last one is marked, so that a damaged cache cannot
+// shorten a volume.
+func sliceID(file cache.ID, i int, last bool) cache.ID {
+	if file == (cache.ID{}) {
+		return file
+	}
+	return sha256.Sum256(fmt.Append(file[:], i, last))
 }
 
 // The flags of a cache's entry.
@@ -84,10 +117,15 @@ func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
 	return &imageCache{source: s, key: key, mark: keyMark(s.Kept.Key), before: s.Kept.file(key).OpenImages(), entries: make([]cache.Entry, 0, len(l.Images))}
 }
 
-func (c *imageCache) decode(l *layout.Listing, f datadir.File) decoded {
-	d, id, err := readThrough(c.key, l, f, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
-	d.ID, d.err = id, err
-	return d
+func (c *imageCache) decode(l *layout.Listing, f datadir.File) []decoded {
+	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
+	if err != nil {
+		return []decoded{{err: err}}
+	}
+	for i := range all {
+		all[i].ID = sliceID(id, i, i == len(all)-1)
+	}
+	return all
 }
 
 // find gives who has a key only images with tags under it.

@@ -7,56 +7,49 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
-// CheckNeighbours refuses images of which one unit may decide which others are read, so that the
-// data sets of two adjacent folders would not be adjacent. A run on private images calls it with
-// the units that g gives. Its errors name files.
+// CheckNeighbours refuses images unless each file's class, unit and split follow from its own path
+// and row and from the layout, so that adjacent folders give adjacent data sets. A run on private
+// images calls it before its first charge, with the units that g gives. Its errors name files.
 func (g Grouping) CheckNeighbours(o *Opened, units *Units) error {
+	if units.conflict != nil {
+		return units.conflict
+	}
+	if o.source != nil {
+		if err := o.source.CheckConflicts(o.split); err != nil {
+			return err
+		}
+	}
 	if units.Len() == 1 {
-		// One more file can turn most guesses, but only to a data set of that file.
+		// The one unit may have displaced a whole collection, such as an archive that is now ignored.
 		what := "only " + o.name(0) + " is read"
 		if o.Len() > 1 {
 			what = "all images that are read, such as " + o.name(0) + ", are of one unit"
 		}
 		return errors.New(strings.Join(append([]string{what + ", which may hide others: say with data.split.train where the images are, or move it away"}, o.aboutFolder(units)...), "; "))
 	}
-	if len(o.guesses) == 0 {
+	return nil
+}
+
+// CheckConflicts returns the first conflict between two files, rows, tables, links or archives of a
+// split. It decodes no image. Its errors name files.
+func (s Source) CheckConflicts(split Split) error {
+	if s.Kind != KindFolder {
 		return nil
 	}
-	unitOf := make(map[string]int, o.Len())
-	for i, unit := range units.ofImages() {
-		unitOf[o.Names[i]] = unit
-	}
-	for _, guess := range o.guesses {
-		several := len(guess.Files) > 1
-		if g != (Grouping{}) && slices.ContainsFunc(guess.Files, datadir.MayBeImage) { // of images that are left out the unit is not known
-			seen := map[int]bool{}
-			for _, file := range guess.Files {
-				if unit, ok := unitOf[file]; ok {
-					seen[unit] = true
-				}
-			}
-			several = len(seen) > 1
-		}
-		if !several {
-			cause := "what else lies there"
-			if len(guess.Files) > 0 {
-				cause = guess.Files[0]
-			}
-			return fmt.Errorf("one file or unit must not decide which others are read, but because of %s %s", cause, guess.Effect)
-		}
-	}
-	return nil
+	return layout.Check(s.Layout.internal(), s.Folder, layout.Part(split == Test), s.Classes, s.LeaveOut)
 }
 
 // aboutFolder names what an image folder holds beyond the images that were read, and images that
 // belong together though each is a unit.
 func (o *Opened) aboutFolder(units *Units) []string {
+	if o.split == Test {
+		return nil
+	}
 	if o.arrays != nil && !units.declared {
 		return o.arrays.aboutUnitArrays()
 	}
@@ -72,7 +65,7 @@ func (o *Opened) aboutFolder(units *Units) []string {
 		return all // it has changed since, which Tags reports
 	}
 	defer l.Close()
-	return append(all, aboutRelated(l, o.Names)...)
+	return append(all, aboutRelated(l, rosterOf(o).files().names)...)
 }
 
 // aboutRelated tells of images that their files show to be of one person or one photograph.

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -49,16 +50,17 @@ type Source struct {
 type Opened struct {
 	*Memory
 	// Names are the images' paths within an image folder, CLASS/FILE; nil for
-	// data in which images have numbers only.
+	// data in which images have numbers only. The slices of a volume follow each other under its path.
 	Names []string
 	// LeftOut are the files that Source.LeaveOut left out.
 	LeftOut []Unreadable
 
 	// doubts are what the files say against the way in which they are read.
 	doubts    []string
-	guesses   []layout.Guess
-	source    *Source // of the training images of an image folder
-	arrays    *Source // of the training images of the other kinds
+	root      string  // the folder at which Names begin
+	source    *Source // of an image folder
+	arrays    *Source // of the other kinds
+	split     Split
 	transform Transform
 	// tags are those of the images in their order, where their key was known: Kept.Key.
 	tags    [][16]byte
@@ -82,14 +84,14 @@ func (o *Opened) Earlier() *Opened {
 // originals are a data set's images before its transform, decoded when they are asked for.
 // They are safe for concurrent use.
 type originals struct {
-	len   int
-	with  func(i int, use func(codec.Image)) error
+	len   int // of files
+	with  func(file int, use func(image int, p codec.Image)) error
 	close func() error
 }
 
 // inMemory are originals that need not be decoded.
 func inMemory(n int, at func(i int) codec.Image) *originals {
-	return &originals{n, func(i int, use func(codec.Image)) error { use(at(i)); return nil }, func() error { return nil }}
+	return &originals{n, func(i int, use func(int, codec.Image)) error { use(i, at(i)); return nil }, func() error { return nil }}
 }
 
 // Open reads one split, decodes every image and transforms it. It refuses an image of
@@ -110,9 +112,9 @@ func (s Source) Open(split Split) (*Opened, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.Kind == KindFolder && split == Train {
+	if o.split = split; s.Kind == KindFolder {
 		o.source = &s
-	} else if split == Train {
+	} else {
 		o.arrays = &s
 	}
 	if o.transform = s.Transform; o.transform == (Transform{}) && o.earlier == nil {
@@ -140,7 +142,7 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 	case err != nil:
 		return nil, err
 	case l == nil:
-		return nil, fmt.Errorf("%s has no held-out images: for kind %s they are %s", s.Folder, s.Kind, heldOutOf[s.Kind])
+		return nil, fmt.Errorf("%s %w: for kind %s they are %s", s.Folder, ErrNoHeldOut, s.Kind, heldOutOf[s.Kind])
 	}
 	classes, err := l.bind(s.Classes)
 	if err != nil {
@@ -158,6 +160,9 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 		return inMemory(len(l.labels), l.picture), nil
 	}}, nil
 }
+
+// ErrNoHeldOut is wrapped by Open where the data have no Test split.
+var ErrNoHeldOut = layout.ErrNoHeldOut
 
 // heldOutOf says where each kind's held-out images lie.
 var heldOutOf = map[string]string{
@@ -234,7 +239,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		return nil, err
 	}
 	defer l.Close()
-	o, b := &Opened{doubts: survey.Doubts(l), guesses: l.Guesses}, builder{transform: s.Transform}
+	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
 	k := s.openCache(l, split)
 	if cached := k.before; cached.Len()*cached.C*cached.H*cached.W > spool.HeapLimit {
 		b.cached = cached.File // which the garbage collector closes
@@ -243,11 +248,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	o.Names = make([]string, 0, len(l.Images))
 	var unrotated []string
-	for i, p := range inOrder(len(l.Images), func(i int) decoded { return k.decode(l, l.Images[i]) }) {
-		if s.Read != nil {
-			s.Read(i+1, len(l.Images))
-		}
-		f := l.Images[i]
+	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded { return k.decode(l, f) }) {
 		if p.err != nil {
 			o.LeftOut = append(o.LeftOut, Unreadable{f.Path, p.err.Error()})
 			continue
@@ -285,7 +286,16 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		if err != nil {
 			return nil, err
 		}
-		return &originals{len(o.Names), func(i int, use func(codec.Image)) error { return s.withFile(l, o.Names[i], use) }, l.Close}, nil
+		var starts []int
+		for image, file := range imagesInFiles(o.Len(), o.Names) {
+			if file == len(starts) {
+				starts = append(starts, image)
+			}
+		}
+		return &originals{len(starts), func(file int, use func(int, codec.Image)) error {
+			image := starts[file]
+			return s.withFile(l, o.Names[image], func(p codec.Image) { use(image, p); image++ })
+		}, l.Close}, nil
 	}
 	o.Memory, err = b.memory(l.Classes)
 	return o, err
@@ -358,25 +368,25 @@ func eachOriginal[T any](o *Opened, do func(codec.Image) T) ([]T, error) {
 		return nil, errChanged
 	}
 	defer images.close()
-	type result struct {
-		of   T
-		same bool
-	}
 	all := make([]T, 0, o.Len())
-	for _, r := range inOrder(images.len, func(i int) (r result) {
-		_ = images.with(i, func(p codec.Image) { // a file that fails now is not the same
-			if now, err := o.transform.apply(p); err == nil && i < o.Len() && bytes.Equal(now.Pix, o.Image(i)) {
-				r = result{do(p), true}
-			}
+	for _, same := range inOrder(images.len, func(file int) (same []T) {
+		changed := false
+		err := images.with(file, func(i int, p codec.Image) {
+			now, err := o.transform.apply(p)
+			changed = changed || err != nil || i >= o.Len() || !bytes.Equal(now.Pix, o.Image(i))
+			same = append(same, do(p))
 		})
-		return r
+		if changed || err != nil {
+			return nil
+		}
+		return same
 	}) {
-		if !r.same {
+		if same == nil {
 			return nil, errChanged
 		}
-		all = append(all, r.of)
+		all = append(all, same...)
 	}
-	if len(all) < o.Len() {
+	if len(all) != o.Len() {
 		return nil, errChanged
 	}
 	return all, nil
@@ -423,6 +433,9 @@ func (o *Opened) name(i int) string {
 	return fmt.Sprintf("image %d", i)
 }
 
+// Path is that of an image's file within the data folder, or "image N" for an image in an array.
+func (o *Opened) Path(i int) string { return path.Join(o.root, o.name(i)) }
+
 // withFile decodes a file of a listing for use.
 func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) error {
 	file, err := l.OpenFile(datadir.File{Path: path})
@@ -430,7 +443,7 @@ func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) 
 		return err
 	}
 	defer file.Close()
-	_, err = codec.Use(file, func(p codec.Image) (_ any, err error) {
+	_, err = codec.UseSlices(file, codec.Slices(s.Layout.Slices), func(p codec.Image) (_ any, err error) {
 		if p, err = s.asRead(p); err == nil {
 			use(p)
 		}

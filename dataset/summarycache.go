@@ -31,14 +31,11 @@ type summarized struct {
 func (k Known) summaries(l *layout.Listing) iter.Seq2[datadir.File, summarized] {
 	return func(yield func(datadir.File, summarized) bool) {
 		s := k.Kept.openSummaries(l)
-		for i, p := range inOrder(len(l.Images), func(i int) summarized { return s.summarize(l, l.Images[i]) }) {
-			if k.Read != nil {
-				k.Read(i+1, len(l.Images))
-			}
+		for f, p := range eachImage(l, k.Read, func(f datadir.File) []summarized { return s.summarize(l, f, k.Slices) }) {
 			if p.err == nil {
 				s.take(p)
 			}
-			if !yield(l.Images[i], p) {
+			if !yield(f, p) {
 				return
 			}
 		}
@@ -55,12 +52,18 @@ func (k Kept) openSummaries(l *layout.Listing) *summaryCache {
 	return s
 }
 
-func (s *summaryCache) summarize(l *layout.Listing, f datadir.File) (v summarized) {
-	v.summary, v.id, v.err = readThrough(s.key, l, f, func(id cache.ID) (summary, bool) {
+func (s *summaryCache) summarize(l *layout.Listing, f datadir.File, slices Slices) (all []summarized) {
+	summaries, id, err := readThrough(s.key, l, f, slices, func(id cache.ID) (summary, bool) {
 		cached, ok := s.before[id]
 		return cached, ok
 	}, func(p codec.Image) (summary, error) { return summarize(p), nil })
-	return v
+	if err != nil {
+		return []summarized{{err: err}}
+	}
+	for i, one := range summaries {
+		all = append(all, summarized{summary: one, id: sliceID(id, i, i == len(summaries)-1)})
+	}
+	return all
 }
 
 func (s *summaryCache) take(v summarized) {

@@ -38,27 +38,12 @@ func Tags(key []byte, sets ...Dataset) ([][16]byte, error) {
 // Likenesses are, in ascending order, the tags of each image as it is and as other programs may
 // have saved it: turned, since they lay photographs as the camera was held or upright and forget to
 // say which, and the bytes of a grey one as the lower or the upper halves of 16 bits. One that
-// earlier releases misread also has the tag that they gave it.
+// earlier releases misread also has the tag that they gave it. A blank image has none: it is
+// nobody's, and so ties no two collections together.
 func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 	var tags [][16]byte
 	for _, d := range sets {
-		some, err := eachStored(d, func(p codec.Image) (all [][16]byte) {
-			mac := hmac.New(sha256.New, key)
-			for _, orientation := range []int{1, 3, 6, 8} { // cameras are not held mirrored
-				all = append(all, tagOf(p.Upright(orientation), mac))
-			}
-			if p.Earlier != nil {
-				if then, err := p.Earlier(); err == nil && !bytes.Equal(then.Pix, p.Pix) {
-					all = append(all, tagOf(then, mac))
-				}
-			}
-			if p = canonical(p); p.C == 1 {
-				for _, q := range ofOtherDepth(p) {
-					all = append(all, tagOf(q, mac))
-				}
-			}
-			return all
-		})
+		some, err := eachStored(d, func(p codec.Image) [][16]byte { return likenessesOf(p, key) })
 		if err != nil {
 			return nil, err
 		}
@@ -68,6 +53,49 @@ func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 	}
 	sortTags(tags)
 	return tags, nil
+}
+
+func likenessesOf(p codec.Image, key []byte) (all [][16]byte) {
+	if isBlank(p) {
+		return nil
+	}
+	mac := hmac.New(sha256.New, key)
+	for _, orientation := range []int{1, 3, 6, 8} { // cameras are not held mirrored
+		all = append(all, tagOf(p.Upright(orientation), mac))
+	}
+	if p.Earlier != nil {
+		if then, err := p.Earlier(); err == nil && !bytes.Equal(then.Pix, p.Pix) {
+			all = append(all, tagOf(then, mac))
+		}
+	}
+	if p = canonical(p); p.C == 1 {
+		for _, q := range ofOtherDepth(p) {
+			all = append(all, tagOf(q, mac))
+		}
+	}
+	return all
+}
+
+// isBlank reports whether an image has several pixels, all of exactly one colour.
+func isBlank(p codec.Image) bool {
+	for plane := range slices.Chunk(p.Pix, p.H*p.W*p.Depth()) {
+		if !bytes.Equal(plane[p.Depth():], plane[:len(plane)-p.Depth()]) {
+			return false
+		}
+	}
+	return p.H*p.W > 1
+}
+
+// PathsLike are the paths of the files that have one of their Likenesses among the known tags.
+func (o *Opened) PathsLike(key []byte, known func(tag [16]byte) bool) ([]string, error) {
+	like, err := eachStored(o, func(p codec.Image) bool { return slices.ContainsFunc(likenessesOf(p, key), known) })
+	var paths []string
+	for i := range like {
+		if like[i] {
+			paths = append(paths, o.Path(i))
+		}
+	}
+	return slices.Compact(paths), err
 }
 
 // ofOtherDepth is a picture whose samples say no more than a byte each, with 8 and with 16 bits.

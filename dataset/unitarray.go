@@ -1,10 +1,12 @@
 package dataset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -15,11 +17,21 @@ import (
 // and no count.
 func byArray(r roster, name string) (*Units, error) {
 	if r.arrays == nil || r.arrays.Kind != KindNPZ {
-		return nil, errors.New("data.unit_array is for the training images of kind npz")
+		return nil, errors.New("data.unit_array is for kind npz")
 	}
 	c := newCollector(r.n)
-	err := r.arrays.withTrainingArrays(func(in arrayFolder, _ arrayPair) error {
+	err := r.arrays.withArrays(cmp.Or(r.split, Train), func(in arrayFolder, pair arrayPair) error {
 		name = strings.TrimSuffix(name, ".npy")
+		if part := readName(pair.images).part; r.split == Test && part != "" {
+			files := in.named("*.npy")
+			i := slices.IndexFunc(files, func(file string) bool {
+				return readName(strings.TrimSuffix(file, ".npy")) == arrayName{part: part, rest: readName(name).rest}
+			})
+			if i < 0 {
+				return fmt.Errorf("%s has no array like %s for its %s images (data.unit_array)", in.Where, name, part)
+			}
+			name = strings.TrimSuffix(files[i], ".npy")
+		}
 		if !in.exists(name + ".npy") {
 			return fmt.Errorf("%s has no array %s (data.unit_array)", in.Where, name)
 		}
@@ -36,14 +48,14 @@ func byArray(r roster, name string) (*Units, error) {
 	return u, nil
 }
 
-// withTrainingArrays calls use with the archive or folder that holds the training arrays.
-func (s Source) withTrainingArrays(use func(arrayFolder, arrayPair) error) error {
+// withArrays calls use with the archive or folder that holds a split's arrays.
+func (s Source) withArrays(split Split, use func(arrayFolder, arrayPair) error) error {
 	dir, err := openArrayFolder(s.Folder)
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	in, pair, err := findArrays(dir, s.Images, s.Labels, Train)
+	in, pair, err := findArrays(dir, s.Images, s.Labels, split)
 	if err != nil {
 		return err
 	}
@@ -51,7 +63,7 @@ func (s Source) withTrainingArrays(use func(arrayFolder, arrayPair) error) error
 }
 
 func (a *npy) collectUnits(c *collector) error {
-	invalid := errors.New("must hold one whole number or name for each training image, without empty values or NaN; save long numbers as integers or text, not as floats")
+	invalid := errors.New("must hold one whole number or name for each image, without empty values or NaN; save long numbers as integers or text, not as floats")
 	if a.Shape[0] != len(c.labels) || a.Count() != len(c.labels) {
 		return invalid
 	}
@@ -97,7 +109,7 @@ func (s Source) aboutUnitArrays() (remarks []string) {
 	if s.Kind != KindNPZ {
 		return nil
 	}
-	_ = s.withTrainingArrays(func(in arrayFolder, pair arrayPair) error { // reading the images reports errors
+	_ = s.withArrays(Train, func(in arrayFolder, pair arrayPair) error { // reading the images reports errors
 		for _, file := range in.named("*.npy") {
 			name := strings.TrimSuffix(file, ".npy")
 			if n := readName(name); name != pair.images && name != pair.labels && (n.part == "" || n.part == "train") && unitArray.MatchString(n.rest) {

@@ -67,7 +67,9 @@ func (c *collector) add(image, place int, name, text string) bool {
 // units are those of the images that have one.
 func (c *collector) units() *Units {
 	without := func(label uint32) bool { return label == noUnit }
-	u := Grouped(slices.DeleteFunc(c.labels, without))
+	labels := slices.DeleteFunc(c.labels, without)
+	u := Grouped(labels)
+	u.nameOf = func(file int) string { return c.names[labels[file]].name }
 	u.declared = true
 	if len(c.exact) > len(c.known) {
 		u.spelled = Grouped(slices.DeleteFunc(c.spelled, without))

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"iter"
+	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -42,6 +43,27 @@ func (g Grouping) read(r roster) (*Units, error) {
 	}
 	defer file.Close()
 	return g.parse(file, r)
+}
+
+// readHeldOut matches whole paths of both splits, so that no image takes the row of a training
+// image of the same name.
+func (g Grouping) readHeldOut(r roster) (*Units, error) {
+	if r.source == nil {
+		return nil, errors.New("data.units numbers the training images only, so the units of the held-out images are not known")
+	}
+	l, err := r.source.list(Train)
+	if err != nil {
+		return nil, errChanged
+	}
+	defer l.Close()
+	within := func(root string, names []string) (paths []string) {
+		for _, name := range names {
+			paths = append(paths, path.Join(root, name))
+		}
+		return paths
+	}
+	r.names, r.leftOut, r.trained = within(r.root, r.names), within(r.root, r.leftOut), within(l.Root, layout.Paths(l.Images))
+	return g.read(r)
 }
 
 // spec is how the unit file is read: as the table of labels is declared, if it is that one.
@@ -115,6 +137,12 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 	}
 	u := c.units()
 	u.remarks = c.remarksOfLines()
+	if r.names != nil && spec.Image == "" && 3*u.largest() >= r.n { // such a unit can outvote the others
+		m := layout.NewMatcher(r.names, r.leftOut)
+		if column, _ := layout.ImageColumn(rows, m, unit); !layout.OnlyImageColumn(rows, m, unit, column) {
+			u.conflict = wrong(1, unitsTwoColumns)
+		}
+	}
 	return u, nil
 }
 
@@ -167,7 +195,7 @@ func byIndex(t *table.Table, unit, n int) (claims iter.Seq[claim], problem strin
 
 // byName reads a table that names images by their paths. Rows of other files count for nothing.
 func byName(t *table.Table, unit int, r roster, spec layout.Table) (claims iter.Seq[claim], problem string) {
-	m := layout.NewMatcher(r.names, r.leftOut)
+	m := layout.NewMatcher(slices.Concat(r.names, r.trained), r.leftOut)
 	column, rival := t.Column(spec.Image), -1
 	if spec.Image == "" {
 		if column, rival = layout.ImageColumn(t, m, unit); column < 0 {
@@ -187,6 +215,9 @@ func byName(t *table.Table, unit int, r roster, spec layout.Table) (claims iter.
 		all, cells = append(all, c), append(cells, cell)
 	}
 	m.Match(cells, spec.Match, func(row int, images []int, _ bool) {
+		if slices.Min(images) >= r.n {
+			return
+		}
 		if all[row].image = images[0]; len(images) > 1 {
 			all[row].problem = unitsAmbiguous
 		}

@@ -8,9 +8,11 @@ type Units struct {
 	images []uint32 // unit after unit, each in ascending order
 	starts []uint32 // of each unit in images, and the end of the last
 
-	declared bool     // by a Grouping
-	spelled  *Units   // by names as they are spelled, where that makes others
-	remarks  []string // what their owner should look at
+	declared bool                  // by a Grouping
+	spelled  *Units                // by names as they are spelled, where that makes others
+	remarks  []string              // what their owner should look at
+	conflict error                 // for CheckNeighbours
+	nameOf   func(file int) string // a file's unit, for Grouping.Names alone
 }
 
 // Spelled are the units as they are if names that look the same but are stored otherwise are
@@ -38,6 +40,13 @@ func (u *Units) Len() int { return len(u.starts) - 1 }
 func (u *Units) Images(unit int) []uint32 {
 	from, to := u.starts[unit], u.starts[unit+1]
 	return u.images[from:to:to]
+}
+
+func (u *Units) largest() (images int) {
+	for unit := range u.Len() {
+		images = max(images, len(u.Images(unit)))
+	}
+	return images
 }
 
 // ofImages is each image's unit.

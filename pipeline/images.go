@@ -92,6 +92,7 @@ func (r *run) begun() bool {
 // refused tidies up after an error that is about the private images. A coordinator has no terminal,
 // and its errors enter the raft log, so it keeps the details in the job's private folder.
 func (r *run) refused(err error) error {
+	err = inputs.NameOverlap(err, r.read()...)
 	var private *owner.Error
 	if !errors.As(err, &private) {
 		return err
@@ -109,8 +110,12 @@ func (r *run) refused(err error) error {
 
 // openImages reads the training images and their units.
 func (r *run) openImages() (err error) {
+	units := inputs.Units
+	if r.begun() {
+		units = inputs.AdmittedUnits
+	}
 	if r.train, err = r.reader().Train(r.Spec.Data, r.opts.Data); err == nil {
-		r.units, err = inputs.Units(r.Spec.Data, r.opts.Data, r.train)
+		r.units, err = units(r.Spec.Data, r.opts.Data, r.train)
 	}
 	return err
 }

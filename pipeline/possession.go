@@ -42,7 +42,7 @@ func DigestImages(data config.Data, folder, state string, key [32]byte) (digest 
 	if err != nil {
 		return digest, err
 	}
-	units, err := inputs.Units(data, folder, train)
+	units, err := inputs.AdmittedUnits(data, folder, train)
 	if err != nil {
 		return digest, err
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -44,15 +45,22 @@ func newInspectData() *cobra.Command {
 	var f output
 	var units config.Data
 	var known inspect.Known
+	var list bool
 	cmd := &cobra.Command{
 		Use:   "data DIR",
 		Short: "Print what is in a folder of images, for the owner's eyes only",
 		Long: `inspect data prints what is in a folder of images to train on: its kind, the
 images of each class, their sizes and channels, files that cannot be used and
 images that are there twice. It tells of private images, so it prints to the
-terminal only, and writes no file without --state.`,
+terminal only, and writes no file without --state.
+
+With --list it prints each file that a run would read, with its class, unit and
+split. A run's config may then stand in the place of DIR.`,
 		Args: oneArg("the folder"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if ending := filepath.Ext(args[0]); ending == ".yaml" || ending == ".yml" {
+				return listConfig(cmd, f, args[0])
+			}
 			if units.UnitFolder < 0 || units.UnitSources() > 1 || units.UnitColumn != "" && units.Units == "" {
 				return terminal.Usage(fmt.Errorf("whose the images are says either --units, with or without --unit-column, or --unit-folder, or --unit-tag, --unit-pattern or --unit-array"))
 			}
@@ -62,7 +70,11 @@ terminal only, and writes no file without --state.`,
 			}
 			read, end := readingAlone()
 			known.Read = read
-			v, text, err := inspect.GroupedData(args[0], known, g)
+			describe := inspect.GroupedData
+			if list {
+				describe = inspect.ListFolder
+			}
+			v, text, err := describe(args[0], known, g)
 			end()
 			if err != nil {
 				return err
@@ -71,6 +83,7 @@ terminal only, and writes no file without --state.`,
 		},
 	}
 	cmd.Flags().BoolVar(&f.json, "json", false, "print JSON")
+	cmd.Flags().BoolVar(&list, "list", false, "list each file that a run would read, with its class, unit and split")
 	cmd.Flags().StringVar(&units.Units, "units", "", "also check the table that says whose each image is, as data.units does")
 	cmd.Flags().StringVar(&units.UnitColumn, "unit-column", "", "the table's column that names the units (data.unit_column)")
 	cmd.Flags().IntVar(&units.UnitFolder, "unit-folder", 0, "check units that are folders: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
@@ -79,6 +92,27 @@ terminal only, and writes no file without --state.`,
 	cmd.Flags().StringVar(&units.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	layoutFlags(cmd.Flags(), &known)
 	return cmd
+}
+
+// listConfig prints the files that a run of a config would read.
+func listConfig(cmd *cobra.Command, f output, file string) (err error) {
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed && flag.Name != "list" && flag.Name != "json" {
+			err = terminal.Usage(fmt.Errorf("--%s is for a folder: %s already says how its images are read", flag.Name, file))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	spec, err := config.LoadRun(file)
+	if err != nil {
+		return terminal.Usage(err)
+	}
+	v, text, err := inspect.ListConfig(spec.Data, inputs.DefaultFolder(spec.Data.Public))
+	if err != nil {
+		return err
+	}
+	return f.show(cmd, v, text)
 }
 
 // layoutFlags take what the owner knows of how a folder of images is read.

@@ -413,7 +413,7 @@ func describe(t reflect.Type) string {
 		return "a whole number or [height, width]"
 	}
 	if t == windowType {
-		return "two values such as 0..4095, dicom or minmax"
+		return "two values such as 0..4095, two percentiles such as 0.5%..99.5%, dicom or minmax"
 	}
 	switch t.Kind() {
 	case reflect.Bool:

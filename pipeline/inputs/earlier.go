@@ -14,7 +14,7 @@ func Matching(d config.Data, folder string, train dataset.Dataset, units *datase
 	}
 	if opened, ok := train.(*dataset.Opened); ok {
 		if earlier := opened.Earlier(); earlier != nil {
-			if theirs, err := Units(d, folder, earlier); err == nil && matches(earlier, theirs) {
+			if theirs, err := AdmittedUnits(d, folder, earlier); err == nil && matches(earlier, theirs) {
 				return earlier, theirs, true
 			}
 		}

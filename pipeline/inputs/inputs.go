@@ -32,18 +32,7 @@ func (r Reader) Train(d config.Data, folder string) (dataset.Dataset, error) {
 	case config.KindDrawnParts:
 		return drawn.Parts(d.Seed, d.TrainImages, drawn.Format{Side: d.Side, Colour: d.Colour}), nil
 	}
-	folder, err := Folder(d, folder)
-	if err != nil {
-		return nil, err
-	}
-	opened, err := r.openFiles(d, folder, dataset.Train)
-	if err != nil && !d.Public {
-		if unread := Unread(folder); unread != nil {
-			return nil, fmt.Errorf("the data folder cannot be read: %w; mount or copy the images there, or say with --data where they are", unread)
-		}
-		return nil, ownersError(folder, err.Error())
-	}
-	return opened, err
+	return r.openFiles(d, folder, dataset.Train)
 }
 
 // Unread says why a folder of images, or an archive in its place, cannot be read at all; nil: it
@@ -61,16 +50,27 @@ func Unread(place string) error {
 
 // openFiles opens one split of images in files.
 func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (dataset.Dataset, error) {
-	s := source(d, folder)
+	folder, err := Folder(d, folder)
+	if err != nil {
+		return nil, err
+	}
+	s := Source(d, folder)
 	s.Kept, s.Read = r.Kept, r.Read
 	opened, err := s.Open(split)
-	if err != nil {
-		return nil, err // not a nil pointer in an interface
+	switch {
+	case err == nil:
+		return opened, nil
+	case d.Public:
+		return nil, err
 	}
-	return opened, nil
+	if unread := Unread(folder); unread != nil {
+		return nil, fmt.Errorf("the data folder cannot be read: %w; mount or copy the images there, or say with --data where they are", unread)
+	}
+	return nil, ownersError(folder, err.Error())
 }
 
-func source(d config.Data, folder string) dataset.Source {
+// Source is how a config reads the files in a folder.
+func Source(d config.Data, folder string) dataset.Source {
 	return dataset.Source{
 		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames,
 		Layout: dataset.Layout{
@@ -117,17 +117,12 @@ func ForOwner(err error) string {
 	return err.Error()
 }
 
-// Test opens the real held-out images. Only data declared public have
-// exact accuracies, so nothing else opens it.
+// Test opens the real held-out images.
 func (r Reader) Test(d config.Data, folder string) (dataset.Dataset, error) {
 	if d.DrawnForRuns() {
 		// The generator's seeds are independent: the next one draws others.
 		d.Seed, d.TrainImages = d.Seed+1, d.TestImages
 		return r.Train(d, folder)
-	}
-	folder, err := Folder(d, folder)
-	if err != nil {
-		return nil, err
 	}
 	return r.openFiles(d, folder, dataset.Test)
 }

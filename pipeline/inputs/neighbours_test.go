@@ -3,10 +3,10 @@ package inputs
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"fmt"
 	"image"
 	"image/png"
-	"maps"
 	"math/rand/v2"
 	"os"
 	"path"
@@ -15,286 +15,313 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
-// world is a data folder. Each image has one pixel, whose shade tells which it is.
+// item is a file with its row. An image has one pixel, whose shade identifies it.
+type item struct {
+	path, archive string
+	person        int
+	shade         uint8  // 0: it is no image
+	text, link    string // of a file that is no image
+	row, testRow  string // in t.csv and held.csv
+}
+
+// world is a data folder and its config.
 type world struct {
-	data     config.Data
-	images   map[string]uint8
-	rows     map[int]string // of t.csv
-	header   string
-	archives int // 0: files; 1: one tar file; 2: WebDataset shards
+	data           config.Data
+	items          []item
+	header, tables string // of t.csv, and the archive that holds the tables
+	root           string // the folder in each archive that holds everything
 }
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
-// newWorld has a body of regular files, and some strays that could tip a guess.
+// newWorld has four regular people, and strays that could change how those are read.
 func newWorld(r *rand.Rand) world {
-	w := world{images: map[string]uint8{}, rows: map[int]string{}, header: "file,label,unit,no,split"}
-	w.data = config.Data{Kind: config.KindFolder, ClassNames: []string{"a", "b"}, Unusable: pick(r, "", "leave_out", "leave_out", "leave_out")}
-	d, homes := &w.data, []string{pick(r, "", "", "train", "Training", "validation_cohort", "validation_cohort", "images")}
-	homes = append(homes, pick(r, homes[0], homes[0], homes[0], "test"))
-	var spell func(at string) string
-	switch kind := r.IntN(8); kind {
-	case 0:
-	case 1, 2:
-		d.Paths = pick(r, "CLASS/*", "**/CLASS/*", "*/CLASS/*", "CLASS/**")
-		d.UnitFolder = pick(r, 0, 0, 1)
-	case 3:
-		d.Table, w.archives = config.Table{File: "samples.jsonl", Image: "image", Label: "label"}, 2
-		d.Archives = pick(r, "", "folders")
+	w := world{data: config.Data{Kind: config.KindFolder, ClassNames: []string{"a", "b"}, Unusable: pick(r, "", "leave_out", "leave_out")}}
+	d, home := &w.data, pick(r, "", "", "", "train", "Training", "validation_cohort", "images")
+	homes, spell := []string{home, pick(r, home, "test")}, path.Clean
+	archives := pick(r, []string{""}, []string{""}, []string{""}, []string{"all.tar"}, []string{"all.tar"}, []string{"s-0.tar", "s-1.tar"})
+	switch kind := r.IntN(10); kind {
+	case 0, 1:
+	case 2, 3, 4:
+		d.Paths, d.UnitFolder = pick(r, "CLASS/*", "**/CLASS/*", "**/CLASS/*", "*/CLASS/*", "CLASS/**"), pick(r, 0, 0, 1)
+	case 5:
+		d.Table, archives = config.Table{File: "samples.jsonl", Image: "image", Label: "label"}, []string{"s-0.tar", "s-1.tar"}
 	default:
 		d.Table = config.Table{File: "t.csv", Image: "file", Label: "label", Match: pick(r, "", "", "path", "name")}
-		d.UnitColumn = pick(r, "", "", "unit")
-		if kind == 4 {
+		d.UnitColumn, w.header, w.tables = pick(r, "", "unit"), "file,label,unit,no,split,note", pick(r, "", archives[0])
+		if kind == 6 {
 			d.Table, d.UnitColumn, d.Units = config.Table{}, "", "t.csv"
-			w.header = pick(r, w.header, "name,label,unit,key,split")
+			w.header = pick(r, w.header, "name,label,unit,key,split,note")
 		}
-		spell = pick(r, path.Base, path.Clean, func(at string) string { return "raw/" + path.Base(at) },
+		spell = pick(r, path.Base, path.Base, path.Clean, func(at string) string { return "raw/" + path.Base(at) },
 			func(at string) string { return `C:\x\` + strings.ToUpper(at) }, func(at string) string { return strings.TrimSuffix(path.Base(at), ".png") })
 	}
-	if w.archives == 0 && r.IntN(4) == 0 {
-		w.archives, d.Archives = 1, pick(r, "", "", "merge")
+	if archives[0] != "" {
+		d.Archives, w.root = pick(r, "", "", "merge", "folders"), pick(r, "", "export")
 	}
-	if r.IntN(4) == 0 {
-		d.Split = config.Split{Train: pick(r, ".", path.Clean(homes[0])), Test: []string{"test"}}
-		if d.Table.File == "t.csv" && r.IntN(2) == 0 {
+	if r.IntN(2) == 0 {
+		d.Split = config.Split{Train: pick(r, ".", path.Clean(home)), Test: []string{"test"}}
+		if by := r.IntN(3); d.Table.File == "t.csv" && by == 0 {
 			d.Split.TestColumn, d.Split.TestValues = "split", []string{"test"}
+		} else if d.Table.File == "t.csv" && by == 1 {
+			d.Split.TestTables = []string{"held.csv"}
 		}
 	}
-	add := func(at, cell string) {
-		n := len(w.images)
-		w.images[at] = uint8(len(w.rows) + 10*n)
-		if spell != nil && cell != "" {
-			w.rows[len(w.rows)] = fmt.Sprintf("%s,%s,p%d,%d,%s", cell, pick(r, "a", "b"), n/2, (n+1)%6, pick(r, "train", "train", "train", "test"))
+	add := func(it item, cell, note string) {
+		if it.archive == "" && slices.ContainsFunc(w.items, func(other item) bool { return other.path == it.path }) {
+			return // only an archive can hold a path twice
+		}
+		it.shade = uint8(len(w.items) + 1)
+		if split := pick(r, "train", "train", "train", "test"); cell != "" {
+			it.row = fmt.Sprintf("%s,%s,p%d,%d,%s,%s", cell, pick(r, "a", "b"), it.person, it.shade%8, split, note)
+			if split == "test" {
+				it.testRow = cell
+			}
+		}
+		w.items = append(w.items, it)
+	}
+	for i := range 8 {
+		at := path.Join(homes[i/6], "ab"[i%2:][:1], fmt.Sprintf("%d.png", i))
+		cell := spell(at)
+		if i == 1 && d.Unusable != "" && r.IntN(2) == 0 {
+			cell = ""
+		}
+		add(item{path: at, person: i / 2, archive: archives[i/4%len(archives)]}, cell, "")
+	}
+	for stray := range pick(r, 1, 1, 2) {
+		folder, note := pick(r, "", "raw", "late", "train", "training_day", "test", "test", home), pick(r, "", "", "", `"`)
+		archive := pick(r, archives[0], archives[0], archives[0], "", "more.tar")
+		for range pick(r, 1, 2, 2, 3) {
+			at := path.Join(folder, pick(r, "", "a", "a", "b"), pick(r, "x.png", "y.png", "z.png", "1.png", "2.png", "1.jpg"))
+			add(item{path: at, person: 4 + stray, archive: archive}, pick(r, at, spell(at), path.Base(at), ""), note)
 		}
 	}
-	for i := range 6 {
-		at := path.Join(homes[i/4], "ab"[i%2:][:1], fmt.Sprintf("%d.png", i))
-		if spell == nil {
-			add(at, "")
-		} else {
-			add(at, spell(at))
-		}
+	other := pick(r, item{path: "consent.csv"}, item{path: "train/a/notes.txt"}, item{path: "docs/notes.txt"}, item{path: "broken.png"}, item{path: path.Join(home, "a/again"), link: "../b"})
+	if other.person, other.text = 6, "x,y"; other.link == "" {
+		other.archive = pick(r, archives[0], archives[0], "")
 	}
-	for range pick(r, 1, 1, 2) {
-		at := path.Join(pick(r, "", "raw", "raw", "late", "train", "training_day", "test", homes[0]), pick(r, "", "a", "a", "b"), pick(r, "x.png", "y.png", "1.png", "1.jpg"))
-		add(at, pick(r, at, at, at, path.Base(at), ""))
-	}
+	w.items = append(w.items, other)
+	r.Shuffle(len(w.items), func(i, j int) { w.items[i], w.items[j] = w.items[j], w.items[i] })
 	return w
 }
 
-func pixel(shade uint8) []byte {
-	var b bytes.Buffer
-	_ = png.Encode(&b, &image.Gray{Pix: []byte{shade}, Stride: 1, Rect: image.Rect(0, 0, 1, 1)}) // to memory
-	return b.Bytes()
-}
-
-var pixels = func() (all [100][]byte) {
-	for i := range all {
-		all[i] = pixel(uint8(i))
+var pixels = func() (all [20]string) {
+	for shade := range all {
+		var b strings.Builder
+		_ = png.Encode(&b, &image.Gray{Pix: []byte{byte(shade)}, Stride: 1, Rect: image.Rect(0, 0, 1, 1)}) // to memory
+		all[shade] = b.String()
 	}
 	return all
 }()
 
-func (w world) files() map[string][]byte {
-	files := map[string][]byte{}
-	shards := map[string]map[string][]byte{"s-0.tar": {}, "s-1.tar": {}}
-	for at, shade := range w.images {
-		files[at] = pixels[shade]
-		shard, name := shards[fmt.Sprintf("s-%d.tar", shade/10%2)], fmt.Sprint(shade)
-		if shard[name+".png"] = pixels[shade]; shade%30 != 0 {
-			shard[name+".txt"] = []byte("a")
+// files are the items with their contents, and the tables and sidecars that hold their rows.
+func (w world) files() (files []item) {
+	inRoot := func(it item) {
+		if it.archive != "" {
+			it.path = path.Join(w.root, it.path)
 		}
-		if shade >= 60 {
-			shard[name+".json"] = []byte(`{"Label": "b"}`)
+		files = append(files, it)
+	}
+	rows, held := w.header, "file"
+	for _, it := range w.items {
+		if it.shade == 0 {
+			files = append(files, it)
+			continue
+		}
+		it.text, rows, held = pixels[it.shade], rows+"\n"+it.row, held+"\n"+it.testRow
+		inRoot(it)
+		if w.data.Table.File == "samples.jsonl" && it.row != "" {
+			inRoot(item{path: strings.TrimSuffix(it.path, path.Ext(it.path)) + ".txt", archive: it.archive, text: strings.Split(it.row, ",")[1]})
 		}
 	}
-	if len(w.rows) > 0 {
-		text := w.header
-		for _, i := range slices.Sorted(maps.Keys(w.rows)) {
-			text += "\n" + w.rows[i]
-		}
-		files["t.csv"] = []byte(text)
+	if w.header != "" {
+		inRoot(item{path: "t.csv", archive: w.tables, text: rows})
+		inRoot(item{path: "held.csv", archive: w.tables, text: held})
 	}
-	switch w.archives {
-	case 0:
-		return files
-	case 1:
-		shards = map[string]map[string][]byte{"all.tar": files}
-	}
-	packed := map[string][]byte{}
-	for name, files := range shards {
-		var b bytes.Buffer
-		t := tar.NewWriter(&b)
-		for at, content := range files { // to memory
-			_ = t.WriteHeader(&tar.Header{Name: at, Size: int64(len(content))})
-			_, _ = t.Write(content)
-		}
-		_ = t.Close()
-		packed[name] = b.Bytes()
-	}
-	return packed
+	return files
 }
 
 func (w world) write(t *testing.T, dir string) {
-	for name, content := range w.files() {
-		at := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(at), 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(at, content, 0o644); err != nil {
+	must := func(err error) {
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
+	archives := map[string]*bytes.Buffer{}
+	for _, it := range w.files() {
+		at := filepath.Join(dir, cmp.Or(it.archive, it.path))
+		must(os.MkdirAll(filepath.Dir(at), 0o755))
+		switch {
+		case it.archive != "":
+			archives[at] = cmp.Or(archives[at], new(bytes.Buffer))
+			out := tar.NewWriter(archives[at])
+			must(out.WriteHeader(&tar.Header{Name: it.path, Size: int64(len(it.text))}))
+			fmt.Fprint(out, it.text)
+			must(out.Flush())
+		case it.link != "":
+			must(os.Symlink(it.link, at))
+		default:
+			must(os.WriteFile(at, []byte(it.text), 0o644))
+		}
+	}
+	for at, content := range archives {
+		must(os.WriteFile(at, content.Bytes(), 0o644))
+	}
 }
 
-// example is what a run takes of an image.
-type example struct{ label, unit int }
+func (w world) without(drop func(item) bool) world {
+	w.items = slices.DeleteFunc(slices.Clone(w.items), drop)
+	return w
+}
 
-// read is the data set of a run by the images' shades; nil: the run is refused.
-func (w world) read(t *testing.T, dir string) map[uint8]example {
+// reading is what a run makes of a world.
+type reading struct {
+	images dataset.Dataset
+	units  *dataset.Units
+	err    error
+}
+
+func (w world) read(t *testing.T, dir string) (r reading) {
 	defer os.RemoveAll(dir)
 	w.write(t, dir)
-	train, err := Train(w.data, dir)
-	if err != nil {
-		return nil
+	if r.images, r.err = Train(w.data, dir); r.err == nil {
+		r.units, r.err = Units(w.data, dir, r.images)
 	}
-	units, err := Units(w.data, dir, train)
-	if err != nil {
-		return nil
-	}
-	all := map[uint8]example{}
-	for unit := range units.Len() {
-		for _, i := range units.Images(unit) {
-			all[train.Image(int(i))[0]] = example{train.Label(int(i)), unit}
-		}
-	}
-	return all
+	return r
 }
 
-// adjacent says whether two data sets are the same but for some images.
-func adjacent(a, b map[uint8]example, but ...uint8) bool {
-	for x := range uint8(len(pixels)) {
-		one, inA := a[x]
-		other, inB := b[x]
-		if slices.Contains(but, x) || !inA && !inB {
-			continue
-		}
-		if inA != inB || one.label != other.label {
-			return false
-		}
-		for y := range a {
-			if !slices.Contains(but, y) && (a[y].unit == one.unit) != (b[y].unit == other.unit) {
-				return false
+// commonWith lists each unit's images and labels, as far as the images are in a world.
+func (r reading) commonWith(w world) (units []string) {
+	for unit := range r.units.Len() {
+		var images []string
+		for _, i := range r.units.Images(unit) {
+			if shade := r.images.Image(int(i))[0]; slices.ContainsFunc(w.items, func(it item) bool { return it.shade == shade }) {
+				images = append(images, fmt.Sprintf("%d:%d", shade, r.images.Label(int(i))))
 			}
 		}
+		if slices.Sort(images); images != nil {
+			units = append(units, strings.Join(images, "+"))
+		}
 	}
-	return true
+	slices.Sort(units)
+	return units
 }
 
-// compare takes each file, each row, each file with its row, and each unit from a world. It counts
-// the neighbours that are both read, and names one whose data set is not adjacent.
+// compare takes each person and each file out of a world, with their rows. It counts the neighbours
+// that are both read, and describes one in which anything else has changed.
 func (w world) compare(t *testing.T, dir string) (pairs int, fault string) {
 	whole := w.read(t, dir)
-	if whole == nil {
+	if whole.err != nil {
 		return 0, ""
 	}
-	check := func(row int, shades ...uint8) {
-		less := w
-		less.images, less.rows = maps.Clone(w.images), maps.Clone(w.rows)
-		maps.DeleteFunc(less.images, func(_ string, shade uint8) bool { return slices.Contains(shades, shade) })
-		delete(less.rows, row)
-		got := less.read(t, dir)
-		if got == nil {
-			return
-		}
-		pairs++
-		// A row may be of any one image, unless it goes with a file that the run reads.
-		isRead := func(shade uint8) bool { _, ok := whole[shade]; return ok }
-		for one := range uint8(len(pixels)) {
-			if row >= 0 && !slices.ContainsFunc(shades, isRead) && adjacent(whole, got, one) {
-				return
+	var neighbours []world
+	seen := map[int]bool{}
+	for _, gone := range w.items {
+		// A person goes as a whole at their first file, and each further file goes alone.
+		neighbours = append(neighbours, w.without(func(it item) bool { return it == gone || it.person == gone.person && !seen[gone.person] }))
+		seen[gone.person] = true
+	}
+	for _, less := range neighbours {
+		if got := less.read(t, dir); got.err == nil {
+			pairs++
+			if a, b := whole.commonWith(less), got.commonWith(less); !slices.Equal(a, b) {
+				gone := w.without(func(it item) bool { return slices.Contains(less.items, it) })
+				return pairs, fmt.Sprintf("%v\nwithout %v\n%v\nbecomes %v", w, gone.items, a, b)
 			}
 		}
-		if shades == nil || !adjacent(whole, got, shades...) {
-			fault = fmt.Sprintf("without the images %v and row %d:\n%v\n%v", shades, row, whole, got)
-		}
 	}
-	units := map[int][]uint8{}
-	for at, shade := range w.images {
-		check(-1, shade)
-		if row := int(shade % 10); strings.HasPrefix(w.rows[row], at+",") {
-			check(row, shade)
-		}
-		if e, ok := whole[shade]; ok {
-			units[e.unit] = append(units[e.unit], shade)
-		}
-	}
-	for row := range w.rows {
-		check(row)
-	}
-	for _, shades := range units {
-		if len(shades) > 1 {
-			check(-1, shades...)
-		}
-	}
-	return pairs, fault
+	return pairs, ""
 }
 
-// TestAdjacentFoldersAreAdjacentDataSets: with one file, row or unit more or less, a private run reads the
-// same other images, labels and units, or it is refused. Public images, which are never refused
-// for this, show that the layouts do tip guesses.
+// TestAdjacentFoldersAreAdjacentDataSets: with one person or file more or less, a private run reads
+// exactly the same other images, labels and units, or it is refused. Public images, which are never
+// refused for this, show that the worlds do provoke faults.
 func TestAdjacentFoldersAreAdjacentDataSets(t *testing.T) {
 	t.Parallel()
-	dir, pairs, tipped := filepath.Join(t.TempDir(), "data"), 0, 0
+	dir, pairs, provoked := filepath.Join(t.TempDir(), "data"), 0, 0
 	worlds := uint64(60)
 	if testtier.Full(t) {
 		worlds = 1000
 	}
 	for seed := range worlds {
 		w := newWorld(rand.New(rand.NewPCG(seed, 33)))
+		if seed%2 == 0 { // the file that is no image often refuses a world by itself
+			w = w.without(func(it item) bool { return it.shade == 0 })
+		}
 		n, fault := w.compare(t, dir)
 		if pairs += n; fault != "" {
-			t.Fatalf("seed %d, %+v\n%s", seed, w, fault)
+			t.Errorf("seed %d: %s", seed, fault)
 		}
-		if w.data.Public = true; tipped < 2 {
+		if w.data.Public = true; provoked < 3 {
 			if _, fault := w.compare(t, dir); fault != "" {
-				tipped++
+				provoked++
 			}
 		}
 	}
 	t.Logf("%d pairs", pairs)
-	if pairs < 200 || tipped < 2 {
-		t.Errorf("%d pairs were both read, and %d public layouts tipped: the generator tests too little", pairs, tipped)
+	if pairs < 2*int(worlds) || provoked < 3 {
+		t.Errorf("%d pairs were both read, and %d public worlds had faults: the generator tests too little", pairs, provoked)
 	}
 }
 
-// TestTheOwnerLearnsWhatTipsAGuess, and nobody else.
-func TestTheOwnerLearnsWhatTipsAGuess(t *testing.T) {
-	table := config.Table{File: "t.csv", Image: "file", Label: "label"}
-	for want, w := range map[string]world{
-		`only a/secret.png is read, which may hide others: say with data.split.train where the images are, or move it away; not used: "a" (1 image) and "b" (1 image)`: {
-			images: map[string]uint8{"a/1.png": 1, "b/2.png": 2, "training_day/a/secret.png": 3}},
-		"because of late/a/secret.png all of the data folder is read, and not train alone": {
-			data: config.Data{Paths: "**/CLASS/*"}, images: map[string]uint8{"train/a/1.png": 1, "test/b/2.png": 2, "late/a/secret.png": 3}},
-		"because of raw/secret.png rows of the table in a folder raw name no image": {
-			data: config.Data{Table: table, Unusable: "leave_out"}, images: map[string]uint8{"x/1.png": 1, "x/2.png": 2, "raw/secret.png": 3},
-			header: "file,label", rows: map[int]string{0: "raw/1.png,a", 1: "x/2.png,a", 2: "raw/secret.png,b"}},
-		"because of a/secret.png data.paths begins above x, and not within it": {
-			data: config.Data{Paths: "**/CLASS/*"}, archives: 1, images: map[string]uint8{"x/a/1.png": 1, "x/b/2.png": 2, "a/secret.png": 3}},
+// TestConflictsRefuseNewRuns, despite leave_out, and only the owner learns why. Runs that have begun go on.
+func TestConflictsRefuseNewRuns(t *testing.T) {
+	table, anywhere := config.Data{Table: config.Table{File: "t.csv", Image: "file", Label: "label"}}, config.Data{Paths: "**/CLASS/*"}
+	for _, c := range []struct {
+		data  config.Data
+		files string // each is [ARCHIVE:]PATH[>LINK]
+		rows  string
+		want  string // "": accepted
+	}{
+		{config.Data{}, "a/secret.png b/2.png training_day/a/3.png training_day/a/4.png", "", "a/secret.png is unused, but beside other files it would be a training image"},
+		{config.Data{}, "train/a/1.png train/b/2.png val/a/3.png test/a/4.png docs/5.png", "", ""},
+		{config.Data{}, "a/secret.png", "", "only a/secret.png is read"},
+		{anywhere, "train/a/1.png test/b/secret.png late/a/3.png", "", "it would be held out"},
+		{anywhere, "d.tar:x/train/a/1.png d.tar:x/test/b/secret.png d.tar:consent.csv", "", "it would be held out"},
+		{anywhere, "d.tar:a/secret.png d.tar:a/secret.png d.tar:b/2.png", "", "two different files called a/secret.png"},
+		{anywhere, "d.tar:a/secret.png d.tar:b/3.png a/1.png b/2.png", "", "an archive holds a/secret.png"},
+		{anywhere, "d.tar:a/1.png d.tar:b/2.png a/1.png b/2.png", "", ""},
+		{anywhere, "x/a/1.png x/b/2.png secret>x", "", "same file through a symbolic link"},
+		{table, "x/1.png x/2.png raw/secret.png", "raw/1.png,a x/2.png,a raw/secret.png,b", "data.table.match"},
+		{table, "1.png 2.png secret.png", "1,a 2,b secret,a secret,b", "two rows disagree about secret.png"},
+		{table, "1.png 2.png secret.png", "1,a 2,b secret,a secret,", "two rows disagree about secret.png"},
+		{table, "1.png 2.png 3.png 4.png", "1,a 2,b 2,b 3,", ""},
+		{table, "x/1.png x/secret.png test/secret.png", "1,a secret,b", "matches both x/secret.png and test/secret.png"},
+		{table, "1.png 2.png 3.png secret.png", `1,a 2,b," secret,a 3,a,"`, "the row of secret.png in t.csv lies inside a cell"},
+		{table, "1.png 2.png", `1,a,"like 2.png,too" 2,b`, ""},
+		{config.Data{Units: "t.csv"}, "a/1.png a/2.png b/3.png b/4.png b/5.png", "1,a,p,2 2,a,p 3,b,q 4,b,r 5,b,s", "several columns"},
+		{config.Data{Units: "t.csv"}, "a/1.png a/2.png b/3.png b/4.png b/5.png", "1,a,o,2 2,a,p 3,b,q 4,b,r 5,b,s", ""},
 	} {
-		dir := t.TempDir()
-		w.data.Kind, w.data.ClassNames = config.KindFolder, []string{"a", "b"}
+		w, dir := world{data: c.data}, t.TempDir()
+		w.data.Kind, w.data.ClassNames, w.data.Unusable = config.KindFolder, []string{"a", "b"}, config.FilesLeaveOut
+		if c.rows != "" {
+			w.header = "file,label,unit,scan\n" + strings.ReplaceAll(c.rows, " ", "\n")
+		}
+		for i, file := range strings.Fields(c.files) {
+			it := item{shade: uint8(i + 1)}
+			if archive, member, ok := strings.Cut(file, ":"); ok {
+				it.archive, file = archive, member
+			}
+			it.path, it.link, _ = strings.Cut(file, ">")
+			w.items = append(w.items, it)
+		}
 		w.write(t, dir)
 		train, err := Train(w.data, dir)
 		if err == nil {
-			_, err = Units(w.data, dir, train)
+			_, err = AdmittedUnits(w.data, dir, train)
 		}
-		if err == nil || !strings.Contains(ForOwner(err), want) || strings.Contains(err.Error(), "secret") {
-			t.Errorf("got %v\nwant %s", err, want)
+		if err != nil {
+			t.Fatalf("%s: a run that has begun cannot go on: %s", c.files, ForOwner(err))
+		}
+		if _, err = Units(w.data, dir, train); err == nil && c.want != "" {
+			t.Errorf("%s: accepted, want %s", c.files, c.want)
+		} else if err != nil && (c.want == "" || !strings.Contains(ForOwner(err), c.want) || strings.Contains(err.Error(), "secret")) {
+			t.Errorf("%s: got %s\nwant %q", c.files, ForOwner(err), c.want)
 		}
 	}
 }

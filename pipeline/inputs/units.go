@@ -9,8 +9,8 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
-// Units are those of the images to train on, as the config groups them; else each image is a
-// unit. folder is Train's.
+// Units are those of training or held-out images, as the config groups them; else each image is a
+// unit. folder is Train's. Private images are refused if one file affects how another is read.
 func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units, error) {
 	g, err := Grouping(d, folder)
 	if err != nil {
@@ -24,6 +24,16 @@ func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units,
 		}
 	}
 	return units, err
+}
+
+// AdmittedUnits are the Units of a run that has begun, whose fingerprint fixes its images. Conflicts
+// between files are not looked for, so that a run goes on that an earlier version admitted.
+func AdmittedUnits(d config.Data, folder string, images dataset.Dataset) (*dataset.Units, error) {
+	g, err := Grouping(d, folder)
+	if err != nil {
+		return nil, err
+	}
+	return g.Of(images)
 }
 
 // Grouping is how a config groups the images in a folder.
@@ -64,7 +74,7 @@ func ForeseeUnits(d config.Data, folder string) []string {
 	var units *dataset.Units
 	g, err := Grouping(d, folder)
 	if err == nil {
-		units, err = g.Foresee(source(d, place))
+		units, err = g.Foresee(Source(d, place))
 	}
 	if err != nil {
 		return []string{terminal.Harmless("a run would be refused: " + err.Error())}

@@ -41,11 +41,14 @@ func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any
 	}
 	f := &dataFacts{Notice: ownersNotice, Found: found, Problems: found.Problems()}
 	if known.Grouped || known.Slices.Count > 0 {
-		units, err := g.Foresee(dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0})
+		units, err := g.Foresee(sourceOf(found))
 		if err != nil {
 			return nil, "", err
 		}
 		f.Units, f.Problems = units.Len(), append(f.Problems, units.Remarks()...)
+	}
+	if err := sourceOf(found).CheckConflicts(dataset.Train); err != nil {
+		f.Problems = append(f.Problems, wouldBeRefused+err.Error())
 	}
 	if f.Problems == nil {
 		f.Problems = []string{}

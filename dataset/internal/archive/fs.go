@@ -28,8 +28,9 @@ type index struct {
 	opened  Closers
 	// ClassNames are the names of the labels 0, 1, ... that Parquet files give their columns.
 	ClassNames map[string][]string
-	Sharded    bool   // an archive is Parquet or WebDataset
-	Marginal   bool   // one is taken for WebDataset though many of its images have no sidecars
+	Sharded    bool     // an archive is Parquet or WebDataset
+	Archives   []string // the paths of those that are mounted
+	duplicates []duplicate
 	Recoded    string // a name that was not UTF-8, as it is read
 	users      int    // archives that are not closed yet
 }
@@ -48,6 +49,7 @@ type Entry struct {
 	// packed is versionOf the file that it was packed in, and number its place there.
 	archiveVersion string
 	number         int
+	origin         *origin
 }
 
 // Version is versionOf a packed file.
@@ -84,6 +86,7 @@ func (a FS) add(at string, f *Entry) error {
 		if before.IsDir() {
 			return fmt.Errorf("%s is a file and a folder in it", at)
 		}
+		a.duplicates = append(a.duplicates, duplicate{at, *before, *f})
 		*before = *f
 		return nil
 	}

@@ -74,6 +74,9 @@ func mountNested(files fs.FS, where string) (fs.FS, error) {
 		if a == nil {
 			break
 		}
+		if outer, ok := files.(FS); ok {
+			a.duplicates = append(a.duplicates, outer.duplicates...)
+		}
 		files = a.innermost()
 	}
 	return files, nil
@@ -84,25 +87,48 @@ const maxNesting = 3
 
 // mountFolder is mountNested of the folder alone; nil: there is nothing to unpack.
 func mountFolder(files fs.FS, where string) (*FS, error) {
-	var archives, others []string
-	plain := false
-	err := datadir.Dir{FS: files}.Each(".", func(name string, _ fs.DirEntry) error {
-		info, err := fs.Stat(files, name) // of what a link leads to
-		switch isArchive := packedName.MatchString(name); {
-		case err != nil || !info.Mode().IsRegular(), !isArchive && (datadir.Container.MatchString(name) || datadir.MayBeImage(name)):
-			plain = true
-			return io.EOF
-		case isArchive:
+	t := datadir.Dir{FS: files}
+	if t.Holds(".", func(name string, _ fs.DirEntry) bool { return isUnpacked(files, name) }) {
+		return nil, nil
+	}
+	archives, others, err := topFiles(t)
+	if len(archives) == 0 || err != nil {
+		return nil, nil // who lists the folder says what is wrong with it
+	}
+	a, err := mountFiles(files, archives, others)
+	if err != nil {
+		return nil, fmt.Errorf("%s%c%w", where, os.PathSeparator, err)
+	}
+	a.opened = append(a.opened, t)
+	return a, nil
+}
+
+// isUnpacked reports whether an entry is a folder, an image or a file of arrays.
+func isUnpacked(files fs.FS, name string) bool {
+	if !IsArchive(name) && (datadir.Container.MatchString(name) || datadir.MayBePlainImage(name)) {
+		return true
+	}
+	info, err := fs.Stat(files, name) // of what a link leads to
+	return err != nil || !info.Mode().IsRegular()
+}
+
+// topFiles are the archives at the top of a folder, and the tables and notes beside them.
+func topFiles(t datadir.Dir) (archives, others []string, err error) {
+	err = t.Each(".", func(name string, _ fs.DirEntry) error {
+		switch {
+		case isUnpacked(t.FS, name):
+		case IsArchive(name):
 			archives = append(archives, name)
 		default:
 			others = append(others, name)
 		}
 		return nil
 	})
-	if plain || len(archives) == 0 || err != nil {
-		return nil, nil // who lists the folder says what is wrong with it
-	}
 	slices.Sort(archives)
+	return archives, others, err
+}
+
+func mountFiles(files fs.FS, archives, others []string) (_ *FS, err error) {
 	a := newFS()
 	for _, name := range others {
 		err = errors.Join(err, a.add(name, &Entry{open: func() (io.ReadCloser, error) { return files.Open(name) }}))
@@ -112,10 +138,7 @@ func mountFolder(files fs.FS, where string) (*FS, error) {
 	}
 	if err != nil {
 		a.Close()
-		return nil, fmt.Errorf("%s%c%w", where, os.PathSeparator, err)
-	}
-	if c, ok := files.(io.Closer); ok {
-		a.opened = append(a.opened, c)
+		return nil, err
 	}
 	return &a, nil
 }
@@ -153,7 +176,9 @@ func (a FS) mount(files fs.FS, names []string) error {
 			if len(parts) > 1 {
 				at = path.Join(set, Stem(name))
 			}
+			from := &origin{name, at}
 			for _, f := range c.files {
+				f.origin = from
 				if err := a.add(path.Join(at, f.name), f); err != nil {
 					return fmt.Errorf("%s is damaged: %w", name, err)
 				}
@@ -180,7 +205,8 @@ func (a FS) unpack(files fs.FS, name string) (*contents, error) {
 	}
 	a.opened = append(a.opened, c.opened)
 	maps.Copy(a.ClassNames, c.classNames)
-	a.Sharded, a.Marginal = a.Sharded || c.sharded, a.Marginal || c.marginal
+	a.Sharded = a.Sharded || c.sharded
+	a.Archives, a.duplicates = append(a.Archives, name), append(a.duplicates, c.duplicates...)
 	a.Recoded = cmp.Or(a.Recoded, c.recoded)
 	return c, nil
 }

@@ -26,7 +26,7 @@ type contents struct {
 	// records are what the packed file says of its images, for a table of labels; nil: nothing.
 	records    func(yield func(record) error) error
 	sharded    bool            // Parquet, or a tar archive in which most images have sidecars
-	marginal   bool            // sharded, by few images
+	duplicates []duplicate     // among the sidecars
 	sidecars   map[*Entry]bool // the files that the records are made of
 	classNames map[string][]string
 	recoded    string    // a name that was not UTF-8

@@ -29,6 +29,9 @@ func (c *contents) asSamples() *contents {
 	for _, f := range c.files {
 		name, ending := sampleName(f.name)
 		if _, tells := sampleFacts[ending]; tells && f.mode.IsRegular() {
+			if i := slices.IndexFunc(facts[name], func(other *Entry) bool { return strings.EqualFold(other.name, f.name) }); i >= 0 {
+				c.duplicates = append(c.duplicates, duplicate{cleanPath(f.name), *facts[name][i], *f})
+			}
 			facts[name], c.sidecars[f] = append(facts[name], f), true
 		} else {
 			images = append(images, f)
@@ -40,7 +43,7 @@ func (c *contents) asSamples() *contents {
 		belong += min(len(facts[name]), 1)
 	}
 	c.sharded = 2*belong > len(images)
-	if c.marginal = c.sharded && 4*belong < 3*len(images); belong == 0 {
+	if belong == 0 {
 		return c
 	}
 	c.records = func(yield func(record) error) error {

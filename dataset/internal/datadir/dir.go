@@ -18,8 +18,9 @@ import (
 // Dir is a data folder by the names of what is in it.
 type Dir struct {
 	fs.FS
-	Where  string   // what messages call it
-	Ignore []string // Layout.Ignore
+	Where   string   // what messages call it
+	Ignore  []string // Layout.Ignore
+	Volumes bool     // slices are declared
 }
 
 // Close gives back what the file system holds open.
@@ -40,7 +41,7 @@ func (t Dir) Descend(name string) (Dir, error) {
 	if err != nil {
 		return Dir{}, err
 	}
-	return Dir{files, t.At(name), t.Ignore}, nil
+	return Dir{files, t.At(name), t.Ignore, t.Volumes}, nil
 }
 
 // Each calls f for each entry of a folder that is not ignored, in the folder's order,
@@ -127,7 +128,16 @@ const maxDepth = 16
 const LeadsOut = "is a symbolic link that leads out of the data folder or to nothing; put the %s itself there, or allow such links with data.links: follow"
 
 // Files are all files of the collection, sorted by the bytes of their paths.
-func (t Dir) Files() ([]File, error) {
+func (t Dir) Files() ([]File, error) { return t.files(func(err error) error { return err }) }
+
+// ReadableFiles are Files without the folders that cannot be listed.
+func (t Dir) ReadableFiles() []File {
+	all, _ := t.files(func(error) error { return nil })
+	return all
+}
+
+// files lets failed decide whether a folder that cannot be listed ends the walk.
+func (t Dir) files(failed func(error) error) ([]File, error) {
 	var all []File
 	var walk func(folder string, depth int) error
 	walk = func(folder string, depth int) error {
@@ -145,10 +155,12 @@ func (t Dir) Files() ([]File, error) {
 				case path.Ext(at) != "":
 					f.Unusable = fmt.Sprintf(LeadsOut, "file")
 				default:
-					return fmt.Errorf("%s/%s "+LeadsOut, t.Where, at, "folder")
+					return failed(fmt.Errorf("%s/%s "+LeadsOut, t.Where, at, "folder"))
 				}
 			}
 			switch {
+			case mode.IsDir() && depth == 1: // deeper, a circle of links must end its whole branch
+				return failed(walk(at, depth+1))
 			case mode.IsDir():
 				return walk(at, depth+1)
 			case f.Unusable == "" && !mode.IsRegular():
@@ -166,11 +178,31 @@ func (t Dir) Files() ([]File, error) {
 // Images are the files that may be images: all but notes, tables and the like.
 func (t Dir) Images() ([]File, error) {
 	all, err := t.Files()
-	return slices.DeleteFunc(all, func(f File) bool { return !MayBeImage(f.Path) }), err
+	return t.ImagesAmong(all), err
+}
+
+// ImagesAmong deletes the other files. Without declared slices, .nii.gz files beside images are
+// among those, as they always were; alone they stay, so that the refusal names the remedy.
+func (t Dir) ImagesAmong(all []File) []File {
+	keep := MayBeImage
+	if !t.Volumes && slices.ContainsFunc(all, func(f File) bool { return MayBePlainImage(f.Path) }) {
+		keep = MayBePlainImage
+	}
+	return slices.DeleteFunc(all, func(f File) bool { return !keep(f.Path) })
 }
 
 // MayBeImage judges by the name alone.
-func MayBeImage(at string) bool { return !besideImages.MatchString(at) }
+func MayBeImage(at string) bool {
+	return MayBePlainImage(at) || strings.HasSuffix(strings.ToLower(at), ".nii.gz")
+}
+
+// MayBePlainImage is MayBeImage without gzipped volumes.
+func MayBePlainImage(at string) bool { return !besideImages.MatchString(at) }
+
+// IsBoilerplate reports whether a file is called like one that holds neither an image nor labels.
+func IsBoilerplate(at string) bool { return !MayBeImage(at) && boilerplate.MatchString(path.Base(at)) }
+
+var boilerplate = regexp.MustCompile(`(?i)^(readme|licen[cs]e|copying|citation|changelog|requirements|dataset_infos?\.json|.*submission)`)
 
 // besideImages are the endings of what lies beside images in collections.
 var besideImages = regexp.MustCompile(`(?i)(\.(txt|md|rst|pdf|docx?|html?|csv|tsv|xlsx?|ods|jsonl?|xml|ya?ml|toml|ini|cfg|log|py|ipynb|m|r|sh|bat|names|data|mat|npz|npy|pkl|pth?|h5|hdf5|arrow|tfrecords?|pickle|joblib|onnx|db|sqlite|lnk|url|md5|sha\d*|zip|tar|tgz|gz|7z|rar|parquet|lst)|(^|/)(readme|licen[cs]e|copying|citation|makefile|changelog)[^/.]*)$`)
@@ -199,7 +231,7 @@ func (t Dir) Inner() string {
 	only := ""
 	if t.Holds(".", func(at string, e fs.DirEntry) bool {
 		if !t.IsFolder(at, e) {
-			return MayBeImage(at) || IsTable(at) || Container.MatchString(at)
+			return MayBePlainImage(at) || IsTable(at) || Container.MatchString(at)
 		}
 		another := only != ""
 		only = at

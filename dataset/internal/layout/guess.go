@@ -2,7 +2,6 @@ package layout
 
 import (
 	"cmp"
-	"fmt"
 	"io/fs"
 	"maps"
 	"path"
@@ -14,15 +13,7 @@ import (
 )
 
 // A config that declares no split is read as released versions read it: by guesses from the whole
-// listing. Most guesses can only tip to a data set of the one added unit, which a private run
-// refuses. The others are reported as a Guess.
-
-// Guess is a reading that would be another without some files. A private run is refused unless
-// these are of several units.
-type Guess struct {
-	Files  []string
-	Effect string // what depends on them, and the remedy
-}
+// listing. Check refuses a private run where a guess makes one file depend on another.
 
 // The folders of a collection that is already split, as people call them.
 var (
@@ -85,64 +76,6 @@ func GuessFolders(t datadir.Dir, files bool) Split {
 		s.Test = []string{Literal(test)}
 	}
 	return s
-}
-
-// guessFolders is the split of a layout without a table.
-func guessFolders(t datadir.Dir, y Layout) (s Split, guesses []Guess, err error) {
-	if y.Split.Train != "" {
-		return y.Split, nil, nil
-	}
-	if s = GuessFolders(t, y.Paths != ""); y.Paths == "" || s.Train != "." {
-		return s, nil, nil
-	}
-	var trains []string
-	_ = t.Each(".", func(at string, e fs.DirEntry) error { // listing it reports what is wrong
-		if TrainFolder.MatchString(at) && t.IsFolder(at, e) {
-			trains = append(trains, at)
-		}
-		return nil
-	})
-	if trains == nil {
-		return s, nil, nil
-	}
-	all, err := t.Files()
-	slices.Sort(trains)
-	for _, train := range trains {
-		g := Guess{Effect: fmt.Sprintf("all of the data folder is read, and not %s alone: say with data.split.train which is meant", train)}
-		for _, f := range all {
-			if top, _, below := strings.Cut(f.Path, "/"); below && top != train && (!IsPart(top) || train != "train" && TrainFolder.MatchString(top)) {
-				g.Files = append(g.Files, f.Path)
-			}
-		}
-		if slices.ContainsFunc(g.Files, datadir.MayBeImage) { // notes beside them are of the same unit
-			g.Files = slices.DeleteFunc(g.Files, func(at string) bool { return !datadir.MayBeImage(at) })
-		}
-		guesses = append(guesses, g)
-	}
-	return s, guesses, err
-}
-
-// guessedRoots: paths in archives begin within the folder that holds everything, if one does.
-func guessedRoots(images []datadir.File) (guesses []Guess) {
-	counts := map[string]int{}
-	for _, f := range images {
-		if top, rest, _ := strings.Cut(f.Path, "/"); strings.Contains(rest, "/") {
-			counts[top]++
-		}
-	}
-	tops := slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(counts[b]-counts[a], strings.Compare(a, b)) })
-	for _, top := range tops[:min(len(tops), 2)] { // the largest may be one unit's
-		g := Guess{Effect: fmt.Sprintf("data.paths begins above %s, and not within it: unpack the archives, or say data.archives: folders", top)}
-		for _, f := range images {
-			if !strings.HasPrefix(f.Path, top+"/") {
-				g.Files = append(g.Files, f.Path)
-			}
-		}
-		if g.Files != nil {
-			guesses = append(guesses, g)
-		}
-	}
-	return guesses
 }
 
 // GuessTableSplit is the split of the images that a table in a folder labels. If that is called

@@ -12,6 +12,17 @@ import (
 // another column, or -1, that may be meant as well and names other images: with files called 1.png
 // and 2.png, any column of numbers does. No column is preferred for what one row could change.
 func ImageColumn(t *table.Table, m *Matcher, except int) (column, rival int) {
+	return imageColumn(t, m, except, true)
+}
+
+// OnlyImageColumn reports whether ImageColumn would find a column without a rival even if it did
+// not pass over columns that name few of the images.
+func OnlyImageColumn(t *table.Table, m *Matcher, except, column int) bool {
+	best, rival := imageColumn(t, m, except, false)
+	return best == column && rival < 0
+}
+
+func imageColumn(t *table.Table, m *Matcher, except int, byMajority bool) (column, rival int) {
 	type candidate struct {
 		column, rank, images int
 		endings              int // 1 if it names an image with its ending
@@ -66,7 +77,7 @@ func ImageColumn(t *table.Table, m *Matcher, except int) (column, rival int) {
 	if most == 0 {
 		return -1, -1
 	}
-	all = slices.DeleteFunc(all, func(c candidate) bool { return 2*c.images < most })
+	all = slices.DeleteFunc(all, func(c candidate) bool { return c.images == 0 || byMajority && 2*c.images < most })
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Or(b.endings-a.endings, b.rank-a.rank, b.images-a.images) })
 	best := all[0]
 	for _, c := range all[1:] {

@@ -23,9 +23,13 @@ func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, er
 	}
 	split, file := SplitOf(t, y, images), slashed(y.Table.File)
 	byRow := split.TestColumn != "" || len(split.TestTables) > 0
+	var conflict error
 	if part == Test && len(split.Test) > 0 && path.Dir(file) == path.Clean(split.Train) {
 		own := path.Join(Unescape(split.Test[0]), path.Base(file))
 		if _, err := fs.Stat(t, own); err == nil {
+			if (Split{Train: split.Train}).Trains(path.Dir(own)) {
+				conflict = fmt.Errorf("both %s and %s may label the held-out images: keep their rows in the first, and remove the second", file, own)
+			}
 			file, byRow, split = own, false, Split{Train: split.Train, Test: split.Test[:1]}
 		}
 	}
@@ -35,7 +39,7 @@ func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, er
 		return !(part == Test && heldOut(dir) || (part == Train || byRow) && trains(dir))
 	})
 	r := &labelReader{
-		Listing: &Listing{Dir: t, Images: images}, spec: y.Table, split: split, names: names,
+		Listing: &Listing{Dir: t, Images: images, conflict: conflict}, part: part, spec: y.Table, split: split, names: names,
 		matcher: NewMatcher(Paths(images), nil), texts: make([]string, len(images)), heldOut: make([]bool, len(images)),
 	}
 	for i, name := range append([]string{file}, split.TestTables...) {
@@ -56,7 +60,7 @@ func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, er
 		}
 	}
 	if r.Images = images[:n]; n == 0 && part == Test {
-		return nil, fmt.Errorf("%s %w", t.Where, ErrNoHeldOut)
+		return nil, noHeldOut(t.Where)
 	}
 	r.label(r.texts, names, "has a class in the table that data.class_names does not hold")
 	return r.Listing, nil
@@ -76,12 +80,26 @@ const (
 // labelReader gathers what tables say of the images of a listing.
 type labelReader struct {
 	*Listing
+	part    Part
 	spec    Table
 	split   Split
 	names   []string
 	matcher *Matcher
 	texts   []string // each image's class
 	heldOut []bool
+}
+
+// matchedTable is the names in a table, and the sorted images that they were matched against.
+type matchedTable struct {
+	file          string
+	test          bool
+	cells, images []string
+}
+
+func (r *labelReader) noteConflict(format string, args ...any) {
+	if r.conflict == nil {
+		r.conflict = fmt.Errorf(format, args...)
+	}
 }
 
 // verdict is what a row says of its image.
@@ -92,26 +110,34 @@ type verdict struct {
 
 // read applies the table of labels or, with test, one of held-out images, which need have no labels.
 func (r *labelReader) read(file string, test bool) error {
-	cells, verdicts, err := r.rows(file, test)
+	cells, verdicts, quoted, err := r.rows(file, test)
 	if err != nil {
 		return err
 	}
-	seen := make([]bool, len(r.Images))
+	r.tables = append(r.tables, matchedTable{file, test, cells, r.matcher.images})
+	seen := make([]*verdict, len(r.Images))
 	blockers := r.matcher.Match(cells, r.spec.Match, func(row int, images []int, stray bool) {
 		v := verdicts[row]
 		if len(images) > 1 { // a file that is no image takes no row from one
-			images = slices.DeleteFunc(images, func(i int) bool { return !r.isImage(i) })
+			images = slices.DeleteFunc(images, func(i int) bool { return !isImage(r.Dir, r.Images[i].Path) })
 		}
 		for _, i := range images {
 			f := &r.Images[i]
 			differs := r.texts[i] != "" && v.class != r.texts[i] && (!test || v.class != "")
+			if len(images) > 1 {
+				r.noteConflict("%s %s", f.Path, Contested)
+			}
+			irrelevant := r.part == Train && v.heldOut && (test || r.heldOut[i])
+			if !irrelevant && (differs || seen[i] != nil && *seen[i] != v) {
+				r.noteConflict("two rows disagree about %s, one of them in %s: keep one, or put the folders in front of the names if they are of two images; data.unusable does not cover this", f.Path, file)
+			}
 			switch {
 			case len(images) > 1, stray && (differs || v.heldOut != r.heldOut[i]):
 				f.Unusable = Contested
 			case stray:
 				continue
 			case f.Unusable == Contested:
-			case seen[i] && v.heldOut != r.heldOut[i]:
+			case seen[i] != nil && v.heldOut != r.heldOut[i]:
 				f.Unusable = inBothParts
 			case f.Unusable != "":
 			case differs:
@@ -119,28 +145,30 @@ func (r *labelReader) read(file string, test bool) error {
 			default:
 				f.Unusable = v.unusable
 			}
-			r.texts[i], r.heldOut[i], seen[i] = cmp.Or(v.class, r.texts[i]), r.heldOut[i] || v.heldOut, true
+			r.texts[i], r.heldOut[i], seen[i] = cmp.Or(v.class, r.texts[i]), r.heldOut[i] || v.heldOut, &verdicts[row]
 		}
 	})
-	for _, folder := range blockers {
-		g := Guess{Effect: fmt.Sprintf("rows of the table in a folder %s name no image of the same name elsewhere: say with data.table.match: path or name what is meant", folder)}
-		for _, f := range r.Images {
-			if folderKey(f.Path) == folder {
-				g.Files = append(g.Files, f.Path)
+	if len(blockers) > 0 {
+		r.noteConflict("the images in a folder %s keep rows of %s from images of the same name elsewhere: say with data.table.match: path or name what is meant", blockers[0], file)
+	}
+	if quoted != nil {
+		r.matcher.Match(quoted, cmp.Or(r.spec.Match, ByName), func(_ int, images []int, _ bool) {
+			if i := slices.IndexFunc(images, func(i int) bool { return seen[i] == nil }); i >= 0 {
+				r.noteConflict("the row of %s in %s lies inside a cell of another row: remove the stray quotation mark or line break before it", r.Images[images[i]].Path, file)
 			}
-		}
-		r.Guesses = append(r.Guesses, g)
+		})
 	}
 	return nil
 }
 
-func (r *labelReader) isImage(i int) bool {
-	info, err := fs.Stat(r.FS, r.Images[i].Path)
-	return err == nil && info.Mode().IsRegular() && codec.FormatOf(r.FS, r.Images[i].Path) != nil
+func isImage(t datadir.Dir, at string) bool {
+	info, err := fs.Stat(t.FS, at)
+	return err == nil && info.Mode().IsRegular() && codec.FormatOf(t.FS, at) != nil
 }
 
-// rows are the names of the images in a table, and what it says of each.
-func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []verdict, err error) {
+// rows are the names of the images in a table, and what it says of each. Quoted are the values in
+// cells of several lines, which may be rows that a stray quotation mark has swallowed.
+func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []verdict, quoted []string, err error) {
 	var rows *table.Table
 	spec, mark := r.spec, -1
 	if test {
@@ -149,21 +177,23 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 		rows, err = OpenTable(r.Dir, spec.Format(file))
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	columns, unlabelled := spec.columns(rows, r.names)
 	if unlabelled != nil && !test {
-		return nil, nil, unlabelled
+		return nil, nil, nil, unlabelled
 	}
 	if name := r.split.TestColumn; name != "" && !test {
 		if mark = rows.Column(name); mark < 0 {
-			return nil, nil, fmt.Errorf("it has no column %q (data.split.test_column), or two", name)
+			return nil, nil, nil, fmt.Errorf("it has no column %q (data.split.test_column), or two", name)
 		}
 	}
+	quoted = swallowed(rows.Columns, rows.Separator)
 	for row, err := range rows.Rows {
 		if err != nil {
-			return nil, nil, err
+			return nil, nil, nil, err
 		}
+		quoted = append(quoted, swallowed(row.Cells, rows.Separator)...)
 		v := verdict{heldOut: test}
 		if unlabelled == nil {
 			v.class, v.unusable = columns.class(row.Cells)
@@ -174,7 +204,15 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 		}
 		cells, verdicts = append(cells, row.Cells[columns.image]), append(verdicts, v)
 	}
-	return cells, verdicts, nil
+	return cells, verdicts, quoted, nil
+}
+
+// swallowed splits a row of CSV again, without regard to quotes, if it spans several lines.
+func swallowed(cells []string, separator string) []string {
+	if separator == "" || !slices.ContainsFunc(cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") }) {
+		return nil
+	}
+	return strings.FieldsFunc(strings.Join(cells, separator), func(c rune) bool { return c == '\r' || c == '\n' || c == rune(separator[0]) })
 }
 
 // OpenTable reads a table of a data folder.

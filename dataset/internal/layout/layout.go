@@ -92,7 +92,7 @@ func (y Layout) Mount() archive.Options {
 // Open opens a data folder as a layout says.
 func Open(y Layout, dir string) (datadir.Dir, error) {
 	files, err := archive.Open(dir, y.Mount())
-	return datadir.Dir{FS: files, Where: dir, Ignore: y.Ignore}, err
+	return datadir.Dir{FS: files, Where: dir, Ignore: y.Ignore, Volumes: y.Slices.Count > 0}, err
 }
 
 // List lists a part of an image folder. With nil names the classes are those that the files'
@@ -116,14 +116,11 @@ func ListDir(y Layout, t datadir.Dir, part Part, names []string) (l *Listing, er
 	if y.Table.File != "" {
 		return listTable(t, y, part, names)
 	}
-	split, guesses, err := guessFolders(t, y)
-	if err != nil {
-		return nil, err
-	}
+	split := SplitOf(t, y, nil)
 	folder, keep := path.Clean(split.Train), split.filter(".", part)
 	switch {
 	case part == Test && len(split.Test) == 0:
-		return nil, fmt.Errorf("%s %w", t.Where, ErrNoHeldOut)
+		return nil, noHeldOut(t.Where)
 	case part == Train:
 		keep = split.filter(folder, part)
 	case folder != "." || y.Paths == "":
@@ -138,19 +135,14 @@ func ListDir(y Layout, t datadir.Dir, part Part, names []string) (l *Listing, er
 		}
 	}
 	if y.Paths == "" {
-		return listClassFolders(t, names, keep)
+		l, err = listClassFolders(t, names, keep)
+	} else {
+		l, err = listPaths(t, y.Paths, names, keep)
 	}
-	if l, err = listPaths(t, y.Paths, names, keep); err != nil {
-		return nil, err
+	if err == nil {
+		l.Root = folder
 	}
-	if a, mounted := t.FS.(archive.FS); mounted && y.Archives != archive.Folders {
-		if a.Marginal && y.Archives == "" { // the table of its sidecars lies beside its folders
-			guesses = append(guesses, Guess{Effect: "a tar file is taken for WebDataset, which moves the folder where data.paths begins: say data.archives: folders"})
-		}
-		guesses = append(guesses, guessedRoots(l.Images)...)
-	}
-	l.Guesses = guesses
-	return l, nil
+	return l, err
 }
 
 // Quoted quotes each name.

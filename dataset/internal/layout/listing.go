@@ -21,7 +21,10 @@ type Listing struct {
 	datadir.Dir
 	Classes []string // the names of the labels
 	Images  []datadir.File
-	Guesses []Guess
+	Root    string // the folder within the data folder at which the paths begin
+
+	conflict error // the first between rows or tables
+	tables   []matchedTable
 }
 
 // label gives the images their classes, which texts holds in words. With nil names the

@@ -238,7 +238,7 @@ func (m *Matcher) Match(cells []string, rule string, take func(row int, images [
 	return slices.Sorted(maps.Keys(blocking))
 }
 
-// Stem is a path without the file's ending: a letter and one to four letters or digits.
+// Stem is a path without the file's ending: a letter and one to four letters or digits, or .nii.gz.
 func Stem(at string) string {
 	ending := path.Ext(at)
 	if len(ending) < 3 || len(ending) > 6 || ending[1] <= '9' || strings.ContainsFunc(ending[1:], func(r rune) bool {
@@ -246,7 +246,7 @@ func Stem(at string) string {
 	}) {
 		return at
 	}
-	return at[:len(at)-len(ending)]
+	return strings.TrimSuffix(at[:len(at)-len(ending)], ".nii")
 }
 
 // throughHeldOut says whether folders lead to a held-out part. One called dev is rather a

@@ -2,6 +2,7 @@ package layout
 
 import (
 	"errors"
+	"fmt"
 	"path"
 	"regexp"
 	"strings"
@@ -60,7 +61,11 @@ var (
 )
 
 // ErrNoHeldOut continues a sentence that begins with the folder.
-var ErrNoHeldOut = errors.New("has no held-out images: put them into DIR/test/CLASS or DIR/val/CLASS, beside DIR/train/CLASS")
+var ErrNoHeldOut = errors.New("has no held-out images")
+
+func noHeldOut(folder string) error {
+	return fmt.Errorf("%s %w: put them into DIR/test/CLASS or DIR/val/CLASS, beside DIR/train/CLASS", folder, ErrNoHeldOut)
+}
 
 // Part is the training images of a folder, or the held-out ones.
 type Part bool

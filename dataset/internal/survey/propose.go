@@ -119,6 +119,11 @@ func propose(t datadir.Dir, known layout.Layout, unitFolder int) (*Proposal, err
 	if p.Layout.Split.Train == "" {
 		p.declare(layout.GuessFolders(t, p.Layout.Paths != ""))
 	}
+	if strings.Contains(p.Layout.Paths, "CLASS") {
+		if l, err := layout.ListDir(p.Layout, borrowed(t), layout.Train, nil); err == nil { // else the survey reports it
+			p.judgeNumbers(l.Classes)
+		}
+	}
 	p.nameUnused(t, unignored(t, all), known)
 	return p, nil
 }
@@ -224,6 +229,7 @@ func orderClasses(t datadir.Dir, p *Proposal) error {
 		return err
 	}
 	p.Classes = slices.SortedFunc(slices.Values(l.Classes), table.CompareNatural)
+	p.judgeNumbers(p.Classes)
 	return nil
 }
 

@@ -116,7 +116,7 @@ func TestFoldersAsPeopleHaveThem(t *testing.T) {
 		{"what lies beside", append(testfiles.Numbered(2, "a/#.png", "b/#.png", "a/#.xmp"), "stray.png", "more.zip", "people.csv"), `without "*.xmp"; a 2; b 2; says: not used: people.csv; 1 file outside the folders that are read, such as stray.png; more.zip`},
 		{"no image at all", []string{"a.mat", "b.mat", "notes.txt"}, "refused: DIR holds no images of a known kind: it has 2 .mat files and 1 .txt file; save images and labels with numpy.savez"},
 		{"Hugging Face's own cache", []string{"train/data-00000-of-00001.arrow", "train/state.json"}, "refused: DIR holds no images of a known kind: it has 1 .arrow file and 1 .json file; export it with to_parquet of Hugging Face's datasets"},
-		{"volumes", testfiles.Numbered(3, "case#.nii.gz"), "refused: DIR holds no images of a known kind: it has 3 .nii.gz files"},
+		{"volumes", testfiles.Numbered(3, "case#.mha.gz"), "refused: DIR holds no images of a known kind: it has 3 .mha.gz files"},
 		{"nothing", nil, "refused: DIR holds no images of a known kind: it is empty"},
 	} {
 		files := testfiles.Empty(c.files...)

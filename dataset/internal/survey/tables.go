@@ -74,6 +74,9 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	}
 	switch len(sensible) {
 	case 0:
+		if p.Layout.Table.File == "" && p.askAboutCOCO(t, s.tables) {
+			return true, nil
+		}
 		if notes != nil {
 			return false, fmt.Errorf("%s has no folder for each class, and no table that gives the images classes: %s; say with --table and --label (data.table) where the classes stand", t.Where, strings.Join(notes, "; "))
 		}
@@ -144,7 +147,13 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 		for _, facts := range sheets {
 			if one := facts.propose(s.known.Table); one == nil {
 				note = fmt.Sprintf("%s has no column of classes among %s", file, strings.Join(facts.names(), ", "))
+				if slices.ContainsFunc(facts.names(), func(name string) bool {
+					return labelName.MatchString(plain(name)) || measureName.MatchString(plain(name))
+				}) {
+					note += " (measurements must first be put into a few ranges)"
+				}
 			} else {
+				facts.mentionBoxes(one, s.known.Table.Label != "")
 				p, sensible = cmp.Or(p, one), append(sensible, facts.spec.Sheet)
 			}
 		}
@@ -218,7 +227,7 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 	return f, nil
 }
 
-var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm)$`)
+var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[bgp]m|nii(\.gz)?)$`)
 
 // findTestTables declares the tables that are called after held-out images and name some in the
 // training folder.
@@ -319,6 +328,8 @@ func (s tableSurvey) settle(p *Proposal) {
 	if i := slices.IndexFunc(best.Classes, table.Missing); i >= 0 && len(best.Classes) > 1 {
 		p.OfClasses = fmt.Sprintf("%s has %q in its column %q, as programs write a missing label, so it is taken for no class: name each class with --class NAME, and data.unusable: leave_out leaves the other images out",
 			y.Table.File, best.Classes[i], y.Table.Label)
-		p.Classes = slices.DeleteFunc(best.Classes, table.Missing)
+		best.Classes = slices.DeleteFunc(best.Classes, table.Missing)
+		p.Classes = best.Classes
 	}
+	p.judgeNumbers(best.Classes)
 }

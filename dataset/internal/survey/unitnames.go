@@ -9,7 +9,6 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // UnitsInNames proposes a unit pattern where the names of files suggest several images a person.
@@ -23,8 +22,8 @@ func UnitsInNames(images []datadir.File) []string {
 			}
 			tried = append(tried, pattern)
 			if units, example := groupsOf(images, pattern); units > 0 {
-				return []string{fmt.Sprintf("the file names suggest %d people or objects with several images each, such as %s: each image is protected on its own, and a person less than ε says; --unit-pattern %s (data.unit_pattern) makes that part of the name the unit, and data.nominal_size then counts units",
-					units, example, terminal.Quote(pattern))}
+				return []string{fmt.Sprintf("the file names suggest %d people or objects with several images each, such as %s: each image is protected on its own, and a person less than ε says; --unit-pattern '%s' (data.unit_pattern) makes that part of the name the unit, and data.nominal_size then counts units",
+					units, example, pattern)}
 			}
 		}
 	}

@@ -42,15 +42,12 @@ func unusedOf(y layout.Layout, all []datadir.File) unusedFiles {
 	}
 	for _, file := range tablesOf(all) {
 		read := file == y.Table.File || slices.Contains(s.TestTables, file) || s.HeldOut(path.Dir(file))
-		if !read && !boilerplate.MatchString(path.Base(file)) {
+		if !read && !datadir.IsBoilerplate(file) {
 			u.tables = append(u.tables, file)
 		}
 	}
 	return u
 }
-
-// boilerplate are files that hold no labels.
-var boilerplate = regexp.MustCompile(`(?i)^(readme|licen[cs]e|copying|citation|changelog|requirements|dataset_infos?\.json|.*submission)`)
 
 // folderList names the folders that are called after held-out images, or the others.
 func (u unusedFiles) folderList(heldOut bool) (first, list string) {
@@ -85,6 +82,10 @@ func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.La
 		p.ask("only %q is trained on, and not %s: say --ignore %s (data.ignore) if that is right, or with --train (data.split.train) which folder is meant; --train . with --paths reads several",
 			p.Layout.Split.Train, folders, terminal.Quote(path.Base(first)))
 		folders = ""
+	}
+	if len(p.Classes) == 1 && p.Layout.Table.File == "" { // the labels may be among what the proposal ignores
+		t.Ignore = known.Ignore
+		u.tables = unusedOf(p.Layout, t.ReadableFiles()).tables
 	}
 	if len(u.tables) > 0 && len(p.Classes) == 1 && p.Layout.Table.File == "" && len(p.Questions) == 0 {
 		p.ask("all images are of the one class %q, and no labels were understood in %s: save them as a table with the columns image and label, or say --paths '*/*' (data.paths) if there is one class",

@@ -38,7 +38,7 @@ var layers = map[string][]string{
 	"internal/network/certs":      {"internal/storage/disk", "internal/network/wire"},                                                           // who a node is; not what it does
 	"checkpoint":                  {"internal/storage/disk"},                                                                                    // named sections and blobs; neither training nor ranks
 	"dataset":                     {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
-	"internal/network/hub":        {"internal/process/buildinfo", "internal/storage/disk"},
+	"internal/network/hub":        {"internal/format/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
 	"cmd/internal/reference":      {"internal/config"},
 	"internal/config":             {},
 	"internal/network/admin":      {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
@@ -111,7 +111,7 @@ var layers = map[string][]string{
 	"pipeline": {"dp", "audit", "model", "internal", "checkpoint", "dataset", "coordinator", "worker", "ringallreduce"},
 	// ... out of parts that know no run.
 	"pipeline/watch":    {},
-	"pipeline/inputs":   {"internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
+	"pipeline/inputs":   {"internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
 	"pipeline/results":  {"pipeline/privacy", "model", "internal/display/charts", "internal/config", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"pipeline/crew":     {"coordinator", "worker", "dp/plan", "internal"},                    // workers; not of what

@@ -169,7 +169,7 @@ func RefusePrivate(stateDir string, tagsOf func(key []byte) ([]Tag, error)) erro
 			return err
 		}
 		if Share(known, ours) {
-			return fmt.Errorf("images that are declared public (data.public) belong to a private data domain of %s: without its budget nothing may be made of them; take them out", stateDir)
+			return s.Overlap(fmt.Errorf("images that are declared public (data.public) belong to a private data domain of %s: without its budget nothing may be made of them; take them out", stateDir), known)
 		}
 	}
 	return nil

@@ -1,0 +1,58 @@
+package survey
+
+import (
+	"fmt"
+	"io"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+const cropBoxes = "Boxes are not read: crop the objects into a folder for each class, and keep the crops of one person in one unit"
+
+var cocoKeys = regexp.MustCompile(`"(annotations|categories|licenses)"\s*:\s*\[|"bbox"\s*:|"images"\s*:\s*\[\s*\{[^{}]*"file_name"`)
+
+// askAboutCOCO reports whether one of some files begins like COCO annotations, and asks if so.
+func (p *Proposal) askAboutCOCO(t datadir.Dir, files []string) bool {
+	i := slices.IndexFunc(files, func(file string) bool {
+		if !strings.EqualFold(path.Ext(file), ".json") {
+			return false
+		}
+		f, err := t.Open(file)
+		if err != nil {
+			return false
+		}
+		defer f.Close()
+		head, _ := io.ReadAll(io.LimitReader(f, 1<<16)) // what cannot be read does not match
+		return cocoKeys.Match(head)
+	})
+	if i >= 0 {
+		p.Layout.Paths = "**"
+		p.ask("%s holds COCO annotations, which label objects and not images. %s. To train on whole images of one class, say --paths '**' (data.paths)", files[i], cropBoxes)
+	}
+	return i >= 0
+}
+
+var (
+	boxColumn        = regexp.MustCompile(`^(b|bounding)box|^boxes$|^regionshapeattributes$`)
+	coordinateColumn = regexp.MustCompile(`^(box|roi)?([xy](min|max|[12]|c|center|centre|tl|br)?|(min|max|c|center|centre)[xy]|left|top|right|bottom|w|h|width|height)$`)
+)
+
+// mentionBoxes asks about a table whose rows are boxes. Once the owner has named the column of the
+// classes, it only remarks on it.
+func (f *tableFacts) mentionBoxes(p *Proposal, labelGiven bool) {
+	coordinates := slices.DeleteFunc(f.names(), func(name string) bool { return !coordinateColumn.MatchString(plain(name)) })
+	if len(coordinates) < 4 && !slices.ContainsFunc(f.names(), func(name string) bool { return boxColumn.MatchString(plain(name)) }) {
+		return
+	}
+	remark := fmt.Sprintf("the rows of %s describe boxes, but the whole image gets the class of its box. %s", f.spec.File, cropBoxes)
+	if label := p.Layout.Table.Label; labelGiven || label == "" {
+		p.Remarks = append(p.Remarks, remark)
+	} else {
+		p.ask("%s. To train on whole images, say --label %s (data.table.label)", remark, terminal.Quote(label))
+	}
+}

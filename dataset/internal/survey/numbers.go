@@ -1,0 +1,59 @@
+package survey
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/dploda/dploda/dataset/internal/table"
+)
+
+// numbered matches a name up to the end of its first number. A minus counts only at the start.
+var numbered = regexp.MustCompile(`^(?:(-)|(\D*?))((?:\d+(?:[.,]\d+)?|^\.\d+)(?:[eE][-+]\d+)?)`)
+
+// numberIn is the first number in a name and the text before it. Without one, that is NaN and the name.
+func numberIn(name string) (prefix string, value float64) {
+	m := numbered.FindStringSubmatch(name)
+	if m == nil {
+		return name, math.NaN()
+	}
+	value, _ = strconv.ParseFloat(m[1]+strings.Replace(m[3], ",", ".", 1), 64) // infinite if too large
+	return m[2], value
+}
+
+func hasSignOrFraction(name string) bool {
+	_, v := numberIn(name)
+	return v < 0 || v > math.Trunc(v)
+}
+
+// judgeNumbers orders classes with signs or fractions by their values, and asks about labels that
+// seem to be measurements.
+func (p *Proposal) judgeNumbers(classes []string) {
+	fractions := slices.ContainsFunc(classes, hasSignOrFraction)
+	if fractions {
+		p.Classes = slices.SortedStableFunc(slices.Values(classes), func(a, b string) int {
+			x, v := numberIn(a)
+			y, w := numberIn(b)
+			return cmp.Or(table.CompareNatural(x, y), cmp.Compare(v, w))
+		})
+	}
+	numbers := 0
+	for _, name := range classes {
+		if prefix, _ := numberIn(name); prefix == "" {
+			numbers++
+		}
+	}
+	if spec := p.Layout.Table; spec.Label != "" && numbers > mostLevels && (fractions || measureName.MatchString(plain(spec.Label))) {
+		p.OfClasses = fmt.Sprintf("the column %q of %s has %d different numbers, which look like measurements and not classes: put them into a few ranges with fixed limits, such as low, medium and high, in a new column, and name that with --label; if they are classes, name each with --class",
+			spec.Label, spec.File, numbers)
+	}
+}
+
+// mostLevels is how many doses or grades a study may plausibly have.
+const mostLevels = 12
+
+var measureName = regexp.MustCompile(`^(bone|patient)?age|weight|height|length|size|area|volume|diameter|count$|price|score|percent|years|months|days`)

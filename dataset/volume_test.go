@@ -1,0 +1,140 @@
+package dataset
+
+import (
+	"bytes"
+	_ "embed"
+	"encoding/base64"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/dataset/internal/datadir"
+)
+
+//go:embed testdata/volumes.tsv
+var volumesTSV string
+
+// goldenVolume is a line of tools/golden_volumes.py.
+type goldenVolume struct {
+	name, plane  string
+	window       Window
+	off, width   int
+	pixels, file []byte
+}
+
+func goldenVolumes(t testing.TB) (all []goldenVolume) {
+	windows := map[string]Window{"fixed": {Low: -1000, High: 1000}, "dicom": {Own: WindowDICOM}, "percentiles": {1000, 8000, WindowPercentiles}}
+	for line := range strings.Lines(volumesTSV) {
+		column := strings.Split(line, "\t")
+		v := goldenVolume{name: column[0], plane: column[1], window: windows[column[2]]}
+		var errs [3]error
+		_, errs[0] = fmt.Sscan(column[3]+" "+column[4], &v.off, &v.width)
+		v.pixels, errs[1] = base64.StdEncoding.DecodeString(column[5])
+		if v.file, errs[2] = base64.StdEncoding.DecodeString(column[6]); errs != [3]error{} {
+			t.Fatal(v.name, errs)
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+func volumeNamed(t testing.TB, name string) goldenVolume {
+	all := goldenVolumes(t)
+	return all[slices.IndexFunc(all, func(v goldenVolume) bool { return v.name == name })]
+}
+
+func TestVolumesAsOtherLibrariesReadThem(t *testing.T) {
+	for _, v := range goldenVolumes(t) {
+		images, err := codec.UseSlices(bytes.NewReader(v.file), codec.Slices{Count: 99, Plane: v.plane}, v.window.apply)
+		var got []byte
+		for _, p := range images {
+			got = append(got, p.Pix...)
+		}
+		if err != nil || images[0].W != v.width || !slices.EqualFunc(got, v.pixels, func(a, b byte) bool { return int(max(a, b)-min(a, b)) <= v.off }) {
+			t.Errorf("%s, %s: %v\ngot  %v\nwant %v", v.name, v.plane, err, got, v.pixels)
+		}
+		if _, err := codec.Decode(bytes.NewReader(v.file)); strings.Contains(fmt.Sprint(err), "--slices") != (len(images) > 1) {
+			t.Errorf("%s without declared slices: %v", v.name, err)
+		}
+	}
+}
+
+func TestAVolumeIsOneUnit(t *testing.T) {
+	t.Parallel()
+	v, key := volumeNamed(t, "nifti i4"), []byte("key") // 5 slices of 3 x 4
+	s := Source{
+		Kind: KindFolder, Classes: ab, Transform: Transform{Window: v.window},
+		Folder: tree(t, map[string][]byte{"a/p1_t1.nii.gz": v.file, "a/p2_x.png": greyPNG(t, 3, 4, 1), "b/p1_t2.nii.gz": v.file}),
+		Kept:   Kept{Folder: t.TempDir(), Key: key, Room: func(string) (uint64, error) { return 1 << 40, nil }},
+	}
+	time.Sleep(datadir.Settled) // newer files are not cached
+	for declared, want := range map[Slices][]int{{Count: 2}: {1, 3}, {Count: 1}: {2}, {Count: 9, Middle: 60}: {1, 2, 3}} {
+		s.Layout = Layout{Paths: "CLASS/*", Slices: declared}
+		for range 2 { // the second time from the cache
+			o, err := s.Open(Train)
+			if err != nil || o.Len() != 2*len(want)+1 {
+				t.Fatalf("%+v: %v", declared, err)
+			}
+			for i, slice := range want {
+				if !bytes.Equal(o.Image(i), v.pixels[12*slice:][:12]) {
+					t.Errorf("%+v: image %d is not slice %d", declared, i, slice)
+				}
+			}
+			for g, last := range map[Grouping]int{{}: 2, {Pattern: "UNIT_*"}: 0} {
+				u, err := g.Of(o)
+				if err != nil || !slices.Equal(u.ofImages(), slices.Concat(make([]int, len(want)), []int{1}, slices.Repeat([]int{last}, len(want)))) {
+					t.Errorf("%+v, %+v: %+v, %v", declared, g, u, err)
+				}
+			}
+			cached, _ := Tags(key, o)
+			o.tags = nil
+			if reread, err := Tags(key, o); err != nil || !slices.Equal(reread, cached) {
+				t.Errorf("%+v: the tags differ: %v", declared, err)
+			}
+		}
+	}
+	s.Layout.Slices = Slices{}
+	if o, err := s.Open(Train); err != nil || o.Len() != 1 {
+		t.Errorf("without slices, .nii.gz files beside images are skipped as before: %v", err)
+	}
+}
+
+func TestPercentilesOfAFewSpots(t *testing.T) {
+	p := codec.Image{C: 1, H: 1, W: 1000, Levels: codec.PlainLevels, Pix: make([]byte, 2000)}
+	p.Pix[1], p.Pix[3] = 100, 20
+	if got, err := (Window{100, 9900, WindowPercentiles}).apply(p); err != nil || !bytes.Equal(got.Pix[:3], []byte{255, 51, 0}) {
+		t.Error(got.Pix[:3], err)
+	}
+}
+
+func wholeOrRefused(t *testing.T, file []byte) {
+	_, _ = codec.UseSlices(bytes.NewReader(file), codec.Slices{Count: 3, Plane: "coronal"}, func(p codec.Image) (codec.Image, error) {
+		if len(p.Pix) == 0 || len(p.Pix) != p.C*p.H*p.W*p.Depth() {
+			t.Fatalf("%d bytes of %d x %d x %d", len(p.Pix), p.C, p.H, p.W)
+		}
+		return Window{100, 9900, WindowPercentiles}.apply(p)
+	})
+}
+
+func TestDamagedVolumes(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, v := range goldenVolumes(t) {
+		for range 30 {
+			damaged := slices.Clone(v.file)
+			damaged[random.IntN(len(damaged))] = byte(random.Uint32())
+			wholeOrRefused(t, damaged)
+			wholeOrRefused(t, v.file[:random.IntN(len(v.file))])
+		}
+	}
+}
+
+func FuzzVolume(f *testing.F) {
+	for _, v := range goldenVolumes(f) {
+		f.Add(v.file)
+	}
+	f.Fuzz(wholeOrRefused)
+}

@@ -1,0 +1,27 @@
+package tags
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Overlap is the refusal of images that a data domain already has. Its text names none of them.
+type Overlap struct {
+	error
+	// Find lets whoever holds the images work out which they are. It is a function so that no
+	// formatter can print the key.
+	Find func(Finder) ([]string, error)
+}
+
+// Finder names the images that have a known tag under a key.
+type Finder func(key []byte, known func(Tag) bool) ([]string, error)
+
+// Overlap adds to a refusal the ascending tags that caused it.
+func (s *Store) Overlap(refusal error, known []Tag) error {
+	return &Overlap{refusal, func(find Finder) ([]string, error) {
+		return find(s.key, func(tag Tag) bool {
+			_, found := slices.BinarySearchFunc(known, tag, func(a, b Tag) int { return bytes.Compare(a[:], b[:]) })
+			return found
+		})
+	}}
+}
