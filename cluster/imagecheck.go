@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/pipeline"
@@ -115,12 +116,14 @@ func (c *imageChecks) checkHere(q api.ImageCheckRequest) (check api.ImageCheck) 
 		if err := unreadable(own.Folder); err != nil {
 			return err
 		}
-		check.Digest, err = pipeline.DigestImages(data, own.Folder, c.n.o.State, q.Key)
+		check.Digest, err = pipeline.ImageCheck{Data: data, Folder: own.Folder, State: c.n.o.State, Begun: q.Begun}.Digest(q.Key)
 		return err
 	})
 	switch {
 	case errors.Is(err, statedir.ErrSecondBudget):
 		own.State, own.Text = api.ImagesCharged, sentence(err)
+	case errors.As(err, new(*owner.Error)):
+		own.State, own.Text = api.ImagesUnusable, sentence(err)
 	case err != nil:
 		own.State, own.Text = api.ImagesMissing, sentence(err)
 	}

@@ -387,6 +387,7 @@ components:
         kind: {enum: [run, pretrain]}
         config: {type: string, description: as in SubmitRequest}
         data: {type: string, description: as in SubmitRequest}
+        begun: {type: boolean, description: "the job continues a run, so the checks before the first charge do not apply"}
         key: {$ref: "#/components/schemas/Hash", description: between coordinators only}
 
     ImageCheck:
@@ -403,7 +404,7 @@ components:
       properties:
         name: {type: string}
         role: {enum: [coordinator, worker]}
-        state: {enum: [present, missing, different, charged, unknown], description: charged means by another ledger on that machine}
+        state: {enum: [present, missing, unusable, different, charged, unknown], description: charged means by another ledger on that machine}
         folder: {type: string, description: where a coordinator looked}
         text: {type: string, description: "why, unless the images are present"}
 

@@ -23,14 +23,20 @@ import (
 
 // reader opens the run's images.
 func (r *run) reader() inputs.Reader {
-	state := r.keepsIn()
+	reader := cachingReader(r.keepsIn())
+	reader.Read = r.opts.Read
+	return reader
+}
+
+// cachingReader keeps decoded images and their tags in a state folder; "": nowhere.
+func cachingReader(state string) inputs.Reader {
 	kept := KeptIn(state)
 	if state != "" {
 		if site, err := tags.Open(state, 1); err == nil { // 1: none is made here
 			kept.Key = site.Key()
 		}
 	}
-	return inputs.Reader{Kept: kept, Read: r.opts.Read}
+	return inputs.Reader{Kept: kept}
 }
 
 // keepsIn is the state folder, in which decoded images are kept; "": nowhere. A throw-away one

@@ -6,10 +6,8 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // requireProof tells the cluster how workers prove that they hold this run's private images.
@@ -29,27 +27,6 @@ func (r *run) requireProof() error {
 	}
 	verifier.RequireProof(challenge, dataset.Sequence(key[:], r.train, r.units))
 	return nil
-}
-
-// DigestImages is a coordinator's answer to a challenge before a job is queued. It reads the images
-// into the cache of its state folder, and refuses those that another ledger has charged.
-func DigestImages(data config.Data, folder, state string, key [32]byte) (digest [32]byte, _ error) {
-	reader := inputs.Reader{Kept: KeptIn(state)}
-	if site, err := tags.Open(state, 1); err == nil { // 1: none is made here
-		reader.Kept.Key = site.Key()
-	}
-	train, err := reader.Train(data, folder)
-	if err != nil {
-		return digest, err
-	}
-	units, err := inputs.AdmittedUnits(data, folder, train)
-	if err != nil {
-		return digest, err
-	}
-	if err := (statedir.Others{State: state}).RefuseImages(func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, train) }); err != nil {
-		return digest, err
-	}
-	return dataset.Sequence(key[:], train, units), nil
 }
 
 // heldImages are the images that a worker has read for one run.

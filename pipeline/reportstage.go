@@ -48,6 +48,9 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		}
 	}
 	done()
+	if rep.Workers, err = r.countWorkers(); err != nil {
+		return nil, err
+	}
 	out.AddTimes(rep, r.timings)
 	if err := out.Write(rep, statement); err != nil {
 		return nil, err

@@ -142,6 +142,7 @@ func TestReadmesCluster(t *testing.T) {
 	draft, register, submit, exportLedger, verify := blocks[2][2], blocks[2][3], blocks[2][4], blocks[2][5], blocks[2][6]
 	copyImages("m1", "m2", "m3")
 	operate(strings.Replace(draft, "5000", "1500", 1)).expect(0)
+	operate("DPLODA_DATA_NOMINAL_SIZE=50000 "+submit).expect(1, "far fewer images than data.nominal_size")
 	operate(submit).expect(1, "missing on worker", "is not registered")
 	copyImages("m4", "m5")
 	operate(register).expect(0)

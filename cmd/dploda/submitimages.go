@@ -12,9 +12,11 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 
@@ -22,7 +24,7 @@ import (
 // the machines do not find a relative path, it tries the place that the path means here.
 func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submission) error {
 	f.note(cmd, "asking every machine for the images")
-	found, err := askForImages(cmd.Context(), c, q, q.Config)
+	found, err := f.askForImages(cmd.Context(), c, q, q.Config)
 	if errors.Is(err, errors.ErrUnsupported) {
 		f.note(cmd, "the coordinators are too old to be asked; the job itself will find out")
 		return nil
@@ -30,8 +32,8 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 	if err != nil {
 		return err
 	}
-	if absolute := q.withData(absolutePaths(q.images, q.Data)); absolute != q.Config && found.count("", api.ImagesMissing, api.ImagesDifferent) > 0 {
-		there, err := askForImages(cmd.Context(), c, q, absolute)
+	if absolute := q.withData(absolutePaths(q.images, q.Data)); absolute != q.Config && found.count("", lacking...) > 0 {
+		there, err := f.askForImages(cmd.Context(), c, q, absolute)
 		if err != nil {
 			return err
 		}
@@ -40,10 +42,15 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 		}
 	}
 	if err := found.refusal(); err != nil {
+		if errors.Is(err, errUnusable) { // the cluster tells no details, but a copy on this machine may
+			if _, here := (pipeline.ImageCheck{Data: q.images, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
+				return newOwnerNotes(f.json, nil, q.images, "").redact(here)
+			}
+		}
 		return fmt.Errorf("%w\n%s\nNothing was queued, and no ε was spent", err, found)
 	}
 	f.note(cmd, found.String())
-	if found.count("", api.ImagesMissing, api.ImagesDifferent) > 0 {
+	if found.count("", lacking...) > 0 {
 		f.note(cmd, "WARNING: the job runs without the machines that lack the images; they take part once they have them")
 	}
 	return nil
@@ -64,8 +71,8 @@ func absolutePaths(d config.Data, given string) config.Data {
 	return d
 }
 
-func askForImages(ctx context.Context, c *api.Client, q *submission, config string) (findings, error) {
-	request := api.ImageCheckRequest{Kind: q.Kind, Config: config, Data: q.Data}
+func (f *submitFlags) askForImages(ctx context.Context, c *api.Client, q *submission, config string) (findings, error) {
+	request := api.ImageCheckRequest{Kind: q.Kind, Config: config, Data: q.Data, Begun: f.run != ""}
 	_, _ = rand.Read(request.ID[:]) // never fails
 	check, err := c.CheckImages(ctx, request)
 	return check.Nodes, err
@@ -73,6 +80,9 @@ func askForImages(ctx context.Context, c *api.Client, q *submission, config stri
 
 // findings are what the nodes have said about a job's images.
 type findings []api.NodeImages
+
+// lacking are the states of nodes that cannot work on the job.
+var lacking = []string{api.ImagesMissing, api.ImagesUnusable, api.ImagesDifferent}
 
 // count counts the nodes in some states that have a role; "" is any role.
 func (f findings) count(role certs.Role, states ...string) (n int) {
@@ -84,6 +94,8 @@ func (f findings) count(role certs.Role, states ...string) (n int) {
 	return n
 }
 
+var errUnusable = errors.New("the images cannot be used as they are")
+
 // refusal is why the job must not be queued. One worker without the images is no reason: anyone
 // with a worker's token could then block the cluster.
 func (f findings) refusal() error {
@@ -93,8 +105,11 @@ func (f findings) refusal() error {
 	if f.count(certs.Coordinator, api.ImagesDifferent) > 0 {
 		return errors.New("the coordinators hold different images: make all copies the same")
 	}
+	if f.count("", api.ImagesUnusable) > 0 && f.count(certs.Coordinator, api.ImagesPresent) == 0 {
+		return errUnusable
+	}
 	for _, role := range []certs.Role{certs.Coordinator, certs.Worker} {
-		if f.count(role, api.ImagesPresent, api.ImagesUnknown) == 0 && f.count(role, api.ImagesMissing, api.ImagesDifferent) > 0 {
+		if f.count(role, api.ImagesPresent, api.ImagesUnknown) == 0 && f.count(role, lacking...) > 0 {
 			return fmt.Errorf("no %s can use the images: copy or mount them at the same path on every machine, or start each machine with --data FOLDER", role)
 		}
 	}

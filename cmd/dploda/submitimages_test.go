@@ -16,6 +16,7 @@ func TestWhichFindingsRefuseAJob(t *testing.T) {
 		{"present missing unknown", "present different missing", "<nil>"},
 		{"missing unknown", "missing unknown", "<nil>"},
 		{"missing missing", "present", "no coordinator can use"},
+		{"unusable missing", "present", "cannot be used as they are"},
 		{"present", "missing different", "no worker can use"},
 		{"present present different", "present", "different images"},
 		{"present present charged", "present", "another ledger"},

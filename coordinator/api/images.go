@@ -19,6 +19,7 @@ type ImageCheckRequest struct {
 	Kind   jobs.Kind `json:"kind"`
 	Config string    `json:"config"`
 	Data   string    `json:"data,omitempty"`
+	Begun  bool      `json:"begun,omitempty"` // the job continues a run, so the checks before the first charge do not apply
 	// Key is the leader's: it asks one coordinator for the digest of its own images.
 	Key jobs.Hash `json:"key,omitzero"`
 }
@@ -43,7 +44,8 @@ type NodeImages struct {
 // States of NodeImages.
 const (
 	ImagesPresent   = "present"
-	ImagesMissing   = "missing"   // or unusable
+	ImagesMissing   = "missing"
+	ImagesUnusable  = "unusable"  // a coordinator has them, and a run would refuse them
 	ImagesDifferent = "different" // from those of most coordinators
 	ImagesCharged   = "charged"   // by another ledger on that machine
 	ImagesUnknown   = "unknown"   // the node could not be asked

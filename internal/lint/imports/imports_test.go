@@ -92,7 +92,7 @@ var layers = map[string][]string{
 	"coordinator/jobs": {},
 	// Operators and joining nodes speak with the cluster over it; what runs, it
 	// knows by its config.
-	"coordinator/api": {"coordinator/jobs", "coordinator/bases", "internal/process/buildinfo", "internal/network/certs", "internal/config", "internal/storage/rundir"},
+	"coordinator/api": {"coordinator/jobs", "coordinator/bases", "internal/process/buildinfo", "internal/network/certs", "internal/config", "internal/storage/rundir", "internal/storage/disk"},
 	// A port, a replica of a log and one of files know neither entries nor vectors.
 	"coordinator/peer":            {"internal/network/certs"},
 	"coordinator/replica":         {"checkpoint", "internal/storage/disk"},
