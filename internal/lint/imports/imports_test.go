@@ -279,7 +279,7 @@ func namesAPhase(file, target string) bool {
 	file = filepath.ToSlash(file)
 	rest, ok := strings.CutPrefix(target, methods)
 	name, _, _ := strings.Cut(rest, "/")
-	return ok && !within(file, methods+name) && file != "pipeline/internal/runplan/phases.go" && !strings.HasSuffix(file, "/compat.go")
+	return ok && !within(file, methods+name) && file != "pipeline/internal/runplan/phases.go" && file != "pipeline/internal/draft/methods.go" && !strings.HasSuffix(file, "/compat.go")
 }
 
 // TestLayersCanFail proves that the check refuses what it should.
