@@ -36,7 +36,7 @@ func eachExample(t *testing.T, test func(*testing.T, *config.RunSpec, phase.Info
 	withBase, _ := distilling(t)
 	eachMethod(t, func(t *testing.T, s *specimen) {
 		spec, err := config.ParseRun(s.testdata("conformance.yaml"), append(fileOf(t, s.testdata("conformance.yaml")), `
-data: {kind: idx, class_names: [a, b, c], nominal_size: 300}
+data: {kind: idx, class_names: [a, b, c], nominal_size: 300, skip_checks: [empty_class]}
 privacy: {domain: tiny, epsilon: 20}
 finetune: {batch: 1, steps: 2}
 workers: {count: 1, threads: 1}

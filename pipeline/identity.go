@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
@@ -61,7 +62,7 @@ func (r *run) beganWith(images dataset.Dataset, units *dataset.Units) bool {
 // release decoded of their files, it takes those.
 func (r *run) sameImages() (same bool) {
 	r.train, r.units, same = inputs.Matching(r.Spec.Data, r.opts.Data, r.train, r.units, r.beganWith)
-	return same
+	return same && bytes.Equal(r.scored.digest(dataset.Fingerprint, r.identity.DataKey), r.identity.TestFingerprint)
 }
 
 // sameBase holds the base against the one that the run began with.
@@ -134,7 +135,7 @@ func (r *run) makeIdentity() ([]byte, error) {
 		id.RunID = r.opts.Replica.RunID()
 	}
 	print := dataset.Fingerprint(id.DataKey, r.train, r.units)
-	id.Fingerprint = print[:]
+	id.Fingerprint, id.TestFingerprint = print[:], r.scored.digest(dataset.Fingerprint, id.DataKey)
 	return json.Marshal(id)
 }
 

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -68,7 +69,7 @@ func (r *run) data() preflight.Data {
 }
 
 // checkUnits refuses more units than the steps have room for.
-func (r *run) checkUnits() error { return r.data().CheckCapacity(r.Plan) }
+func (r *run) checkUnits() error { return cmp.Or(r.data().CheckCapacity(r.Plan), r.checkTestSplit()) }
 
 // checkData is the check before the first charge. A run that has begun goes on.
 func (r *run) checkData() error {
@@ -114,7 +115,7 @@ func (r *run) refused(err error) error {
 	return fmt.Errorf("%w; cause and remedy are in %s on that machine", err, path)
 }
 
-// openImages reads the training images and their units.
+// openImages reads the images of the private phases, and their units.
 func (r *run) openImages() (err error) {
 	units := inputs.Units
 	if r.begun() {
@@ -122,6 +123,9 @@ func (r *run) openImages() (err error) {
 	}
 	if r.train, err = r.reader().Train(r.Spec.Data, r.opts.Data); err == nil {
 		r.units, err = units(r.Spec.Data, r.opts.Data, r.train)
+	}
+	if err == nil {
+		r.scored, err = openTestSplit(r.reader(), r.Spec, r.opts.Data)
 	}
 	return err
 }
@@ -163,6 +167,9 @@ func (r *run) likenesses(key []byte) ([]tags.Tag, error) {
 }
 
 func (r *run) read() []dataset.Dataset {
+	if r.scored != nil {
+		return []dataset.Dataset{r.train, r.scored.images}
+	}
 	if r.test == nil {
 		return []dataset.Dataset{r.train}
 	}
@@ -217,7 +224,11 @@ func (r *run) checkHandedOut() error {
 	}
 	public := func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, r.PublicImages()...) }
 	key := []byte(rand.Text())
-	ours, err := dataset.Tags(key, r.train, evaluate.Plain{Dataset: r.train})
+	private := []dataset.Dataset{r.train, evaluate.Plain{Dataset: r.train}}
+	if r.scored != nil {
+		private = append(private, r.scored.images, evaluate.Plain{Dataset: r.scored.images})
+	}
+	ours, err := dataset.Tags(key, private...)
 	if err != nil {
 		return err
 	}

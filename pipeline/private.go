@@ -137,7 +137,7 @@ func (r *run) endPhases(c *coordinator.Coordinator, stage string) error {
 	if err := r.folder.MarkDone(stage); err != nil {
 		return err
 	}
-	if stage == stageHeldOut || r.HoldOut() == 0 { // the last one
+	if stage == stageHeldOut || !r.Scored() { // the last one
 		c.ResultsKept()
 		r.closeCoordinator()
 	}
@@ -148,7 +148,9 @@ func (r *run) endPhases(c *coordinator.Coordinator, stage string) error {
 func (r *run) coordinated(classifier []byte) (phases []coordinator.Phase, _ []phase.Learner, _ error) {
 	units, heldOut := r.Split(r.train, r.units)
 	if classifier != nil {
-		units = heldOut
+		if units = heldOut; r.scored != nil {
+			units = r.scored.units
+		}
 	}
 	mechanisms, learners, err := r.Learners(classifier != nil, phase.Coordinator{TestMode: r.opts.TestSeed != nil, Classifier: classifier})
 	for i, m := range mechanisms {
@@ -254,7 +256,7 @@ const (
 
 // heldOutStages take the phases that test the run's classifier on held-out units, if there are any.
 func (r *run) heldOutStages(ctx context.Context, m *model) error {
-	if r.HoldOut() == 0 {
+	if !r.Scored() {
 		return nil
 	}
 	if m != nil {

@@ -69,7 +69,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 
 // judge fills in the accuracies and draws the pictures.
 func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *results.Report) error {
-	if r.HoldOut() > 0 {
+	if r.Scored() {
 		report.Classifiers = []*results.Classifier{{}}
 		if err := r.folder.ReadJSON(trainedFile, report.Classifiers[0]); err != nil {
 			return err

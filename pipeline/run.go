@@ -79,6 +79,7 @@ type run struct {
 	units    *dataset.Units       // of train; a step samples them
 	latents  *autoencoder.Latents // of train, for workers in this process; nil where they need none
 	test     dataset.Dataset      // nil unless the data are declared public
+	scored   *testSplit           // nil without score.test_images
 	features *features            // nil without evaluate.features
 	timings  *rundir.Timings
 	workers  *crew.Crew               // nil until a stage needs them; they serve all stages

@@ -31,6 +31,7 @@ type taskFactory struct {
 	data    dataset.Dataset
 	latents *autoencoder.Latents // of data; nil where the network sees pixels, or has been trained
 	units   *dataset.Units
+	scored  *testSplit // nil without score.test_images
 	dev     device.Device
 	threads int
 	// openTest opens the held-out images of data declared public.
@@ -44,7 +45,9 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 	var earlier []worker.Task
 	for p, m := range f.Releases() {
 		w := &phase.Worker{Data: f.data, Latents: f.latents, Units: training, Device: f.dev, Threads: f.threads, Earlier: earlier}
-		if p.About().HeldOut() {
+		if p.About().TestImages {
+			w.Data, w.Latents, w.Units = f.scored.images, nil, f.scored.units
+		} else if p.About().HeldOut() {
 			w.Units = heldOut
 		} else if f.Base.Autoencoder != nil && f.latents == nil {
 			continue // the run is trained
@@ -191,6 +194,9 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	f := &taskFactory{
 		Plan: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
 		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },
+	}
+	if f.scored, err = openJobsTestSplit(images, spec, j); err != nil {
+		return nil, err
 	}
 	if !j.Trained {
 		e := encoding{Plan: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}

@@ -101,6 +101,7 @@ func (r *run) job() ([]byte, error) {
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
 		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms), Trained: r.trained(),
+		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey),
 	})
 }
 
@@ -115,7 +116,7 @@ func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus
 // tasks are those of a worker in this process, on the images already in memory.
 func (r *run) tasks() (map[string]worker.Task, error) {
 	return (&taskFactory{
-		Plan: r.Plan, data: r.train, latents: r.latents, units: r.units, dev: r.dev, threads: runplan.Threads(r.Spec.Workers),
+		Plan: r.Plan, data: r.train, latents: r.latents, units: r.units, scored: r.scored, dev: r.dev, threads: runplan.Threads(r.Spec.Workers),
 		openTest: func() (dataset.Dataset, error) { return r.test, nil },
 	}).tasks()
 }

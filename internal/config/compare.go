@@ -180,6 +180,7 @@ func (s *CompareSpec) Validate() error {
 	s.Training.check(&c)
 	s.Direct.check(&c)
 	s.Score.check(&c)
+	c.require("score.test_images", !s.Score.TestImages, "is for single runs: a comparison holds units out by score.held_out")
 	c.require("score", !s.Data.Public || len(s.Tune) > 0 || s.Score == *DefaultScore(), "is for private images and for tune: images declared public are tested exactly")
 	c.require("evaluate.classifiers", len(s.Evaluate.Classifiers) > 0, "must name a classifier: methods are compared by its accuracy")
 	if err := c.err(); err != nil {

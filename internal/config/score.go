@@ -2,13 +2,16 @@ package config
 
 import "math"
 
-// Score keeps some of the units out of training, and releases a noisy count of those that the
-// run's classifier gets right.
+// Score releases noisy counts, by class, of the real units that the run's classifier gets right and
+// wrong. No phase trains on these units.
 type Score struct {
 	// HeldOut is the probability that a unit is kept out of training and used for the score.
 	HeldOut float64 `yaml:"held_out"`
 	// Epsilon is the ε that the score alone would cost. It is part of the run's budget.
 	Epsilon float64 `yaml:"epsilon"`
+	// TestImages makes the score read the data folder's test images, under the same guarantee, so
+	// that no unit is kept out of training.
+	TestImages bool `yaml:"test_images"`
 }
 
 // DefaultScore is the section before its keys are read, if there is one.
@@ -31,11 +34,17 @@ func (r *RunSpec) Nominal() int {
 
 // NominalHeldOut is the declared number of the units that are held out.
 func (r *RunSpec) NominalHeldOut() int {
-	if r.Score == nil {
+	if r.Score == nil || r.Score.TestImages {
 		return 0
 	}
 	return int(math.Round(float64(r.Data.NominalSize) * r.Score.HeldOut))
 }
+
+// ScoresTestImages reports whether the score reads the data folder's test images.
+func (r *RunSpec) ScoresTestImages() bool { return r.Score != nil && r.Score.TestImages }
+
+// HasTest reports whether the split declares test images.
+func (s Split) HasTest() bool { return len(s.Test) > 0 || len(s.TestTables) > 0 || s.TestColumn != "" }
 
 // Partial says that the run trains on a share of the units.
 func (r *RunSpec) Partial() bool { return r.DataShare > 0 && r.DataShare < 1 }
@@ -45,7 +54,11 @@ func (r *RunSpec) checkParts(c *checker) {
 	c.require("data_share", r.DataShare > 0 && r.DataShare <= 1, "must be more than 0 and at most 1, not %v", r.DataShare)
 	if r.Score != nil {
 		r.Score.check(c)
-		c.require("score.held_out", r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
+		if r.Score.TestImages {
+			c.require("score.held_out", r.Score.HeldOut == DefaultScore().HeldOut, "has no effect with score.test_images: leave one of them out")
+			c.require("score.test_images", r.Data.Kind != KindFolder || r.Data.Split.HasTest(), "needs data.split to declare the test images")
+		}
+		c.require("score.held_out", r.Score.TestImages || r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
 		c.require("score", len(r.Evaluate.Classifiers) > 0, "counts what the first of evaluate.classifiers gets right, and there is none")
 	}
 	c.require("data_share", r.Nominal() > 0, "leaves none of the %d declared %s to train on", r.Data.NominalSize, r.Data.counted())

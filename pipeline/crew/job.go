@@ -23,6 +23,8 @@ type Job struct {
 	Domain      string `json:"domain,omitempty"` // the data domain of private ones
 	DataKey     []byte `json:"data_key"`
 	Fingerprint []byte `json:"fingerprint"` // dataset.Sequence of the images
+	// TestFingerprint is the same of the test images, in a run that is scored on them.
+	TestFingerprint []byte `json:"test_fingerprint,omitempty"`
 	// Mechanisms are those that were admitted: what workers clip to is not found again from
 	// the config, by another processor's arithmetic.
 	Mechanisms []plan.Mechanism `json:"mechanisms,omitempty"`

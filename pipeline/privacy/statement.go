@@ -152,7 +152,7 @@ var (
 	}
 	otherUsesScored = []string{
 		otherUses[0],
-		"a coin for each unit, from its own images alone, held it out of training or not; the accuracy on those held out is made of the noisy count of the phase " + domain.PhaseScore,
+		"all accuracies, recalls and class sizes of real images in the report are made of the noisy counts of the phase " + domain.PhaseScore,
 	}
 	otherUsesPublic = []string{
 		"keyed hashes of the images (HMAC-SHA256), kept in the run's private folder",

@@ -76,6 +76,7 @@ var fields = map[string]map[string]string{
 		"Pretrain bool":               setting,
 		"Public bool":                 setting,
 		"Domain string":               setting,
+		"TestFingerprint []byte":      sealed,
 		"Fingerprint []byte":          sealed,
 		"Mechanisms []plan.Mechanism": "in the statement",
 		"Contributions int":           "a number of the program's version",

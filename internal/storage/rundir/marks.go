@@ -27,6 +27,8 @@ type Identity struct {
 	RunID       [16]byte `json:"run_id"`
 	DataKey     []byte   `json:"data_key"`    // keys Fingerprint; inside the trust boundary
 	Fingerprint []byte   `json:"fingerprint"` // of the private images, and their units, that the run began with
+	// TestFingerprint is the same of the test images, in a run that is scored on them.
+	TestFingerprint []byte `json:"test_fingerprint,omitempty"`
 	// Base names the base that the run began with; empty in runs that began before this was
 	// written.
 	Base string `json:"base,omitempty"`

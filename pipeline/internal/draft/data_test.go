@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 
@@ -30,6 +32,20 @@ func TestDraftDeclaresItsReading(t *testing.T) {
 	for _, want := range []string{"public: kind, folder, split, table, ignore,\n  # class_names, transform", "match: name", "no_header: true"} {
 		if !strings.Contains(string(d.Content), want) {
 			t.Errorf("no %q in\n%s", want, d.Content)
+		}
+	}
+}
+
+func TestDraftScoresOnTestImagesIfTheyAreEnough(t *testing.T) {
+	t.Parallel()
+	for n, want := range map[int]bool{20: false, 200: true} {
+		dir := t.TempDir()
+		must(t, dataset.WriteIdx(dir, dataset.Train, drawn.Shapes(1, 300)))
+		must(t, dataset.WriteIdx(dir, dataset.Test, drawn.Shapes(2, n)))
+		d, err := New(t.Context(), dir, Options{Epsilon: 8, Nominal: 300})
+		must(t, err)
+		if d.Spec.ScoresTestImages() != want {
+			t.Errorf("with %d test images:\n%s", n, d.Content)
 		}
 	}
 }

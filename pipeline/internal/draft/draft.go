@@ -78,11 +78,12 @@ type Draft struct {
 // draft is the state of New.
 type draft struct {
 	Options
-	found    *dataset.Found
-	units    [][]dataset.Traits // the images of each unit
-	grouping dataset.Grouping   // as the config has it
-	dir      string             // as it was given; "": found.Folder
-	base     *pretrained.Base
+	found     *dataset.Found
+	units     [][]dataset.Traits // the images of each unit
+	testUnits int                // in the test split, if a score can read it
+	grouping  dataset.Grouping   // as the config has it
+	dir       string             // as it was given; "": found.Folder
+	base      *pretrained.Base
 	// folder and source are the images and the base as the config names them.
 	folder, source string
 	image          []int // the config's key; nil: the base's own shape
@@ -141,6 +142,9 @@ func (d *draft) decide(ctx context.Context) error {
 		return err
 	}
 	if err := d.ask(); err != nil {
+		return err
+	}
+	if err := d.useTestImages(); err != nil {
 		return err
 	}
 	return d.fitToNoise(ctx)

@@ -12,13 +12,14 @@ import (
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples
 // the adapters refine, and a score where the units allow one. It fills in r.Spec, which run.yaml.tmpl
 // prints, from public values alone: the base, the number of classes, the nominal size and (ε, δ).
-func recommend(r *phase.Run) error {
+// Only the choice of the score's images depends on the units in the folder's test split.
+func recommend(r *phase.Run, testUnits int) error {
 	s := r.Spec
 	s.Mixture = config.DefaultMixture()
 	if mixture.Components(r) >= manyComponents {
 		s.Mixture.Noise /= 2
 	}
-	s.Score = score.Recommended(r)
+	s.Score = score.Recommended(r, testUnits)
 
 	maxTime, err := maxDiffusionTime(r)
 	if err != nil {

@@ -83,6 +83,7 @@ type Info struct {
 	Epsilon    float64          // what they cost by themselves, reserves included
 	Cheaper    string           // how to lower that, such as "lower teacher.epsilon"
 	HoldOut    float64          // the share of the units that no other phase may read; one phase of a run has it
+	TestImages bool             // instead of a HoldOut, it reads the data folder's test images
 	Note       string           // shown when it begins
 
 	// Releases tells the privacy statement which noised statistics it leaves in share/, and Assumes
@@ -100,7 +101,7 @@ type Info struct {
 func (i Info) About() Info { return i }
 
 // HeldOut phases read the held-out units, after the run's classifier is trained.
-func (i Info) HeldOut() bool { return i.HoldOut > 0 }
+func (i Info) HeldOut() bool { return i.HoldOut > 0 || i.TestImages }
 
 // Forecast implements Phase, for one that has nothing to say beside the forecast's table.
 func (Info) Forecast() Forecast { return Forecast{} }

@@ -75,6 +75,11 @@ func (r *Plan) HoldOut() (share float64) {
 	return share
 }
 
+// Scored reports whether a phase tests the run's classifier on held-out units.
+func (r *Plan) Scored() bool {
+	return slices.ContainsFunc(r.Phases, func(p phase.Phase) bool { return p.About().HeldOut() })
+}
+
 // Training is the mechanism of DP-SGD, which every run has.
 func (r *Plan) Training() plan.Mechanism { return r.Mechanisms[r.TrainerIndex] }
 

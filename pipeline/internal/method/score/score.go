@@ -55,14 +55,20 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if err != nil {
 		return nil, fmt.Errorf("calibrate the noise to score.epsilon %g: %w", c.Epsilon, err)
 	}
+	// The number of test images is not declared. That of the training images bounds it.
 	m, err := plan.New(plan.Spec{
-		Phase: domain.PhaseScore, SampleRate: 1, Nominal: r.Spec.NominalHeldOut(), NoiseMultiplier: z,
+		Phase: domain.PhaseScore, SampleRate: 1, Nominal: cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize), NoiseMultiplier: z,
 		ClipNorm: task.ScoreNorm, Dim: task.ScoreDim * (1 + len(r.Classes)), Steps: 1, Reserve: phase.SmallReserve,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("score: %w", err)
 	}
-	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower score.epsilon", HoldOut: c.HeldOut}
+	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
+	if c.TestImages {
+		p.Releases = "the score counted the data folder's test images, which ε covers like the training images; that the folder has enough of them is a setting, declared public"
+	} else {
+		p.HoldOut, p.Releases = c.HeldOut, "a coin for each unit, from its own images alone, held it out of training for the score or not"
+	}
 	return p, nil
 }
 
@@ -75,6 +81,9 @@ func (p *score) Forecast() phase.Forecast {
 	n := p.run.Spec.NominalHeldOut()
 	m := p.Mechanisms[0]
 	noise := estimate(make([]float64, m.Dim), m.NoiseMultiplier(), p.run.Classes)
+	if p.TestImages {
+		return phase.Forecast{Notes: []string{fmt.Sprintf("the score counts the folder's test images, and a class needs about %.0f %s among them for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())}}
+	}
 	points := 100 * noise.Noise / float64(n)
 	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",
 		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
@@ -100,9 +109,10 @@ func unused(r *phase.Run) string {
 		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε", r.Counted())
 }
 
-// Recommended holds out 500 units or 100 a class, but at most a tenth, if their count then tells something. Public
-// images have an exact accuracy.
-func Recommended(r *phase.Run) *config.Score {
+// Recommended returns the score that `init` writes for a folder with so many units in its test
+// split. It takes these if they are enough, and else holds out 500 units or 100 a class, but at most
+// a tenth. It returns nil if the noise would drown the counts, and for public images.
+func Recommended(r *phase.Run, testUnits int) *config.Score {
 	const maxError = 0.08
 	units := float64(max(500, 100*len(r.Classes)))
 	n := float64(r.Spec.Data.NominalSize)
@@ -111,7 +121,10 @@ func Recommended(r *phase.Run) *config.Score {
 	if size, err := network.Parameters(); err != nil || size > maxParameters || r.Spec.Data.Public || len(r.Classes) < 2 {
 		return nil
 	}
-	if z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve); err != nil || z > maxError*c.HeldOut*n {
+	z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve)
+	test, heldOut := float64(testUnits), c.HeldOut*n
+	c.TestImages = test >= max(z/maxError, heldOut/2) && test <= plan.SlackNominal*n
+	if err != nil || !c.TestImages && z > maxError*heldOut {
 		return nil
 	}
 	return c

@@ -1,0 +1,92 @@
+package pipeline
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline/crew"
+	"github.com/dploda/dploda/pipeline/inputs"
+)
+
+// testSplit are the data folder's test images, in a run that is scored on them. They are as private
+// as the training images, and only the phase on held-out units reads them.
+type testSplit struct {
+	images dataset.Dataset
+	units  *dataset.Units
+}
+
+// openTestSplit returns nil unless the config has score.test_images.
+func openTestSplit(reader inputs.Reader, spec *config.RunSpec, folder string) (*testSplit, error) {
+	if !spec.ScoresTestImages() {
+		return nil, nil
+	}
+	images, err := reader.Test(spec.Data, folder)
+	if err != nil {
+		return nil, fmt.Errorf("score.test_images: %w", err)
+	}
+	units, err := inputs.Units(spec.Data, folder, images)
+	if err != nil {
+		return nil, fmt.Errorf("score.test_images: %w", err)
+	}
+	return &testSplit{images, units}, nil
+}
+
+// digest is dataset.Fingerprint or dataset.Sequence of the split; nil if there is none.
+func (s *testSplit) digest(hash func([]byte, dataset.Dataset, *dataset.Units) [32]byte, key []byte) []byte {
+	if s == nil {
+		return nil
+	}
+	sum := hash(key, s.images, s.units)
+	return sum[:]
+}
+
+// openJobsTestSplit is openTestSplit on a worker, which must number the units as the coordinator does.
+func openJobsTestSplit(reader inputs.Reader, spec *config.RunSpec, j crew.Job) (*testSplit, error) {
+	s, err := openTestSplit(reader, spec, j.Data)
+	if err == nil && !bytes.Equal(s.digest(dataset.Sequence, j.DataKey), j.TestFingerprint) {
+		return nil, errors.New("this worker's test images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
+	}
+	return s, err
+}
+
+// checkTestSplit refuses test images that the score cannot count, and warns of units that would flatter it.
+func (r *run) checkTestSplit() error {
+	if r.scored == nil {
+		return nil
+	}
+	if _, most := r.Capacity(); r.scored.units.Len() > most {
+		return fmt.Errorf("score.test_images: the run has room for %s, and the test images are more: take fewer, or raise data.nominal_size", r.Units(most))
+	}
+	n, err := r.testImagesOfTrainedUnits()
+	if err != nil {
+		return err
+	}
+	if n > 0 {
+		r.remark([]string{fmt.Sprintf("WARNING: units that have training images also have %s: ε holds for them, but the score will be too optimistic", terminal.Count(n, "test image"))})
+	}
+	return r.checkShape("test images", r.scored.images)
+}
+
+func (r *run) testImagesOfTrainedUnits() (n int, _ error) {
+	train, fromFiles := r.train.(*dataset.Opened)
+	if !fromFiles || !r.Spec.Data.Grouped() {
+		return 0, nil
+	}
+	grouping, groupingErr := inputs.Grouping(r.Spec.Data, r.opts.Data)
+	trainNames, trainErr := grouping.Names(train)
+	testNames, testErr := grouping.Names(r.scored.images.(*dataset.Opened))
+	trained := map[string]bool{}
+	for _, name := range trainNames {
+		trained[name] = true
+	}
+	for _, name := range testNames {
+		if trained[name] {
+			n++
+		}
+	}
+	return n, errors.Join(groupingErr, trainErr, testErr)
+}
