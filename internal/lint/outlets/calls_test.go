@@ -185,6 +185,7 @@ var allowedCalls = map[string]string{
 	`pipeline/compare: obs.Note(fmt.Sprintf("%s failed: %v", c.Spec.Name, err))`:                           freeText,
 	`pipeline/compare: obs.Note(fmt.Sprintf("cell %d of %d: %s", begun, left, c.Spec.Name))`:               setting,
 	`cmd/dploda: observer.Stage("read the images")`:                                                        noImages,
+	`pipeline: r.obs.Stage("train a classifier on the synthetic images")`:                                  noImages,
 	`pipeline: r.obs.Stage("read the images")`:                                                             noImages,
 	`pipeline: r.obs.Stage("sample " + what)`:                                                              noImages,
 	`pipeline: r.obs.Stage("train classifiers")`:                                                           noImages,
