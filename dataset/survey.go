@@ -161,8 +161,8 @@ type Known struct {
 	Layout
 	Classes []string // in the order of their labels; nil: those that are found
 	Grouped bool     // units are declared
-	// UnitFolder is Grouping.Folder. Those folders are never proposed as classes.
-	UnitFolder int
+	// Units, if given, keeps their folders from being proposed as classes, and their table from being called unused.
+	Units Grouping
 	// Read, unless it is nil, is told how many files have been read, and of how many.
 	Read func(done, of int)
 	// Each, unless it is nil, is given the traits of each training image in order.
@@ -234,7 +234,7 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 }
 
 func surveyFolder(dir string, known Known) (*Found, error) {
-	p, err := survey.Propose(dir, known.Layout.internal(), known.UnitFolder)
+	p, err := survey.Propose(dir, known.Layout.internal(), survey.Units{Folder: known.Units.Folder, File: known.Units.File})
 	if err != nil {
 		return nil, err
 	}

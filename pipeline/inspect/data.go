@@ -34,7 +34,7 @@ func Data(dir string) (value any, text string, err error) {
 // GroupedData is Data for images of which something is known (dataset.SurveyAs). It also
 // checks which units they belong to.
 func GroupedData(dir string, known dataset.Known, g dataset.Grouping) (value any, text string, err error) {
-	known.Grouped = g != dataset.Grouping{}
+	known.Grouped, known.Units = g != dataset.Grouping{}, g
 	found, err := dataset.SurveyAs(dir, known)
 	if err != nil {
 		return nil, "", err

@@ -48,7 +48,7 @@ func ListConfig(d config.Data, folder string) (value any, text string, err error
 
 // ListFolder is ListConfig for the layout that init would propose.
 func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text string, err error) {
-	known.Grouped, known.UnitFolder = g != dataset.Grouping{}, g.Folder
+	known.Grouped, known.Units = g != dataset.Grouping{}, g
 	found, err := dataset.SurveyAs(dir, known)
 	if err != nil {
 		return nil, "", err

@@ -29,7 +29,13 @@ type Proposal struct {
 	Remarks, Questions []string
 	OfClasses          string // a question that declared classes answer
 
-	unitFolder int // data.unit_folder
+	units Units
+}
+
+// Units are the declared data.unit_folder and data.units.
+type Units struct {
+	Folder int
+	File   string
 }
 
 func (p *Proposal) ask(format string, args ...any) {
@@ -38,7 +44,7 @@ func (p *Proposal) ask(format string, args ...any) {
 
 // Propose is how a folder is likely meant of which something is known. The layout declares all
 // that a run would otherwise guess.
-func Propose(dir string, known layout.Layout, unitFolder int) (*Proposal, error) {
+func Propose(dir string, known layout.Layout, units Units) (*Proposal, error) {
 	guessed := known.Archives == ""
 	if guessed {
 		known.Archives = archiveMode(dir, known)
@@ -48,7 +54,7 @@ func Propose(dir string, known layout.Layout, unitFolder int) (*Proposal, error)
 		return nil, err
 	}
 	defer t.Close()
-	p, err := propose(t, known, unitFolder)
+	p, err := propose(t, known, units)
 	if err == nil && guessed && known.Archives != "" && len(p.Questions) > 0 {
 		p.Questions[len(p.Questions)-1] += "; beside --paths or --table say --archives " + known.Archives
 	}
@@ -97,8 +103,8 @@ func archiveMode(dir string, y layout.Layout) string {
 }
 
 // propose finds out how an image folder is meant. What is known is not asked.
-func propose(t datadir.Dir, known layout.Layout, unitFolder int) (*Proposal, error) {
-	p := &Proposal{Layout: known, unitFolder: unitFolder}
+func propose(t datadir.Dir, known layout.Layout, units Units) (*Proposal, error) {
+	p := &Proposal{Layout: known, units: units}
 	all, err := t.Files()
 	if err != nil {
 		return nil, err
@@ -279,7 +285,7 @@ func (p *Proposal) checkFolders(s shape) {
 		other := names[(i+1)%len(names)]
 		p.ask("%q is called like no class, so that %q beside it may hold masks or copies: say --ignore %s (data.ignore), or --paths 'CLASS/*' if each folder is a class", names[i], other, terminal.Quote(other))
 	}
-	if len(names) < 2 || p.unitFolder != 1 && !ArePeople(names, len(s.images)) {
+	if len(names) < 2 || p.units.Folder != 1 && !ArePeople(names, len(s.images)) {
 		return
 	}
 	p.Layout.Paths = "*/*"
@@ -436,8 +442,8 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	if s.deepest > 2 || s.depths[1] > 0 {
 		below = "**"
 	}
-	outerUnits := p.unitFolder == s.deepest || ArePeople(outer, len(s.images))
-	secondUnits := p.unitFolder == s.deepest-1 || ArePeople(second, len(s.images))
+	outerUnits := p.units.Folder == s.deepest || ArePeople(outer, len(s.images))
+	secondUnits := p.units.Folder == s.deepest-1 || ArePeople(second, len(s.images))
 	if !outerUnits && !secondUnits {
 		outerUnits, secondUnits = areIdentifiers(outer, second), areIdentifiers(second, outer)
 	}
@@ -458,7 +464,7 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 		units = "" // folders of people lie at several heights
 	}
 	another := ""
-	if p.unitFolder == 0 || !outerUnits && !secondUnits {
+	if p.units.Folder == 0 || !outerUnits && !secondUnits {
 		another = fmt.Sprintf("; another way is '%s'", other(p.Layout.Paths))
 	}
 	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths). If folders are people or objects, whose images belong together, --unit-folder (data.unit_folder) says so: 1 for those that the images lie in, 2 for the ones above", path.Dir(s.images[0]), p.Layout.Paths, units, another)

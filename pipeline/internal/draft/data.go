@@ -61,7 +61,7 @@ func survey(dir string, o Options) (*draft, error) {
 	}
 	known := *o.Known
 	grouping := dataset.Grouping{File: o.Units, Column: o.UnitColumn, Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray}
-	known.Grouped, known.UnitFolder = grouping != dataset.Grouping{}, grouping.Folder
+	known.Grouped, known.Units = grouping != dataset.Grouping{}, grouping
 	var images []dataset.Traits
 	known.Each = func(t dataset.Traits) { images = append(images, t) }
 	found, err := dataset.SurveyAs(folder, known)
