@@ -2,8 +2,6 @@ package dataset
 
 import (
 	"bytes"
-	"crypto/hmac"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"path"
@@ -117,7 +115,7 @@ func (s Source) Open(split Split) (*Opened, error) {
 	} else {
 		o.arrays = &s
 	}
-	if o.transform = s.Transform; o.transform == (Transform{}) && o.earlier == nil {
+	if o.transform = s.Transform; o.transform == (Transform{}) && o.earlier == nil && s.Layout.Slices.Count == 0 {
 		o.again = nil
 	}
 	return o, nil
@@ -321,7 +319,7 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 		d.Flags |= flagRevised
 	}
 	if s.Kept.Key != nil {
-		d.Tag = tagOf(p, hmac.New(sha256.New, s.Kept.Key))
+		d.Tag = storedTag(p, s.Kept.Key)
 	}
 	p, err = s.Transform.apply(p)
 	d.C, d.H, d.W = p.C, p.H, p.W

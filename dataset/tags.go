@@ -25,7 +25,7 @@ func Tags(key []byte, sets ...Dataset) ([][16]byte, error) {
 			tags = append(tags, o.tags...)
 			continue
 		}
-		some, err := eachStored(d, func(p codec.Image) [16]byte { return tagOf(p, hmac.New(sha256.New, key)) })
+		some, err := eachStored(d, func(p codec.Image) [16]byte { return storedTag(p, key) })
 		if err != nil {
 			return nil, err
 		}
@@ -56,8 +56,11 @@ func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 }
 
 func likenessesOf(p codec.Image, key []byte) (all [][16]byte) {
+	if p.Volume != nil {
+		all = append(all, storedTag(p, key))
+	}
 	if isBlank(p) {
-		return nil
+		return all
 	}
 	mac := hmac.New(sha256.New, key)
 	for _, orientation := range []int{1, 3, 6, 8} { // cameras are not held mirrored
@@ -147,7 +150,19 @@ func eachStored[T any](d Dataset, do func(codec.Image) T) ([]T, error) {
 	return all, nil
 }
 
-// tagOf is one of Tags.
+// storedTag is one of Tags. One slice of a volume stands for all of it, so that other slices of the
+// same volume open no second budget.
+func storedTag(p codec.Image, key []byte) [16]byte {
+	mac := hmac.New(sha256.New, key)
+	if p.Volume == nil {
+		return tagOf(p, mac)
+	}
+	mac.Write(words("volume"))
+	mac.Write(p.Volume[:])
+	return [16]byte(mac.Sum(nil))
+}
+
+// tagOf is the tag of an image's pixels.
 func tagOf(p codec.Image, mac hash.Hash) [16]byte {
 	p = canonical(p)
 	mac.Reset()

@@ -9,10 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/dploda/dploda/dataset/internal/codec"
-	"github.com/dploda/dploda/dataset/internal/datadir"
 )
 
 //go:embed testdata/volumes.tsv
@@ -69,9 +67,9 @@ func TestAVolumeIsOneUnit(t *testing.T) {
 	s := Source{
 		Kind: KindFolder, Classes: ab, Transform: Transform{Window: v.window},
 		Folder: tree(t, map[string][]byte{"a/p1_t1.nii.gz": v.file, "a/p2_x.png": greyPNG(t, 3, 4, 1), "b/p1_t2.nii.gz": v.file}),
-		Kept:   Kept{Folder: t.TempDir(), Key: key, Room: func(string) (uint64, error) { return 1 << 40, nil }},
+		Kept:   keptIn(t.TempDir(), key),
 	}
-	time.Sleep(datadir.Settled) // newer files are not cached
+	settle()
 	for declared, want := range map[Slices][]int{{Count: 2}: {1, 3}, {Count: 1}: {2}, {Count: 9, Middle: 60}: {1, 2, 3}} {
 		s.Layout = Layout{Paths: "CLASS/*", Slices: declared}
 		for range 2 { // the second time from the cache
@@ -100,6 +98,30 @@ func TestAVolumeIsOneUnit(t *testing.T) {
 	s.Layout.Slices = Slices{}
 	if o, err := s.Open(Train); err != nil || o.Len() != 1 {
 		t.Errorf("without slices, .nii.gz files beside images are skipped as before: %v", err)
+	}
+}
+
+func TestAVolumeIsKnownByOtherSlices(t *testing.T) {
+	key, names := []byte("key"), []string{"nifti i4", "nifti u2", "dicom rle", "tiff lzw"}
+	open := func(name string, count int) *Opened { // counts 1 and 2 have no slice in common
+		v := volumeNamed(t, name)
+		s := Source{Kind: KindFolder, Folder: tree(t, map[string][]byte{"a/1": v.file}), Layout: Layout{Slices: Slices{Count: count}}}
+		if name != "tiff lzw" { // which needs no transform
+			s.Transform.Window = v.window
+		}
+		o, err := s.Open(Train)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return o
+	}
+	for _, charged := range names {
+		tag := tagsOf(t, key, open(charged, 1))[0]
+		for _, name := range names {
+			if like, err := Likenesses(key, open(name, 2)); err != nil || slices.Contains(like, tag) != (name == charged) {
+				t.Errorf("%s against %s: %v", name, charged, err)
+			}
+		}
 	}
 }
 

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"maps"
@@ -29,7 +30,7 @@ func dicomVolume(content []byte, m *lease) (volume, error) {
 		f.applyGroups(item)
 	}
 	pixels, err := f.frames(n)
-	return volume{n, func(i int) (Image, error) {
+	return volume{n, sha256.Sum256(f.pixels), func(i int) (Image, error) {
 		frame := *f
 		if frame.facts, frame.pixels = maps.Clone(f.facts), pixels(i); i < len(perFrame) {
 			frame.applyGroups(perFrame[i])

@@ -3,6 +3,7 @@ package codec
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"image"
@@ -20,6 +21,8 @@ type Image struct {
 	Levels *Levels
 	// Orientation is an EXIF orientation that has not been applied; 0: there is none.
 	Orientation int
+	// Volume is a hash of the whole volume, on the first slice that is read of one, and otherwise nil.
+	Volume *[sha256.Size]byte
 	// FirstRelease says that the first release read the file, too, if its name did not hide it.
 	FirstRelease bool
 	// Earlier gives what the releases so far made of the file, where that may differ: stored runs

@@ -3,6 +3,7 @@ package codec
 import (
 	"bufio"
 	"bytes"
+	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -62,8 +63,9 @@ func readNIfTI(file *bufio.Reader, s Slices, m *lease) (volume, error) {
 	if err := m.reserve(width, height, len(wanted)*h.voxel.size+10); err != nil {
 		return volume{}, err
 	}
-	planes, err := h.cut(voxels, axes[normal], wanted)
-	return volume{length(normal), func(i int) (Image, error) {
+	hash := sha256.New()
+	planes, err := h.cut(io.TeeReader(voxels, hash), axes[normal], wanted)
+	return volume{length(normal), [sha256.Size]byte(hash.Sum(nil)), func(i int) (Image, error) {
 		plane := planes[stored(normal, i)]
 		return h.image(height, width, func(pixel int) []byte {
 			x, y := stored(across, width-1-pixel%width), stored(down, height-1-pixel/width)
@@ -76,7 +78,7 @@ func readNIfTI(file *bufio.Reader, s Slices, m *lease) (volume, error) {
 }
 
 // cut streams the voxels, and returns those at the wanted indices of an axis in their stored order.
-func (h niftiHeader) cut(voxels *bufio.Reader, axis int, wanted []int) ([][]byte, error) {
+func (h niftiHeader) cut(voxels io.Reader, axis int, wanted []int) ([][]byte, error) {
 	planes, row := make([][]byte, h.dims[axis]), make([]byte, h.dims[0]*h.voxel.size)
 	for _, i := range wanted {
 		planes[i] = []byte{}
@@ -94,7 +96,7 @@ func (h niftiHeader) cut(voxels *bufio.Reader, axis int, wanted []int) ([][]byte
 		}
 	}
 	// Reading past the end makes gzip verify its checksum.
-	if _, err := voxels.ReadByte(); err != nil && (err != io.EOF || h.series) {
+	if _, err := io.ReadFull(voxels, row[:1]); err != nil && (err != io.EOF || h.series) {
 		return nil, damage(err)
 	}
 	return planes, nil

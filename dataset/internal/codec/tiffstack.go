@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"crypto/sha256"
 	"errors"
 	"regexp"
 )
@@ -42,7 +43,7 @@ func tiffVolume(content []byte, m *lease) (volume, error) {
 	if pages == nil {
 		return volume{}, errTruncated
 	}
-	return volume{len(pages), func(i int) (Image, error) {
+	return volume{len(pages), sha256.Sum256(content), func(i int) (Image, error) {
 		order.PutUint32(content[4:], pages[i])
 		return decodeTIFF(content, m)
 	}}, nil

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"bufio"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,7 @@ func (s Slices) of(depth int) []int {
 // volume is a file of depth images, which are decoded on demand.
 type volume struct {
 	depth int
+	hash  [sha256.Size]byte // of all of it
 	slice func(i int) (Image, error)
 }
 
@@ -55,6 +57,9 @@ func UseSlices[T any](file io.Reader, s Slices, use func(Image) (T, error)) ([]T
 		p, err := v.slice(i)
 		if err != nil {
 			return nil, err
+		}
+		if all == nil && v.depth > 1 {
+			p.Volume = &v.hash
 		}
 		one, err := use(p)
 		if err != nil {
@@ -86,7 +91,7 @@ func openVolume(file *bufio.Reader, s Slices, m *lease) (volume, error) {
 	case f.Name == tiffName:
 		return tiffVolume(content, m)
 	}
-	return volume{1, func(int) (Image, error) { return f.decode(content, m) }}, nil
+	return volume{depth: 1, slice: func(int) (Image, error) { return f.decode(content, m) }}, nil
 }
 
 func mayBeVolume(head []byte) bool {
