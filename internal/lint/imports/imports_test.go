@@ -143,7 +143,7 @@ var layers = map[string][]string{
 		"pipeline/internal/denoise", "pipeline/crew", "pipeline/inputs", "pipeline/internal/sampler", "pipeline/watch",
 		"model", "worker", "coordinator", "checkpoint", "dataset", "internal",
 	},
-	"pipeline/inspect": {"pipeline/internal/runplan", "audit", "pipeline/privacy", "pipeline/results", "model", "dp/ledger", "checkpoint", "coordinator", "dataset", "internal"},
+	"pipeline/inspect": {"pipeline/inputs", "pipeline/internal/runplan", "audit", "pipeline/privacy", "pipeline/results", "model", "dp/ledger", "checkpoint", "coordinator", "dataset", "internal"},
 	// The processes of a cluster give coordinator and pipeline their surroundings.
 	"cluster": {"pipeline", "coordinator", "checkpoint", "worker", "internal"},
 	// ... and disturbs whole clusters, whose ledgers it reads.
