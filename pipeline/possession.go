@@ -117,6 +117,6 @@ func readForWorker(reader inputs.Reader, data config.Data, folder string, key [3
 	if err != nil {
 		return heldImages{}, err
 	}
-	units, err := inputs.Units(data, folder, train)
+	units, err := inputs.AdmittedUnits(data, folder, train)
 	return heldImages{key: key, train: train, units: units}, err
 }
