@@ -338,7 +338,8 @@ const (
 // What they tell each other of the rest would leave holes, with workers behind them whom the
 // leader does not hear.
 func (n *node) join(ctx context.Context) error {
-	said, since := "", time.Now()
+	var recent []string // the last few causes, which alternate during elections
+	since := time.Now()
 	for asked, idle := false, false; ; {
 		changed := n.site.Watch()
 		known := n.site.Jobs().Replicas
@@ -356,13 +357,17 @@ func (n *node) join(ctx context.Context) error {
 		}
 		leader, _ := n.site.Node().Leader()
 		if was := n.logged(n.self.Replica); leader == "" && was != "" && was != n.self.Port && time.Since(since) > strandedTime {
-			err = fmt.Errorf("nobody leads, and by its log it is at %s: if the others were moved, too, stop them all and tell each where they are ('dploda replicas readdress --help')", was)
+			// Its own raft knows no leader either when the leader refuses it, and that answer must stand.
+			if _, led := n.membersByOthers(ctx); !led {
+				err = fmt.Errorf("nobody leads, and by its log it is at %s: if the others were moved, too, stop them all and tell each where they are ('dploda replicas readdress --help')", was)
+			}
 		}
 		if lost := n.majorityLost(); lost != nil {
 			err = lost
 		}
-		if err != nil && said != err.Error() && ctx.Err() == nil {
-			said = err.Error()
+		if err != nil && !slices.Contains(recent, err.Error()) && ctx.Err() == nil {
+			said := err.Error()
+			recent = append(recent[max(0, len(recent)-15):], said)
 			n.log.Warn("this coordinator has not joined yet; it goes on asking", "cause", said)
 		}
 		select {

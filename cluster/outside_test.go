@@ -78,7 +78,7 @@ func TestAJoinDuringARemovalDoesNotUndoIt(t *testing.T) {
 	if err := s.client.RemoveReplica(ctx, third.ID); err != nil {
 		t.Error("a removal cannot be repeated, as after a change of leader: ", err)
 	}
-	if now := s.status().Replicas; slices.ContainsFunc(now, func(r api.Replica) bool { return r.ID == third.ID }) {
+	if now := s.leaderStatus().Replicas; slices.ContainsFunc(now, func(r api.Replica) bool { return r.ID == third.ID }) {
 		t.Errorf("it is a replica again: %+v", now)
 	}
 }

@@ -295,14 +295,14 @@ func TestCoordinatorsThatDoNotFit(t *testing.T) {
 
 	// One that was removed is started with its machine: its log does not say that it was.
 	third.stop()
-	for _, r := range s.status().Replicas {
+	for _, r := range s.leaderStatus().Replicas {
 		if r.Name == "c3" {
 			s.eventually("c3 is removed", func() bool { return s.client.RemoveReplica(ctx, r.ID) == nil })
 		}
 	}
 	third, _ = s.coordinator("c3", func(o *CoordinatorOptions) { *o = o3 })
 	s.eventually("c3 stays out", func() bool { return third.log.count("was removed from this cluster for good") > 0 })
-	if n := len(s.status().Replicas); n != 2 {
+	if n := len(s.leaderStatus().Replicas); n != 2 {
 		t.Errorf("%d replicas are left of three", n)
 	}
 	third.stop()

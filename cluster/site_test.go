@@ -205,6 +205,13 @@ func (s *testSite) status() api.Status {
 	return st
 }
 
+// leaderStatus waits for a leader's status: during an election, a follower answers with what may be old.
+func (s *testSite) leaderStatus() (st api.Status) {
+	s.t.Helper()
+	s.eventually("a leader answers", func() bool { st = s.status(); return st.Leader != "" && st.Leader == st.Replica })
+	return st
+}
+
 // workerText is a worker's state in the status, with its sentence.
 func (s *testSite) workerText(name string) string {
 	for _, w := range s.status().Workers {

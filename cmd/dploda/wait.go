@@ -95,6 +95,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 // follow shows the job's progress until it or ctx ends, and returns the job as it is then.
 func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observer) (api.Job, error) {
 	stage, lost := "", false
+	var shown api.Progress
 	refused := map[string]string{} // why, by worker
 	for !j.State.Ended() {
 		if clock.Sleep(ctx, watchEvery) != nil {
@@ -125,8 +126,9 @@ func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observ
 				stage = s.Job.Stage
 				observer.Stage(stage)
 			}
-			if s.Job.Total > 0 {
-				observer.Progress(toProgress(*s.Job))
+			if p := *s.Job; p.Total > 0 && (p.Stage != shown.Stage || p.Done != shown.Done || p.Waiting != shown.Waiting || p.Epsilon != shown.Epsilon) {
+				shown = p
+				observer.Progress(toProgress(p))
 			}
 		}
 	}
