@@ -55,11 +55,10 @@ func (c DatasetCard) Write(folder string) error {
 	var card bytes.Buffer
 	err = datasetCard.Execute(&card, struct {
 		DatasetCard
-		Images    int
 		Counts    []int
 		Balanced  bool
 		Statement string
-	}{c, images, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
+	}{c, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
 	if err != nil {
 		return err
 	}

@@ -92,7 +92,11 @@ class Runs(Case):
             processes.append(popen(*args, **keywords))
             return processes[-1]
 
-        with mock.patch("subprocess.Popen", start), mock.patch.object(Progress, "advance", lambda *_: processes and processes.pop().terminate()):
+        def terminate_once(*_: Any) -> None:
+            while processes:
+                processes.pop().terminate()
+
+        with mock.patch("subprocess.Popen", start), mock.patch.object(Progress, "advance", terminate_once):
             with self.assertRaises(dploda.Error if sys.platform == "win32" else dploda.Interrupted):
                 synth.fit(IMAGES, LABELS)
         with mock.patch.object(Progress, "advance", side_effect=[KeyboardInterrupt] + [None] * 100), self.assertRaises(KeyboardInterrupt):
@@ -176,6 +180,15 @@ class Containers(Case):
             with self.assertRaises(ValueError) as refusal:
                 self.staged(IMAGES, labels, groups=groups)
             self.assertNotRegex(str(refusal.exception), r"secret|\d")
+
+    @needs("PIL")
+    def test_the_program_reads_pil_images_and_channels_first(self) -> None:
+        from PIL import Image
+
+        pictures = [Image.fromarray(image).resize((28 + k, 28 + k)).convert(("L", "RGB", "CMYK")[k]) for image, k in zip(IMAGES, LABELS.tolist(), strict=True)]
+        for images in pictures, IMAGES[:, None] / np.float32(255):
+            self.synthesizer(show_private=True).plan(list(zip(images, LABELS, strict=True)))
+        self.assertEqual(self.stderr.getvalue().count("120 images in 3 classes"), 2)
 
     @needs("torch")
     def test_torch(self) -> None:

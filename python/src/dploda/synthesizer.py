@@ -101,7 +101,8 @@ class Synthesizer:
             self._register()
             workspace.record(request | {"labels_are_names": data.labels_are_names})
             if not self._on_cluster:
-                self._call("run", workspace.config, "--out", workspace.run, "--data", data.folder, "--page", "off", *self._site)
+                folder = None if workspace.finished() else data.folder
+                self._call("run", workspace.config, *flags({"out": workspace.run, "data": folder, "page": "off"}), *self._site)
             elif not workspace.finished():
                 run_job(workspace, spec, self._site, self._call)
         return self
