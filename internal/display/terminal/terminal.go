@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
 	"unicode"
 )
@@ -32,6 +33,12 @@ func Harmless(text string) string {
 // Quote is a path as a shell takes it, for commands that people copy: with a backslash, since
 // such a command often stands between quotation marks.
 func Quote(path string) string {
+	if runtime.GOOS == "windows" { // where a backslash escapes nothing
+		if strings.ContainsAny(path, " &()[]{}^=;!',`<>|") {
+			return `"` + path + `"`
+		}
+		return path
+	}
 	var b strings.Builder
 	for _, c := range path {
 		if !unicode.In(c, unicode.Letter, unicode.Mark, unicode.Digit) && !strings.ContainsRune("/._-:,+", c) {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -143,6 +144,9 @@ func readCerts(path string) ([]*x509.Certificate, error) {
 
 // readKey refuses keys that others can read.
 func readKey(path string) (ed25519.PrivateKey, error) {
+	if runtime.GOOS == "windows" { // where a mode says nothing
+		return nil, errors.New("cluster commands need Linux or macOS: on Windows, run them in WSL 2")
+	}
 	info, err := os.Stat(path)
 	if err == nil && info.Mode().Perm()&0o077 != 0 {
 		return nil, fmt.Errorf("the key %s can be read by others (mode %04o); run 'chmod 600 %s', and issue a new one if somebody may have", path, info.Mode().Perm(), path)
