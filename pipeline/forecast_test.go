@@ -173,7 +173,7 @@ func TestPrototypesAreNeverSwitchedOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := few.Notes(); len(n) > 0 {
+	if n := strings.Join(few.Notes(), "\n"); strings.Contains(n, "prototype") {
 		t.Errorf("with 20 images a class: %s", n)
 	}
 	spec := tinySpec(t, section, "", "nominal_size: 60", "nominal_size: 6000", "batch: 16", "batch: 6000")

@@ -53,7 +53,9 @@ func (r *run) probe(ctx context.Context) error {
 	if r.opts.Replica == nil {
 		w.Threads = runplan.Threads(r.Spec.Workers)
 	}
-	gradient, learner, err := r.StartTraining(w)
+	finest := *r.Plan // a grid with headroom could round a small gradient to zero
+	finest.Mechanisms = r.Calibrated
+	gradient, learner, err := finest.StartTraining(w)
 	if err != nil {
 		return err
 	}

@@ -64,14 +64,14 @@ func byClass(classes []counts, names []string, total float64, variance func(weig
 			continue
 		}
 		s.Measured++
-		recalls += c[right] / units // clamping each would bias the mean toward one half
+		recalls += *own.Accuracy
 		byRight, byWrong = append(byRight, (1-*own.Accuracy)/units), append(byWrong, -*own.Accuracy/units)
 		if units > largest {
 			largest, s.Majority, s.MajorityAccuracy = units, names[k], new(units/max(total, units))
 		}
 	}
 	if n := float64(s.Measured); n >= 2 {
-		s.BalancedAccuracy, s.Error = new(min(max(recalls/n, 0), 1)), math.Sqrt(variance(byRight...)+variance(byWrong...))/n
+		s.BalancedAccuracy, s.Error = new(recalls/n), math.Sqrt(variance(byRight...)+variance(byWrong...))/n
 	}
 	return s
 }
