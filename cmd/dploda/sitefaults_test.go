@@ -57,7 +57,12 @@ func undisturbed(t *testing.T) model {
 // trained is what a config makes on one machine in test mode.
 func trained(t *testing.T, config string, flags ...string) model {
 	t.Helper()
-	out := t.TempDir()
+	return trainedIn(t, t.TempDir(), config, flags...)
+}
+
+// trainedIn is trained in a folder that may hold the beginning of the run.
+func trainedIn(t *testing.T, out, config string, flags ...string) model {
+	t.Helper()
 	if code, _, stderr := run(t, append([]string{"run", config, "--out", out, "--test-seed", "1"}, flags...)...); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}

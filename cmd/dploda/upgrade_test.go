@@ -49,9 +49,22 @@ func (s *site) killCharging(name string) {
 	s.kill(name)
 }
 
+// begunBy returns the folder of a run that a program has begun. A run keeps the integer grid of the
+// release that admitted it, so a new run of today's would have other bits.
+func begunBy(t *testing.T, program, config string) string {
+	t.Helper()
+	out := t.TempDir()
+	p := startProgram(t, program, "run", config, "--out", out, "--test-seed", "1")
+	if !p.until(func() bool { return strings.Contains(p.stderr.String(), "\nfinetune") }) {
+		t.Fatal(p.stderr.String())
+	}
+	p.strike(syscall.SIGTERM)
+	return out
+}
+
 // TestUpgradeWhileAJobRuns: a cluster of the released version is replaced process by process.
 // A new worker joins the old leader. The first new coordinator leads both kinds of worker, charges
-// and is killed, and an old one goes on with all that it charged. The job makes the very bits of a machine that was never disturbed.
+// and is killed, and an old one goes on with all that it charged. The job makes the very bits of a run on one machine.
 func TestUpgradeWhileAJobRuns(t *testing.T) {
 	released := releasedProgram(t)
 	t.Parallel()
@@ -98,8 +111,8 @@ func TestUpgradeWhileAJobRuns(t *testing.T) {
 	if now := s.now(j); now.State.Ended() {
 		t.Fatalf("the job is %s before all were replaced", now.State)
 	}
-	s.released(j, 250)                                                      // on a slow machine the end is minutes away
-	got, want := s.complete(j), trained(t, config, "--device", "cpu-f32-2") // which the job began on
+	s.released(j, 250)                                                                                      // on a slow machine the end is minutes away
+	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config, "--device", "cpu-f32-2") // which the job began on
 	// Not the curve: the first release keeps none in its checkpoints, so a coordinator that
 	// was away while that release led lacks those steps.
 	if got.adapter != want.adapter || got.prototypes != want.prototypes {

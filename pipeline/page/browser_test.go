@@ -26,7 +26,7 @@ func epsilon(e float64) *float64 { return &e }
 func atWork() *Run {
 	r := &Run{
 		Name: "patients-2026", State: Running, Epsilon: epsilon(8.7361), Budget: 10, Delta: 1e-5, Workers: 3,
-		Stages:   []Stage{{"fine-tune", "done"}, {"sample", "now"}, {"evaluate and report", "next"}},
+		Stages:   []Stage{{"mixture", "done"}, {"fine-tune", "done"}, {"sample", "now"}, {"score", "next"}, {"evaluate and report", "next"}},
 		Progress: watch.Progress{Stage: "sample", Done: 1200, Total: 5000, Unit: "images", Rate: 118, Left: 32 * time.Second},
 		Notes:    []LogLine{{Time: "08:50:11", Text: "a worker was lost: the step is computed again " + hostile}},
 	}
