@@ -24,7 +24,7 @@ func TestEveryMachineIsAskedForTheImages(t *testing.T) {
 	for name, folder := range map[string]string{"w1": "", "w2": partial, "w3": empty} {
 		s.worker(name, folder)
 	}
-	q := api.ImageCheckRequest{Kind: jobs.Run, Data: whole, Config: "name: n\ndata: {kind: folder, class_names: [bright, dark], nominal_size: 4000}\nprivacy: {domain: d}\n"}
+	q := api.ImageCheckRequest{Kind: jobs.Run, Data: whole, Config: "name: n\ndata: {kind: folder, class_names: [bright, dark], nominal_size: 40}\nfinetune: {batch: 8}\nprivacy: {domain: d}\n"}
 	got := map[string]string{}
 	s.eventually("all six answer", func() bool {
 		if s.following() < 3 {

@@ -128,7 +128,7 @@ func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observ
 			}
 			if p := *s.Job; p.Total > 0 && (p.Stage != shown.Stage || p.Done != shown.Done || p.Waiting != shown.Waiting || p.Epsilon != shown.Epsilon) {
 				shown = p
-				observer.Progress(toProgress(p))
+				observer.Progress(toProgress(*s.Job))
 			}
 		}
 	}
