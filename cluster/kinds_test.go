@@ -305,7 +305,7 @@ func TestWorkersOfTwoVersionsShareAJob(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := newTestSite(t)
-			s.coordinator("c1", nil)
+			s.upgradedCoordinator(nil)
 			s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 			s.worker("w1", "")
 			workers := earlier(s)
@@ -436,7 +436,7 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 func TestStatusSaysWhyNobodyTakesOver(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	s.coordinator("c1", func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
+	s.upgradedCoordinator(func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	s.coordinator("c2", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
 	s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })

@@ -64,16 +64,26 @@ func TestANewClusterRefusesWorkersWithoutTheImages(t *testing.T) {
 	}
 }
 
-func TestAnOlderClusterTurnsTheProofOn(t *testing.T) {
-	t.Parallel()
-	s := newTestSite(t)
+// upgradedCoordinator starts c1 in a cluster that an earlier release founded. Only such a cluster
+// admits coordinators that do not know the proof.
+func (s *testSite) upgradedCoordinator(change func(*CoordinatorOptions)) {
+	s.t.Helper()
 	earlier := thisProgram()
 	earlier.Knows = slices.DeleteFunc(earlier.Knows, func(what string) bool { return what == proofRequired })
 	p, o := s.coordinator("c1", func(o *CoordinatorOptions) { o.program = earlier })
 	s.eventually("c1 is ready", func() bool { return p.log.count("coordinator ready") > 0 })
 	p.stop()
 	o.program = nil
+	if change != nil {
+		change(&o)
+	}
 	s.start(serveWith(o))
+}
+
+func TestAnOlderClusterTurnsTheProofOn(t *testing.T) {
+	t.Parallel()
+	s := newTestSite(t)
+	s.upgradedCoordinator(nil)
 	s.register()
 	s.submit(s.images(20), absolute(t, testBase), 2)
 	sent, err := s.askForJob("w1", nil)
