@@ -1,33 +1,29 @@
-package pretraining
+package pretraining_test
 
 import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/pipeline/inspect"
+	"github.com/dploda/dploda/pipeline/pretraining"
 )
 
 // TestInspectKnowsTheState: 'dploda inspect' reads the state that is saved here, and finds
 // one that was cut off.
 func TestInspectKnowsTheState(t *testing.T) {
-	p, folder := tinyPretrainer(t, false, 1), t.TempDir()
-	p.hash = strings.Repeat("ab", 32)
-	path := filepath.Join(folder, pretrainState)
-	if err := p.save(path, 3); err != nil {
-		t.Fatal(err)
-	}
-	title := fmt.Sprintf(": the state of a pre-training of %d parameters before step 3\n", len(p.weights))
+	folder, hash := t.TempDir(), strings.Repeat("ab", 32)
+	path, parameters := pretraining.SaveTinyState(t, folder, hash, 3)
+	title := fmt.Sprintf(": the state of a pre-training of %d parameters before step 3\n", parameters)
 	for _, what := range []string{path, folder} {
 		value, text, err := inspect.Path(what)
 		if err != nil {
 			t.Fatal(err)
 		}
 		encoded, err := json.Marshal(value)
-		if err != nil || !strings.Contains(string(encoded), `"kind":"pretraining-state"`) || !strings.Contains(string(encoded), `"next_step":3,"config_sha256":"`+p.hash) {
+		if err != nil || !strings.Contains(string(encoded), `"kind":"pretraining-state"`) || !strings.Contains(string(encoded), `"next_step":3,"config_sha256":"`+hash) {
 			t.Errorf("%s, %v", encoded, err)
 		}
 		if !strings.HasPrefix(text, what+title) && !strings.HasPrefix(text, path+title) || !strings.Contains(text, "section weights") {
