@@ -94,6 +94,7 @@ real images as the run will see them: look at it, and do not share it.`,
 		}
 		return nil
 	})
+	flags.StringVar(&o.ScoreOn, "score-on", "", "declare which private images the score reads: test, the folder's test images, or held-out (default: test, if there are enough)")
 	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -31,6 +32,20 @@ func TestUnitsInNames(t *testing.T) {
 		got := strings.Join(UnitsInNames(images), "")
 		if want == "" && got != "" || want != "" && !(strings.Contains(got, "'"+want+"'") && strings.Contains(got, "6 people")) {
 			t.Errorf("%s: want %q, got %s", format, want, got)
+		}
+	}
+}
+
+func TestUnitsInIrregularNames(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	var tiles, cells []datadir.File
+	for i := range 2000 {
+		tiles = append(tiles, datadir.File{Path: fmt.Sprintf("1%04X_HE-%02d_%d.tif", random.IntN(1<<16), i%10, i)})
+		cells = append(cells, datadir.File{Path: fmt.Sprintf("%s_%d.png", []string{"C4", "C47thin", "C47thinOlympus"}[i%3], i)})
+	}
+	for want, images := range map[string][]datadir.File{"suggest 10 people": tiles, "takes C47thin and C47thinOlympus for two": cells} {
+		if got := strings.Join(UnitsInNames(images), ""); !strings.Contains(got, want) {
+			t.Errorf("want %q, got %s", want, got)
 		}
 	}
 }

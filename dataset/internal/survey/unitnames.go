@@ -2,10 +2,12 @@ package survey
 
 import (
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
@@ -21,9 +23,9 @@ func UnitsInNames(images []datadir.File) []string {
 				continue
 			}
 			tried = append(tried, pattern)
-			if units, example := groupsOf(images, pattern); units > 0 {
-				return []string{fmt.Sprintf("the file names suggest %d people or objects with several images each, such as %s: each image is protected on its own, and a person less than ε says; --unit-pattern '%s' (data.unit_pattern) makes that part of the name the unit, and data.nominal_size then counts units",
-					units, example, pattern)}
+			if units, example := groupsOf(images, pattern); len(units) > 0 {
+				return []string{fmt.Sprintf("the file names suggest %d people or objects with several images each, such as %s: each image is protected on its own, and a person less than ε says; --unit-pattern '%s' (data.unit_pattern) makes that part of the name the unit, and data.nominal_size then counts units%s",
+					len(units), example, pattern, spellings(units))}
 			}
 		}
 	}
@@ -55,12 +57,12 @@ func unitPatternsOf(file string) (patterns []string) {
 	return patterns
 }
 
-// groupsOf counts the units that a pattern makes and names two images of one. It returns 0 unless
+// groupsOf returns the sorted units that a pattern makes and names two images of one. It returns none unless
 // most names match and the units are plausible: neither single images, nor days, nor the classes.
-func groupsOf(images []datadir.File, pattern string) (units int, example string) {
+func groupsOf(images []datadir.File, pattern string) (units []string, example string) {
 	p, err := layout.ParseUnitPattern(pattern)
 	if err != nil {
-		return 0, ""
+		return nil, ""
 	}
 	type group struct {
 		unit  string
@@ -81,8 +83,21 @@ func groupsOf(images []datadir.File, pattern string) (units int, example string)
 		}
 	}
 	named := strings.Trim(strings.Replace(pattern, "UNIT", "", 1), "*-_ ") != ""
-	if example == "" || 2*matched < len(images) || len(names) < 2 || !named && len(names) <= len(classes) {
-		return 0, ""
+	byChance := 10*len(first) > 9*matched // short random ids collide now and then
+	if example == "" || 2*matched < len(images) || len(names) < 2 || !named && (byChance || len(names) <= len(classes)) {
+		return nil, ""
 	}
-	return len(names), example
+	return slices.Sorted(maps.Keys(names)), example
+}
+
+// spellings warns if one of the sorted units is another with a word appended.
+func spellings(units []string) string {
+	for _, unit := range units {
+		for i, r := range unit {
+			if _, found := slices.BinarySearch(units, unit[:i]); found && !unicode.IsDigit(r) {
+				return fmt.Sprintf("; it takes %s and %s for two, so if they are one, rename the files or list the units in a table (--units)", unit[:i], unit)
+			}
+		}
+	}
+	return ""
 }

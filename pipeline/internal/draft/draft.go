@@ -51,6 +51,7 @@ type Options struct {
 	Channels, Window, Background string
 	Resize                       [2]int
 	SkipChecks                   string // data.skip_checks, separated by commas
+	ScoreOn                      string // "test" or "held-out"; "": the folder's test images if they are enough
 	ContactSheet                 string // the PNG file to write with some of the transformed images; "": none
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
@@ -109,6 +110,9 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	}
 	if !slices.Contains([]string{"", dataset.Grey, dataset.RGB}, o.Channels) {
 		return nil, terminal.Usage(fmt.Errorf("--channels must be grey or rgb, not %q", o.Channels))
+	}
+	if !slices.Contains([]string{"", scoreOnTest, scoreOnHeldOut}, o.ScoreOn) {
+		return nil, terminal.Usage(fmt.Errorf("--score-on must be test or held-out, not %q", o.ScoreOn))
 	}
 	if h, w := o.Resize[0], o.Resize[1]; o.Resize != [2]int{} && (min(h, w) < 1 || max(h, w) > maxResize) {
 		return nil, terminal.Usage(fmt.Errorf("--resize must have sides from 1 to %d, not %dx%d", maxResize, h, w))

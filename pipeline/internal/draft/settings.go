@@ -3,9 +3,7 @@ package draft
 import (
 	"context"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
@@ -36,26 +34,4 @@ func (d *draft) fitToNoise(ctx context.Context) error {
 		fitLearningRate(&d.settings.Finetune, at.Training().NoiseMultiplier())
 	}
 	return ctx.Err()
-}
-
-// useTestImages chooses the settings again if the folder has private test images that a run can score.
-func (d *draft) useTestImages() error {
-	if d.Public || d.found.TestImages == 0 {
-		return nil
-	}
-	spec, err := d.parse()
-	if err != nil || spec.Data.Kind == config.KindFolder && !spec.Data.Split.HasTest() {
-		return err
-	}
-	var units *dataset.Units
-	images, err := inputs.Reader{Kept: d.Known.Kept, Read: d.Known.Read}.Test(spec.Data, d.found.Folder)
-	if err == nil {
-		units, err = inputs.Units(spec.Data, d.found.Folder, images)
-	}
-	if err != nil {
-		d.notes = append(d.notes, "The score does not use the folder's test images: "+inputs.ForOwner(err))
-		return nil
-	}
-	d.testUnits = units.Len()
-	return d.chooseSettings()
 }

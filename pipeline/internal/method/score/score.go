@@ -123,7 +123,8 @@ func Recommended(r *phase.Run, testUnits int) *config.Score {
 	}
 	z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve)
 	test, heldOut := float64(testUnits), c.HeldOut*n
-	c.TestImages = test >= max(z/maxError, heldOut/2) && test <= plan.SlackNominal*n
+	const aboutHalf = 0.47 // init asks near the threshold, so it should not be a round number
+	c.TestImages = test >= max(z/maxError, aboutHalf*heldOut) && test <= plan.SlackNominal*n
 	if err != nil || !c.TestImages && z > maxError*heldOut {
 		return nil
 	}

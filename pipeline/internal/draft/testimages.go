@@ -1,0 +1,67 @@
+package draft
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/method/score"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+)
+
+// The values of Options.ScoreOn.
+const scoreOnTest, scoreOnHeldOut = "test", "held-out"
+
+// useTestImages chooses the settings again if the folder has private test images that a run can score.
+// The choice becomes public, so the owner must make it where a few units or one bad file would.
+func (d *draft) useTestImages() error {
+	if d.Public || d.ScoreOn == scoreOnHeldOut {
+		return nil
+	}
+	spec, err := d.parse()
+	if err != nil {
+		return err
+	}
+	declared, room := d.ScoreOn == scoreOnTest, plan.SlackNominal*d.nominal
+	most := min(d.found.TestImages, room)
+	if declared {
+		most = room
+	}
+	if d.found.TestImages == 0 || spec.Data.Kind == config.KindFolder && !spec.Data.Split.HasTest() || !d.scoresTestUnits(most) {
+		if declared {
+			return terminal.Usage(errors.New("--score-on test needs labelled test images, and a run that is large enough for a score: leave the flag out"))
+		}
+		return nil
+	}
+	d.testUnits, err = d.countTestUnits(spec.Data)
+	switch {
+	case err != nil:
+		return terminal.Usage(fmt.Errorf("the score cannot use the folder's test images; correct them, or say --score-on held-out: %s", inputs.ForOwner(err)))
+	case declared:
+		d.testUnits = room
+	case d.scoresTestUnits(d.testUnits) != d.scoresTestUnits(d.testUnits-maxFew):
+		return terminal.Usage(fmt.Errorf("%s: settings are published without noise, and a few %ss decide whether the score reads the folder's test images: say --score-on test or --score-on held-out", d.found.Folder, d.unitName()))
+	}
+	return d.chooseSettings()
+}
+
+// scoresTestUnits reports whether the score would read a test split of n units.
+func (d *draft) scoresTestUnits(n int) bool {
+	s := score.Recommended(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}, n)
+	return s != nil && s.TestImages
+}
+
+func (d *draft) countTestUnits(data config.Data) (int, error) {
+	images, err := inputs.Reader{Kept: d.Known.Kept, Read: d.Known.Read}.Test(data, d.found.Folder)
+	if err != nil {
+		return 0, err
+	}
+	units, err := inputs.Units(data, d.found.Folder, images)
+	if err != nil {
+		return 0, err
+	}
+	return units.Len(), nil
+}

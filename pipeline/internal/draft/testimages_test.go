@@ -1,0 +1,44 @@
+package draft
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"sort"
+	"testing"
+)
+
+func TestOneTestImageDoesNotChooseTheScore(t *testing.T) {
+	t.Parallel()
+	dir, o := t.TempDir(), Options{Epsilon: 8, Nominal: 40}
+	fill := func(split string, n int) {
+		for i := range n {
+			writePNG(t, filepath.Join(dir, split, []string{"ill", "well"}[i%2], fmt.Sprint(i, ".png")), 8, 8, false, uint8(i))
+		}
+	}
+	expect := func(scoreOn string, want bool) *draft {
+		t.Helper()
+		d, err := survey(dir, o)
+		must(t, err)
+		d.ScoreOn = scoreOn
+		must(t, d.choose())
+		must(t, d.useTestImages())
+		if d.settings.ScoresTestImages() != want {
+			t.Errorf("--score-on %q with %d test images gives %+v", scoreOn, d.found.TestImages, d.settings.Score)
+		}
+		return d
+	}
+	fill("train", 40)
+	fill("test", 2)
+	enough := sort.Search(4*o.Nominal, expect("", false).scoresTestUnits)
+	fill("test", enough-1)
+	expect("", false)
+	expect(scoreOnTest, true)
+	fill("test", enough)
+	refuses(t, dir, o, "a few images decide whether the score")
+	fill("test", enough+maxFew)
+	expect("", true)
+	must(t, os.Truncate(filepath.Join(dir, "test", "ill", "0.png"), 40))
+	refuses(t, dir, o, "correct them, or say --score-on held-out")
+	expect(scoreOnHeldOut, false)
+}
