@@ -36,10 +36,11 @@ def score_rows(score: Score | None) -> dict[str, str]:
     title = "accuracy on real images"
     if score is None or score.accuracy is None:
         return {title: "not measured" if score is None else "too few were held out to measure it"}
-    rows = {title: f"{score.accuracy:.1%}" + (f" ± {score.error:.1%}" if score.error else "")}
-    if score.majority_accuracy is not None:
-        rows["always answering the largest class"] = f"{score.majority_accuracy:.1%}"
+    rows = {}
     if score.balanced_accuracy is not None:
         measured = sum(recall is not None for recall in score.recall.values())
-        rows["balanced accuracy"] = f"{score.balanced_accuracy:.1%}, over {measured} of {len(score.recall)} classes"
+        rows[f"balanced {title}"] = f"{score.balanced_accuracy:.1%}, over {measured} of {len(score.recall)} classes"
+    rows[title] = f"{score.accuracy:.1%}" + (f" ± {score.error:.1%}" if score.error else "")
+    if score.majority_accuracy is not None:
+        rows["always answering the largest class"] = f"{score.majority_accuracy:.1%}"
     return rows
