@@ -106,17 +106,17 @@ func challengeOf(q api.ImageCheckRequest, folder string) crew.Challenge {
 func (c *imageChecks) checkHere(q api.ImageCheckRequest) (check api.ImageCheck) {
 	own := api.NodeImages{Name: c.n.id.Name, Role: string(certs.Coordinator), State: api.ImagesPresent}
 	err := safeguard.Contain(func() error {
-		data, domain, err := challengeOf(q, "").Images()
+		spec, err := challengeOf(q, "").Spec()
 		if err != nil {
 			return err
 		}
-		if own.Folder, err = c.n.o.Data.Locate(data, domain, q.Data); err != nil {
+		if own.Folder, err = c.n.o.Data.Locate(spec.Data, spec.Privacy.Domain, q.Data); err != nil {
 			return err
 		}
 		if err := unreadable(own.Folder); err != nil {
 			return err
 		}
-		check.Digest, err = pipeline.ImageCheck{Data: data, Folder: own.Folder, State: c.n.o.State, Begun: q.Begun}.Digest(q.Key)
+		check.Digest, err = pipeline.ImageCheck{Spec: spec, Folder: own.Folder, State: c.n.o.State, Begun: q.Begun}.Digest(q.Key)
 		return err
 	})
 	switch {

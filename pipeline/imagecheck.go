@@ -11,7 +11,7 @@ import (
 
 // ImageCheck reads the images of a job before it is queued.
 type ImageCheck struct {
-	Data   config.Data
+	Spec   *config.RunSpec
 	Folder string // takes the place of the config's
 	State  string // a coordinator's state folder, which caches the decoded images; "" elsewhere
 	Begun  bool   // the job continues a run, to which the checks before the first charge do not apply
@@ -19,29 +19,40 @@ type ImageCheck struct {
 
 // Digest answers a crew.Challenge with this key, or refuses images that a new run would refuse.
 func (c ImageCheck) Digest(key [32]byte) (digest [32]byte, _ error) {
-	train, err := cachingReader(c.State).Train(c.Data, c.Folder)
+	data, reader := c.Spec.Data, cachingReader(c.State)
+	train, err := reader.Train(data, c.Folder)
 	if err != nil {
 		return digest, err
 	}
-	group := c.admit
+	group := inputs.Units
 	if c.Begun {
-		group = inputs.Units
+		group = inputs.AdmittedUnits
 	}
-	units, err := group(c.Data, c.Folder, train)
+	units, err := group(data, c.Folder, train)
 	if err != nil {
 		return digest, err
 	}
-	return dataset.Sequence(key[:], train, units), nil
+	scored, err := openTestSplit(reader, c.Spec, c.Folder)
+	if err == nil && !c.Begun {
+		err = c.admit(train, units, scored)
+	}
+	if err != nil {
+		return digest, err
+	}
+	return challengeDigest(key, train, units, scored), nil
 }
 
-// admit is inputs.Units with the checks before the first charge.
-func (c ImageCheck) admit(data config.Data, folder string, train dataset.Dataset) (*dataset.Units, error) {
-	units, err := inputs.AdmittedUnits(data, folder, train)
-	if err == nil && !data.Public {
-		_, err = preflight.Data{Config: data, Images: train, Units: units}.Check()
+// admit makes the checks before the first charge.
+func (c ImageCheck) admit(train dataset.Dataset, units *dataset.Units, scored *testSplit) (err error) {
+	if !c.Spec.Data.Public {
+		_, err = preflight.Data{Config: c.Spec.Data, Images: train, Units: units}.Check()
 	}
-	if err == nil && c.State != "" {
-		err = statedir.Others{State: c.State}.RefuseImages(func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, train) })
+	if err != nil || c.State == "" {
+		return err
 	}
-	return units, err
+	sets := []dataset.Dataset{train}
+	if scored != nil {
+		sets = append(sets, scored.images)
+	}
+	return statedir.Others{State: c.State}.RefuseImages(func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, sets...) })
 }

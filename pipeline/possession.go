@@ -25,8 +25,17 @@ func (r *run) requireProof() error {
 	if err != nil {
 		return err
 	}
-	verifier.RequireProof(challenge, dataset.Sequence(key[:], r.train, r.units))
+	verifier.RequireProof(challenge, challengeDigest(key, r.train, r.units, r.scored))
 	return nil
+}
+
+// challengeDigest answers a challenge. It covers all images whose un-noised sums a worker gets to see.
+func challengeDigest(key [32]byte, train dataset.Dataset, units *dataset.Units, scored *testSplit) [32]byte {
+	digest := dataset.Sequence(key[:], train, units)
+	if scored == nil {
+		return digest
+	}
+	return dataset.Sequence(digest[:], scored.images, scored.units)
 }
 
 // heldImages are the images that a worker has read for one run.
@@ -34,6 +43,7 @@ type heldImages struct {
 	key     [32]byte // the run's crew.ChallengeKey
 	train   dataset.Dataset
 	units   *dataset.Units
+	scored  *testSplit // nil without score.test_images
 	digests [][32]byte // under key; nil until a challenge asks for them
 	matched bool       // they have the job's fingerprint
 }
@@ -58,7 +68,7 @@ func (w *WorkerTasks) Digests(challenge []byte, inquiry bool) ([][32]byte, error
 		w.tasks, w.held = nil, heldImages{} // before the next ones take their memory
 		w.held, err = w.readChallenged(c)
 	case w.held.digests == nil:
-		w.held.digests = [][32]byte{dataset.Sequence(c.Key[:], w.held.train, w.held.units)}
+		w.held.digests = [][32]byte{challengeDigest(c.Key, w.held.train, w.held.units, w.held.scored)}
 	}
 	return w.held.digests, err
 }
@@ -66,20 +76,24 @@ func (w *WorkerTasks) Digests(challenge []byte, inquiry bool) ([][32]byte, error
 // readChallenged reads the images of a challenge. It digests each way of decoding them, because
 // a run that an earlier release began keeps that release's pixels.
 func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
-	data, domain, err := c.Images()
+	spec, err := c.Spec()
 	if err != nil {
 		return heldImages{}, err
 	}
-	folder, err := w.data.Relocate(c.Data, domain, data.Public)
+	data, reader := spec.Data, inputs.Reader{Kept: KeptIn(w.KeepImages)}
+	folder, err := w.data.Relocate(c.Data, spec.Privacy.Domain, data.Public)
 	if err != nil {
 		return heldImages{}, err
 	}
-	held, err := readForWorker(inputs.Reader{Kept: KeptIn(w.KeepImages)}, data, folder, c.Key)
+	held, err := readForWorker(reader, data, folder, c.Key)
+	if err == nil {
+		held.scored, err = openTestSplit(reader, spec, folder)
+	}
 	if err != nil {
 		return heldImages{}, err
 	}
 	inputs.Matching(data, folder, held.train, held.units, func(d dataset.Dataset, u *dataset.Units) bool {
-		held.digests = append(held.digests, dataset.Sequence(c.Key[:], d, u))
+		held.digests = append(held.digests, challengeDigest(c.Key, d, u, held.scored))
 		return false
 	})
 	return held, nil

@@ -198,6 +198,7 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	if f.scored, err = openJobsTestSplit(images, spec, j); err != nil {
 		return nil, err
 	}
+	w.held.scored = f.scored
 	if !j.Trained {
 		e := encoding{Plan: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
 		if f.latents, err = e.latents(ctx, data); err != nil {

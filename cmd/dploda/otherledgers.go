@@ -32,17 +32,24 @@ func refuseLocalCharges(others statedir.Others, spec *config.RunSpec, folder str
 		return nil
 	}
 	errNotHere := errors.New("the images are not on this machine")
+	var sets []dataset.Dataset
 	err := others.RefuseImages(func(key []byte) ([]tags.Tag, error) {
 		images, err := inputs.Train(spec.Data, folder)
 		if err != nil {
 			return nil, errNotHere
 		}
-		return dataset.Likenesses(key, images)
+		sets = []dataset.Dataset{images}
+		if spec.ScoresTestImages() {
+			if test, err := (inputs.Reader{}).Test(spec.Data, folder); err == nil { // else the coordinators say why not
+				sets = append(sets, test)
+			}
+		}
+		return dataset.Likenesses(key, sets...)
 	})
 	if errors.Is(err, errNotHere) {
 		return others.RefuseDomain(spec.Privacy.Domain)
 	}
-	return err
+	return inputs.NameOverlap(err, sets...)
 }
 
 // clusterLookTime is how long a command on a local ledger waits for a cluster's.

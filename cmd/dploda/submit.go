@@ -264,7 +264,7 @@ func (f *submitFlags) clearWay(cmd *cobra.Command, c *api.Client, q *submission)
 	}
 	if f.run == "" && q.spec != nil {
 		if err := refuseLocalCharges(others, q.spec, q.Data); err != nil {
-			return err
+			return newOwnerNotes(f.json, nil, q.images, "").redact(err)
 		}
 	}
 	if !q.images.Drawn() && !f.unchecked {

@@ -42,8 +42,8 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 		}
 	}
 	if err := found.refusal(); err != nil {
-		if errors.Is(err, errUnusable) { // the cluster tells no details, but a copy on this machine may
-			if _, here := (pipeline.ImageCheck{Data: q.images, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
+		if errors.Is(err, errUnusable) && q.spec != nil { // the cluster tells no details, but a copy on this machine may
+			if _, here := (pipeline.ImageCheck{Spec: q.spec, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
 				return newOwnerNotes(f.json, nil, q.images, "").redact(here)
 			}
 		}

@@ -16,21 +16,17 @@ type Challenge struct {
 	Key      [32]byte `json:"key"`                // of dataset.Sequence
 }
 
-// Images returns the data section of the config, and the data domain of a run.
-func (c Challenge) Images() (_ config.Data, domain string, _ error) {
+// Spec parses the config. For a pre-training, it has only the data section.
+func (c Challenge) Spec() (*config.RunSpec, error) {
 	const name = "the job's config"
-	if c.Pretrain {
-		spec, err := config.ParsePretrain(name, []byte(c.Config), nil)
-		if err != nil {
-			return config.Data{}, "", err
-		}
-		return spec.Data, "", nil
+	if !c.Pretrain {
+		return config.ParseRun(name, []byte(c.Config), nil)
 	}
-	spec, err := config.ParseRun(name, []byte(c.Config), nil)
+	spec, err := config.ParsePretrain(name, []byte(c.Config), nil)
 	if err != nil {
-		return config.Data{}, "", err
+		return nil, err
 	}
-	return spec.Data, spec.Privacy.Domain, nil
+	return &config.RunSpec{Data: spec.Data}, nil
 }
 
 // ChallengeKey derives a run's Challenge.Key from its Job.DataKey. All leaders use the same one, so

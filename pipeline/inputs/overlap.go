@@ -3,7 +3,6 @@ package inputs
 import (
 	"errors"
 	"fmt"
-	"path"
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
@@ -12,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/tags"
 )
 
-// NameOverlap tells the owner which images were refused because another data domain has them.
+// NameOverlap tells the owner which images were refused because another data domain or ledger has them.
 // It returns any other error as it is.
 func NameOverlap(err error, sets ...dataset.Dataset) error {
 	var overlap *tags.Overlap
@@ -31,8 +30,9 @@ func NameOverlap(err error, sets ...dataset.Dataset) error {
 	}
 	const mostNamed = 100
 	return &owner.Error{
+		Cause:   err,
 		Public:  err.Error(),
-		Summary: fmt.Sprintf("%v; one of them is %s", err, terminal.Harmless(path.Base(files[0]))),
+		Summary: err.Error(),
 		Detail:  fmt.Sprintf("%v; this concerns %s, beginning with %s", err, terminal.Count(len(files), "file"), strings.Join(files[:min(len(files), mostNamed)], ", ")),
 	}
 }

@@ -71,16 +71,15 @@ func (o Others) RefuseImages(tagsOf func(key []byte) ([]tags.Tag, error)) error 
 		versions := slices.DeleteFunc(tags.Versions(dir), func(v [16]byte) bool {
 			return slices.ContainsFunc(o.Known.Domains, func(d ledger.DomainView) bool { return slices.Contains(d.Versions, ledger.VersionID(v)) })
 		})
-		shared, err := tags.Overlapping(dir, versions, tagsOf)
+		err := tags.RefuseOverlap(dir, versions, tagsOf, func(version [16]byte) error {
+			// A ledger that is in use cannot be read, and its tags alone decide.
+			if view, err := viewOf(dir); err == nil && !o.spends(view, func(a ledger.Admit) bool { return a.Version == version }) {
+				return nil
+			}
+			return fmt.Errorf("the ledger in %s has charged some of these images, and %w: %s", dir, ErrSecondBudget, o.remedy(dir))
+		})
 		if err != nil {
 			return err
-		}
-		if len(shared) == 0 {
-			continue
-		}
-		// A ledger that is in use cannot be read, and its tags alone decide.
-		if view, err := viewOf(dir); err != nil || o.spends(view, func(a ledger.Admit) bool { return slices.Contains(shared, [16]byte(a.Version)) }) {
-			return fmt.Errorf("the ledger in %s has charged some of these images, and %w: %s", dir, ErrSecondBudget, o.remedy(dir))
 		}
 	}
 	return nil

@@ -23,9 +23,12 @@ type Error struct {
 	Summary string
 	// Detail may name files and counts. It goes to a terminal or to NotesFile.
 	Detail string
+	// Cause, if any, is for errors.Is. Its text is public.
+	Cause error
 }
 
 func (e *Error) Error() string { return e.Public }
+func (e *Error) Unwrap() error { return e.Cause }
 
 // Append adds a note to NotesFile in the private folder, and returns the file's path.
 func Append(private, note string) (path string, err error) {

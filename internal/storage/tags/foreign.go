@@ -23,19 +23,19 @@ func Versions(stateDir string) (versions [][16]byte) {
 	return versions
 }
 
-// Overlapping returns those of a state folder's versions that share an image with tagsOf. It
-// writes nothing, so another process may be using the folder.
-func Overlapping(stateDir string, versions [][16]byte, tagsOf func(key []byte) ([]Tag, error)) (found [][16]byte, _ error) {
+// RefuseOverlap calls refusal for each of a state folder's versions that shares an image with tagsOf,
+// and returns its first error as an *Overlap. It writes nothing, so another process may be using the folder.
+func RefuseOverlap(stateDir string, versions [][16]byte, tagsOf func(key []byte) ([]Tag, error), refusal func(version [16]byte) error) error {
 	if len(versions) == 0 {
-		return nil, nil
+		return nil
 	}
 	s, err := Open(stateDir, len(versions))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	ours, err := tagsOf(s.key)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, version := range versions {
 		b, err := os.ReadFile(s.path(version) + pending) // first, for it may be confirmed meanwhile
@@ -43,15 +43,18 @@ func Overlapping(stateDir string, versions [][16]byte, tagsOf func(key []byte) (
 			b, err = os.ReadFile(s.path(version))
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 		known, err := decode(s.key, version, b)
 		if err != nil {
-			return nil, fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
+			return fmt.Errorf("the image tags in %s cannot be read, so it is unknown whether that ledger has charged these images: %w", s.path(version), err)
 		}
-		if Share(known, ours) {
-			found = append(found, version)
+		if !Share(known, ours) {
+			continue
+		}
+		if err := refusal(version); err != nil {
+			return s.Overlap(err, known)
 		}
 	}
-	return found, nil
+	return nil
 }

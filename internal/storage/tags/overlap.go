@@ -13,6 +13,8 @@ type Overlap struct {
 	Find func(Finder) ([]string, error)
 }
 
+func (o *Overlap) Unwrap() error { return o.error }
+
 // Finder names the images that have a known tag under a key.
 type Finder func(key []byte, known func(Tag) bool) ([]string, error)
 
