@@ -4,12 +4,10 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/internal/method/score"
-	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 // The values of Options.ScoreOn.
@@ -25,7 +23,7 @@ func (d *draft) useTestImages() error {
 	if err != nil {
 		return err
 	}
-	declared, room := d.ScoreOn == scoreOnTest, plan.SlackNominal*d.nominal
+	declared, room := d.ScoreOn == scoreOnTest, runplan.Headroom*d.nominal
 	most := min(d.found.TestImages, room)
 	if declared {
 		most = room
@@ -50,8 +48,9 @@ func (d *draft) useTestImages() error {
 
 // scoresTestUnits reports whether the score would read a test split of n units.
 func (d *draft) scoresTestUnits(n int) bool {
-	s := score.Recommended(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}, n)
-	return s != nil && s.TestImages
+	trial := *d
+	trial.testUnits = n
+	return trial.chooseSettings() == nil && trial.settings.ScoresTestImages()
 }
 
 func (d *draft) countTestUnits(data config.Data) (int, error) {

@@ -5,8 +5,12 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/domain"
+	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/worker/task"
 )
+
+// Headroom is how many times the nominal number of units a run is sized for.
+const Headroom = plan.SlackNominal
 
 // addHeadroom moves the calibrated mechanisms to grids on which more units than declared fit.
 func (r *Plan) addHeadroom() {

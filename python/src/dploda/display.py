@@ -40,6 +40,8 @@ def score_rows(score: Score | None) -> dict[str, str]:
     if score.balanced_accuracy is not None:
         measured = sum(recall is not None for recall in score.recall.values())
         rows[f"balanced {title}"] = f"{score.balanced_accuracy:.1%}, over {measured} of {len(score.recall)} classes"
+    elif score.recall:
+        rows[f"balanced {title}"] = "not measured: fewer than two classes had enough held-out units"
     rows[title] = f"{score.accuracy:.1%}" + (f" ± {score.error:.1%}" if score.error else "")
     if score.majority_accuracy is not None:
         rows["always answering the largest class"] = f"{score.majority_accuracy:.1%}"
