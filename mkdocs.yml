@@ -54,18 +54,21 @@ nav:
   - Guides:
       - data.md
       - formats.md
+      - choosing.md
       - planning.md
       - bases.md
       - latents.md
-      - mixture.md
-      - teacher.md
-      - distill.md
-      - direct.md
       - evaluation.md
-      - compare.md
       - sampling.md
+      - troubleshooting.md
       - devices.md
       - gpu.md
+  - Methods:
+      - mixture.md
+      - guide.md
+      - direct.md
+      - other-methods.md
+      - compare.md
   - Operating a cluster:
       - cluster.md
       - Deployment: deployment.md

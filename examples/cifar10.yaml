@@ -1,5 +1,5 @@
 # CIFAR-10 as the private set at ε = 10: images are distilled from private clusters
-# (docs/distill.md), and a teacher labels them and chooses public photographs (docs/teacher.md).
+# and a teacher labels them and chooses public photographs (docs/other-methods.md).
 # The base is that of pretrain-photographs.yaml.
 #   dploda run examples/cifar10.yaml --data DIR
 # DIR holds train-1.png to train-5.png and test.png, the images one below another, and their labels.

@@ -1,5 +1,5 @@
 # A base for small colour photographs that brings an encoder and 30,000 public images along
-# (docs/teacher.md).
+# (docs/other-methods.md).
 #   dploda pretrain examples/pretrain-photographs.yaml --data DIR --out bases/photographs
 # DIR holds CIFAR-100: the images one below another, their labels, and classes.txt.
 # Runs that hand out only distilled and public images do not need the network: for them

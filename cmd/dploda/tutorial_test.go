@@ -16,8 +16,9 @@ import (
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
-// TestTutorial runs the code blocks of docs/tutorial.md as they stand, on a few generated images
-// and with a run that overrides shorten. The Python block needs DPLODA_PYTHON, with scikit-learn.
+// TestTutorial runs the code blocks of docs/tutorial.md as they stand, with a few generated images in
+// place of the download, and with a run that overrides shorten.
+// The Python block needs DPLODA_PYTHON, with scikit-learn.
 func TestTutorial(t *testing.T) {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
@@ -44,6 +45,10 @@ func TestTutorial(t *testing.T) {
 	var output strings.Builder
 	page := string(read(t, root, "docs", "tutorial.md"))
 	page = regexp.MustCompile(`--nominal-size \d+`).ReplaceAllString(page, "--nominal-size 1500") // near enough to 400
+	_, page, found := strings.Cut(page, "python examples/get_cells.py cells\n```")
+	if !found || !exists(root, "examples/get_cells.py") {
+		t.Fatal("the tutorial does not get its images from examples/get_cells.py")
+	}
 	for _, block := range regexp.MustCompile("(?s)```(sh|python)\n(.*?)```").FindAllStringSubmatch(page, -1) {
 		interpreter, ok := interpreters[block[1]]
 		if !ok {

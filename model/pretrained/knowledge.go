@@ -75,7 +75,7 @@ func (b *Base) TeachersEncoder() (*encoder.Encoder, error) {
 	case b.Traits.Image[0] == 1:
 		return encoder.Shipped()
 	}
-	return nil, fmt.Errorf("base %s brings no encoder, and the shipped one is for grey images: add one with 'dploda features CONFIG --base BASE' (docs/teacher.md)", b.Source)
+	return nil, fmt.Errorf("base %s brings no encoder, and the shipped one is for grey images: add one with 'dploda features CONFIG --base BASE' (docs/other-methods.md)", b.Source)
 }
 
 // PublicFeatures are the vectors of the public images by an encoder.
