@@ -110,14 +110,24 @@ assert abs(theirs.mean(0) - ours.mean(0)).mean() < 0.25 * deviation, "the means 
 assert abs(theirs.std(0).mean() / deviation - 1) < 0.1, "the deviations differ"
 `
 
-func TestPyTorchStartsFromTheMixture(t *testing.T) {
+func pythonWithDiffusers(t *testing.T) string {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with diffusers, torch and safetensors to run this test")
 	}
+	return python
+}
+
+func TestPyTorchStartsFromTheMixture(t *testing.T) {
+	python := pythonWithDiffusers(t)
 	spec, opts := fromMixture(t, 1)
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
+	drawInPyTorch(t, python, spec, opts)
+}
+
+// drawInPyTorch samples a finished run by its export and by the example.
+func drawInPyTorch(t *testing.T, python string, spec *config.RunSpec, opts RunOptions) {
 	export := func(format string) string {
 		out := filepath.Join(t.TempDir(), format)
 		_, err := sampling.Export(t.Context(), sampling.ExportOptions{Files: sampling.SharedFiles{Run: opts.Out}, Format: format, Out: out}, nil)

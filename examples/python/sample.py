@@ -15,9 +15,11 @@ import pathlib
 import numpy as np
 import torch
 from diffusers import DDIMScheduler
+from safetensors import safe_open
 from safetensors.torch import load_file
 from torch.nn import functional as F
 
+import from_guide
 import from_mixture
 from load_adapter import load_adapter
 from load_base import load_autoencoder
@@ -36,6 +38,10 @@ class Model:
         path = share / "prototypes.safetensors"
         self.prototypes = load_file(path) if path.exists() else None
         self.mixture = load_file(share / "mixture.safetensors") if "mixture" in self.run else None
+        self.guide = None
+        if "guide.safetensors" in self.run.get("files", {}):
+            with safe_open(share / "guide.safetensors", framework="pt") as f:
+                self.guide = load_file(share / "guide.safetensors"), json.loads(f.metadata()["dploda.steering"])
         self.grey = "image" in self.run and self.run["image"][0] < self.unet.config.out_channels // self.traits["unshuffle"] ** 2
         keys = "num_train_timesteps", "beta_schedule", "beta_start", "beta_end", "prediction_type"
         schedule = {k: self.traits[k] for k in keys if k in self.traits}
@@ -85,7 +91,8 @@ class Model:
 
         if self.mixture is not None:
             x = from_mixture.denoise(
-                self.mixture, guided, start, first.long(), x, scheduler.alphas_cumprod, steps, self.traits["prediction_type"], self.vae is None
+                self.mixture, guided, start, first.long(), x, scheduler.alphas_cumprod, steps, self.traits["prediction_type"], self.vae is None,
+                from_guide.steerer(*self.guide, classes.cpu()) if self.guide else None,
             )
         else:
             scheduler.set_timesteps(steps)
@@ -102,7 +109,7 @@ class Model:
 
 def check(model, path):
     """Ends the program unless dploda's noise gives dploda's images, to a level of 255."""
-    c = load_file(path)
+    c, model.guide = load_file(path), None  # its images are not steered
     start = from_mixture.Start(c["start"], c["start_edges"], c["start_palette"]) if "start" in c else None
     images = model.sample(c["noise"], c["class"].long(), c.get("prototype"), start, c.get("start_timestep"), 10, model.run["sample"]["guidance"])
     difference = (images.float() - c["images"]).abs().max().item()

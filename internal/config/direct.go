@@ -38,6 +38,7 @@ func (r *RunSpec) checkDirect(c *checker) {
 		{"base", r.Base, usual.Base},
 		{"image", r.Image, usual.Image},
 		{"mixture", r.Mixture, usual.Mixture},
+		{"guide", r.Guide, usual.Guide},
 		{"prototypes", r.Prototypes, usual.Prototypes},
 		{"teacher", r.Teacher, usual.Teacher},
 		{"adapter", r.Adapter, usual.Adapter},

@@ -18,7 +18,7 @@ func (r *RunSpec) Resolved() []byte { return marshal(r.text(sameRun)) }
 func (r *RunSpec) Shareable() []byte {
 	part := *r
 	part.Privacy.Domain, part.Evaluate.Features = "", ""
-	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "mixture", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
+	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "mixture", "guide", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
 	if r.Direct != nil {
 		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
 	}

@@ -22,6 +22,7 @@ type RunSpec struct {
 	Teacher    *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
 	Distill    *Distill    `yaml:"distill,omitempty"`    // nil: no such stage
 	Mixture    *Mixture    `yaml:"mixture,omitempty"`    // nil: diffusion starts from pure noise
+	Guide      *Guide      `yaml:"guide,omitempty"`      // nil: images are not steered
 	Direct     *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
 	Score      *Score      `yaml:"score,omitempty"`      // nil: no such stage
 	Adapter    Adapter     `yaml:"adapter"`
@@ -273,6 +274,9 @@ func (r *RunSpec) Validate() error {
 	}
 	if r.Distill != nil {
 		r.checkDistill(&c)
+	}
+	if r.Guide != nil {
+		r.checkGuide(&c)
 	}
 	if r.Mixture != nil {
 		r.checkMixture(&c)

@@ -79,6 +79,14 @@ func (r *Recipe) validate() error {
 	return nil
 }
 
+// AddFile enters a file in Files.
+func (r *Recipe) AddFile(name, hash string) {
+	if r.Files == nil {
+		r.Files = map[string]string{}
+	}
+	r.Files[name] = hash
+}
+
 // Hashes has the SHA-256 of every file that sampling needs beside the adapter, by its name in share/.
 func (r *Recipe) Hashes() map[string]string {
 	hashes := map[string]string{"prototypes.safetensors": r.Prototypes}

@@ -59,6 +59,12 @@ func (m *sharedModel) writeCheck(folder string) error {
 	if err != nil {
 		return err
 	}
+	// Other programs cannot repeat to the pixel what a link does not trace.
+	g.Chain = slices.DeleteFunc(slices.Clone(g.Chain), func(link sampler.Link) bool {
+		_, conditions := link.(sampler.Conditioner)
+		_, traces := link.(sampler.Tracer)
+		return conditions && !traces
+	})
 	images, err := sampled(g)
 	if err != nil {
 		return err

@@ -2,15 +2,19 @@ package sampling
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"maps"
 	"math"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // The values of SampleOptions.Proportions.
@@ -47,12 +51,22 @@ func (m *sharedModel) counts(opts SampleOptions, n int) ([]int, error) {
 	return apportion(sizes, n), nil
 }
 
-// classSizes are the run's noised class counts, of which one at least is positive.
+// classSizes are the run's noised class counts: a link's, or else the score's. One at least is positive.
 func (m *sharedModel) classSizes() ([]float32, error) {
 	if counter, ok := sampler.First[sampler.Counter](m.linked); ok && slices.Max(counter.ClassCounts()) > 0 {
 		return counter.ClassCounts(), nil
 	}
-	return nil, errors.New("this run released no class counts: say how many images each class gets with --counts CLASS=N,...")
+	var report results.Report
+	if content, err := os.ReadFile(filepath.Join(m.share, "report.json")); err == nil && json.Unmarshal(content, &report) == nil && report.Score != nil && report.Score.ByClass != nil {
+		var sizes []float32
+		for _, c := range report.Score.ByClass.Classes {
+			sizes = append(sizes, float32(c.Units))
+		}
+		if len(sizes) == len(m.Classes) && slices.Max(sizes) > 0 {
+			return sizes, nil
+		}
+	}
+	return nil, errors.New("this run released no class counts, neither in its model nor in a score: say how many images each class gets with --counts CLASS=N,...")
 }
 
 func (m *sharedModel) givenCounts(given map[string]int) ([]int, error) {

@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,6 +22,20 @@ func TestSampleOfGivenCounts(t *testing.T) {
 		if found, _ := filepath.Glob(filepath.Join(opts.Out, imagesFolder, class, "*.png")); len(found) != opts.Counts[class] {
 			t.Errorf("class %s has %q", class, found)
 		}
+	}
+}
+
+func TestReleasedProportionsOfAScore(t *testing.T) {
+	r, opts := tinyShare(t, asLoDA, false), SampleOptions{Proportions: ProportionsReleased}
+	m, err := openShared(r.files)
+	must(t, err)
+	if _, err := m.counts(opts, 10); err == nil || !strings.Contains(err.Error(), "released no class counts") {
+		t.Errorf("without a report: %v", err)
+	}
+	const report = `{"score": {"by_class": {"classes": [{"units": 69}, {"units": 0}, {"units": 31}]}}}`
+	must(t, os.WriteFile(filepath.Join(r.share, "report.json"), []byte(report), 0o644))
+	if counts, err := m.counts(opts, 10); !slices.Equal(counts, []int{7, 0, 3}) {
+		t.Errorf("counts %v, %v", counts, err)
 	}
 }
 

@@ -30,7 +30,7 @@ ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
 # classes, randn, steps, scheduler, grey and latent, and may set
 #   condition: channels that the network gets beside the image;
 #   denoise(predict, noise): what replaces the scheduler's loop;
-#   steer(estimate, step): what changes that loop's estimates of the images.
+#   steer(estimate, adjusted, steps_left): what changes that loop's estimates of the images.
 LINKS: dict[str, Callable[..., None]] = {}
 
 

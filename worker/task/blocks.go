@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/process/safeguard"
 )
 
-// Blocks is the task of a vector of disjoint blocks, of which an image adds to one. A unit
+// Blocks is the task of a vector of disjoint blocks, of which an image adds to one or a few. A unit
 // contributes the mean over its images, clipped as one vector.
 type Blocks struct {
 	Mechanism plan.Mechanism
@@ -23,6 +23,8 @@ type Blocks struct {
 	// Contribute adds an image's part to dst[from:to], of Mechanism.Dim values, and changes no other.
 	Contribute func(dst []float32, image int) (from, to int)
 	Threads    int // that call Contribute at once; 0 means 1, in the order of the units' images
+	// Scatter, unless nil, replaces Contribute for images that add to several blocks. It calls touch for each.
+	Scatter func(dst []float32, image int, touch func(from, to int))
 }
 
 // span is a range [from, to) of coordinates.
@@ -70,6 +72,8 @@ func (b Blocks) add(ctx context.Context, ids []uint32, sum []int32, clipped clip
 	full, packed := make([]float32, len(sum)), make([]float32, len(sum))
 	defer clear(full)
 	defer clear(packed)
+	var spans []span
+	touch := func(from, to int) { spans = append(spans, span{from, to}) }
 	for _, id := range ids {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -78,9 +82,13 @@ func (b Blocks) add(ctx context.Context, ids []uint32, sum []int32, clipped clip
 		if err != nil {
 			return err
 		}
-		spans := make([]span, len(images))
-		for i, image := range images {
-			spans[i].from, spans[i].to = b.Contribute(full, int(image))
+		spans = spans[:0]
+		for _, image := range images {
+			if b.Scatter != nil {
+				b.Scatter(full, int(image), touch)
+			} else {
+				touch(b.Contribute(full, int(image)))
+			}
 		}
 		slices.SortFunc(spans, func(a, b span) int { return a.from - b.from })
 		touched := slices.Compact(spans)

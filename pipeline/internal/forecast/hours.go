@@ -115,6 +115,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 				parallel = on.count
 			}
 			phases[name] += float64(work.Images) / float64(parallel) / perHour(rates.work[work.Name])
+			h.Sample += float64(work.PerSample*r.Spec.Sample.Images) / float64(parallel) / perHour(rates.work[work.Name])
 		}
 		if drawn -= own.NotDrawn; own.Work != nil {
 			h.Total, h.phases = h.Total+phases[name], h.phases+name+" "+FormatHours(phases[name])+", "
@@ -129,7 +130,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 		h.Latents = float64(r.Spec.Data.NominalSize) / perCore(rates.Encode, on.cores)
 		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
 	}
-	h.Sample = float64(drawn) / sample
+	h.Sample += float64(drawn) / sample
 	h.Evaluate = float64(w.Sample-r.Spec.Sample.Images) / sample
 	// A classifier's batch has work for so many threads and no more.
 	lanes := choice.Current().Lanes()

@@ -181,10 +181,11 @@ type Forecast struct {
 
 // Work is a computation whose time is forecast.
 type Work struct {
-	Name   string // of its rate
-	Images int    // in the whole run
-	Repeat int    // Steps that an image takes; 0 means 1
-	Serial bool   // a worker does it on one thread
+	Name      string // of its rate
+	Images    int    // in the whole run
+	PerSample int    // so many more for each synthetic image, which count as sampling
+	Repeat    int    // Steps that an image takes; 0 means 1
+	Serial    bool   // a worker does it on one thread
 	// Step is timed on one thread and random images; nil takes the rate of an earlier Work of this Name.
 	Step func(context.Context, *Worker) (*bench.Step, error)
 }

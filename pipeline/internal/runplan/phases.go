@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/clusters"
 	"github.com/dploda/dploda/pipeline/internal/method/direct"
 	"github.com/dploda/dploda/pipeline/internal/method/finetune"
+	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
@@ -20,6 +21,7 @@ import (
 // Methods is the registry of all that reads private images, in the order in which runs take it.
 var Methods = []phase.Method{
 	mixture.Method,
+	guide.Method,
 	prototypes.Method,
 	teacher.Method,
 	clusters.On(teacher.Method),

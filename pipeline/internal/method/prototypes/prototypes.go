@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/checkpoint"
@@ -212,9 +213,10 @@ func Choose(r *phase.Run) (*config.Prototypes, error) {
 	return nil, nil
 }
 
-// unused speaks up only where the classes are large enough for prototypes.
+// unused speaks up only where the classes are large enough for prototypes, and no other phase gives their layout.
 func unused(r *phase.Run) string {
-	if r.Spec.Prototypes != nil || r.Spec.Mixture != nil || !r.Base.PrototypeChannel() {
+	givesClasses := func(p phase.Phase) bool { return p.Forecast().ClassSignal > 0 }
+	if r.Spec.Prototypes != nil || slices.ContainsFunc(r.Phases, givesClasses) || !r.Base.PrototypeChannel() {
 		return ""
 	}
 	if c, err := Choose(r); c == nil && err == nil {

@@ -1,0 +1,1 @@
+../../pipeline/internal/method/guide/guide.py

@@ -1,0 +1,2 @@
+mixture: {share: 0.3}
+guide: {share: 0.4, steps: 3}
