@@ -92,10 +92,10 @@ func cell(random *draws.Stream, infected bool) []float32 {
 	return image
 }
 
-// trained has had so many of the steps on 100 images of class 0 and 200 of class 1, which has the
+// trained has had so many of the steps on 200 images of class 0 and 400 of class 1, which has the
 // spots if there are any. The noise is seeded.
 func trained(t *testing.T, spots bool, done int, noise float64) *link {
-	const n = 300
+	const n = 600
 	m, err := plan.New(plan.Spec{Phase: name, SampleRate: 1, Nominal: n, NoiseMultiplier: noise, ClipNorm: 1, Dim: 2 * rowSize, Steps: steps})
 	must(t, err)
 	fit, random, features := newTraining(m, defaultSteering), stream(4), make([][]float32, n)
@@ -121,7 +121,7 @@ func TestSteeringDrawsWhatTellsTheClass(t *testing.T) {
 	t.Parallel()
 	for _, done := range []int{steps / 3, steps} { // a phase may end short
 		l := trained(t, true, done, 0.5)
-		if l.steered() != 2 || math.Abs(float64(l.counts[0])-100) > 5 {
+		if l.steered() != 2 || math.Abs(float64(l.counts[0])-200) > 5 {
 			t.Fatalf("after %d steps it knows %v, and counts %v", done, l.known, l.counts)
 		}
 		for class := range 2 {
@@ -130,7 +130,7 @@ func TestSteeringDrawsWhatTellsTheClass(t *testing.T) {
 			for range 4 {
 				r.Guide(image)
 			}
-			if darkest := slices.Min(image); (darkest < -0.3) != (class == 1) {
+			if darkest := slices.Min(image); (darkest < 2*slices.Min(cell(stream(5), false))) != (class == 1) { // a spot stands out of the grain
 				t.Errorf("after %d steps, class %d has a darkest pixel of %v", done, class, darkest)
 			}
 		}
