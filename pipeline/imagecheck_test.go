@@ -103,4 +103,12 @@ func TestOnlyTheOwnerLearnsWhichImagesAnotherLedgerHas(t *testing.T) {
 	if !strings.Contains(refusal.Detail, "Smith0.pgm") || strings.Contains(refusal.Public+refusal.Summary, "Smith") {
 		t.Errorf("%+v", *refusal)
 	}
+
+	for i := 12; i < 26; i++ {
+		writeSmallImage(t, filepath.Join(dir, "train", "a"), i)
+	}
+	_, err = Run(t.Context(), spec, RunOptions{Out: t.TempDir(), Data: dir, State: t.TempDir()}, nil)
+	if !errors.As(err, &refusal) || refusal.Summary != refusal.Public+"\nfor the owner's eyes only: one of them is Smith0.pgm" {
+		t.Errorf("with a minority of shared images: %+v", *refusal)
+	}
 }

@@ -3,6 +3,7 @@ package inputs
 import (
 	"errors"
 	"fmt"
+	"path"
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
@@ -19,20 +20,26 @@ func NameOverlap(err error, sets ...dataset.Dataset) error {
 		return err
 	}
 	var files []string
+	total := 0
 	for _, d := range sets {
 		if opened, ok := d.(*dataset.Opened); ok {
 			some, _ := overlap.Find(opened.PathsLike) // the refusal stands if they changed meanwhile
-			files = append(files, some...)
+			files, total = append(files, some...), total+d.Len()
 		}
 	}
 	if len(files) == 0 {
 		return err
 	}
+	// Stray images are to be taken out, so one is named, on a line that the Python package withholds.
+	summary := err.Error()
+	if 2*len(files) < total {
+		summary += "\n" + terminal.OwnersEyes + "one of them is " + terminal.Harmless(path.Base(files[0]))
+	}
 	const mostNamed = 100
 	return &owner.Error{
 		Cause:   err,
 		Public:  err.Error(),
-		Summary: err.Error(),
+		Summary: summary,
 		Detail:  fmt.Sprintf("%v; this concerns %s, beginning with %s", err, terminal.Count(len(files), "file"), strings.Join(files[:min(len(files), mostNamed)], ", ")),
 	}
 }
