@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // siteNATS is NATS servers that the site runs. They know nothing of evictions: here

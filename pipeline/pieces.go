@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/floatbits"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/runplan"

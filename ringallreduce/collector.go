@@ -1,6 +1,6 @@
 package ringallreduce
 
-import "github.com/dploda/dploda/internal/network/wire"
+import "github.com/dploda/dploda/internal/wire"
 
 // Collector assembles the vector from the finished segments of all ranks: the
 // receiving end of the seam after a reduce-scatter.

@@ -17,8 +17,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // quiet is a Direct that serves no connections; a test hands it some.

@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // history is what a run of two steps has left, in the ledger and at the tap.

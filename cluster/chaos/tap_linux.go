@@ -10,8 +10,8 @@ import (
 
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/network/wire"
 	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // step is what is released once.

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 func newReplicas() *cobra.Command {

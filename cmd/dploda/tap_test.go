@@ -22,7 +22,7 @@ import (
 	"github.com/dploda/dploda/dp/sampler"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // tap is whoever runs the message bus: it sees every message as the bus does.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 )
 
 const (

@@ -1,7 +1,7 @@
 package encoder
 
 import (
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/classifier"
 )
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // Cut is a ResNet's first stages, pooled over a grid of up to 4x4 cells. Such features say which

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/draws"
 )
 

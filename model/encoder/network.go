@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/numeric/resample"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/batch"
 )
 

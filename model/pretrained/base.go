@@ -17,7 +17,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/coordinator/bases"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/unet"
 )

@@ -9,7 +9,7 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/encoder"
 )
 

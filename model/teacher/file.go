@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // The keys of the file's metadata.

@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/internal/diffusers"
 )
 

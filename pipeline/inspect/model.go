@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/coordinator/salvage"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/jsonfile"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/classifier"

@@ -3,7 +3,7 @@ package pretraining
 import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/batch"
 	"github.com/dploda/dploda/model/diffusion"

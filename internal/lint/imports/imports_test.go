@@ -19,33 +19,33 @@ const module = "github.com/dploda/dploda"
 // here is forbidden: the reason stands on the line.
 var layers = map[string][]string{
 	// Leaves: one idea each, no knowledge of one another.
-	"dp/plan":                     {},
-	"internal/format/safetensors": {"internal/storage/disk"},
-	"internal/numeric/tensors":    {}, // shapes on slices; not of what
-	"internal/format/images":      {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/format/floatbits"},
-	"internal/format/arrays":      {}, // npy and idx; not of what
-	"internal/process/clock":      {},
-	"internal/format/jsonfile":    {"internal/storage/disk"},
-	"internal/network/wire":       {},
-	"internal/format/floatbits":   {},
-	"internal/process/buildinfo":  {},
-	"internal/storage/rundir":     {"internal/display/owner", "internal/storage/disk"},
-	"internal/process/logs":       {},
-	"internal/format/tfevents":    {}, // points and pictures; not of what
-	"internal/process/safeguard":  {},
-	"internal/storage/disk":       {},                                                                                                           // whole and durable files; not what is in them
-	"internal/display/terminal":   {},                                                                                                           // text for people; not of what
-	"internal/network/certs":      {"internal/storage/disk", "internal/network/wire"},                                                           // who a node is; not what it does
-	"checkpoint":                  {"internal/storage/disk"},                                                                                    // named sections and blobs; neither training nor ranks
-	"dataset":                     {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
-	"internal/network/hub":        {"internal/format/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
-	"cmd/internal/reference":      {"internal/config"},
-	"internal/config":             {},
-	"internal/network/admin":      {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
-	"internal/display/owner":      {"internal/display/terminal", "internal/storage/disk"},
-	"internal/display/charts":     {},                                      // curves; not of what
-	"internal/network/loopback":   {"internal/process/safeguard"},          // who may see a page; not what is on it
-	"internal/storage/tags":       {"checkpoint", "internal/storage/disk"}, // keyed hashes on disk; not of what
+	"dp/plan":                    {},
+	"internal/safetensors":       {"internal/storage/disk"},
+	"internal/numeric/tensors":   {}, // shapes on slices; not of what
+	"internal/format/images":     {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/format/floatbits"},
+	"internal/format/arrays":     {}, // npy and idx; not of what
+	"internal/process/clock":     {},
+	"internal/format/jsonfile":   {"internal/storage/disk"},
+	"internal/wire":              {},
+	"internal/format/floatbits":  {},
+	"internal/process/buildinfo": {},
+	"internal/storage/rundir":    {"internal/display/owner", "internal/storage/disk"},
+	"internal/process/logs":      {},
+	"internal/format/tfevents":   {}, // points and pictures; not of what
+	"internal/process/safeguard": {},
+	"internal/storage/disk":      {},                                                                                                           // whole and durable files; not what is in them
+	"internal/display/terminal":  {},                                                                                                           // text for people; not of what
+	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                   // who a node is; not what it does
+	"checkpoint":                 {"internal/storage/disk"},                                                                                    // named sections and blobs; neither training nor ranks
+	"dataset":                    {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
+	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
+	"cmd/internal/reference":     {"internal/config"},
+	"internal/config":            {},
+	"internal/network/admin":     {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
+	"internal/display/owner":     {"internal/display/terminal", "internal/storage/disk"},
+	"internal/display/charts":    {},                                      // curves; not of what
+	"internal/network/loopback":  {"internal/process/safeguard"},          // who may see a page; not what is on it
+	"internal/storage/tags":      {"checkpoint", "internal/storage/disk"}, // keyed hashes on disk; not of what
 
 	// The DP mathematics knows no model, network, clock or disk.
 	"dp/ledger":  {"dp/plan"},
@@ -63,26 +63,26 @@ var layers = map[string][]string{
 	// Benchmarks measure devices, and works that others describe to them.
 	"internal/bench": {"internal/device", "internal/numeric/optim", "model/diffusion"},
 	// ... and every way for a sum to travel.
-	"cmd/internal/bench/ring": {"internal/bench", "internal/network/bus", "internal/network/certs", "internal/network/wire", "ringallreduce"},
+	"cmd/internal/bench/ring": {"internal/bench", "internal/network/bus", "internal/network/certs", "internal/wire", "ringallreduce"},
 
 	// Models are op lists and mathematics; no DP, ranks or files of a run.
 	"dataset/drawn":             {"dataset", "model/fmath"},
 	"internal/numeric/resample": {"internal/device"},
 	"internal/numeric/dct":      {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise": {"internal/numeric/dct", "internal/device", "model", "worker/task"},
-	"model":                     {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/format/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
+	"model":                     {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
 	// ... but for the public bases, which are files, and have names in a cluster.
-	"model/pretrained": {"model", "internal/device", "internal/storage/disk", "internal/format/safetensors", "coordinator/bases", "dataset"},
+	"model/pretrained": {"model", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},
 
 	// Transport knows no gradient, no DP, no model.
-	"internal/network/bus":  {"internal/network/wire", "internal/network/certs"},
-	"internal/network/seal": {"internal/network/wire", "internal/network/certs"},
-	"ringallreduce":         {"internal/network/wire", "internal/network/bus", "internal/network/certs"},
-	"worker":                {"internal/network/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"}, // no ε, no noise
+	"internal/network/bus":  {"internal/wire", "internal/network/certs"},
+	"internal/network/seal": {"internal/wire", "internal/network/certs"},
+	"ringallreduce":         {"internal/wire", "internal/network/bus", "internal/network/certs"},
+	"worker":                {"internal/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"}, // no ε, no noise
 	"worker/task":           {"model", "internal/device", "internal/format/floatbits", "internal/process/safeguard", "dp/plan", "dp/clip", "dataset"},
 
 	// The coordinator knows flat vectors; no layer, no image.
-	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/network/wire", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
+	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/wire", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
 
 	// The loop of all phases, and pre-training's steps: no noise, no sampler, no replica of the ledger.
 	"coordinator/internal/driver":   {"coordinator/core", "dp/ledger", "worker/fleet", "internal/process/safeguard"},

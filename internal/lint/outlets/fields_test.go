@@ -17,7 +17,7 @@ const (
 	published = "tells workers which parameters to use, themselves released"
 )
 
-const subjects = "internal/network/wire.Subjects"
+const subjects = "internal/wire.Subjects"
 
 // fields are the structs that are written whole, with each field and why it may be
 // seen. Of the subjects, which the broker sees, they are also the parameters.
@@ -89,29 +89,29 @@ var fields = map[string]map[string]string{
 		"Data string":   "the path of a folder",
 		"Key [32]byte":  "random; no digest under it is sent to a worker",
 	},
-	"internal/network/wire.Challenge": {
+	"internal/wire.Challenge": {
 		"Nonce [32]byte":   "random",
 		"BeatEvery uint32": setting,
 		"Inquiry bool":     "whether an operator is about to submit a job",
 		"Body []byte":      "a pipeline/crew.Challenge",
 	},
-	"internal/network/wire.Proof": {
+	"internal/wire.Proof": {
 		"Nonce [32]byte":   "random",
 		"MACs [2][32]byte": "private: sealed for the coordinator, and valid in one session",
 		"Reason string":    freeText,
 	},
-	"internal/network/wire.Hello": {
+	"internal/wire.Hello": {
 		"Kind string":  "the device",
 		"Key [32]byte": key,
 		"Ring string":  "the address of a port: a setting of the worker",
 	},
-	"internal/network/wire.Job": {
+	"internal/wire.Job": {
 		"Run [16]byte":     "random",
 		"BeatEvery uint32": setting,
 		"Body []byte":      "a pipeline/crew.Job",
 	},
-	"internal/network/wire.Ready": {"Speed float64": measured},
-	"internal/network/wire.Assign": {
+	"internal/wire.Ready": {"Speed float64": measured},
+	"internal/wire.Assign": {
 		"Segments uint32":    "follows from the vector's length and the ring",
 		"Run [16]byte":       "random",
 		"Term uint64":        version,
@@ -130,33 +130,33 @@ var fields = map[string]map[string]string{
 		"Next Neighbour":     "certificates, keys that may be public, and an address",
 		"Box []byte":         "a Share, sealed, of one length for every sample: TestTrafficDoesNotTellTheSample",
 	},
-	"internal/network/wire.Share": {
+	"internal/wire.Share": {
 		"DrawKey [32]byte": sealed,
 		"IDs []uint32":     sealed,
 	},
-	"internal/network/wire.Signed": {
+	"internal/wire.Signed": {
 		"Chain [][]byte":     "certificates",
 		"Body []byte":        "a Hello, Welcome, Refuse or End",
 		"Signature [64]byte": key,
 	},
-	"internal/network/wire.Sealed": {
+	"internal/wire.Sealed": {
 		"Count uint64": version,
 		"Body []byte":  "another message of this list, sealed",
 	},
-	"internal/network/wire.Welcome": {
+	"internal/wire.Welcome": {
 		"Worker [32]byte": key,
 		"Key [32]byte":    key,
 	},
-	"internal/network/wire.Prekey": {
+	"internal/wire.Prekey": {
 		"Index uint64":       version,
 		"Key [32]byte":       key,
 		"Signature [64]byte": key,
 	},
-	"internal/network/wire.Abort": {
+	"internal/wire.Abort": {
 		"Term uint64":       version,
 		"Generation uint64": version,
 	},
-	"internal/network/wire.Part": {
+	"internal/wire.Part": {
 		"Term uint64":     version,
 		"Sequence uint64": version,
 		"Phase string":    setting,
@@ -169,35 +169,35 @@ var fields = map[string]map[string]string{
 
 		"Signature [64]byte": key,
 	},
-	"internal/network/wire.Ack": {
+	"internal/wire.Ack": {
 		"Sequence uint64": version,
 		"Bytes uint64":    "of a release",
 		"Loaded bool":     "of a release",
 		"Speed float64":   measured,
 	},
-	"internal/network/wire.Heartbeat": {"Count uint64": "counts heartbeats, which a clock sends"},
-	"internal/network/wire.Failed": {
+	"internal/wire.Heartbeat": {"Count uint64": "counts heartbeats, which a clock sends"},
+	"internal/wire.Failed": {
 		"Generation uint64": version,
 		"Reason string":     freeText,
 	},
-	"internal/network/wire.Leave": {"Reason string": freeText},
-	"internal/network/wire.Refuse": {
+	"internal/wire.Leave": {"Reason string": freeText},
+	"internal/wire.Refuse": {
 		"Rejoin bool":   member,
 		"Reason string": freeText,
 	},
-	"internal/network/wire.End": {},
-	"internal/network/wire.Work": {
+	"internal/wire.End": {},
+	"internal/wire.Work": {
 		"Term uint64":    version,
 		"ID uint64":      version,
 		"Phase string":   setting,
 		"State [32]byte": published,
 		"Body []byte":    public,
 	},
-	"internal/network/wire.WorkAbort": {
+	"internal/wire.WorkAbort": {
 		"Term uint64": version,
 		"ID uint64":   version,
 	},
-	"internal/network/wire.Result": {
+	"internal/wire.Result": {
 		"Term uint64":   version,
 		"ID uint64":     version,
 		"Failed bool":   freeText,
@@ -235,7 +235,7 @@ var fields = map[string]map[string]string{
 		"Keep bool":      setting,
 	},
 	// The header of numbers on their way round the ring; the numbers follow it.
-	"internal/network/wire.Chunk": {
+	"internal/wire.Chunk": {
 		"Phase Phase":       "which half of the reduction",
 		"Type Type":         setting,
 		"Generation uint64": version,

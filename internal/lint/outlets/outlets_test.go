@@ -42,11 +42,11 @@ func TestPlantedOutletsAreFound(t *testing.T) {
 		{"pipeline/watch/watch.go", "\tUnit ", "\tExamples []uint32\n\tUnit ", "field Examples []uint32 of pipeline/watch.Progress is not listed"},
 		{"coordinator/options.go", "\tWorkers int // ready", "\tSampled int", "field Sampled int of coordinator.Progress is not listed"},
 		{"coordinator/options.go", "\tWorkers int // ready", "", "field Workers int of coordinator.Progress is listed and does not exist"},
-		{"internal/network/wire/messages.go", "Heartbeat struct{ Count uint64 }", "Heartbeat struct{ Count uint64; Done uint32 }", "field Done uint32 of internal/network/wire.Heartbeat is not listed"},
-		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{ Leave }", "field Leave of internal/network/wire.End is not listed"},
-		{"internal/network/wire/messages.go", "type End struct{}", "type End struct{}\ntype Norms struct{}\nfunc (*Norms) kind() kind { return 77 }", "internal/network/wire.Norms is not listed"},
-		{"internal/network/wire/chunk.go", "\tAttempt    uint32", "\tAttempt uint32\n\tNorm float64", "field Norm float64 of internal/network/wire.Chunk is not listed"},
-		{"internal/network/wire/subjects.go", "func (s Subjects) All()", "func (s Subjects) Example(id uint32) string { return \"\" }\nfunc (s Subjects) All()", "Example(id uint32)"},
+		{"internal/wire/messages.go", "Heartbeat struct{ Count uint64 }", "Heartbeat struct{ Count uint64; Done uint32 }", "field Done uint32 of internal/wire.Heartbeat is not listed"},
+		{"internal/wire/messages.go", "type End struct{}", "type End struct{ Leave }", "field Leave of internal/wire.End is not listed"},
+		{"internal/wire/messages.go", "type End struct{}", "type End struct{}\ntype Norms struct{}\nfunc (*Norms) kind() kind { return 77 }", "internal/wire.Norms is not listed"},
+		{"internal/wire/chunk.go", "\tAttempt    uint32", "\tAttempt uint32\n\tNorm float64", "field Norm float64 of internal/wire.Chunk is not listed"},
+		{"internal/wire/subjects.go", "func (s Subjects) All()", "func (s Subjects) Example(id uint32) string { return \"\" }\nfunc (s Subjects) All()", "Example(id uint32)"},
 		{"coordinator/internal/driver/driver.go", `"cause", e.Cause)`, `"cause", e.Cause, "examples", e.Examples)`, `"examples", e.Examples) is not listed`},
 		{"coordinator/internal/driver/driver.go", `"worker", e.Worker, "cause"`, `"worker", e.Share, "cause"`, `"worker", e.Share, "cause", e.Cause) is not listed`},
 		{"worker/session.go", "// handle takes", "func (s *session) tell(l anyLogger, n int) { l.Debug(\"a share\", \"examples\", n) }\n\n// handle takes", `l.Debug("a share", "examples", n) is not listed`},
@@ -195,7 +195,7 @@ func (p *program) structs() map[string]structure {
 	})
 	p.declarations(func(pkg string, d ast.Decl) {
 		f, ok := d.(*ast.FuncDecl)
-		if !ok || f.Recv == nil || pkg != "internal/network/wire" {
+		if !ok || f.Recv == nil || pkg != "internal/wire" {
 			return
 		}
 		name := pkg + "." + strings.TrimPrefix(p.text(f.Recv.List[0].Type), "*")

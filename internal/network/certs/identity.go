@@ -17,7 +17,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // Role is what a node may be. A certificate has exactly one.

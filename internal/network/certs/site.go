@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // Node is what a site asks a certificate for.

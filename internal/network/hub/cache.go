@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 

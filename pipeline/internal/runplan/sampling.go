@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"

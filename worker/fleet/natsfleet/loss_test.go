@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/seal"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/ringallreduce"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker/fleet/workqueue"
 )
 

@@ -19,7 +19,7 @@ import (
 
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/network/wire"
+	"github.com/dploda/dploda/internal/wire"
 )
 
 // The ways to get a sum to all who need it.

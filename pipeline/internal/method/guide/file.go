@@ -8,7 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/format/jsonfile"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // The file in share/, the keys of its metadata, and its format. The features' geometry belongs to the format.

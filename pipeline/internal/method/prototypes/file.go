@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dploda/dploda/internal/format/safetensors"
 	"github.com/dploda/dploda/internal/numeric/tensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/prototype"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/prototype"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/format/safetensors"
+	"github.com/dploda/dploda/internal/safetensors"
 )
 
 // The keys of a file's metadata, and its format.
