@@ -105,6 +105,18 @@ func (s *specimen) populate(t *testing.T, grouped bool) (units population) {
 	return units
 }
 
+// relabelled is a copy in which every image's class is shifted.
+func (p population) relabelled(shift int) (units population) {
+	for _, unit := range p {
+		unit = slices.Clone(unit)
+		for i := range unit {
+			unit[i].class = (unit[i].class + shift) % 3
+		}
+		units = append(units, unit)
+	}
+	return units
+}
+
 // tasks are those of a new worker that has these units.
 func (s *specimen) tasks(t *testing.T, units population, dev device.Device, threads int) []worker.Task {
 	var pixels []uint8
@@ -208,6 +220,9 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 	eachMode(t, func(t *testing.T, s *specimen) {
 		for _, grouped := range []bool{false, true} {
 			units, dev := s.populate(t, grouped), cpu.New()
+			if s.name == "guide" { // It validates on few images, and must get one of them right.
+				units = slices.Concat(units, units.relabelled(1), units.relabelled(2))
+			}
 			last, ids := len(units)-1, idsBelow(len(units))
 			// The first unit becomes an extreme one: of another class, all white, and of other size if grouped.
 			exchanged, white := slices.Clone(units), labelled{bytes.Repeat([]uint8{255}, len(units[0][0].pixels)), 1}
