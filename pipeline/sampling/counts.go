@@ -66,7 +66,7 @@ func (m *sharedModel) classSizes() ([]float32, error) {
 			return sizes, nil
 		}
 	}
-	return nil, errors.New("this run released no class counts, neither in its model nor in a score: say how many images each class gets with --counts CLASS=N,...")
+	return nil, errors.New("this run released no class counts, neither in its model nor in a score: use --counts CLASS=N,... to say how many images each class gets")
 }
 
 func (m *sharedModel) givenCounts(given map[string]int) ([]int, error) {
