@@ -8,7 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/optim"
-	"github.com/dploda/dploda/model/diffusion"
 )
 
 // aligned reports whether v begins a cache line.
@@ -196,8 +195,10 @@ func optimizerCases() []kernelCase {
 			return func() (func(), error) {
 				x, clean, last := pattern(n, 1), pattern(n, 2), pattern(n, 3)
 				// contracts, as DPM-Solver++(2M)'s steps do
-				step := diffusion.Step{FromX: 0.5, FromClean: 0.75, FromLast: -0.25}
-				return func() { step.Advance(x, clean, last, nil) }, nil
+				return func() {
+					kernel.Combine(x, 0.5, x, 0.75, clean)
+					kernel.AddScaled(x, -0.25, last)
+				}, nil
 			}, work{bytes: 4 * 4 * n}, nil
 		}},
 	}

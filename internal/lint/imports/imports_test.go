@@ -61,7 +61,7 @@ var layers = map[string][]string{
 	"internal/numeric/optim": {"internal/device/cpu/kernel", "internal/format/floatbits"}, // the steps are kernels on flat vectors
 
 	// Benchmarks measure devices, and works that others describe to them.
-	"internal/bench": {"internal/device", "internal/numeric/optim", "model/diffusion"},
+	"internal/bench": {"internal/device", "internal/numeric/optim"},
 	// ... and every way for a sum to travel.
 	"cmd/internal/bench/ring": {"internal/bench", "internal/network/bus", "internal/network/certs", "internal/wire", "ringallreduce"},
 

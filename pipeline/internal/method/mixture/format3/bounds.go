@@ -34,7 +34,7 @@ func (m *Mixture) findStretch(k int) {
 	first := m.features() - m.groupSizes()[paletteGroup]
 	for q := range gains {
 		weights := apply(m.factor(k), m.basis[(first+q)*m.Directions:][:m.Directions])
-		mean, deviation := m.mean(k)[first+q], float32(sqrt(dot(weights, weights))*m.units[first+q])
+		mean, deviation := m.mean(k)[first+q], float32(sqrt(dot(weights, weights))*m.scales[first+q])
 		gain, centre := uncensor(mean, deviation)
 		gains[q], offsets[q] = gain, centre-float32(gain*mean)
 	}

@@ -52,7 +52,7 @@ const (
 
 	// The last coordinate of the vector whose outer product is summed in momentStage. It makes count
 	// and mean part of the second moments.
-	constant = 0.4
+	biasCoordinate = 0.4
 )
 
 // Dim is the number of coordinates of a round's sum.
@@ -107,9 +107,9 @@ func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
 		for i, w := range m.whitening() {
 			x[i] *= w
 		}
-		clip(x, float32(math.Sqrt(Norm-constant*constant)))
+		clip(x, float32(math.Sqrt(Norm-biasCoordinate*biasCoordinate)))
 		from = k * m.momentBlock()
-		addOuter(dst[from:], append(x, constant))
+		addOuter(dst[from:], append(x, biasCoordinate))
 		return from, from + m.momentBlock()
 	}
 	from = k * m.residualBlock()
@@ -149,11 +149,11 @@ func (m *Mixture) addColours(dst, coefficients []float32) {
 	}
 }
 
-// residual is the difference of features from component k's mean, in units; it is about 1 long.
+// residual is the difference of features from component k's mean, over their scales; it is about 1 long.
 func (m *Mixture) residual(features []float32, k int) []float32 {
 	r := make([]float32, len(features))
 	for j, mean := range m.mean(k) {
-		r[j] = (features[j] - mean) / m.units[j]
+		r[j] = (features[j] - mean) / m.scales[j]
 	}
 	return r
 }
@@ -161,7 +161,7 @@ func (m *Mixture) residual(features []float32, k int) []float32 {
 // move adds a residual to features.
 func (m *Mixture) move(features, residual []float32) {
 	for j, v := range residual {
-		features[j] += float32(v * m.units[j])
+		features[j] += float32(v * m.scales[j])
 	}
 }
 
@@ -169,7 +169,7 @@ func (m *Mixture) move(features, residual []float32) {
 func (m *Mixture) project(features []float32) []float32 {
 	scaled := make([]float32, len(features))
 	for j, v := range features {
-		scaled[j] = v / m.units[j]
+		scaled[j] = v / m.scales[j]
 	}
 	return combine(m.basis, scaled)
 }

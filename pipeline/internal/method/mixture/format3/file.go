@@ -25,7 +25,7 @@ func (m *Mixture) tensors() []safetensors.Tensor {
 		{Name: "weights", Dims: []int{c, k}, Data: m.weights},
 		{Name: "means", Dims: []int{c, k, f}, Data: m.means},
 		{Name: "radii", Dims: []int{c, k}, Data: m.radii},
-		{Name: "units", Dims: []int{f}, Data: m.units},
+		{Name: "units", Dims: []int{f}, Data: m.scales},
 		{Name: "basis", Dims: []int{f, d}, Data: m.basis},
 		{Name: "factors", Dims: []int{c, k, d, d}, Data: m.factors},
 		{Name: "stretch", Dims: []int{c, k, 2, m.quantiles()}, Data: m.stretch},

@@ -6,6 +6,9 @@
 // all classes share. The package knows no privacy: it says what an image contributes to a round, a
 // vector no longer than Norm, and updates the mixture from the sum. Clipping radii follow from the
 // sums of earlier rounds. All results have the same bits on every machine.
+//
+// The format is frozen: its files do not hold the constants of their sampling, so a change to one would
+// change what stored runs draw. A better mixture gets a new format, whose files carry their settings.
 package format3
 
 import (
@@ -104,11 +107,11 @@ type Mixture struct {
 	oriented []float32 // one value: 1 if images are rotated to their dominant orientation
 
 	colours []float32 // [channel][channel]: the principal colours, as rows
-	units   []float32 // [feature]: the difference that a residual counts as 1
+	scales  []float32 // [feature]: the difference that a residual counts as 1
 	weights []float32 // [component]: its number of units, and in the end its share of the class
 	means   []float32 // [component][feature]
 	radii   []float32 // [component]: the typical distance of its images' coefficients from its mean
-	basis   []float32 // [feature][direction], in units
+	basis   []float32 // [feature][direction], of scaled features
 	factors []float32 // [component][direction][direction]: rows that standard normal numbers weigh
 	stretch []float32 // [component][gain, offset][quantile] of the brightness
 
@@ -128,7 +131,7 @@ func New(s Spec, sigma float64) *Mixture {
 		size  int
 	}{
 		{&m.round, 1}, {&m.colours, c * c}, {&m.weights, n}, {&m.means, n * f}, {&m.radii, n}, {&m.basis, f * d}, {&m.factors, n * d * d},
-		{&m.stretch, n * 2 * s.quantiles()}, {&m.units, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
+		{&m.stretch, n * 2 * s.quantiles()}, {&m.scales, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
 		{&m.templates, s.Classes * thumbArea}, {&m.oriented, 1},
 	}
 	size := 0
@@ -147,7 +150,7 @@ func New(s Spec, sigma float64) *Mixture {
 	radius := float32(0.8 * math.Sqrt(float64(s.area())))
 	for g, size := range s.groupSizes() {
 		root := sqrt(float32(size))
-		fill(s.group(m.units, g), [...]float32{layoutGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
+		fill(s.group(m.scales, g), [...]float32{layoutGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
 	}
 	fill(m.radii, radius)
 	for k := range n {

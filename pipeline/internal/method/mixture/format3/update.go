@@ -28,7 +28,7 @@ func (m *Mixture) Update(round int, sum []float32) error {
 			m.chooseRegistration(sum)
 		}
 	case scaleStage:
-		m.findUnits(sum)
+		m.findScales(sum)
 	case clusterStage:
 		rate := float32(1)
 		if m.Components == 1 { // the same images in every round, so the noise averages out
@@ -134,11 +134,11 @@ func (m *Mixture) findColours(sum []float32) {
 		m.radii[k] *= 0.6 // it was measured from zero, and is from the mean now
 		radius += m.radii[k] / float32(m.Classes)
 	}
-	factor := 1.5 * radius / m.units[0]
-	scale(m.group(m.units, layoutGroup), factor)
-	scale(m.group(m.units, paletteGroup), factor)
-	scale(m.group(m.units, bandGroup), 0.7)
-	scale(m.group(m.units, edgeGroup), 0.7)
+	factor := 1.5 * radius / m.scales[0]
+	scale(m.group(m.scales, layoutGroup), factor)
+	scale(m.group(m.scales, paletteGroup), factor)
+	scale(m.group(m.scales, bandGroup), 0.7)
+	scale(m.group(m.scales, edgeGroup), 0.7)
 }
 
 // totalCount is that of all classes, before they are split.
@@ -149,21 +149,21 @@ func (m *Mixture) totalCount() (count float32) {
 	return count
 }
 
-// findUnits gives each group of features its share of the norm. Within a group it evens the
+// findScales gives each group of features its share of the norm. Within a group it evens the
 // deviations out halfway: faint features, such as those of colour, would be lost in the noise, and
 // full whitening would spend the norm on features that never vary.
-func (m *Mixture) findUnits(sum []float32) {
+func (m *Mixture) findScales(sum []float32) {
 	const normal = 1.25 // a Gaussian's deviation over its mean absolute value
 	count := m.totalCount()
 	for g, share := range groupShares {
-		units := m.group(m.units, g)
+		scales := m.group(m.scales, g)
 		var total float32
 		for j, v := range m.group(sum, g) {
 			deviation := normal * max(v, 2*m.sigma, 1e-4*count) / count
-			units[j] *= sqrt(deviation)
+			scales[j] *= sqrt(deviation)
 			total += deviation
 		}
-		scale(units, sqrt(total/share))
+		scale(scales, sqrt(total/share))
 	}
 }
 
@@ -248,9 +248,9 @@ func (m *Mixture) findFactors(sigma float32) {
 	scatters := make([][]float32, m.total()) // covariance times units
 	for k := range scatters {
 		moments := unpack(m.pending[k*m.momentBlock():], d+1)
-		m.weights[k] = moments[len(moments)-1] / (constant * constant)
+		m.weights[k] = moments[len(moments)-1] / (biasCoordinate * biasCoordinate)
 		mean := moments[d*(d+1):][:d]
-		scale(mean, 1/(constant*m.count(k)))
+		scale(mean, 1/(biasCoordinate*m.count(k)))
 		scatters[k] = make([]float32, d*d)
 		for i := range d {
 			kernel.Combine(scatters[k][i*d:][:d], 1, moments[i*(d+1):][:d], -m.count(k)*mean[i], mean)
