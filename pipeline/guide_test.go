@@ -13,9 +13,10 @@ import (
 )
 
 // guided is a finished default kind of run: a mixture, LoDA and a guide.
-func guided(t *testing.T) (*config.RunSpec, RunOptions, *results.Report) {
+func guided(t *testing.T, seed *uint64) (*config.RunSpec, RunOptions, *results.Report) {
 	spec, opts := fromMixture(t, 1)
 	spec.Mixture.Share, spec.Guide, spec.Adapter = 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
+	opts.TestSeed = seed
 	report, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
 	return spec, opts, report
@@ -24,7 +25,7 @@ func guided(t *testing.T) (*config.RunSpec, RunOptions, *results.Report) {
 func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 	testtier.Need(t, "a whole run with its baselines")
 	t.Parallel()
-	spec, opts, report := guided(t)
+	spec, opts, report := guided(t, nil)
 	own := report.Phases["guide"]
 	if alone, share := *own.EpsilonAlone, spec.Guide.Share*spec.Privacy.Epsilon; alone < 0.95*share || alone > share || *own.Ablations[0].Accuracy < 0.9 {
 		t.Errorf("the guide costs %v, and has an accuracy of %v", alone, *own.Ablations[0].Accuracy)
@@ -52,6 +53,6 @@ func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 
 func TestPyTorchSamplesAGuidedRun(t *testing.T) {
 	python := pythonWithDiffusers(t)
-	spec, opts, _ := guided(t)
+	spec, opts, _ := guided(t, new(uint64(1)))
 	drawInPyTorch(t, python, spec, opts)
 }

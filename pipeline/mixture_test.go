@@ -121,6 +121,7 @@ func pythonWithDiffusers(t *testing.T) string {
 func TestPyTorchStartsFromTheMixture(t *testing.T) {
 	python := pythonWithDiffusers(t)
 	spec, opts := fromMixture(t, 1)
+	opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
 	drawInPyTorch(t, python, spec, opts)
