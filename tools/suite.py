@@ -10,7 +10,6 @@ import argparse
 import json
 import os
 import pathlib
-import re
 import subprocess
 import sys
 from typing import Any
@@ -34,8 +33,8 @@ def measure(data: pathlib.Path, folder: pathlib.Path, args: argparse.Namespace) 
         nominal = round(sum(1 for _ in data.glob("train/*/*")), -2)
         dploda("init", data, "--name", "suite", "--nominal-size", nominal, *budget, "--out", "init.yaml", "--force")
         text = (folder / "init.yaml").read_text()
-        if args.no_guide:
-            text = re.sub(r"^guide:\n|^  share:.*\n", "", text, flags=re.MULTILINE)
+        if args.guide:
+            text = text.replace("  share: 0.8", "  share: 0.6") + "\nguide: {share: 0.5}\n"
         dploda("domain", "register", "suite", *budget)
         config.write_text(text)
     dploda("run", config.name, "--out", "run", "--page", "off", **overrides)
@@ -50,10 +49,10 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each run, with a sheet of its pictures")
     parser.add_argument("--epsilon", type=float, default=10)
     parser.add_argument("--short", action="store_true", help="a few minutes for each collection")
-    parser.add_argument("--no-guide", action="store_true", help="gives the guide's part of epsilon to the mixture")
+    parser.add_argument("--guide", action="store_true", help="adds a guide, at the mixture's expense")
     parser.add_argument("--dploda", default="dploda", help="the program: a name on the PATH, or an absolute path")
     args = parser.parse_args()
-    variant = f"{args.epsilon:g}" + "-short" * args.short + "-no-guide" * args.no_guide
+    variant = f"{args.epsilon:g}" + "-short" * args.short + "-guide" * args.guide
     rows = {data.name: measure(data.resolve(), args.out / f"{data.name}-{variant}", args) for data in args.collections}
     print("| | cnn | probe | distance | reverse |\n|---|---|---|---|---|")
     for name, r in rows.items():

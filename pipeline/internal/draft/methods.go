@@ -4,25 +4,18 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples
-// the adapters refine, and a guide and a score where the units allow them.
-// It fills in r.Spec, which run.yaml.tmpl
+// the adapters refine, and a score where the units allow one. It fills in r.Spec, which run.yaml.tmpl
 // prints, from public values alone: the base, the number of classes, the nominal size and (ε, δ).
 // Only the choice of the score's images depends on the units in the folder's test split.
 func recommend(r *phase.Run, testUnits int) error {
 	s := r.Spec
-	s.Mixture, s.Guide = config.DefaultMixture(), config.DefaultGuide()
-	if s.Privacy.Epsilon <= maxGuidedEpsilon && guide.Affordable(r) {
-		s.Mixture.Share = 0.6
-	} else {
-		s.Guide = nil
-	}
+	s.Mixture = config.DefaultMixture()
 	if mixture.Components(r) >= manyComponents {
 		s.Mixture.Noise /= 2
 	}
@@ -44,8 +37,6 @@ func recommend(r *phase.Run, testUnits int) error {
 }
 
 const (
-	// maxGuidedEpsilon leaves the adapters room: far above it, shares compose to their sum.
-	maxGuidedEpsilon = 100
 	// manyComponents for a class leave the network less to correct, and more detail to lose.
 	manyComponents = 8
 	// fullRate is the learning rate of a run whose signal-to-noise ratio is fullSignal or more.

@@ -18,12 +18,6 @@ func (p *guide) affordable() bool {
 	return p.batch()/p.Mechanisms[0].NoiseMultiplier() >= float64(max(minSignal, minClassSignal*len(p.run.Classes)))
 }
 
-// Affordable reports whether the run's section can work on its base, classes and nominal size.
-func Affordable(r *phase.Run) bool {
-	p, err := newPhase(r)
-	return err == nil && p != nil && p.(*guide).affordable()
-}
-
 // details is what `dploda plan --json` says.
 type details struct {
 	Epsilon float64 `json:"epsilon"` // alone, its reserve included
