@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/ed25519"
@@ -94,11 +93,11 @@ func (n *node) File(ctx context.Context, id jobs.ID, f jobs.File) (io.ReadCloser
 	if !ok || !known {
 		return nil, fmt.Errorf("there is no file %s", f.Path)
 	}
-	b, err := n.archive(ctx, id, stage, blob)
+	archive, err := n.archive(ctx, id, stage, blob)
 	if err != nil {
 		return nil, err
 	}
-	return io.NopCloser(bytes.NewReader(b)), nil
+	return io.NopCloser(archive), nil
 }
 
 // membership is how long a change of the replicas may take in one request.

@@ -2,13 +2,9 @@ package cluster
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"path"
-	"strings"
 	"time"
 
-	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/process/clock"
@@ -85,16 +81,6 @@ func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.
 	}
 }
 
-// What a stage's files are called.
-const archiveSection = "archive"
-
-func (r *jobReplica) archives() string { return path.Join("jobs", r.j.Job.String(), "stages") }
-
-// A stage's archive stands twice in the job's list of files: as what operators
-// fetch, by the hash of its bytes, and as the replicated file that holds it.
-func archiveName(stage string) string { return "share/" + stage + ".tar" }
-func blobName(stage string) string    { return "stages/" + stage }
-
 // Once implements crew.Replica.
 func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context) error) error {
 	r.n.attempt.ready()
@@ -145,38 +131,7 @@ func (r *jobReplica) lead(ctx context.Context, folder *rundir.Folder, stage stri
 			return err
 		}
 	}
-	earlier, err := r.earlier(ctx)
-	if err != nil {
-		return err
-	}
-	archive, err := folder.Archive(stage, earlier...)
-	if err != nil {
-		return err
-	}
-	ref, err := r.n.site.Replicas().Publish(ctx, term, r.archives(), stage, []checkpoint.Section{{Name: archiveSection, Data: archive}}, nil)
-	if err != nil {
-		return err
-	}
-	size := int64(len(archive))
-	_, err = r.n.site.ProposeJob(jobs.StageDone{Job: r.j.Job, Stage: stage, Files: []jobs.File{ // with ascending paths
-		{Path: archiveName(stage), Hash: sha256.Sum256(archive), Size: size}, {Path: blobName(stage), Hash: ref.Hash, Size: size},
-	}})
-	return err
-}
-
-// earlier are the archives of the job's stages so far.
-func (r *jobReplica) earlier(ctx context.Context) (archives [][]byte, err error) {
-	j, _ := r.n.site.Jobs().Job(r.j.Job)
-	for _, f := range j.Files {
-		if stage, ok := strings.CutPrefix(f.Path, blobName("")); ok {
-			archive, err := r.n.archive(ctx, r.j.Job, stage, f)
-			if err != nil {
-				return nil, err
-			}
-			archives = append(archives, archive)
-		}
-	}
-	return archives, nil
+	return r.publish(ctx, folder, stage, term)
 }
 
 // adopt writes what the stage has written on the replica that led.
@@ -188,28 +143,5 @@ func (r *jobReplica) adopt(ctx context.Context, folder *rundir.Folder, stage str
 	if err != nil {
 		return err
 	}
-	return folder.Adopt(stage, archive)
-}
-
-// archive is a stage's archive, from another replica if it must be.
-func (n *node) archive(ctx context.Context, id jobs.ID, stage string, f jobs.File) ([]byte, error) {
-	where := path.Join("jobs", id.String(), "stages")
-	ref := checkpoint.Ref{Label: stage, Hash: f.Hash}
-	store, err := n.site.Replicas().Store(where)
-	if err != nil {
-		return nil, err
-	}
-	for {
-		if sections, err := store.Get(ref); err == nil {
-			return checkpoint.Find(sections, archiveSection)
-		}
-		err := n.site.Replicas().Fetch(ctx, where, ref)
-		if err == nil {
-			continue
-		}
-		n.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
-		if err := clock.Sleep(ctx, tryAgain); err != nil {
-			return nil, fmt.Errorf("the files of stage %s could not be fetched: %w", stage, err)
-		}
-	}
+	return folder.Adopt(stage, archive, f.Size)
 }

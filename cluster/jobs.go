@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/pretraining"
@@ -72,9 +73,19 @@ func (n *node) follows() bool {
 
 // sweepJobs removes the checkpoints of jobs that are over.
 func (n *node) sweepJobs() {
-	if err := errors.Join(n.site.SweepPublic(), n.site.SweepRuns()); err != nil {
+	if err := errors.Join(n.site.SweepPublic(), n.site.SweepRuns(), n.sweepParts()); err != nil {
 		n.log.Warn("checkpoints that no job needs are still here", "cause", err)
 	}
+}
+
+// sweepParts removes the partial results of complete jobs.
+func (n *node) sweepParts() (err error) {
+	for _, j := range n.site.Jobs().Jobs {
+		if j.State == jobs.Completed {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(n.folder(j.Job), rundir.PartsFolder)))
+		}
+	}
+	return err
 }
 
 // begin begins the first job of the queue; its run in the ledger has its id.

@@ -25,7 +25,7 @@ const headroom = "grids with headroom and scores by class"
 // themselves; name here whatever else a cluster's log may hold that the first release could
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
-	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
+	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, chunkedArchives}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
 		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())))
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"archive/tar"
-	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -40,7 +39,7 @@ func newNode(t *testing.T) (*node, *certs.Authority) {
 		t.Fatal(err)
 	}
 	n := &node{o: CoordinatorOptions{State: t.TempDir(), Bus: "127.0.0.1:0"}, log: slog.New(slog.DiscardHandler), id: id}
-	if n.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id}); err != nil {
+	if n.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id, Program: thisProgram()}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.port.Close() })
@@ -287,7 +286,7 @@ func TestAStageThatWasDoneBeforeIsPublishedWhole(t *testing.T) {
 		t.Fatal(err)
 	}
 	var names []string
-	for r := tar.NewReader(bytes.NewReader(archive)); ; {
+	for r := tar.NewReader(archive); ; {
 		h, err := r.Next()
 		if err != nil {
 			break

@@ -43,6 +43,20 @@ func NewMemory(c, h, w int, classes []string, pixels []uint8, labels []uint16) (
 	return m.checked(len(pixels))
 }
 
+// Collect is NewMemory of the images that each adds in order. Its memory does not grow with their
+// pixels: those of a large set go to a temporary file.
+func Collect(c, h, w int, classes []string, labels []uint16, each func(add func(image []uint8) error) error) (*Memory, error) {
+	pixels := new(spool.Buffer)
+	err := each(func(image []uint8) error {
+		_, err := pixels.Write(image)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return fromSpool(c, h, w, classes, pixels, labels)
+}
+
 // fromSpool is NewMemory of pixels that may lie on the disk.
 func fromSpool(c, h, w int, classes []string, pixels *spool.Buffer, labels []uint16) (*Memory, error) {
 	if pixels.Flush(); pixels.InMemory() {

@@ -2,8 +2,9 @@ package pipeline
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
@@ -11,6 +12,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/watch"
 	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/worker/fleet"
 )
 
 // evaluateTask is a worker's part of an evaluation.
@@ -32,7 +34,7 @@ type evaluation struct {
 func newEvaluation() *evaluation { return &evaluation{sets: map[string]dataset.Dataset{}} }
 
 // add plans a training; take is given its result. images may be nil for a set
-// that is there already or that each worker reads itself.
+// that is there already, or for the real images.
 func (e *evaluation) add(t evaluate.Training, images dataset.Dataset, take func(*evaluate.Result)) {
 	if images != nil {
 		e.sets[t.Set] = images
@@ -50,38 +52,52 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 	if len(e.trainings) == 0 {
 		return nil
 	}
-	parameters, err := evaluate.EncodeSets(e.sets)
-	if err != nil {
-		return err
-	}
-	bodies := make([][]byte, len(e.trainings))
-	for i, t := range e.trainings {
-		if bodies[i], err = json.Marshal(t); err != nil {
-			return err
-		}
-	}
 	r.obs.Stage("train classifiers")
-	total := 0
+	progress := watch.Progress{Stage: "classifier", Unit: "steps"}
 	for _, images := range forecast.WorkloadOf(r.Plan).Classifiers {
-		total += int(images) / r.Spec.Evaluate.Batch
+		progress.Total += images / r.Spec.Evaluate.Batch
 	}
-	done, left, results := 0, len(bodies), make([]evaluate.Result, len(bodies))
-	err = r.handOut(ctx, phaseEvaluate, parameters, bodies, func(i int, result []byte) error {
-		if err := json.Unmarshal(result, &results[i]); err != nil {
-			return fmt.Errorf("a worker's evaluation is damaged: %w", err)
+	var observing sync.Mutex
+	steps, results := make([]int, len(e.trainings)), make([]*evaluate.Result, len(e.trainings))
+	inputs := &evaluate.Inputs{Run: &r.Run, Sets: e.sets, Real: r.train, Test: r.test}
+	err := r.withFleet(ctx, phaseEvaluate, []byte(evaluate.NoSets), func(ctx context.Context, workers fleet.Fleet) error {
+		g, ctx := errgroup.WithContext(ctx)
+		for i, t := range e.trainings {
+			c := evaluate.Config(&r.Run, 1)
+			c.Pool, c.Observe = fleetPool{workers}, func(step, _ int) {
+				observing.Lock()
+				defer observing.Unlock()
+				progress.Done, steps[i] = progress.Done+step-steps[i], step
+				r.obs.Progress(progress)
+			}
+			g.Go(func() (err error) {
+				results[i], err = inputs.Resume(ctx, r.partial, t, c)
+				return err
+			})
 		}
-		done += results[i].Steps
-		if left--; left == 0 {
-			done = total // some may have ended early
-		}
-		r.obs.Progress(watch.Progress{Stage: "classifier", Done: done, Total: total, Unit: "steps"})
-		return nil
+		return g.Wait()
 	})
+	if workersTrainWhole(err) {
+		results, err = r.trainWhole(ctx, e)
+	}
 	if err != nil {
 		return err
 	}
-	for i := range results {
-		e.take[i](&results[i])
+	if progress.Done < progress.Total { // some ended early
+		progress.Done = progress.Total
+		r.obs.Progress(progress)
+	}
+	for i, result := range results {
+		e.take[i](result)
 	}
 	return nil
+}
+
+// fleetPool makes a classifier.Pool of a run's workers.
+type fleetPool struct{ fleet.Fleet }
+
+func (p fleetPool) Size() int { return len(p.Workers()) }
+
+func (p fleetPool) Do(ctx context.Context, piece []byte) ([]byte, error) {
+	return p.Work(ctx, phaseEvaluate, piece)
 }

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"path/filepath"
 	"slices"
@@ -10,14 +11,16 @@ import (
 
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
 // pieceworkers do some pieces; then others take their place.
 type pieceworkers struct {
 	fleet.Fleet
-	mu   sync.Mutex
-	does int
+	mu    sync.Mutex
+	does  int
+	drawn []int // how often each image was
 }
 
 func (*pieceworkers) Kinds() []string                              { return nil }
@@ -36,7 +39,11 @@ func (w *pieceworkers) Work(_ context.Context, _ string, body []byte) ([]byte, e
 	if w.does--; w.does <= 0 {
 		return nil, errors.New("fleet: closed")
 	}
-	return body, nil
+	from, to := binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:])
+	for i := from; i < to; i++ {
+		w.drawn[i]++
+	}
+	return make([]byte, 64*(to-from)), nil
 }
 
 // TestOthersTakeOverThePiecesThatAreLeft: each is done once. In a private run no time of the stage
@@ -50,18 +57,21 @@ func TestOthersTakeOverThePiecesThatAreLeft(t *testing.T) {
 		t.Cleanup(func() { r.folder.Close() })
 		r.timings, err = rundir.LoadTimings(r.folder)
 		must(t, err)
-		staff := []*pieceworkers{{does: first}, {does: 100}}
+		r.partial, err = parts.Open(t.TempDir())
+		must(t, err)
+		done := make([]int, 200)
+		staff := []*pieceworkers{{does: first, drawn: done}, {does: 100, drawn: done}}
 		r.workers = &crew.Crew{Provide: func(uint64) (fleet.Fleet, error) {
 			if staff[0].Replaced() {
 				return staff[1], nil
 			}
 			return staff[0], nil
 		}}
-		done, times := make([]int, 8), r.measureSampling()
-		must(t, r.handOut(t.Context(), phaseSample, nil, make([][]byte, len(done)), func(i int, _ []byte) error {
-			done[i]++
-			return nil
-		}))
+		times, m := r.measureSampling(), trained(t, r)
+		for range 2 { // the second time all are there
+			_, err = r.sampleImages(t.Context(), m, len(done), "images", nil)
+			must(t, err)
+		}
 		if times(); slices.Min(done) != 1 || slices.Max(done) != 1 {
 			t.Errorf("the pieces were done %v times", done)
 		}

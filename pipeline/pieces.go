@@ -7,9 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
@@ -130,89 +128,5 @@ func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
 	return floatbits.Append(pixels, labels), err
 }
 
-// mostPartImages is how many images a worker draws at a time, so that its death
-// loses little; a GPU two groups, if these are more.
-const mostPartImages = 256
-
 // mostInPart is how many images of so many bytes fit into a message.
 func mostInPart(size int) int { return wire.MaxWork / size }
-
-// partsEach is how many parts each worker draws at least, so that all end at
-// about the same time.
-const partsEach = 8
-
-// partOf is how many of n images a part has: whole groups of lanes for each of
-// a worker's threads.
-func (r *run) partOf(n, size int) int {
-	w, lanes := r.Spec.Workers, r.workerLanes()
-	groups := lanes * runplan.Threads(w)
-	part := (n/(partsEach*max(1, w.Count)) + groups - 1) / groups * groups
-	most := mostInPart(size)
-	if most > lanes {
-		most -= most % lanes // a group that is not full takes as long
-	}
-	return max(1, min(max(part, groups), max(mostPartImages, 2*lanes), most))
-}
-
-// drawImages lets the workers draw the first n images of a generator. All are black if its
-// network diverged so far that some cannot be drawn: the budget is spent, and the report is to
-// say why there is nothing to see. show, if it is not nil, is given what a worker has drawn.
-func (r *run) drawImages(ctx context.Context, g *model, n int, show func(dataset.Dataset), progress func(done int)) (dataset.Dataset, error) {
-	codec := g.Base.Codec()
-	size, labelSize := codec.Size(), 4*g.LabelSize()
-	if size+labelSize > wire.MaxWork {
-		return nil, fmt.Errorf("images of %d bytes cannot be drawn: at most %d", size, wire.MaxWork)
-	}
-	parameters, err := encodeSampling(g)
-	if err != nil {
-		return nil, err
-	}
-	pixels, labels, soft := make([]uint8, n*size), make([]uint16, n), make([]float32, n*g.LabelSize())
-	for i := range labels {
-		labels[i] = uint16(g.Class(i))
-	}
-	var bodies [][]byte
-	part := r.partOf(n, size+labelSize)
-	for from := 0; from < n; from += part {
-		bodies = append(bodies, span(from, min(from+part, n)))
-	}
-	drawn, diverged := 0, false
-	err = r.handOut(ctx, phaseSample, parameters, bodies, func(i int, result []byte) error {
-		at := pixels[i*part*size : min((i+1)*part, n)*size]
-		if len(result) == 0 {
-			diverged = true
-			return nil
-		}
-		if want := len(at) / size * (size + labelSize); len(result) != want {
-			return fmt.Errorf("a worker drew %d bytes of images, not %d", len(result), want)
-		}
-		copy(at, result)
-		if err := floatbits.Read(soft[i*part*g.LabelSize():][:len(at)/size*g.LabelSize()], result[len(at):]); err != nil {
-			return err
-		}
-		if show != nil {
-			some, err := dataset.NewMemory(codec.Image.C, codec.Image.H, codec.Image.W, g.Classes, at, labels[i*part:min((i+1)*part, n)])
-			if err != nil {
-				return err
-			}
-			show(some)
-		}
-		drawn += len(at) / size
-		progress(drawn)
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	if diverged {
-		r.obs.Note("the network predicts values that are not numbers: its images are black")
-		clear(pixels)
-	}
-	image := codec.Image
-	set, err := dataset.NewMemory(image.C, image.H, image.W, g.Classes, pixels, labels)
-	if err != nil || diverged || labelSize == 0 {
-		return set, err
-	}
-	g.Balance(soft)
-	return dataset.NewSoft(set, slices.Collect(slices.Chunk(soft, g.LabelSize())))
-}

@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
 	"path/filepath"
@@ -9,7 +10,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/domain"
@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
@@ -76,7 +77,6 @@ func TestResolveRefuses(t *testing.T) {
 		"prototypes cost more":         {func(s *config.RunSpec) { s.Prototypes.NoiseMultiplier = 0.1 }, "privacy.epsilon"},
 		"a grid too coarse":            {func(s *config.RunSpec) { s.Data.NominalSize, s.Prototypes.NoiseMultiplier = 1e7, 1e6 }, "too coarse"},
 		"a delta the ledger cannot do": {func(s *config.RunSpec) { s.Privacy.Delta = 1.0 / 60000 }, "nine digits"},
-		"more images than fit":         {func(s *config.RunSpec) { s.Sample.Images = 1e8 }, "sample.images"},
 		"more steps than timesteps":    {func(s *config.RunSpec) { s.Sample.Steps = 1001 }, "sample.steps"},
 		"a rank of nothing":            {func(s *config.RunSpec) { s.Adapter.Rank = 0 }, "rank"},
 		"targets that are not there":   {func(s *config.RunSpec) { s.Adapter.Targets = []string{"no.such.module"} }, "no.such.module"},
@@ -173,20 +173,13 @@ func TestClassifiersThatCannotBeAreRefused(t *testing.T) {
 	}
 }
 
-// TestTheMostImagesFitAnArchive: what a cluster's job hands over of the most images that it
-// accepts, which no PNG makes smaller, is no larger than a file may be.
-func TestTheMostImagesFitAnArchive(t *testing.T) {
+// TestImageBytesBoundsAnArchive, also of images that no PNG makes smaller.
+func TestImageBytesBoundsAnArchive(t *testing.T) {
 	t.Parallel()
 	const n = 200
 	r, err := runplan.Resolve(tinySpec(t))
 	must(t, err)
 	i := r.Base.Traits.Image
-	most := 0
-	for most = 1; ; most += most/100 + 1 {
-		if r.Spec.Sample.Images = most; r.CheckImages(true) != nil {
-			break
-		}
-	}
 	noise, labels := make([]uint8, n*i[0]*i[1]*i[2]), make([]uint16, n)
 	_, err = rand.Read(noise)
 	must(t, err)
@@ -196,10 +189,10 @@ func TestTheMostImagesFitAnArchive(t *testing.T) {
 	must(t, err)
 	defer f.Close()
 	must(t, writeImages(f, images))
-	archive, err := f.Archive(rundir.StageSample)
-	must(t, err)
-	if each := len(archive) / n; each*most > blobs.MaxBlob {
-		t.Errorf("%d images of %d bytes each are accepted", most, each)
+	var archive bytes.Buffer
+	must(t, f.Archive(&archive, rundir.StageSample))
+	if each := archive.Len() / n; each > r.ImageBytes() {
+		t.Errorf("an image takes %d bytes, not %d", each, r.ImageBytes())
 	}
 }
 
@@ -212,10 +205,15 @@ func TestNoImagesAreDrawnWithoutRoom(t *testing.T) {
 	must(t, err)
 	defer f.Close()
 	r := &run{Plan: resolved, folder: f}
-	must(t, r.checkDisk())
+	r.partial, err = parts.Open(t.TempDir())
+	must(t, err)
+	must(t, r.checkDisk(0))
 	r.Spec.Sample.Images = 1 << 40
 	if err := r.sampleStage(t.Context(), nil); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "make room") {
 		t.Errorf("got %v", err)
+	}
+	if err := r.prepare(t.Context()); !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "lower sample.images") {
+		t.Errorf("before the first charge: %v", err)
 	}
 }
 

@@ -277,7 +277,7 @@ func (r *run) heldOutStages(ctx context.Context, m *model) error {
 // classifierStage trains the first classifier on the synthetic images and keeps it in share/, so
 // that every replica, and a run that goes on, has the same one counted.
 func (r *run) classifierStage(ctx context.Context, m *model) error {
-	if err := r.resample(ctx, m); err != nil {
+	if err := r.loadSamples(ctx, m); err != nil {
 		return err
 	}
 	var trained *evaluate.Result

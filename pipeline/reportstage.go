@@ -21,6 +21,7 @@ import (
 // reportStage judges what came out and writes the rest of share/. Its mark is
 // the last: with it the run is complete.
 func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error) {
+	r.obs.Stage("account for the phases")
 	done := r.timings.Measure(rundir.StageReport)
 	view, err := r.ledgerView(ctx)
 	if err != nil {
@@ -48,6 +49,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		}
 	}
 	done()
+	r.obs.Stage("write the report")
 	if rep.Workers, err = r.countWorkers(); err != nil {
 		return nil, err
 	}
@@ -75,10 +77,10 @@ func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *resu
 			return err
 		}
 	}
-	if err := r.resample(ctx, m); err != nil {
+	if err := r.loadSamples(ctx, m); err != nil {
 		return err
 	}
-	before, err := r.sampleAblation(ctx, m, phase.Ablation{Title: "images before fine-tuning", Untrained: true, Images: r.BaselineImages()})
+	before, err := r.sampleAblation(ctx, m, phase.Ablation{Title: "images before fine-tuning", Untrained: true, Images: r.BeforeImages()})
 	if err != nil {
 		return err
 	}
@@ -169,17 +171,6 @@ func (r *run) sampleAblation(ctx context.Context, m *model, a phase.Ablation) (d
 		return nil, err
 	}
 	return r.sampleImages(ctx, part, a.Images, a.Title, nil)
-}
-
-// resample draws the synthetic images again in a process that did not draw
-// them itself.
-func (r *run) resample(ctx context.Context, m *model) error {
-	if r.synthetic != nil {
-		return nil
-	}
-	var err error
-	r.synthetic, err = r.sampleImages(ctx, m, r.Spec.Sample.Images, "synthetic images again", r.opts.Drawn)
-	return err
 }
 
 // loadReport reads a complete run's report.

@@ -28,6 +28,7 @@ import (
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/statedir"
@@ -86,7 +87,9 @@ type run struct {
 	leading  *coordinator.Coordinator // nil unless private phases are under way, or still to come
 	replaced bool                     // others took over pieces of a stage's work
 	broken   context.CancelCauseFunc
-	// synthetic is nil until this process has drawn them.
+	partial  *parts.Store // of the stage under way: see once
+	resumed  bool         // a sampling found images of an earlier attempt
+	// synthetic is nil until this process has drawn them, or read them back.
 	synthetic dataset.Dataset
 }
 
@@ -102,9 +105,6 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	if err != nil {
 		return nil, err
 	}
-	if err := resolved.CheckImages(opts.Replica != nil); err != nil {
-		return nil, err
-	}
 	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), placed(spec, opts).Resolved())
 	if err != nil {
 		return nil, err
@@ -115,6 +115,9 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 		report, err := r.loadReport()
 		if err == nil {
 			err = r.sameInputs(report)
+		}
+		if err == nil {
+			err = r.once(ctx, rundir.StageReport, nil) // it may have been killed right after its mark
 		}
 		if err != nil {
 			return nil, err
@@ -132,7 +135,10 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	}
 	r.log = format.New(logFile)
 	r.log.Info("begin", "name", spec.Name, "version", buildinfo.Version, "device", choice.Description())
+	timed := &stageLog{Observer: obs, log: r.log}
+	r.obs = timed
 	report, err := r.withWorkers(ctx, r.stages)
+	timed.end()
 	switch {
 	case err == nil:
 		r.log.Info("complete")
@@ -199,20 +205,14 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 	return report, err
 }
 
-// once carries a stage out that is not done yet, on one replica.
-func (r *run) once(ctx context.Context, stage string, do func(context.Context) error) error {
-	switch {
-	case r.folder.Done(stage):
-		return nil
-	case r.opts.Replica == nil:
-		return do(ctx)
-	}
-	return r.opts.Replica.Once(ctx, r.folder, stage, do)
-}
-
 // prepare opens the data, holds them against the base and against what the run
 // began with, and fixes the run's identity.
 func (r *run) prepare(ctx context.Context) error {
+	if r.Generative != nil && !r.folder.Done(rundir.MarkAdmitted) {
+		if err := r.checkDisk(0); err != nil {
+			return fmt.Errorf("%w, or lower sample.images", err)
+		}
+	}
 	var err error
 	if r.features, err = loadFeatures(disk.Find(r.Spec.Evaluate.Features, r.Spec.Data.Beside), r.Base); err != nil {
 		return err

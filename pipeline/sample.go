@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"syscall"
-	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // publicModel samples from the base under its own public classes.
@@ -20,14 +19,15 @@ func (r *run) publicModel() *model {
 	return &model{Generator: r.WithPublicClasses(r.generator(nil))}
 }
 
-// checkDisk refuses to draw images that there is no room for. They may take hours, and would be
-// drawn again, by one coordinator after the other. (In files they take about as much as in an
-// archive, and a coordinator has both.)
-func (r *run) checkDisk() error {
+// checkDisk refuses to draw images that there is no room for: as parts, as files, which take about
+// as much as an archive, and on a coordinator as an archive too. stored is what parts take already.
+func (r *run) checkDisk(stored uint64) error {
 	need := uint64(r.Spec.Sample.Images) * uint64(r.ImageBytes())
 	if r.opts.Replica != nil {
 		need *= 2
 	}
+	need += uint64(r.Spec.Sample.Images) * uint64(r.Base.Codec().Size())
+	need -= min(need, stored)
 	free, err := checkpoint.Room(r.folder.Path())
 	if err != nil || free >= need {
 		return err
@@ -35,22 +35,9 @@ func (r *run) checkDisk() error {
 	return fmt.Errorf("%s may need %d MiB, and %d are free in %s: make room (%w)", terminal.Count(r.Spec.Sample.Images, "image"), need>>20, free>>20, r.folder.Path(), syscall.ENOSPC)
 }
 
-// sampleImages lets the workers draw n images and reports progress. show may be nil.
-func (r *run) sampleImages(ctx context.Context, g *model, n int, what string, show func(dataset.Dataset)) (dataset.Dataset, error) {
-	r.obs.Stage("sample " + what)
-	m := watch.NewMeter(time.Now, 0)
-	return r.drawImages(ctx, g, n, show, func(done int) {
-		p := watch.Progress{Stage: "sample", Done: done, Total: n, Unit: "images"}
-		m.Advance(&p, 1)
-		r.obs.Progress(p)
-	})
-}
-
-// sampleStage draws the synthetic images and writes them into share/. They are
-// a function of the released model: a report that is resumed draws them again
-// instead of reading them back.
+// sampleStage draws the synthetic images and writes them into share/.
 func (r *run) sampleStage(ctx context.Context, m *model) error {
-	if err := r.checkDisk(); err != nil {
+	if err := r.checkDisk(r.partial.Bytes()); err != nil {
 		return err
 	}
 	done := r.measureSampling()
@@ -58,10 +45,13 @@ func (r *run) sampleStage(ctx context.Context, m *model) error {
 	if err != nil {
 		return err
 	}
+	r.obs.Stage("write the images")
 	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len())}); err != nil {
 		return err
 	}
-	done()
+	if !r.resumed { // else its time is not that of all images
+		done()
+	}
 	r.synthetic = synthetic
 	return r.folder.MarkDone(rundir.StageSample)
 }
@@ -90,9 +80,30 @@ func (r *run) hasWorkers() bool {
 	return err == nil && len(workers.Workers()) > 0
 }
 
+const samplesFile = "samples.npz"
+
 func writeImages(folder *rundir.Folder, synthetic images.Set) error {
-	if err := images.WriteNPZ(folder.Share("samples.npz"), synthetic); err != nil {
-		return err
+	var g errgroup.Group
+	g.Go(func() error { return images.WriteNPZ(folder.Share(samplesFile), synthetic) })
+	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic) })
+	return g.Wait()
+}
+
+// loadSamples reads the synthetic images back in a process that did not draw them.
+func (r *run) loadSamples(ctx context.Context, m *model) error {
+	if r.synthetic != nil {
+		return nil
 	}
-	return images.WriteFolder(folder.Share("images"), synthetic)
+	shape, path := m.Base.Codec().Image, r.folder.Share(samplesFile)
+	layout := images.Layout{Images: r.Spec.Sample.Images, C: shape.C, H: shape.H, W: shape.W, Classes: m.Classes}
+	synthetic, err := m.collect(layout.Images, func(add func([]uint8) error) ([]float32, error) { return images.ReadNPZ(path, layout, add) })
+	if err != nil {
+		r.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))
+		r.resumed = true
+		return r.sampleStage(ctx, m)
+	}
+	if r.synthetic = synthetic; r.opts.Drawn != nil {
+		r.opts.Drawn(synthetic)
+	}
+	return nil
 }

@@ -1,10 +1,18 @@
 package pipeline
 
 import (
+	"context"
+	"encoding/json"
 	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/task"
 )
 
@@ -26,4 +34,33 @@ func contributionVersion(mechanisms []plan.Mechanism) int {
 		return task.Version + 1
 	}
 	return task.Version
+}
+
+// workersTrainWhole recognizes how workers up to 6cf3527 fail at a round of a classifier's training.
+func workersTrainWhole(err error) bool {
+	return err != nil && (strings.Contains(err.Error(), "an evaluation's piece is damaged") || strings.Contains(err.Error(), "no task for phase "+wire.FragmentPhase))
+}
+
+// trainWhole gives all images to all workers, and each training to one. The results are the same.
+func (r *run) trainWhole(ctx context.Context, e *evaluation) ([]*evaluate.Result, error) {
+	parameters, err := evaluate.EncodeSets(e.sets)
+	if err != nil {
+		return nil, err
+	}
+	results := make([]*evaluate.Result, len(e.trainings))
+	return results, r.withFleet(ctx, phaseEvaluate, parameters, func(ctx context.Context, workers fleet.Fleet) error {
+		g, ctx := errgroup.WithContext(ctx)
+		for i, t := range e.trainings {
+			g.Go(func() error {
+				body, _ := json.Marshal(t) // plain values: cannot fail
+				result, err := workers.Work(ctx, phaseEvaluate, body)
+				if err != nil {
+					return err
+				}
+				results[i] = new(evaluate.Result)
+				return json.Unmarshal(result, results[i])
+			})
+		}
+		return g.Wait()
+	})
 }

@@ -6,10 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"io"
-	"maps"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/choice"
@@ -131,50 +127,25 @@ func ServeWorker(ctx context.Context, credentials io.Reader) error {
 	return worker.Run(ctx, worker.Options{Connection: worker.Dial(c), Kind: choice.Current().Kind(), NewTasks: (&WorkerTasks{Process: ctx}).New, Sound: choice.Process().Check})
 }
 
-// handOut gives a phase's parameters to the workers, then its pieces, all at
-// once; the workers take them one by one. done is called for each result, never
-// for two at once. Where other workers take over, they get the pieces that are left.
-func (r *run) handOut(ctx context.Context, phase string, parameters []byte, bodies [][]byte, done func(i int, result []byte) error) error {
+// withFleet gives a phase's parameters to the workers, and calls work. If other workers take over
+// meanwhile, it calls work again with those.
+func (r *run) withFleet(ctx context.Context, phase string, parameters []byte, work func(context.Context, fleet.Fleet) error) error {
 	started, err := r.startWorkers(ctx)
 	if err != nil {
 		return err
 	}
 	release := fleet.Release{Phase: phase, StateHash: sha256.Sum256(append([]byte(phase+"\n"), parameters...)), Parameters: parameters}
-	left := map[int][]byte{}
-	for i, body := range bodies {
-		left[i] = body
-	}
 	for {
 		workers, err := started.Provide(crew.ThisTerm)
 		if err != nil {
 			return err
 		}
-		err = handOutTo(ctx, workers, release, left, done)
+		if err = workers.Release(ctx, release); err == nil {
+			err = work(ctx, workers)
+		}
 		if c, ok := workers.(fleet.Changing); err == nil || ctx.Err() != nil || !ok || !c.Replaced() {
 			return err
 		}
 		r.replaced = true
 	}
-}
-
-// handOutTo takes from left what these workers have done.
-func handOutTo(ctx context.Context, workers fleet.Fleet, release fleet.Release, left map[int][]byte, done func(i int, result []byte) error) error {
-	if err := workers.Release(ctx, release); err != nil {
-		return err
-	}
-	var mu sync.Mutex
-	eg, ctx := errgroup.WithContext(ctx)
-	for i, body := range maps.Clone(left) {
-		eg.Go(func() error {
-			result, err := workers.Work(ctx, release.Phase, body)
-			if err != nil {
-				return err
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			delete(left, i)
-			return done(i, result)
-		})
-	}
-	return eg.Wait()
 }

@@ -30,8 +30,9 @@ type session struct {
 	direct     *ringallreduce.Direct // nil without Options.RingListen
 	beats      sync.WaitGroup
 
-	job     *wire.Job        // nil until the worker is admitted
-	answers chan *wire.Proof // to inquiries
+	job       *wire.Job        // nil until the worker is admitted
+	answers   chan *wire.Proof // to inquiries
+	fragments fragments
 	sealing
 	executor
 	receiver
@@ -243,7 +244,7 @@ func (s *session) handle(m *nats.Msg) error {
 	case *wire.Assign:
 		return s.assign(msg)
 	case *wire.Work:
-		s.work(msg)
+		return s.work(msg)
 	case *wire.WorkAbort:
 		s.executor.withdraw(msg.Term, msg.ID)
 	case *wire.Abort:

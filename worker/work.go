@@ -12,7 +12,7 @@ import (
 // parts of a sampling, trainings of a classifier. A piece and its result are
 // functions of released and public values.
 type Doer interface {
-	// Do returns the result of a piece, at most wire.MaxWork bytes: the same for
+	// Do returns the result of a piece, at most wire.MaxPiece bytes: the same for
 	// any worker. It returns promptly when ctx is cancelled.
 	Do(ctx context.Context, body []byte) ([]byte, error)
 }
@@ -33,11 +33,48 @@ func (r *receiver) begin(phase string) {
 	}
 }
 
-// work queues a piece of work.
-func (s *session) work(w *wire.Work) {
+// fragments are those of the current piece: see wire.MaxPiece.
+type fragments struct {
+	term, id         uint64
+	received, unsent []byte
+}
+
+// work takes in a piece of work, or a fragment of one.
+func (s *session) work(w *wire.Work) error {
 	if !s.executor.admitPiece(w.Term) {
-		return
+		return nil
 	}
+	f := s.fragments
+	if s.fragments = (fragments{term: w.Term, id: w.ID}); f.term != w.Term || f.id != w.ID {
+		f = s.fragments
+	}
+	switch {
+	case len(f.received) > wire.MaxPiece:
+		return s.send(&wire.Result{Term: w.Term, ID: w.ID, Failed: true, Reason: "the piece is too large"})
+	case w.Phase != wire.FragmentPhase:
+		if f.received != nil {
+			w.Body = append(f.received, w.Body...)
+		}
+		s.queuePiece(w)
+		return nil
+	case len(w.Body) == 0:
+		return s.sendResult(w, f.unsent)
+	}
+	s.fragments.received = append(f.received, w.Body...)
+	return s.send(&wire.Result{Term: w.Term, ID: w.ID, Reason: wire.Continued})
+}
+
+// sendResult sends as much of a result as fits into a message, and keeps the rest.
+func (s *session) sendResult(w *wire.Work, result []byte) error {
+	answer := &wire.Result{Term: w.Term, ID: w.ID, Body: result}
+	if len(result) > wire.MaxWork {
+		s.fragments = fragments{term: w.Term, id: w.ID, unsent: result[wire.MaxWork:]}
+		answer.Body, answer.Reason = result[:wire.MaxWork], wire.Continued
+	}
+	return s.send(answer)
+}
+
+func (s *session) queuePiece(w *wire.Work) {
 	var ctx context.Context
 	var result []byte
 	s.enqueue(&item{
@@ -48,17 +85,16 @@ func (s *session) work(w *wire.Work) {
 			return err
 		},
 		then: func(err error) error {
-			answer := &wire.Result{Term: w.Term, ID: w.ID, Body: result}
-			if err == nil && len(result) > wire.MaxWork {
-				err = fmt.Errorf("a result of %d bytes, more than %d", len(result), wire.MaxWork)
+			if err == nil && len(result) > wire.MaxPiece {
+				err = fmt.Errorf("a result of %d bytes, more than %d", len(result), wire.MaxPiece)
 			}
 			if err == nil && ctx.Err() != nil {
 				err = ctx.Err()
 			}
-			if err != nil {
-				answer = &wire.Result{Term: w.Term, ID: w.ID, Failed: true, Reason: err.Error()}
+			if err != nil { // also of a piece that was withdrawn: this worker is free again
+				return s.send(&wire.Result{Term: w.Term, ID: w.ID, Failed: true, Reason: err.Error()})
 			}
-			return s.send(answer) // also of a piece that was withdrawn: this worker is free again
+			return s.sendResult(w, result)
 		},
 	})
 }

@@ -163,6 +163,10 @@ type Evaluate struct {
 	Batch int `yaml:"batch"`
 	// LearningRate is the learning rate of the cnn. It does not affect wrn-16-4.
 	LearningRate float64 `yaml:"learning_rate"`
+	// Replicas is the number of copies of the cnn that are trained on different batches and averaged every few steps, so that
+	// as many workers can share its training. The result depends on it, but not on the number of workers. Short
+	// trainings use one copy.
+	Replicas int `yaml:"replicas"`
 	// Augment turns on random augmentation of the classifier's training images.
 	Augment bool `yaml:"augment"`
 	// HoldOut is the fraction of a classifier's training set that is kept for validation.
@@ -228,7 +232,7 @@ func defaultRun() RunSpec {
 			TrainingCurve: true, LossBound: 1, AdaptiveClip: AdaptiveClip{LearningRate: 0.2},
 		},
 		Sample:          Sample{Images: 3000, Sampler: "dpm++", Steps: 12},
-		Evaluate:        Evaluate{Classifiers: []string{ClassifierCNN}, Epochs: 12, Batch: 64, LearningRate: 1e-3, Augment: true, HoldOut: 0.1, Choose: ChooseBest, Baselines: true},
+		Evaluate:        Evaluate{Classifiers: []string{ClassifierCNN}, Epochs: 12, Batch: 64, LearningRate: 1e-3, Replicas: 1, Augment: true, HoldOut: 0.1, Choose: ChooseBest, Baselines: true},
 		Workers:         Workers{Count: 1, Min: 1},
 		CheckpointEvery: 25,
 	}
@@ -397,6 +401,7 @@ func (e Evaluate) check(c *checker) {
 	c.require("evaluate.hold_out", e.Choose == ChooseLast || e.HoldOut > 0,
 		"is 0: no image is kept apart to choose the best epoch by; give a share, or evaluate.choose: last")
 	c.within("evaluate.epochs", e.Epochs, 1, 10_000)
+	c.within("evaluate.replicas", e.Replicas, 1, 64)
 	c.positive("evaluate.batch", e.Batch, maxImages)
 	c.rate("evaluate.learning_rate", e.LearningRate)
 }

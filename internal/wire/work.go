@@ -2,9 +2,19 @@ package wire
 
 import "fmt"
 
-// MaxWork is the largest body in bytes of a piece of work and of its result:
-// with the other fields it fits into one message.
+// MaxWork is the largest body in bytes of a Work and of a Result: with the other
+// fields it fits into one message.
 const MaxWork = 4 << 20
+
+// A larger piece or result, of up to MaxPiece bytes, travels in fragments, one at a time. A Work of
+// FragmentPhase carries leading bytes of the piece or, if empty, asks for more of the result. A
+// Result with the Reason Continued carries leading bytes of the result, if any, and awaits the next
+// Work. Workers up to 6cf3527 fail at the first fragment, as at any phase that they do not know.
+const (
+	MaxPiece      = 1 << 30
+	FragmentPhase = "fragment"
+	Continued     = "continued"
+)
 
 // Work is one piece of a phase's work for one worker. Its body and its result
 // hold released and public values only.
@@ -31,7 +41,7 @@ type Result struct {
 	ID     uint64
 	Failed bool
 	Body   []byte // empty if it failed
-	Reason string // why it failed
+	Reason string // why it failed, or Continued
 }
 
 func (*Work) kind() kind      { return kindWork }

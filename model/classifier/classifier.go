@@ -19,6 +19,7 @@ type Classifier struct {
 	net     *net
 	exe     device.Executable
 	runner  *batch.Runner
+	pool    Pool // if not nil, in place of exe and runner
 	weights []float32
 }
 
@@ -35,7 +36,9 @@ func newClassifier(dev device.Device, n *net, threads int) (*Classifier, error) 
 }
 
 func (c *Classifier) set(weights []float32) error {
-	c.weights = weights
+	if c.weights = weights; c.pool != nil {
+		return nil
+	}
 	return c.exe.SetTrainable(weights)
 }
 
@@ -48,19 +51,18 @@ func (c *Classifier) Predict(ctx context.Context, images Images) ([]int, error) 
 		s := c.net.shape
 		return nil, fmt.Errorf("the classifier was trained on images of %dx%dx%d and cannot take %dx%dx%d", s.C, s.H, s.W, ch, h, w)
 	}
-	all := make([]int, images.Len())
-	for i := range all {
-		all[i] = i
-	}
-	return c.predict(ctx, images, all)
+	return c.predict(ctx, images.Len(), images.Image)
 }
 
-// predict returns the classes of the images with the given indices.
-func (c *Classifier) predict(ctx context.Context, images Images, ids []int) ([]int, error) {
-	predicted := make([]int, len(ids))
+// predict returns the classes of n images.
+func (c *Classifier) predict(ctx context.Context, n int, image func(i int) []uint8) ([]int, error) {
+	if c.pool != nil {
+		return c.predictInPool(ctx, n, image)
+	}
+	predicted := make([]int, n)
 	load := func(s device.Stream, lane, i int) error {
 		values := make([]float32, c.net.shape.Len())
-		diffusion.Levels(values, images.Image(ids[i]))
+		diffusion.Levels(values, image(i))
 		return s.SetInput(imageInput, lane, values)
 	}
 	read := func(s device.Stream, lane, i int) error {
@@ -71,7 +73,7 @@ func (c *Classifier) predict(ctx context.Context, images Images, ids []int) ([]i
 		predicted[i] = largest(scores)
 		return nil
 	}
-	return predicted, c.runner.Forward(ctx, len(ids), load, read)
+	return predicted, c.runner.Forward(ctx, n, load, read)
 }
 
 // largest is the index of the first largest score.

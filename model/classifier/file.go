@@ -18,6 +18,8 @@ type Spec struct {
 	Classes int
 }
 
+func (n *net) spec() Spec { return Spec{n.network, n.shape, n.classes} }
+
 // fileFormat is the version of a classifier's file.
 const fileFormat = "dploda classifier 1"
 
@@ -88,5 +90,5 @@ func (s Spec) Open(file []byte, dev device.Device, threads int) (*Classifier, er
 
 // Encode returns the classifier's file.
 func (c *Classifier) Encode() ([]byte, error) {
-	return Spec{c.net.network, c.net.shape, c.net.classes}.Encode(c.weights)
+	return c.net.spec().Encode(c.weights)
 }

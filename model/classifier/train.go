@@ -2,14 +2,16 @@ package classifier
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
+	"sync"
+	"time"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/numeric/optim"
 	"github.com/dploda/dploda/model/augment"
-	"github.com/dploda/dploda/model/batch"
-	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -47,6 +49,16 @@ type Config struct {
 	Threads int
 	// Observe, if not nil, is told of each step done.
 	Observe func(step, steps int)
+	// Replicas, if 2 or more, train the CNN by local SGD: each takes a few steps on batches of its
+	// own, and then all are averaged. The result depends on their number. Short trainings use one.
+	Replicas int
+	// Pool, if not nil, does the computing, also for the trained Classifier, and Train needs no device.
+	Pool Pool
+	// Checkpoint, if not nil, is given the training's progress about every CheckpointEvery. With
+	// that as Resume, a training of the same images and settings goes on to the same bits.
+	Checkpoint      func(progress []byte) error
+	CheckpointEvery time.Duration
+	Resume          []byte
 }
 
 // DefaultConfig is what a few thousand small images need.
@@ -70,7 +82,7 @@ func (c Config) validate(images Images) error {
 }
 
 // Train returns a classifier trained on the images. The same images, settings
-// and kind of device give the same bits for any number of threads.
+// and kind of device give the same bits for any number of threads or workers.
 func Train(ctx context.Context, dev device.Device, images Images, c Config) (*Classifier, error) {
 	if err := c.validate(images); err != nil {
 		return nil, err
@@ -79,55 +91,57 @@ func Train(ctx context.Context, dev device.Device, images Images, c Config) (*Cl
 	if err != nil {
 		return nil, err
 	}
-	chosen, best := t.weights, -1
-	t.classifier.Epoch, t.classifier.HeldOut = c.Epochs, t.heldOut
-	for epoch := range c.Epochs {
-		if err := t.epoch(ctx, epoch); err != nil {
+	for t.Step < len(t.rates) && !t.Enough {
+		if err := t.epoch(ctx); err != nil {
 			return nil, err
 		}
-		if len(t.heldOut) == 0 || c.Last {
-			continue
-		}
-		right, err := t.heldOutRight(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if right >= best { // later weights were trained at a lower rate
-			chosen, best = append([]float32(nil), t.weights...), right
-			t.classifier.Epoch = epoch + 1
-		}
-		if c.Enough > 0 && right >= c.Enough && right == len(t.heldOut) {
-			break
-		}
+	}
+	if t.Chosen == nil {
+		t.Chosen, t.ChosenEpoch = t.State.Weights, c.Epochs
+	}
+	chosen, err := t.floats(t.Chosen)
+	if err != nil {
+		return nil, err
 	}
 	for _, w := range chosen {
 		if math.IsNaN(float64(w)) || math.IsInf(float64(w), 0) {
 			return nil, fmt.Errorf("the classifier diverged in training; its learning rate of %v is too high", c.LR)
 		}
 	}
+	t.classifier.Epoch, t.classifier.HeldOut = t.ChosenEpoch, t.heldOut
 	return t.classifier, t.classifier.set(chosen)
 }
 
-// trainer holds one training run.
+// progress is all of a training that changes.
+type progress struct {
+	Step     int
+	State    state
+	Velocity []float32 // of the replicas' average
+
+	Chosen                   []byte // the weights of the best epoch so far
+	ChosenEpoch, ChosenRight int
+	Enough                   bool
+}
+
+// trainer holds one training run. It computes no gradient itself: see round.
 type trainer struct {
+	progress
 	c          Config
 	images     Images
 	net        *net
-	exe        device.Executable // of the gradient
-	runner     *batch.Runner
+	pool       Pool
 	adam       *optim.Adam
-	rates      []float32
+	rates      []float32 // of each step
+	perEpoch   int       // steps
 	draws      *draws.Draws
-	weights    []float32
-	gradient   []float32
 	trained    []int // indices of images, and those held out
 	heldOut    []int
-	pixels     [][]float32 // scratch of each example of a batch
-	augmented  [][]float32
-	targets    [][]float32
-	streams    []draws.Stream
 	classifier *Classifier
-	step       int
+
+	serialSteps int       // that take about serialRound
+	saved       time.Time // the last checkpoint
+	observing   sync.Mutex
+	observed    int // steps
 }
 
 func newTrainer(dev device.Device, images Images, c Config) (*trainer, error) {
@@ -136,114 +150,92 @@ func newTrainer(dev device.Device, images Images, c Config) (*trainer, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &trainer{c: c, images: images, net: n, draws: draws.New(draws.SeedKey(c.Seed, "classifier"))}
+	t := &trainer{c: c, images: images, net: n, draws: trainingDraws(c.Seed), serialSteps: 4, saved: time.Now()}
 	order := t.draws.Stream(math.MaxUint64, 0, draws.Shuffle).Perm(images.Len())
 	held := int(c.HoldOut * float64(len(order)))
 	t.heldOut, t.trained = order[:held], order[held:]
 	if len(t.trained) == 0 {
 		return nil, fmt.Errorf("no images to train a classifier on")
 	}
-	if t.exe, err = dev.Compile(n.gradient); err != nil {
-		return nil, err
+	t.pool, t.classifier = c.Pool, &Classifier{net: n, pool: c.Pool}
+	if c.Pool == nil {
+		t.pool = &Worker{Device: dev, Threads: c.Threads, stepped: t.observe}
+		if t.classifier, err = newClassifier(dev, n, c.Threads); err != nil {
+			return nil, err
+		}
 	}
-	if t.runner, err = batch.New(t.exe, dev, c.Threads); err != nil {
-		return nil, err
-	}
-	if t.classifier, err = newClassifier(dev, n, c.Threads); err != nil {
-		return nil, err
-	}
-	t.weights = n.initial(t.draws)
-	t.gradient = make([]float32, len(t.weights))
-	adam, rates := optim.DefaultAdam(), optim.Schedule{
-		Shape: optim.Cosine, Peak: c.LR, Steps: c.Epochs * ((len(t.trained) + c.Batch - 1) / c.Batch),
-	}
+	t.perEpoch = ceilDiv(len(t.trained), c.Batch)
+	rates := optim.Schedule{Shape: optim.Cosine, Peak: c.LR, Steps: c.Epochs * t.perEpoch}
 	if c.Network == WRN {
-		adam.WeightDecay, rates.Peak, rates.WarmUp = wrnDecay, wrnRate, rates.Steps/wrnWarmUp
+		rates.Peak, rates.WarmUp = wrnRate, rates.Steps/wrnWarmUp
 	}
-	if t.adam, err = optim.NewAdam(len(t.weights), adam); err != nil {
+	if t.rates, err = rates.Table(); err != nil {
 		return nil, err
 	}
-	t.rates, err = rates.Table()
-	t.streams = make([]draws.Stream, c.Batch)
-	for range c.Batch {
-		t.pixels = append(t.pixels, make([]float32, n.shape.Len()))
-		t.augmented = append(t.augmented, make([]float32, n.shape.Len()))
-		t.targets = append(t.targets, make([]float32, c.Classes))
+	if t.adam, err = n.newAdam(); err != nil {
+		return nil, err
 	}
+	if c.Resume != nil {
+		if decode(c.Resume, &t.progress) != nil || t.Step < 0 || t.Step > len(t.rates) {
+			return nil, errors.New("the classifier's checkpoint is damaged, or of another training")
+		}
+		t.observed = t.Step
+		return t, nil
+	}
+	t.State.Weights = floatbits.Append(nil, n.initial(t.draws))
+	t.State.Adam, err = t.adam.MarshalState()
 	return t, err
 }
 
-func (t *trainer) epoch(ctx context.Context, epoch int) error {
+// observe reports one more step.
+func (t *trainer) observe() {
+	t.observing.Lock()
+	defer t.observing.Unlock()
+	if t.observed++; t.c.Observe != nil {
+		t.c.Observe(t.observed, len(t.rates))
+	}
+}
+
+// epoch takes the steps that are left of the current epoch.
+func (t *trainer) epoch(ctx context.Context) error {
+	epoch := t.Step / t.perEpoch
 	order := t.draws.Stream(uint64(epoch), 0, draws.Shuffle).Perm(len(t.trained))
-	for len(order) > 0 {
-		n := min(t.c.Batch, len(order))
-		if err := t.descend(ctx, epoch, order[:n]); err != nil {
+	for t.Step/t.perEpoch == epoch {
+		if t.c.Checkpoint != nil && time.Since(t.saved) >= t.c.CheckpointEvery {
+			if err := t.c.Checkpoint(encode(t.progress)); err != nil {
+				return err
+			}
+			t.saved = time.Now()
+		}
+		if err := t.round(ctx, order); err != nil {
 			return err
 		}
-		order = order[n:]
-		t.step++
-		if t.c.Observe != nil {
-			t.c.Observe(t.step, len(t.rates))
+		for t.observed < t.Step { // a pool does not report single steps
+			t.observe()
 		}
 	}
-	return nil
-}
-
-// descend takes one step on the mean loss of a batch, given as places in
-// t.trained.
-func (t *trainer) descend(ctx context.Context, epoch int, places []int) error {
-	if err := t.exe.SetTrainable(t.weights); err != nil {
-		return err
+	if len(t.heldOut) == 0 || t.c.Last {
+		return nil
 	}
-	weight := []float32{1 / float32(len(places))}
-	load := func(s device.Stream, lane, i int) error {
-		id := t.trained[places[i]]
-		if err := s.SetInput(imageInput, lane, t.input(i, id, epoch)); err != nil {
-			return err
-		}
-		if err := s.SetInput(targetInput, lane, t.target(i, id)); err != nil {
-			return err
-		}
-		return s.SetInput(weightInput, lane, weight)
+	right, err := t.heldOutRight(ctx)
+	if right >= t.ChosenRight { // later weights were trained at a lower rate
+		t.Chosen, t.ChosenEpoch, t.ChosenRight = t.State.Weights, epoch+1, right
 	}
-	idle := func(s device.Stream, lane int) error { return s.SetInput(weightInput, lane, []float32{0}) }
-	if err := t.runner.Gradient(ctx, t.gradient, len(places), load, idle, nil); err != nil {
-		return err
-	}
-	return t.adam.Step(t.weights, t.gradient, t.rates[t.step])
-}
-
-// input is image id as the network sees it in an epoch, in the scratch of the
-// batch's example i.
-func (t *trainer) input(i, id, epoch int) []float32 {
-	diffusion.Levels(t.pixels[i], t.images.Image(id))
-	if t.c.Augment == (augment.Affine{}) {
-		return t.pixels[i]
-	}
-	s := t.draws.Open(&t.streams[i], uint64(id), uint16(epoch), draws.Augment)
-	t.c.Augment.Apply(t.augmented[i], t.pixels[i], t.net.shape, s)
-	return t.augmented[i]
-}
-
-// target is what the network is to say of image id, in the scratch of the batch's example i.
-func (t *trainer) target(i, id int) []float32 {
-	if s, ok := t.images.(soft); ok {
-		if p := s.Probabilities(id); p != nil {
-			return p
-		}
-	}
-	clear(t.targets[i])
-	t.targets[i][t.images.Label(id)] = 1
-	return t.targets[i]
+	t.Enough = t.c.Enough > 0 && right >= t.c.Enough && right == len(t.heldOut)
+	return err
 }
 
 // heldOutRight is the number of held-out images that the present weights
 // classify rightly.
 func (t *trainer) heldOutRight(ctx context.Context) (right int, err error) {
-	if err := t.classifier.set(t.weights); err != nil {
+	weights, err := t.floats(t.State.Weights)
+	if err != nil {
 		return 0, err
 	}
-	predicted, err := t.classifier.predict(ctx, t.images, t.heldOut)
+	if err := t.classifier.set(weights); err != nil {
+		return 0, err
+	}
+	predicted, err := t.classifier.predict(ctx, len(t.heldOut), func(i int) []uint8 { return t.images.Image(t.heldOut[i]) })
 	if err != nil {
 		return 0, err
 	}

@@ -1,22 +1,19 @@
 package sampling
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"iter"
-	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -31,8 +28,7 @@ type sampling struct {
 	complete  bool
 	labelSize int        // probabilities of an image
 	lock      *disk.Lock // nil when complete
-	store     *checkpoint.Store
-	parts     map[int]checkpoint.Ref
+	parts     *parts.Images
 }
 
 // partImages is how many images a part has, the last one aside: a death loses
@@ -92,13 +88,6 @@ func (f *sampling) fingerprint() []byte {
 	return []byte(sampler.Hash(content))
 }
 
-// The sections of a part.
-const (
-	partOf     = "sample"
-	partPixels = "images"
-	partLabels = "probabilities" // with a teacher
-)
-
 func (f *sampling) size() int { return f.Shape[0] * f.Shape[1] * f.Shape[2] }
 
 // span is the images [from, to) of a part.
@@ -106,66 +95,19 @@ func (f *sampling) span(part int) (from, to int) {
 	return part * f.inPart(), min((part+1)*f.inPart(), f.Sample.Images)
 }
 
-func (f *sampling) count() int { return (f.Sample.Images + f.inPart() - 1) / f.inPart() }
-
-func partLabel(part int) string { return fmt.Sprintf("images-%09d", part) }
-
-// find takes stock of the parts that are there. One that is damaged, or of
-// something else, is removed: its images are drawn again.
-func (f *sampling) find(obs watch.Observer) error {
-	var err error
-	if f.store, err = checkpoint.OpenStore(filepath.Join(f.path, partsFolder)); err != nil {
-		return err
-	}
-	refs, err := f.store.List()
+// find takes stock of the parts that are there.
+func (f *sampling) find(ctx context.Context, obs watch.Observer) error {
+	store, err := parts.Open(filepath.Join(f.path, partsFolder))
 	if err != nil {
 		return err
 	}
-	known := map[string]checkpoint.Ref{}
-	for _, ref := range refs {
-		known[ref.Label] = ref
-	}
-	f.parts = map[int]checkpoint.Ref{}
-	whole := map[checkpoint.Ref]bool{}
-	for part := range f.count() {
-		ref, ok := known[partLabel(part)]
-		if !ok {
-			continue
-		}
-		if _, _, err := f.read(ref, part); err != nil {
-			obs.Note(fmt.Sprintf("%s is damaged: its images are drawn again", f.store.Path(ref)))
-			continue
-		}
-		f.parts[part], whole[ref] = ref, true
-	}
-	return f.store.Keep(func(ref checkpoint.Ref) bool { return whole[ref] })
-}
-
-// read returns the pixels of a part, images one after another in CHW order, and their soft labels.
-func (f *sampling) read(ref checkpoint.Ref, part int) (pixels []uint8, labels []float32, err error) {
-	sections, err := f.store.Get(ref)
-	if err != nil {
-		return nil, nil, err
-	}
-	data := map[string][]byte{}
-	for _, s := range sections {
-		data[s.Name] = s.Data
-	}
-	from, to := f.span(part)
-	pixels, labels = data[partPixels], make([]float32, (to-from)*f.labelSize)
-	if !bytes.Equal(data[partOf], f.fingerprint()) || len(pixels) != (to-from)*f.size() || floatbits.Read(labels, data[partLabels]) != nil {
-		return nil, nil, fmt.Errorf("%s is no part of %s", f.store.Path(ref), f.path)
-	}
-	return pixels, labels, nil
+	f.parts = &parts.Images{Store: store, Name: "images", Fingerprint: f.fingerprint(), Len: f.Sample.Images, Size: f.size(), LabelSize: f.labelSize, Stride: f.inPart()}
+	return f.parts.Scan(ctx, obs)
 }
 
 // draw draws what is missing and returns how many images that was.
 func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Observer) (drawn int, err error) {
-	before := 0
-	for part := range f.parts {
-		from, to := f.span(part)
-		before += to - from
-	}
+	before := f.parts.Stored()
 	if before == f.Sample.Images {
 		return 0, nil
 	}
@@ -190,13 +132,10 @@ func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Obs
 
 // missing yields the images of the parts that are not there when it begins.
 func (f *sampling) missing() iter.Seq[int] {
-	there := maps.Clone(f.parts)
+	gaps := f.parts.Missing()
 	return func(yield func(int) bool) {
-		for part := range f.count() {
-			if _, ok := there[part]; ok {
-				continue
-			}
-			for i, to := f.span(part); i < to; i++ {
+		for _, gap := range gaps {
+			for i := gap.From; i < gap.To; i++ {
 				if !yield(i) {
 					return
 				}
@@ -229,16 +168,7 @@ func (f *sampling) add(ctx context.Context, d *sampler.Compiled, open map[int]*o
 	if err != nil {
 		return err
 	}
-	sections := []checkpoint.Section{{Name: partOf, Data: f.fingerprint()}, {Name: partPixels, Data: p.pixels}}
-	if labels != nil {
-		sections = append(sections, checkpoint.Section{Name: partLabels, Data: floatbits.Append(nil, labels)})
-	}
-	ref, err := f.store.Put(partLabel(part), sections)
-	if err != nil {
-		return err
-	}
-	f.parts[part] = ref
-	return nil
+	return f.parts.Put(ctx, from, p.pixels, labels)
 }
 
 // join writes the formats from the parts and removes these.
@@ -294,20 +224,8 @@ func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Gener
 		return err
 	}
 	defer w.Abort()
-	for part := range f.count() {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		pixels, labels, err := f.read(f.parts[part], part)
-		if err != nil {
-			return fmt.Errorf("%w; give the same command again, and it is drawn again", err)
-		}
-		soft = append(soft, labels...)
-		for image := range slices.Chunk(pixels, f.size()) {
-			if err := w.Add(image); err != nil {
-				return err
-			}
-		}
+	if soft, err = f.parts.Each(ctx, w.Add); err != nil {
+		return err
 	}
 	if f.labelSize > 0 {
 		g.Balance(soft)

@@ -150,7 +150,7 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 		}
 		folder.labelSize = g.LabelSize()
 		obs.Stage("sample")
-		if err := folder.find(obs); err != nil {
+		if err := folder.find(ctx, obs); err != nil {
 			return nil, err
 		}
 		if report.Drawn, err = folder.draw(ctx, g, obs); err != nil {

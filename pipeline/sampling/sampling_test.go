@@ -52,7 +52,7 @@ func TestSampleGoesOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := store.Put(partLabel(3), []checkpoint.Section{{Name: partOf, Data: []byte("another")}, {Name: partPixels, Data: make([]uint8, 7*64)}}); err != nil {
+	if _, err := store.Put("images-000000003", []checkpoint.Section{{Name: "sample", Data: []byte("another")}, {Name: "images", Data: make([]uint8, 7*64)}}); err != nil {
 		t.Fatal(err)
 	}
 	var seen noted
@@ -131,12 +131,12 @@ func TestSampleOnAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	must(t, f.find(watch.Quiet{}))
+	must(t, f.find(t.Context(), watch.Quiet{}))
 	if _, err := Sample(context.Background(), opts, nil); err == nil || !strings.HasPrefix(err.Error(), "another dploda works in "+opts.Out) {
 		t.Errorf("two at a time: %v", err)
 	}
 	writes := 0
-	f.store.InjectFaults(func(op string) (int, error) {
+	f.parts.Store.Local.InjectFaults(func(op string) (int, error) {
 		if op == "write" {
 			if writes++; writes == 2 {
 				return 100, syscall.ENOSPC
@@ -148,9 +148,9 @@ func TestSampleOnAFullDisk(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "the disk is full: free some space and run the same command again") {
 		t.Fatalf("a full disk: %v", err)
 	}
-	must(t, f.find(watch.Quiet{}))
-	if len(f.parts) != 1 {
-		t.Errorf("%d parts after the second could not be written", len(f.parts))
+	must(t, f.find(t.Context(), watch.Quiet{}))
+	if f.parts.Stored() != partImages {
+		t.Errorf("%d images after the second part could not be written", f.parts.Stored())
 	}
 	if drawn, err := f.draw(context.Background(), g, watch.Quiet{}); drawn != partImages || err != nil {
 		t.Errorf("%d images drawn with space again: %v", drawn, err)

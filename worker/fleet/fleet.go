@@ -141,7 +141,7 @@ type Fleet interface {
 	// whose worker is lost is given to another one, and one that takes long to an idle
 	// one, too; one that the workers fail at is given up after some attempts. Work
 	// waits while no worker is free: to keep all busy, call it from several goroutines.
-	// body and result hold released and public values only, at most wire.MaxWork bytes;
+	// body and result hold released and public values only, at most wire.MaxPiece bytes;
 	// body must not change until Work returns.
 	Work(ctx context.Context, phase string, body []byte) ([]byte, error)
 

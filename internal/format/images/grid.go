@@ -61,6 +61,14 @@ const (
 	rowWidth  = 1024
 )
 
+// Shown is how many of a row's n images of this size a grid shows.
+func Shown(n, h, w int) int {
+	if max(h, w) <= smallSide {
+		return n
+	}
+	return min(n, max(2, rowWidth/w))
+}
+
 // fitted is the grid as it is drawn.
 func (g Grid) fitted() Grid {
 	own := g
@@ -73,7 +81,7 @@ func (g Grid) fitted() Grid {
 	for _, p := range g.Panels {
 		cut := Panel{Title: p.Title}
 		for _, row := range p.Rows {
-			cut.Rows = append(cut.Rows, row[:min(len(row), max(2, rowWidth/w))])
+			cut.Rows = append(cut.Rows, row[:Shown(len(row), h, w)])
 		}
 		own.Panels = append(own.Panels, cut)
 	}

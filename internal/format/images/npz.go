@@ -10,7 +10,6 @@ import (
 
 	"github.com/dploda/dploda/internal/format/arrays"
 	"github.com/dploda/dploda/internal/format/floatbits"
-	"github.com/dploda/dploda/internal/numeric/tensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -43,8 +42,17 @@ type form struct {
 func CreateNPZ(path string, l Layout) (*NPZ, error) {
 	return create(path, l, form{
 		images: "arr_0", labels: "arr_1", dtype: "|u1", shape: []int{l.H, l.W, l.C}, size: l.C * l.H * l.W, named: true,
-		store: func(dst []byte, image []uint8) { copy(dst, tensors.Permute(image, []int{l.C, l.H, l.W}, 1, 2, 0)) },
+		store: func(dst []byte, image []uint8) { transpose(dst, image, l.C, l.H*l.W) },
 	})
+}
+
+// transpose fills dst with the transpose of src, a matrix of so many rows and columns.
+func transpose(dst, src []uint8, rows, columns int) {
+	for r := range rows {
+		for c, v := range src[r*columns:][:columns] {
+			dst[c*rows+r] = v
+		}
+	}
 }
 
 // CreateRGB is CreateNPZ with grey images in three equal channels, as guided-diffusion's

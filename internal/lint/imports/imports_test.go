@@ -22,7 +22,7 @@ var layers = map[string][]string{
 	"dp/plan":                    {},
 	"internal/safetensors":       {"internal/storage/disk"},
 	"internal/numeric/tensors":   {}, // shapes on slices; not of what
-	"internal/format/images":     {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/format/floatbits"},
+	"internal/format/images":     {"internal/format/arrays", "internal/storage/disk", "internal/format/floatbits"},
 	"internal/format/arrays":     {}, // npy and idx; not of what
 	"internal/process/clock":     {},
 	"internal/format/jsonfile":   {"internal/storage/disk"},
@@ -126,16 +126,17 @@ var layers = map[string][]string{
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
 	// What is known before a run: no private image, no ledger's file, no noise.
-	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "coordinator/blobs", "worker", "model", "dataset", "internal"},
+	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "worker", "model", "dataset", "internal"},
 	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/preflight": {"pipeline/internal/forecast", "pipeline/internal/runplan", "dp/plan", "dataset", "internal"},
-	"pipeline/internal/evaluate":  {"pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
+	"pipeline/internal/parts":     {"pipeline/watch", "checkpoint", "internal/format/floatbits"},
+	"pipeline/internal/evaluate":  {"pipeline/internal/parts", "pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
 	"pipeline/internal/report":    {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/metrics":   {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.
 	"pipeline/internal/sampler": {"pipeline/results", "model", "worker/task", "dataset", "internal"},
-	"pipeline/sampling":         {"pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/internal/method", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
+	"pipeline/sampling":         {"pipeline/internal/parts", "pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/internal/method", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
 	// What people see of a run, which it cannot change.
 	"pipeline/page": {"pipeline/privacy", "pipeline/results", "pipeline/watch", "dp/ledger", "dataset", "internal"},
 	// Public images: no part of the privacy mechanism.
@@ -155,6 +156,7 @@ var layers = map[string][]string{
 	"internal/lint/imports": {},
 	"internal/lint/outlets": {},
 	"tools":                 {},
+	"tools/profile":         {"pipeline", "internal/config"},
 	"tools/results":         {"internal/display/charts"},
 	"tools/samplers":        {"pipeline/inputs", "pipeline/results", "pipeline/sampling", "model", "dataset", "internal"},
 }

@@ -96,3 +96,17 @@ func (a *Adam) UnmarshalState(state []byte) error {
 	a.power1, a.power2 = scalars[0], scalars[1]
 	return nil
 }
+
+// SetMean sets the moments to the mean of those in the states, and the number of steps to the last one's.
+func (a *Adam) SetMean(states [][]byte) error {
+	m, v, share := make([]float32, len(a.m)), make([]float32, len(a.v)), 1/float32(len(states))
+	for _, state := range states {
+		if err := a.UnmarshalState(state); err != nil {
+			return err
+		}
+		kernel.AddScaled(m, share, a.m)
+		kernel.AddScaled(v, share, a.v)
+	}
+	a.m, a.v = m, v
+	return nil
+}

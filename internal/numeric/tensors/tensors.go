@@ -44,17 +44,3 @@ func gather[T Element](dst, data []T, shape, strides []int) []T {
 	}
 	return dst
 }
-
-// Permute is data of the dimensions dims with its axes in another order: the new ones' places
-// among the old.
-func Permute[T Element](data []T, dims []int, axes ...int) []T {
-	t := Of(data, dims...)
-	err := t.T(axes...)
-	if err == nil {
-		data, err = Values[T](t)
-	}
-	if err != nil {
-		panic(err) // the axes are not those of dims, or in their order already
-	}
-	return data
-}

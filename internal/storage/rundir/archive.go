@@ -3,10 +3,12 @@ package rundir
 import (
 	"archive/tar"
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -23,55 +25,78 @@ const shareFolder = "share"
 // all may do so in any order.
 const EventsFile = "events.out.tfevents.0000000000.dploda"
 
-// Archive returns, as a tar file, what lies in share/ and in none of the earlier
+// ImagesFolder, in share/, has a file for each synthetic image. One stage writes all of it.
+const ImagesFolder = "images"
+
+// Archive writes, as a tar file, what lies in share/ and in none of the earlier
 // archives as it is now, for those that did not carry the stage out.
-func (f *Folder) Archive(stage string, earlier ...[]byte) ([]byte, error) {
-	known := map[string][]byte{}
+func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error {
+	const images = shareFolder + "/" + ImagesFolder
+	known, hasImages := map[string][]byte{}, false
 	for _, archive := range earlier {
-		err := eachFile(bytes.NewReader(archive), int64(len(archive)), func(name string, content io.Reader) (err error) {
-			known[name], err = io.ReadAll(content)
+		err := eachFile(archive, math.MaxInt64, func(name string, content io.Reader) (err error) {
+			if strings.HasPrefix(name, images+"/") {
+				hasImages = true
+			} else {
+				known[name], err = digest(content)
+			}
 			return err
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	var b bytes.Buffer
-	w := tar.NewWriter(&b)
-	err := filepath.WalkDir(f.Path(shareFolder), func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() || d.Name() == EventsFile && stage != StageReport {
+	w := tar.NewWriter(to)
+	err := fs.WalkDir(os.DirFS(f.path), shareFolder, func(name string, d fs.DirEntry, err error) error {
+		switch {
+		case err == nil && d.IsDir() && name == images && hasImages:
+			return fs.SkipDir
+		case err != nil || !d.Type().IsRegular() || d.Name() == EventsFile && stage != StageReport:
 			return err
 		}
-		name, err := filepath.Rel(f.path, path)
-		if err != nil {
-			return err
-		}
-		content, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		name = filepath.ToSlash(name)
-		if before, ok := known[name]; ok && bytes.Equal(before, content) {
-			return nil
-		}
-		if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: int64(len(content)), Format: tar.FormatPAX}); err != nil {
-			return err
-		}
-		_, err = w.Write(content)
-		return err
+		return f.archiveFile(w, name, known[name])
 	})
 	if err == nil {
 		err = w.Close()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the files of stage %s cannot be put together: %w", stage, err)
+		return fmt.Errorf("the files of stage %s cannot be put together: %w", stage, err)
 	}
-	return b.Bytes(), nil
+	return nil
 }
 
-// Adopt writes what an archive holds and marks the stage as done.
-func (f *Folder) Adopt(stage string, archive []byte) error {
-	if _, err := Unpack(bytes.NewReader(archive), int64(len(archive)), f.path); err != nil {
+// archiveFile adds a file unless it has the known digest.
+func (f *Folder) archiveFile(w *tar.Writer, name string, known []byte) error {
+	file, err := os.Open(f.Path(name))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+	if known != nil {
+		if now, err := digest(file); err != nil || bytes.Equal(now, known) {
+			return err
+		}
+	}
+	if err := w.WriteHeader(&tar.Header{Name: name, Mode: 0o644, Size: info.Size(), Format: tar.FormatPAX}); err != nil {
+		return err
+	}
+	_, err = io.CopyN(w, io.NewSectionReader(file, 0, info.Size()), info.Size())
+	return err
+}
+
+func digest(r io.Reader) ([]byte, error) {
+	h := sha256.New()
+	_, err := io.Copy(h, r)
+	return h.Sum(nil), err
+}
+
+// Adopt writes what an archive of so many bytes holds and marks the stage as done.
+func (f *Folder) Adopt(stage string, archive io.Reader, size int64) error {
+	if _, err := Unpack(archive, size, f.path); err != nil {
 		return err
 	}
 	return f.MarkDone(stage)

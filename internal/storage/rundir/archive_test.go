@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"fmt"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -62,10 +63,11 @@ func put(t *testing.T, f *Folder, name, content string) {
 func TestArchivesTogetherAreShare(t *testing.T) {
 	from, to := newFolder(t), newFolder(t)
 	put(t, from, "share/adapter", "weights")
+	put(t, from, "share/images/a/0.png", "drawn by the weights")
 	put(t, from, "private/identity.json", "secret")
 	put(t, from, "share/grids/a.png", "a picture")
 	put(t, from, "share/"+EventsFile, "the first steps")
-	first, err := from.Archive("sample")
+	first, err := archived(from, "sample")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +77,7 @@ func TestArchivesTogetherAreShare(t *testing.T) {
 	put(t, from, "share/report.json", strings.Repeat("r", 5000))
 	put(t, from, "share/grids/a.png", "another picture")
 	put(t, from, "share/"+EventsFile, "all steps")
-	second, err := from.Archive("report", first)
+	second, err := archived(from, "report", bytes.NewReader(first))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,7 +85,7 @@ func TestArchivesTogetherAreShare(t *testing.T) {
 		if bytes.Contains(archive, []byte("secret")) {
 			t.Error("an archive holds what is private")
 		}
-		if again, err := from.Archive(stage); stage == "sample" && (err != nil || bytes.Contains(second, []byte("weights"))) {
+		if again, err := archived(from, stage); stage == "sample" && (err != nil || bytes.Contains(second, []byte("weights"))) {
 			t.Error("a file is in two archives:", err, len(again))
 		}
 	}
@@ -92,7 +94,7 @@ func TestArchivesTogetherAreShare(t *testing.T) {
 			stage   string
 			archive []byte
 		}{{"sample", first}, {"report", second}} {
-			if err := to.Adopt(a.stage, a.archive); err != nil || !to.Done(a.stage) {
+			if err := to.Adopt(a.stage, bytes.NewReader(a.archive), int64(len(a.archive))); err != nil || !to.Done(a.stage) {
 				t.Fatal(err)
 			}
 		}
@@ -100,6 +102,12 @@ func TestArchivesTogetherAreShare(t *testing.T) {
 	if want, got := tree(t, from.Share()), tree(t, to.Share()); fmt.Sprint(want) != fmt.Sprint(got) {
 		t.Errorf("share/ is %v, not %v", got, want)
 	}
+}
+
+func archived(f *Folder, stage string, earlier ...io.Reader) ([]byte, error) {
+	var b bytes.Buffer
+	err := f.Archive(&b, stage, earlier...)
+	return b.Bytes(), err
 }
 
 func archiveOf(t testing.TB, headers ...*tar.Header) []byte {

@@ -17,6 +17,9 @@ const (
 	StageReport   = "report"
 )
 
+// PartsFolder names the folders that hold the partial results of a stage until it is done.
+const PartsFolder = "parts"
+
 // MarkAdmitted says in the run folder that a ledger was asked to admit the
 // run: from then on the run cannot go on without that ledger.
 const MarkAdmitted = "admitted"

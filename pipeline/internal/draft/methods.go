@@ -32,7 +32,7 @@ func recommend(r *phase.Run, testUnits int) error {
 	}
 	setLearningRate(&s.Finetune, fullRate)
 	s.Sample = config.Sample{Images: 50_000, Sampler: "ddpm", Steps: 3}
-	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3}
+	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8}
 	return nil
 }
 

@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
-// maxSampleBytes bounds the pixels of a draft's synthetic images: a cluster can hand over as many.
+// maxSampleBytes bounds the pixels of a draft's synthetic images, and so their time and disk space.
 const maxSampleBytes = 256 << 20
 
 // chooseSettings sets all that does not describe the images.

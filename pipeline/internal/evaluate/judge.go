@@ -5,7 +5,6 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/augment"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/draws"
@@ -17,7 +16,6 @@ import (
 // judge scores training sets by the classifiers that they make. No held-out
 // real image chooses anything: the epoch is chosen on a part of the training set.
 type judge struct {
-	dev    device.Device
 	config classifier.Config // its network judges the rows beside ours
 	test   dataset.Dataset   // real held-out images; nil for private data
 	keep   *[]byte           // where classify leaves the classifier's file; nil: nowhere
@@ -28,7 +26,7 @@ func Config(r *phase.Run, threads int) classifier.Config {
 	e := r.Spec.Evaluate
 	c := classifier.DefaultConfig(len(r.Classes), threads)
 	c.Epochs, c.Batch, c.LR, c.Seed = e.Epochs, e.Batch, e.LearningRate, r.Spec.Seed
-	c.HoldOut, c.Last = e.HoldOut, e.Choose == config.ChooseLast
+	c.HoldOut, c.Last, c.Replicas = e.HoldOut, e.Choose == config.ChooseLast, e.Replicas
 	if len(e.Classifiers) > 0 {
 		c.Network = classifier.Network(e.Classifiers[0])
 	}
@@ -103,7 +101,7 @@ const flawless = 300
 
 func (j *judge) train(ctx context.Context, images dataset.Dataset, c classifier.Config) (*classifier.Classifier, error) {
 	c.Classes = len(images.Classes())
-	return classifier.Train(ctx, j.dev, images, c)
+	return classifier.Train(ctx, nil, images, c) // c.Pool computes
 }
 
 // Plain is a set's pixels and labels, without its soft labels or its files.

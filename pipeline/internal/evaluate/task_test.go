@@ -1,11 +1,15 @@
 package evaluate
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
@@ -22,8 +26,8 @@ func TestSomeRealImagesAreOfAllClasses(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		task := &Task{Run: r, Worker: phase.Worker{Data: images}}
-		part, err := task.images(Training{Set: RealImages, First: 200})
+		in := &Inputs{Run: r, Real: images}
+		part, err := in.images(Training{Set: RealImages, First: 200})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -34,5 +38,30 @@ func TestSomeRealImagesAreOfAllClasses(t *testing.T) {
 		if part.Len() != 200 || slices.Min(counts) < 40 {
 			t.Errorf("%s: %d images, by class %v", name, part.Len(), counts)
 		}
+	}
+}
+
+type noWorkers struct{ classifier.Pool }
+
+func TestAFinishedTrainingIsNotRepeated(t *testing.T) {
+	images, err := dataset.NewMemory(1, 8, 8, []string{"a", "b"}, make([]uint8, 4*64), []uint16{0, 1, 0, 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	store, err := parts.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	in, c := &Inputs{Sets: map[string]dataset.Dataset{"drawn": images}}, classifier.DefaultConfig(2, 1)
+	var got []*Result
+	for _, c.Pool = range []classifier.Pool{&classifier.Worker{Device: cpu.New(), Threads: 1}, noWorkers{}} {
+		r, err := in.Resume(t.Context(), store, Training{Set: "drawn", First: 4, Network: "cnn", Score: ScoreReport, Keep: true}, c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, r)
+	}
+	if !reflect.DeepEqual(got[0], got[1]) {
+		t.Error("the stored result differs")
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
@@ -21,7 +22,7 @@ type Workload struct {
 func WorkloadOf(r *runplan.Plan) Workload {
 	s, rows := r.Spec.Sample.Images, r.BaselineImages()
 	w := Workload{
-		Finetune: r.Spec.Finetune.Batch * r.Spec.Finetune.Steps, Sample: s + rows, // before fine-tuning
+		Finetune: r.Spec.Finetune.Batch * r.Spec.Finetune.Steps, Sample: s + r.BeforeImages(),
 		Classifiers: map[string]int{},
 	}
 	if r.Generative == nil {
@@ -73,8 +74,7 @@ type Hours struct {
 	phases string // the time of each, for people
 }
 
-// machines each run one worker of some threads; the first one samples
-// and evaluates.
+// machines each run one worker of some threads, and have so many cores together.
 type machines struct {
 	count, threads, cores int
 	link                  float64 // bytes per second between them; 0: they are one
@@ -125,18 +125,24 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 	perCore := func(perSecond float64, cores int) float64 {
 		return perHour(perSecond / float64(rates.Cores) * float64(cores))
 	}
-	sample := perCore(rates.Sample, on.cores)
+	sample, oneMachine := perCore(rates.Sample, on.cores), on.cores
+	if on.link > 0 {
+		oneMachine /= on.count
+	}
 	if r.Base.Autoencoder != nil {
-		h.Latents = float64(r.Spec.Data.NominalSize) / perCore(rates.Encode, on.cores)
+		h.Latents = float64(r.Spec.Data.NominalSize) / perCore(rates.Encode, oneMachine)
 		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
 	}
 	h.Sample += float64(drawn) / sample
 	h.Evaluate = float64(w.Sample-r.Spec.Sample.Images) / sample
-	// A classifier's batch has work for so many threads and no more.
+	// A classifier's batch has work for so many threads of one machine and no more.
 	lanes := choice.Current().Lanes()
-	useful := max(1, min(on.cores, (r.Spec.Evaluate.Batch+lanes-1)/lanes))
 	for network, images := range w.Classifiers {
-		h.Evaluate += float64(images) / perCore(rates.Classifiers[network], useful)
+		useful := min(oneMachine, (r.Spec.Evaluate.Batch+lanes-1)/lanes)
+		if network == config.ClassifierCNN {
+			useful = min(on.cores, useful*r.Spec.Evaluate.Replicas)
+		}
+		h.Evaluate += float64(images) / perCore(rates.Classifiers[network], max(1, useful))
 	}
 	h.Total += h.Latents + h.Finetune + h.Sample + h.Evaluate
 	return h
@@ -166,7 +172,7 @@ func FormatHours(hours float64) string {
 // OnCluster is the time on so many machines, each with one worker of so many threads.
 func OnCluster(r *runplan.Plan, rates *Rates, count, threads int) *Hours {
 	each := choice.Current().Streams(threads)
-	m := machines{count: count, threads: each, cores: each}
+	m := machines{count: count, threads: each, cores: count * each}
 	if count > 1 {
 		m.link = gigabit
 	}

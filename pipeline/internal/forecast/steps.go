@@ -58,7 +58,8 @@ func SampleStep(g *sampler.Generator, n int) (*bench.Step, error) {
 // ClassifierStep is one step of a classifier's training, which is taken apart at
 // its own report of each step.
 func ClassifierStep(data dataset.Dataset, dev device.Device, c classifier.Config) (*bench.Step, error) {
-	c.Epochs = 1 << 14
+	c.Epochs, c.Replicas = 1<<8, 1
+	data = repeated{data, 1 << 6} // or each step would end an epoch, which costs more
 	next, stop := iter.Pull(func(yield func(error) bool) {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
@@ -79,6 +80,16 @@ func ClassifierStep(data dataset.Dataset, dev device.Device, c classifier.Config
 		return err
 	}}, nil
 }
+
+// repeated is a data set so many times over.
+type repeated struct {
+	dataset.Dataset
+	times int
+}
+
+func (r repeated) Len() int            { return r.times * r.Dataset.Len() }
+func (r repeated) Image(i int) []uint8 { return r.Dataset.Image(i / r.times) }
+func (r repeated) Label(i int) int     { return r.Dataset.Label(i / r.times) }
 
 // undecoded stands for a decoder where the network alone is measured.
 type undecoded struct{}

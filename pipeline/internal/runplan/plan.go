@@ -3,7 +3,6 @@
 package runplan
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -79,7 +78,7 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 	if r.Generative, _ = r.Trainer.(phase.Generative); r.Generative == nil {
 		return r, nil
 	}
-	return r, cmp.Or(r.checkSampling(), r.CheckImages(false))
+	return r, r.checkSampling()
 }
 
 // AtEpsilon is a plan that Load made, with another ε and its noise calibrated.

@@ -5,9 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -56,23 +55,14 @@ func (r *Plan) WithPublicClasses(g *sampler.Generator) *sampler.Generator {
 	return g
 }
 
-// CheckImages refuses before the first step more images than a run can hand over after the
-// last: to the workers that train classifiers on them, and in a cluster to the other coordinators.
-func (r *Plan) CheckImages(cluster bool) error {
-	if r.Generative == nil {
-		return nil // it draws none
+// BeforeImages is how many images the report draws without fine-tuning: a baseline's training set,
+// or else only those that its picture shows.
+func (r *Plan) BeforeImages() int {
+	if r.Baselines() {
+		return r.BaselineImages()
 	}
-	i := r.Base.Traits.Image
-	pixels := i[0] * i[1] * i[2]
-	const others = 4000                                             // at most, of the report's other rows
-	most := wire.MaxParameters/(pixels+2+2*r.labelBytes()) - others // with their labels, the soft ones as text
-	if cluster {
-		most = min(most, blobs.MaxBlob/r.ImageBytes())
-	}
-	if n := r.Spec.Sample.Images; n > most {
-		return fmt.Errorf("sample.images: a run can hand over at most %d images of %dx%d, not %d; 'dploda sample' makes as many more as you like from its result, at no ε", most, i[1], i[2], n)
-	}
-	return nil
+	shape := r.Base.Codec().Image
+	return min(r.BaselineImages(), len(r.Classes)*images.Shown(sampler.GridColumns, shape.H, shape.W))
 }
 
 // ImageBytes is the most that a synthetic image takes in a stage's archive: its pixels, and

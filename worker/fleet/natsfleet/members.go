@@ -45,6 +45,8 @@ type member struct {
 	transfer *transfer // under way to it, or nil
 	acked    uint64    // bytes of it
 	progress time.Time // of it
+
+	unsent, result []byte // of its piece of work: see wire.MaxPiece
 }
 
 // ready reports whether the member may be given work.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/dploda/dploda/internal/wire"
@@ -56,8 +55,8 @@ func (f *Fleet) watchWorks(now time.Time) {
 
 // Work implements fleet.Fleet.
 func (f *Fleet) Work(ctx context.Context, phase string, body []byte) ([]byte, error) {
-	if len(body) > wire.MaxWork {
-		return nil, fmt.Errorf("fleet: a piece of work of %d bytes, more than %d", len(body), wire.MaxWork)
+	if len(body) > wire.MaxPiece {
+		return nil, fmt.Errorf("fleet: a piece of work of %d bytes, more than %d", len(body), wire.MaxPiece)
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -113,13 +112,32 @@ func (f *Fleet) answered(m *member, r *wire.Result) {
 		return
 	}
 	if p := f.works.pieces[r.ID]; p != nil && f.works.queue.Holds(m.name, r.ID) {
+		m.result = append(m.result, r.Body...) // a copy: it points into the message
+		if len(m.result) > wire.MaxPiece {
+			r.Failed, r.Reason = true, "its result is too large"
+		}
+		if !r.Failed && r.Reason == wire.Continued {
+			f.sendWork(m, r.ID, len(m.unsent) == 0)
+			return
+		}
 		p.last, p.worker = *r, m.name
-		p.last.Body = slices.Clone(r.Body) // it points into the message
+		p.last.Body, m.result, m.unsent = m.result, nil, nil
 		if r.Failed {
 			f.o.Logger.Warn("a piece of work failed", "worker", m.name, "phase", p.phase, "reason", r.Reason)
 		}
 	}
 	f.carryOut(f.works.queue.Answer(m.name, r.ID, r.Failed, m.ready()))
+}
+
+// sendWork sends as much of a member's piece as fits into a message or, once all is sent, asks for
+// more of the result.
+func (f *Fleet) sendWork(m *member, id uint64, sent bool) {
+	p, n := f.works.pieces[id], min(len(m.unsent), wire.MaxWork)
+	w := &wire.Work{Term: f.o.Term, ID: id, Phase: p.phase, State: p.state, Body: m.unsent[:n]}
+	if m.unsent = m.unsent[n:]; sent || len(m.unsent) > 0 {
+		w.Phase = wire.FragmentPhase
+	}
+	f.tell(m, w)
 }
 
 // carryOut does what the queue says. A member that it names is there: the
@@ -131,8 +149,9 @@ func (f *Fleet) carryOut(actions []workqueue.Action) {
 			if a.Slow != "" {
 				f.o.Logger.Info("a worker takes long, or its device hangs: an idle one does the same piece of work", "worker", a.Slow, "other", a.Worker)
 			}
-			p := f.works.pieces[a.Piece]
-			f.tell(f.members[a.Worker], &wire.Work{Term: f.o.Term, ID: a.Piece, Phase: p.phase, State: p.state, Body: p.body})
+			m := f.members[a.Worker]
+			m.unsent, m.result = f.works.pieces[a.Piece].body, nil
+			f.sendWork(m, a.Piece, false)
 		case workqueue.Withdraw:
 			f.tell(f.members[a.Worker], &wire.WorkAbort{Term: f.o.Term, ID: a.Piece})
 		case workqueue.Settle:

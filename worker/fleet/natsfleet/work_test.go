@@ -38,7 +38,7 @@ func (t *toy) Do(ctx context.Context, body []byte) ([]byte, error) {
 	case string(body) == "large":
 		return make([]byte, wire.MaxWork), nil
 	case string(body) == "too large":
-		return make([]byte, wire.MaxWork+1), nil
+		return make([]byte, wire.MaxPiece+1), nil
 	}
 	return binary.LittleEndian.AppendUint32(bytes.Clone(body), t.offset), nil
 }
@@ -79,7 +79,7 @@ func TestWorkIsDoneByWhoeverIsThere(t *testing.T) {
 	s.work(pieces(20)...).Wait()
 	for body, want := range map[string]string{
 		"sick":      "3 attempts failed, the last one on worker ",
-		"too large": "a result of 4194305 bytes, more than 4194304",
+		"too large": "a result of 1073741825 bytes, more than 1073741824",
 		"mad":       "3 attempts failed",
 	} {
 		if _, err := s.fleet.Work(t.Context(), "first", []byte(body)); err == nil || !strings.Contains(err.Error(), want) {
@@ -89,10 +89,16 @@ func TestWorkIsDoneByWhoeverIsThere(t *testing.T) {
 	if got, err := s.fleet.Work(t.Context(), "first", []byte("large")); err != nil || len(got) != wire.MaxWork {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
+	for _, size := range []int{wire.MaxWork, 2*wire.MaxWork - 4, 2*wire.MaxWork + 1} { // in fragments
+		body := strings.Repeat("7 bytes", size/7+1)[:size]
+		if got, err := s.fleet.Work(t.Context(), "first", []byte(body)); err != nil || string(got) != done(body, 4) {
+			t.Errorf("a piece of %d bytes gives %d others, %v", size, len(got), err)
+		}
+	}
 	if _, err := s.fleet.Work(t.Context(), "second", nil); err == nil {
 		t.Error("work of a phase that was not released was taken")
 	}
-	if _, err := s.fleet.Work(t.Context(), "first", make([]byte, wire.MaxWork+1)); err == nil {
+	if _, err := s.fleet.Work(t.Context(), "first", make([]byte, wire.MaxPiece+1)); err == nil {
 		t.Error("work beyond the limit was taken")
 	}
 	s.start(1, assignment, deal(ids, "a", "b", "c")) // and steps go on

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"io"
+	"os"
+	"testing"
+
+	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/internal/storage/rundir"
+)
+
+func TestALargeArchiveIsFetchedAndAdoptedInChunks(t *testing.T) {
+	t.Parallel()
+	p, folder := newJobReplica(t)
+	samples := make([]byte, 2*chunkBytes+5)
+	rand.Read(samples)
+	follower, err := rundir.New(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer follower.Close()
+	write := func(context.Context) error {
+		return errors.Join(os.WriteFile(folder.Share("samples.npz"), samples, 0o644), folder.MarkDone("sample"))
+	}
+	if err := errors.Join(p.Once(t.Context(), folder, "sample", write), p.Once(t.Context(), follower, "sample", nil)); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := os.ReadFile(follower.Share("samples.npz")); !bytes.Equal(got, samples) {
+		t.Errorf("the follower has %d other bytes: %v", len(got), err)
+	}
+	j, _ := p.n.site.Jobs().Job(p.j.Job)
+	f, _ := j.File(archiveName("sample"))
+	archive, err := p.n.File(t.Context(), j.Job, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	hash := sha256.New()
+	if n, err := io.Copy(hash, archive); err != nil || n != f.Size || !bytes.Equal(hash.Sum(nil), f.Hash[:]) {
+		t.Errorf("%d of %d bytes are fetched, with another hash: %v", n, f.Size, err)
+	}
+	store, _ := p.n.site.Replicas().Store(archivesOf(j.Job))
+	if chunks, err := store.List(); len(chunks) != 3 {
+		t.Errorf("%d chunks: %v", len(chunks), err)
+	}
+}
+
+func TestAnArchiveStaysWholeDuringAnUpgrade(t *testing.T) {
+	var put []checkpoint.Section
+	w := &chunkWriter{limit: 4, split: func() error { return errors.New("too old") }, put: func(s ...checkpoint.Section) (checkpoint.Ref, error) {
+		put = append(put, s...)
+		return checkpoint.Ref{}, nil
+	}}
+	for range 3 {
+		io.WriteString(w, "tar")
+	}
+	if _, err := w.finish(); err != nil || len(put) != 1 || string(put[0].Data) != "tartartar" {
+		t.Errorf("%q is published: %v", put, err)
+	}
+}

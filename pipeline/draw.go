@@ -1,0 +1,197 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"slices"
+	"time"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/pipeline/internal/parts"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/worker/fleet"
+)
+
+// sampleImages returns the first n images of a model, and lets the workers draw those that
+// r.partial lacks. All are black if the network diverged so far that some cannot be drawn: the
+// budget is spent, and the report is to say why there is nothing to see. show, if it is not nil, is
+// given what a worker has drawn.
+func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, show func(dataset.Dataset)) (dataset.Dataset, error) {
+	r.obs.Stage("sample " + what)
+	size := m.Base.Codec().Size()
+	if size+4*m.LabelSize() > wire.MaxWork {
+		return nil, fmt.Errorf("images of %d bytes cannot be drawn: at most %d", size, wire.MaxWork)
+	}
+	parameters, err := encodeSampling(m)
+	if err != nil {
+		return nil, err
+	}
+	hash := sampler.Hash(parameters)
+	set := &parts.Images{Store: r.partial, Name: fmt.Sprintf("%.16s-%d", hash, n), Fingerprint: []byte(hash), Len: n, Size: size, LabelSize: m.LabelSize(), Stride: 1}
+	if err := set.Scan(ctx, r.obs); err != nil {
+		return nil, err
+	}
+	d := &drawing{run: r, model: m, set: set, show: show, done: set.Stored()}
+	if d.done > 0 {
+		r.resumed = true
+		r.obs.Note(fmt.Sprintf("%d of %d images were drawn before", d.done, n))
+	}
+	if d.done < n {
+		d.meter = watch.NewMeter(time.Now, d.done)
+		err = r.withFleet(ctx, phaseSample, parameters, d.drawMissing)
+	}
+	if errors.Is(err, diffusion.ErrNotNumbers) {
+		r.obs.Note("the network predicts values that are not numbers: its images are black")
+		return m.collect(n, func(add func([]uint8) error) (_ []float32, err error) {
+			for i, black := 0, make([]uint8, size); i < n && err == nil; i++ {
+				err = add(black)
+			}
+			return nil, err
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return m.collect(n, func(add func([]uint8) error) ([]float32, error) {
+		soft, err := set.Each(ctx, add)
+		if err == nil {
+			m.Balance(soft)
+		}
+		return soft, err
+	})
+}
+
+// collect makes a data set of the model's first n images. each adds them in order, and returns their
+// soft labels, if they have any.
+func (m *model) collect(n int, each func(add func(image []uint8) error) ([]float32, error)) (dataset.Dataset, error) {
+	var soft []float32
+	shape := m.Base.Codec().Image
+	set, err := dataset.Collect(shape.C, shape.H, shape.W, m.Classes, m.labels(0, n), func(add func([]uint8) error) (err error) {
+		soft, err = each(add)
+		return err
+	})
+	if err != nil || len(soft) == 0 {
+		return set, err
+	}
+	return dataset.NewSoft(set, slices.Collect(slices.Chunk(soft, len(m.Classes))))
+}
+
+func (m *model) labels(from, to int) []uint16 {
+	labels := make([]uint16, to-from)
+	for i := range labels {
+		labels[i] = uint16(m.Class(from + i))
+	}
+	return labels
+}
+
+// drawing is a set of images that workers are completing.
+type drawing struct {
+	*run
+	model *model
+	set   *parts.Images
+	show  func(dataset.Dataset)
+	meter *watch.Meter
+	done  int
+}
+
+const (
+	// mostPartImages bounds a part; on a GPU two groups of lanes do, if these are more.
+	mostPartImages = 256
+	// partsEach is how many parts each worker draws at least, so that all end at about the same time.
+	partsEach = 8
+	// partTime is how long a part should take, its wait in the queue included.
+	partTime = 30 * time.Second
+)
+
+// partSize is how many images the next part has, if inTime could be drawn in partTime: whole groups
+// of lanes for each of a worker's threads.
+func (d *drawing) partSize(workers, inTime int) int {
+	lanes, threads := d.workerLanes(), runplan.Threads(d.Spec.Workers)
+	if d.opts.Replica != nil { // a worker has a machine to itself
+		threads = cmp.Or(d.Spec.Workers.Threads, runtime.NumCPU())
+	}
+	groups := lanes * threads
+	part := min(d.set.Len/(partsEach*workers)+groups-1, inTime) / groups * groups
+	most := mostInPart(d.set.Size + 4*d.set.LabelSize)
+	if most > lanes {
+		most -= most % lanes // a group that is not full takes as long
+	}
+	return min(max(part, groups), max(mostPartImages, 2*lanes), most)
+}
+
+// drawMissing keeps two parts under way for each worker, so that none waits while a part is stored.
+func (d *drawing) drawMissing(ctx context.Context, workers fleet.Fleet) (failed error) {
+	type answer struct {
+		parts.Span
+		result []byte
+		took   time.Duration
+		err    error
+	}
+	work, cancel := context.WithCancel(ctx)
+	defer cancel()
+	gaps, answers, underWay, inTime := d.set.Missing(), make(chan answer), 0, 0
+	for len(gaps) > 0 || underWay > 0 {
+		for n := max(1, len(workers.Workers())); len(gaps) > 0 && underWay < 2*n; underWay++ {
+			s := parts.Span{From: gaps[0].From, To: min(gaps[0].To, gaps[0].From+d.partSize(n, inTime))}
+			if gaps[0].From = s.To; s.To == gaps[0].To {
+				gaps = gaps[1:]
+			}
+			go func() {
+				began := time.Now()
+				result, err := workers.Work(work, phaseSample, span(s.From, s.To))
+				answers <- answer{s, result, time.Since(began), err}
+			}()
+		}
+		select {
+		case a := <-answers:
+			underWay--
+			if a.err == nil {
+				a.err = d.store(ctx, a.Span, a.result)
+			}
+			if failed = cmp.Or(failed, a.err); failed != nil {
+				gaps = nil
+				cancel()
+			}
+			// At most a doubling: the images so far may have been cheap ones, of a Supplier.
+			inTime = int(time.Duration(a.To-a.From) * partTime / max(a.took, partTime/2))
+		case <-time.After(time.Second): // workers may have joined
+		}
+	}
+	return failed
+}
+
+// store keeps and reports what sampleTask.Do returned.
+func (d *drawing) store(ctx context.Context, s parts.Span, result []byte) error {
+	n := s.To - s.From
+	if len(result) == 0 {
+		return diffusion.ErrNotNumbers
+	}
+	pixels, soft := result[:min(len(result), n*d.set.Size)], make([]float32, n*d.set.LabelSize)
+	if len(pixels) < n*d.set.Size || floatbits.Read(soft, result[len(pixels):]) != nil {
+		return fmt.Errorf("a worker drew %d bytes of images, not %d", len(result), n*d.set.Size+4*len(soft))
+	}
+	if err := d.set.Put(ctx, s.From, pixels, soft); err != nil {
+		return err
+	}
+	if d.show != nil {
+		shape := d.model.Base.Codec().Image
+		some, err := dataset.NewMemory(shape.C, shape.H, shape.W, d.model.Classes, pixels, d.model.labels(s.From, s.To))
+		if err != nil {
+			return err
+		}
+		d.show(some)
+	}
+	d.done += n
+	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len, Unit: "images"}
+	d.meter.Advance(&p, 1)
+	d.obs.Progress(p)
+	return nil
+}
