@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"fmt"
+	"math"
 	"unsafe"
 )
 
@@ -22,6 +23,22 @@ func AddScaled(dst []float32, a float32, x []float32) {
 // may be x or y.
 func DivideDifference(dst, x []float32, b float32, y []float32, a float32) {
 	(&flat{op: opDivideDifference, dst: dst, x: x, y: y, s: flatScalars{b, a}}).run()
+}
+
+// Multiply sets dst[i] = x[i]·y[i]; dst may be x or y.
+func Multiply(dst, x, y []float32) { (&flat{op: opMultiply, dst: dst, x: x, y: y}).run() }
+
+// AddMultiplied adds x[i]·y[i], rounded, to dst[i].
+func AddMultiplied(dst, x, y []float32) { (&flat{op: opAddMultiplied, dst: dst, x: x, y: y}).run() }
+
+// MultiplySign sets dst[i] = x[i], negated where y[i] has its sign bit set; dst may be x or y.
+func MultiplySign(dst, x, y []float32) {
+	(&flat{op: opMultiplySign, dst: dst, x: x, y: y, s: flatScalars{math.Float32frombits(1 << 31)}}).run()
+}
+
+// InverseSqrt sets dst[i] = a/√(x[i] + b), every operation rounded; dst may be x.
+func InverseSqrt(dst []float32, a float32, x []float32, b float32) {
+	(&flat{op: opInverseSqrt, dst: dst, x: x, s: flatScalars{a, b}}).run()
 }
 
 // Clamp limits x to [-limit, limit], limit > 0, and reports whether every value
@@ -73,6 +90,10 @@ const (
 	opCombine          flatOp = iota // d = s0·x + s1·y
 	opAddScaled                      // d = d + s0·x
 	opDivideDifference               // d = (x - s0·y)/s1
+	opMultiply                       // d = x·y
+	opAddMultiplied                  // d = d + x·y
+	opMultiplySign                   // d = x xor (y and s0)
+	opInverseSqrt                    // d = s0/√(x + s1)
 	opClamp                          // d = min(max(d, s0), s1)
 	opAddRounded                     // d, an integer, += round(s0·x) where |s0·x| < s1
 	opAdam                           // d, x, y = p, m, v of Adam

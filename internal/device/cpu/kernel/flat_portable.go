@@ -20,6 +20,22 @@ func (f *flat) portable() bool {
 		for i := range dst {
 			dst[i] = (x[i] - float32(s[0]*y[i])) / s[1]
 		}
+	case opMultiply:
+		for i := range dst {
+			dst[i] = x[i] * y[i]
+		}
+	case opAddMultiplied:
+		for i := range dst {
+			dst[i] += float32(x[i] * y[i])
+		}
+	case opMultiplySign:
+		for i := range dst {
+			dst[i] = math.Float32frombits(math.Float32bits(x[i]) ^ math.Float32bits(y[i])&math.Float32bits(s[0]))
+		}
+	case opInverseSqrt:
+		for i := range dst {
+			dst[i] = s[0] / sqrt32(x[i]+s[1])
+		}
 	case opClamp:
 		for i, v := range dst {
 			found = found || v != v

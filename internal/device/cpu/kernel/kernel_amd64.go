@@ -408,6 +408,18 @@ func addScaledAVX512(a *flatArgs)
 func divideDifferenceAVX512(a *flatArgs)
 
 //go:noescape
+func multiplyAVX512(a *flatArgs)
+
+//go:noescape
+func addMultipliedAVX512(a *flatArgs)
+
+//go:noescape
+func multiplySignAVX512(a *flatArgs)
+
+//go:noescape
+func inverseSqrtAVX512(a *flatArgs)
+
+//go:noescape
 func clampAVX512(a *flatArgs)
 
 //go:noescape
@@ -775,6 +787,14 @@ func flatAVX512(op flatOp, a *flatArgs) {
 		addScaledAVX512(a)
 	case opDivideDifference:
 		divideDifferenceAVX512(a)
+	case opMultiply:
+		multiplyAVX512(a)
+	case opAddMultiplied:
+		addMultipliedAVX512(a)
+	case opMultiplySign:
+		multiplySignAVX512(a)
+	case opInverseSqrt:
+		inverseSqrtAVX512(a)
 	case opClamp:
 		clampAVX512(a)
 	case opAddRounded:
@@ -1104,6 +1124,18 @@ func addScaledAVX2(a *flatArgs)
 func divideDifferenceAVX2(a *flatArgs)
 
 //go:noescape
+func multiplyAVX2(a *flatArgs)
+
+//go:noescape
+func addMultipliedAVX2(a *flatArgs)
+
+//go:noescape
+func multiplySignAVX2(a *flatArgs)
+
+//go:noescape
+func inverseSqrtAVX2(a *flatArgs)
+
+//go:noescape
 func clampAVX2(a *flatArgs)
 
 //go:noescape
@@ -1412,6 +1444,14 @@ func flatAVX2(op flatOp, a *flatArgs) {
 		addScaledAVX2(a)
 	case opDivideDifference:
 		divideDifferenceAVX2(a)
+	case opMultiply:
+		multiplyAVX2(a)
+	case opAddMultiplied:
+		addMultipliedAVX2(a)
+	case opMultiplySign:
+		multiplySignAVX2(a)
+	case opInverseSqrt:
+		inverseSqrtAVX2(a)
 	case opClamp:
 		clampAVX2(a)
 	case opAddRounded:

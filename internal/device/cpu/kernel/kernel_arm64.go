@@ -327,6 +327,18 @@ func addScaledNEON(a *flatArgs)
 func divideDifferenceNEON(a *flatArgs)
 
 //go:noescape
+func multiplyNEON(a *flatArgs)
+
+//go:noescape
+func addMultipliedNEON(a *flatArgs)
+
+//go:noescape
+func multiplySignNEON(a *flatArgs)
+
+//go:noescape
+func inverseSqrtNEON(a *flatArgs)
+
+//go:noescape
 func clampNEON(a *flatArgs)
 
 //go:noescape
@@ -633,6 +645,14 @@ func flatNEON(op flatOp, a *flatArgs) {
 		addScaledNEON(a)
 	case opDivideDifference:
 		divideDifferenceNEON(a)
+	case opMultiply:
+		multiplyNEON(a)
+	case opAddMultiplied:
+		addMultipliedNEON(a)
+	case opMultiplySign:
+		multiplySignNEON(a)
+	case opInverseSqrt:
+		inverseSqrtNEON(a)
 	case opClamp:
 		clampNEON(a)
 	case opAddRounded:

@@ -22897,6 +22897,105 @@ loop:
 	VZEROUPPER
 	RET
 
+// func multiplyAVX2(a *flatArgs)
+TEXT ·multiplyAVX2(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	XORQ AX, AX
+
+loop:
+	VMOVUPS 0(R9)(AX*1), Y0
+	VMULPS 0(R10)(AX*1), Y0, Y0
+	VMOVUPS Y0, 0(R8)(AX*1)
+	VMOVUPS 32(R9)(AX*1), Y0
+	VMULPS 32(R10)(AX*1), Y0, Y0
+	VMOVUPS Y0, 32(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
+// func addMultipliedAVX2(a *flatArgs)
+TEXT ·addMultipliedAVX2(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	XORQ AX, AX
+
+loop:
+	VMOVUPS 0(R9)(AX*1), Y0
+	VMULPS 0(R10)(AX*1), Y0, Y0
+	VADDPS 0(R8)(AX*1), Y0, Y0
+	VMOVUPS Y0, 0(R8)(AX*1)
+	VMOVUPS 32(R9)(AX*1), Y0
+	VMULPS 32(R10)(AX*1), Y0, Y0
+	VADDPS 32(R8)(AX*1), Y0, Y0
+	VMOVUPS Y0, 32(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
+// func multiplySignAVX2(a *flatArgs)
+TEXT ·multiplySignAVX2(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	VBROADCASTSS (flatArgs_s+0)(DI), Y15
+	XORQ AX, AX
+
+loop:
+	VANDPS 0(R10)(AX*1), Y15, Y0
+	VXORPS 0(R9)(AX*1), Y0, Y0
+	VMOVUPS Y0, 0(R8)(AX*1)
+	VANDPS 32(R10)(AX*1), Y15, Y0
+	VXORPS 32(R9)(AX*1), Y0, Y0
+	VMOVUPS Y0, 32(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
+// func inverseSqrtAVX2(a *flatArgs)
+TEXT ·inverseSqrtAVX2(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	VBROADCASTSS (flatArgs_s+0)(DI), Y15
+	VBROADCASTSS (flatArgs_s+4)(DI), Y14
+	XORQ AX, AX
+
+loop:
+	VADDPS 0(R9)(AX*1), Y14, Y0
+	VSQRTPS Y0, Y0
+	VDIVPS Y0, Y15, Y0
+	VMOVUPS Y0, 0(R8)(AX*1)
+	VADDPS 32(R9)(AX*1), Y14, Y0
+	VSQRTPS Y0, Y0
+	VDIVPS Y0, Y15, Y0
+	VMOVUPS Y0, 32(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
 // func clampAVX2(a *flatArgs)
 TEXT ·clampAVX2(SB), NOSPLIT, $0-8
 	MOVQ a+0(FP), DI

@@ -24304,6 +24304,91 @@ loop:
 	VZEROUPPER
 	RET
 
+// func multiplyAVX512(a *flatArgs)
+TEXT ·multiplyAVX512(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	XORQ AX, AX
+
+loop:
+	VMOVUPS 0(R9)(AX*1), Z0
+	VMULPS 0(R10)(AX*1), Z0, Z0
+	VMOVUPS Z0, 0(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
+// func addMultipliedAVX512(a *flatArgs)
+TEXT ·addMultipliedAVX512(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	XORQ AX, AX
+
+loop:
+	VMOVUPS 0(R9)(AX*1), Z0
+	VMULPS 0(R10)(AX*1), Z0, Z0
+	VADDPS 0(R8)(AX*1), Z0, Z0
+	VMOVUPS Z0, 0(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
+// func multiplySignAVX512(a *flatArgs)
+TEXT ·multiplySignAVX512(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	VBROADCASTSS (flatArgs_s+0)(DI), Z31
+	XORQ AX, AX
+
+loop:
+	VANDPS 0(R10)(AX*1), Z31, Z0
+	VXORPS 0(R9)(AX*1), Z0, Z0
+	VMOVUPS Z0, 0(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
+// func inverseSqrtAVX512(a *flatArgs)
+TEXT ·inverseSqrtAVX512(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	VBROADCASTSS (flatArgs_s+0)(DI), Z31
+	VBROADCASTSS (flatArgs_s+4)(DI), Z30
+	XORQ AX, AX
+
+loop:
+	VADDPS 0(R9)(AX*1), Z30, Z0
+	VSQRTPS Z0, Z0
+	VDIVPS Z0, Z31, Z0
+	VMOVUPS Z0, 0(R8)(AX*1)
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VZEROUPPER
+	RET
+
 // func clampAVX512(a *flatArgs)
 TEXT ·clampAVX512(SB), NOSPLIT, $0-8
 	MOVQ a+0(FP), DI

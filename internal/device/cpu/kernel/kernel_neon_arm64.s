@@ -23731,6 +23731,141 @@ loop:
 	BNE loop
 	RET
 
+// func multiplyNEON(a *flatArgs)
+TEXT ·multiplyNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+
+loop:
+	FLDPQ 0(R2), (F0, F1)
+	FLDPQ 32(R2), (F2, F3)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	WORD $0x6e24dc00 // fmul v0.4s, v0.4s, v4.4s
+	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
+	WORD $0x6e26dc42 // fmul v2.4s, v2.4s, v6.4s
+	WORD $0x6e27dc63 // fmul v3.4s, v3.4s, v7.4s
+	FSTPQ (F0, F1), 0(R1)
+	FSTPQ (F2, F3), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	RET
+
+// func addMultipliedNEON(a *flatArgs)
+TEXT ·addMultipliedNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+
+loop:
+	FLDPQ 0(R2), (F0, F1)
+	FLDPQ 32(R2), (F2, F3)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	WORD $0x6e24dc00 // fmul v0.4s, v0.4s, v4.4s
+	WORD $0x6e25dc21 // fmul v1.4s, v1.4s, v5.4s
+	WORD $0x6e26dc42 // fmul v2.4s, v2.4s, v6.4s
+	WORD $0x6e27dc63 // fmul v3.4s, v3.4s, v7.4s
+	FLDPQ 0(R1), (F4, F5)
+	FLDPQ 32(R1), (F6, F7)
+	WORD $0x4e24d400 // fadd v0.4s, v0.4s, v4.4s
+	WORD $0x4e25d421 // fadd v1.4s, v1.4s, v5.4s
+	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
+	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
+	FSTPQ (F0, F1), 0(R1)
+	FSTPQ (F2, F3), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	RET
+
+// func multiplySignNEON(a *flatArgs)
+TEXT ·multiplySignNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+	VLD1R.P 4(R6), [V0.S4]
+
+loop:
+	FLDPQ 0(R2), (F1, F2)
+	FLDPQ 32(R2), (F3, F4)
+	FLDPQ 0(R3), (F5, F6)
+	FLDPQ 32(R3), (F7, F8)
+	VAND V0.B16, V5.B16, V5.B16
+	VAND V0.B16, V6.B16, V6.B16
+	VAND V0.B16, V7.B16, V7.B16
+	VAND V0.B16, V8.B16, V8.B16
+	VEOR V5.B16, V1.B16, V1.B16
+	VEOR V6.B16, V2.B16, V2.B16
+	VEOR V7.B16, V3.B16, V3.B16
+	VEOR V8.B16, V4.B16, V4.B16
+	FSTPQ (F1, F2), 0(R1)
+	FSTPQ (F3, F4), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	RET
+
+// func inverseSqrtNEON(a *flatArgs)
+TEXT ·inverseSqrtNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+	VLD1R.P 4(R6), [V0.S4]
+	VLD1R.P 4(R6), [V1.S4]
+
+loop:
+	FLDPQ 0(R2), (F2, F3)
+	FLDPQ 32(R2), (F4, F5)
+	WORD $0x4e21d442 // fadd v2.4s, v2.4s, v1.4s
+	WORD $0x4e21d463 // fadd v3.4s, v3.4s, v1.4s
+	WORD $0x4e21d484 // fadd v4.4s, v4.4s, v1.4s
+	WORD $0x4e21d4a5 // fadd v5.4s, v5.4s, v1.4s
+	WORD $0x6ea1f842 // fsqrt v2.4s, v2.4s
+	WORD $0x6ea1f863 // fsqrt v3.4s, v3.4s
+	WORD $0x6ea1f884 // fsqrt v4.4s, v4.4s
+	WORD $0x6ea1f8a5 // fsqrt v5.4s, v5.4s
+	WORD $0x6e22fc02 // fdiv v2.4s, v0.4s, v2.4s
+	WORD $0x6e23fc03 // fdiv v3.4s, v0.4s, v3.4s
+	WORD $0x6e24fc04 // fdiv v4.4s, v0.4s, v4.4s
+	WORD $0x6e25fc05 // fdiv v5.4s, v0.4s, v5.4s
+	FSTPQ (F2, F3), 0(R1)
+	FSTPQ (F4, F5), 32(R1)
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	RET
+
 // func clampNEON(a *flatArgs)
 TEXT ·clampNEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0

@@ -71,6 +71,46 @@ func (t *arm64) flats() {
 			g.put(a, dst, 0)
 		}, nil
 	}})
+	t.flat(neonFlat{"opMultiply", "multiply", 0, func(g *group, _ []vec) (one, finish func()) {
+		a, b := g.wide(), g.wide()
+		return func() {
+			g.get(x, 0, a)
+			g.get(y, 0, b)
+			g.do("fmul", a, a, b)
+			g.put(a, dst, 0)
+		}, nil
+	}})
+	t.flat(neonFlat{"opAddMultiplied", "addMultiplied", 0, func(g *group, _ []vec) (one, finish func()) {
+		a, b := g.wide(), g.wide()
+		return func() {
+			g.get(x, 0, a)
+			g.get(y, 0, b)
+			g.do("fmul", a, a, b)
+			g.get(dst, 0, b)
+			g.do("fadd", a, a, b)
+			g.put(a, dst, 0)
+		}, nil
+	}})
+	t.flat(neonFlat{"opMultiplySign", "multiplySign", 1, func(g *group, s []vec) (one, finish func()) {
+		a, b := g.wide(), g.wide()
+		return func() {
+			g.get(x, 0, a)
+			g.get(y, 0, b)
+			g.do("and", b, b, s[0])
+			g.do("eor", a, a, b)
+			g.put(a, dst, 0)
+		}, nil
+	}})
+	t.flat(neonFlat{"opInverseSqrt", "inverseSqrt", 2, func(g *group, s []vec) (one, finish func()) {
+		a := g.wide()
+		return func() {
+			g.get(x, 0, a)
+			g.do("fadd", a, a, s[1])
+			g.do("fsqrt", a, a)
+			g.do("fdiv", a, s[0], a)
+			g.put(a, dst, 0)
+		}, nil
+	}})
 	// A NaN stays in FMAX and FMIN, and a bit of numbers is lost.
 	t.flat(neonFlat{"opClamp", "clamp", 2, func(g *group, s []vec) (one, finish func()) {
 		a, equal, numbers := g.wide(), g.wide(), g.wide()

@@ -63,6 +63,28 @@ func (t *target) flats() {
 		t.p("VDIVPS %s, %s, %s", t.s(1), v(0), v(0))
 		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
 	}})
+	t.flat(flat{op: "opMultiply", name: "multiply", one: func(off int) {
+		t.p("VMOVUPS %s, %s", at("R9", off), v(0))
+		t.p("VMULPS %s, %s, %s", at("R10", off), v(0), v(0))
+		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
+	}})
+	t.flat(flat{op: "opAddMultiplied", name: "addMultiplied", one: func(off int) {
+		t.p("VMOVUPS %s, %s", at("R9", off), v(0))
+		t.p("VMULPS %s, %s, %s", at("R10", off), v(0), v(0))
+		t.p("VADDPS %s, %s, %s", at("R8", off), v(0), v(0))
+		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
+	}})
+	t.flat(flat{op: "opMultiplySign", name: "multiplySign", scalars: 1, one: func(off int) {
+		t.p("VANDPS %s, %s, %s", at("R10", off), t.s(0), v(0))
+		t.p("VXORPS %s, %s, %s", at("R9", off), v(0), v(0))
+		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
+	}})
+	t.flat(flat{op: "opInverseSqrt", name: "inverseSqrt", scalars: 2, one: func(off int) {
+		t.p("VADDPS %s, %s, %s", at("R9", off), t.s(1), v(0))
+		t.p("VSQRTPS %s, %s", v(0), v(0))
+		t.p("VDIVPS %s, %s, %s", v(0), t.s(0), v(0))
+		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
+	}})
 	t.clamp(at)
 	t.addRounded(at)
 	t.adam("opAdam", "adam", at, func(x string) {
