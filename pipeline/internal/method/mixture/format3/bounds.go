@@ -3,6 +3,8 @@ package format3
 import (
 	"math"
 	"slices"
+
+	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // Brightness lies between black and white, and a Gaussian knows no bounds: of two-tone images it
@@ -28,13 +30,13 @@ func (m *Mixture) stretchOf(k int) (gains, offsets []float32) {
 // findStretch fits component k's, once it has its covariance.
 func (m *Mixture) findStretch(k int) {
 	gains, offsets := m.stretchOf(k)
-	if fill(gains, 1); m.Latent {
+	if linalg.Fill(gains, 1); m.Latent {
 		return
 	}
 	first := m.features() - m.groupSizes()[paletteGroup]
 	for q := range gains {
-		weights := apply(m.factor(k), m.basis[(first+q)*m.Directions:][:m.Directions])
-		mean, deviation := m.mean(k)[first+q], float32(sqrt(dot(weights, weights))*m.scales[first+q])
+		weights := linalg.Apply(m.factor(k), m.basis[(first+q)*m.Directions:][:m.Directions])
+		mean, deviation := m.mean(k)[first+q], float32(linalg.Sqrt(linalg.Dot(weights, weights))*m.scales[first+q])
 		gain, centre := uncensor(mean, deviation)
 		gains[q], offsets[q] = gain, centre-float32(gain*mean)
 	}
@@ -85,10 +87,10 @@ func gridPoint(i int) float32 { return float32(2*i+1-gridPoints) * 3 / gridPoint
 var gridWeights = func() (weights [gridPoints]float32) {
 	var total float32
 	for i := range weights {
-		weights[i] = exp(-gridPoint(i) * gridPoint(i) / 2)
+		weights[i] = linalg.Exp(-gridPoint(i) * gridPoint(i) / 2)
 		total += weights[i]
 	}
-	scale(weights[:], 1/total)
+	linalg.Scale(weights[:], 1/total)
 	return weights
 }()
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -57,11 +58,11 @@ const (
 
 // Dim is the number of coordinates of a round's sum.
 func (s Spec) Dim() int {
-	return max(triangle(s.features()), s.total()*max(s.residualBlock(), s.momentBlock()))
+	return max(linalg.Triangle(s.features()), s.total()*max(s.residualBlock(), s.momentBlock()))
 }
 
-func (s Spec) residualBlock() int { return s.features() + 2 + triangle(s.Shape[0]) }
-func (s Spec) momentBlock() int   { return triangle(s.Directions + 1) }
+func (s Spec) residualBlock() int { return s.features() + 2 + linalg.Triangle(s.Shape[0]) }
+func (s Spec) momentBlock() int   { return linalg.Triangle(s.Directions + 1) }
 
 // Contribute adds an image's part of the next round to dst, which has Dim coordinates, and says
 // which these are. values are its pixels from -1 to 1, or its latent. Blocks of a round are equal
@@ -78,8 +79,8 @@ type observation struct {
 
 func (m *Mixture) observe(values []float32, class int) (o observation) {
 	planes := m.planesOf(values)
-	pose, explained := m.register(planes, class)
-	o.features, o.coefficients = m.featuresOf(planes, pose)
+	placement, explained := m.register(planes, class)
+	o.features, o.coefficients = m.featuresOf(planes, placement)
 	o.explained = explained
 	return o
 }
@@ -93,31 +94,31 @@ func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
 	r := m.residual(features, k)
 	switch stage {
 	case scaleStage:
-		clip(r, Norm)
+		linalg.Clip(r, Norm)
 		for j, v := range r {
-			dst[j] += abs(v)
+			dst[j] += linalg.Abs(v)
 		}
 		return 0, len(r)
 	case directionStage:
-		clip(r, Norm)
-		addOuter(dst, r)
-		return 0, triangle(len(r))
+		linalg.Clip(r, Norm)
+		linalg.AddOuter(dst, r)
+		return 0, linalg.Triangle(len(r))
 	case momentStage:
-		x := combine(m.basis, r)
+		x := linalg.Combine(m.basis, r)
 		for i, w := range m.whitening() {
 			x[i] *= w
 		}
-		clip(x, float32(math.Sqrt(Norm-biasCoordinate*biasCoordinate)))
+		linalg.Clip(x, float32(math.Sqrt(Norm-biasCoordinate*biasCoordinate)))
 		from = k * m.momentBlock()
-		addOuter(dst[from:], append(x, biasCoordinate))
+		linalg.AddOuter(dst[from:], append(x, biasCoordinate))
 		return from, from + m.momentBlock()
 	}
 	from = k * m.residualBlock()
 	block := dst[from:][:m.residualBlock()]
 	low := slices.Clone(features[:m.Frequencies])
 	kernel.AddScaled(low, -1, m.mean(k)[:m.Frequencies])
-	logRadius := fmath.Log(float64(sqrt(dot(low, low))/m.radii[k]) + 1e-6)
-	clip(r, 1)
+	logRadius := fmath.Log(float64(linalg.Sqrt(linalg.Dot(low, low))/m.radii[k]) + 1e-6)
+	linalg.Clip(r, 1)
 	for j, v := range r {
 		block[j] += float32(residualWeight * v)
 	}
@@ -138,12 +139,12 @@ func (m *Mixture) addColours(dst, coefficients []float32) {
 	var moments []float32 // packed
 	for i := range c {
 		plane := coefficients[i*area+1 : (i+1)*area]
-		moments = append(moments, dot(plane, plane))
+		moments = append(moments, linalg.Dot(plane, plane))
 		for j := i + 1; j < c; j++ {
-			moments = append(moments, math.Sqrt2*dot(plane, coefficients[j*area+1:]))
+			moments = append(moments, math.Sqrt2*linalg.Dot(plane, coefficients[j*area+1:]))
 		}
 	}
-	factor := colourWeight / max(sqrt(dot(moments, moments)), 1e-6)
+	factor := colourWeight / max(linalg.Sqrt(linalg.Dot(moments, moments)), 1e-6)
 	for i, v := range moments {
 		dst[i] += float32(factor * v)
 	}
@@ -171,7 +172,7 @@ func (m *Mixture) project(features []float32) []float32 {
 	for j, v := range features {
 		scaled[j] = v / m.scales[j]
 	}
-	return combine(m.basis, scaled)
+	return linalg.Combine(m.basis, scaled)
 }
 
 // nearest is the component of a class that features belong to.
@@ -196,9 +197,9 @@ func (m *Mixture) whitening() []float32 {
 	weights := make([]float32, m.Directions)
 	var total float32
 	for i, v := range m.variances {
-		weights[i] = 1 / sqrt(sqrt(v*sqrt(v))) // v^(-3/8); -1/2 would give the strong ones too little
+		weights[i] = 1 / linalg.Sqrt(linalg.Sqrt(v*linalg.Sqrt(v))) // v^(-3/8); -1/2 would give the strong ones too little
 		total += float32(v * weights[i] * weights[i])
 	}
-	scale(weights, 0.8/sqrt(total))
+	linalg.Scale(weights, 0.8/linalg.Sqrt(total))
 	return weights
 }

@@ -3,6 +3,7 @@ package format3
 import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/dct"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -42,7 +43,7 @@ func newGrid(h, w, cells int) *grid {
 			return 0
 		}
 		at := min(max(float32((2*i+1)*cells-n)/float32(2*n), 0), float32(cells-1)) // in cells, from the first one's centre
-		return max(1-abs(at-float32(cell)), 0)
+		return max(1-linalg.Abs(at-float32(cell)), 0)
 	}
 	mean := func(axis, cell, i int) float32 {
 		var mass float32
@@ -83,7 +84,7 @@ func (g *grid) differences(dst, plane []float32) {
 func (g *grid) amplitudes(sizes, differences []float32) []float32 {
 	sizes = sizes[:len(differences)]
 	for i, d := range differences {
-		sizes[i] = abs(d)
+		sizes[i] = linalg.Abs(d)
 	}
 	amplitudes := g.pool.Apply(sizes)
 	for i, mean := range amplitudes {
@@ -137,7 +138,7 @@ func (f *filter) correction(plane []float32) []float32 {
 		gains[i] = min(max(f.target[i]-have, -1), 1)
 	}
 	for i, gain := range f.interpolate.Append(f.scratch[:0], gains) {
-		switch size := abs(flux[i]); {
+		switch size := linalg.Abs(flux[i]); {
 		case gain >= 0:
 		case limits == nil:
 			gain = 0
@@ -159,7 +160,7 @@ func (f *filter) correction(plane []float32) []float32 {
 func (g *grid) limitsOf(target []float32) []float32 {
 	limits := make([]float32, g.features())
 	for i := range limits {
-		limits[i] = outline * exp(min(target[i], maxLogAmplitude))
+		limits[i] = outline * linalg.Exp(min(target[i], maxLogAmplitude))
 	}
 	return g.interpolate.Apply(limits)
 }

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/numeric/dct"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
 
 // An image's features are four groups, in this order. All are taken in the principal colours, of
@@ -21,7 +23,7 @@ const (
 var groupShares = [groups]float32{0.4, 0.09, 0.27, 0.14}
 
 func (s Spec) groupSizes() [groups]int {
-	return [...]int{s.Frequencies + poseSize, s.bands(), s.edgeFeatures(), s.Shape[0] * s.quantiles()}
+	return [...]int{s.Frequencies + pose.Size, s.bands(), s.edgeFeatures(), s.Shape[0] * s.quantiles()}
 }
 
 func (s Spec) features() (n int) {
@@ -41,13 +43,13 @@ func (s Spec) group(features []float32, g int) []float32 {
 }
 
 // featuresOf returns the features of planes, and all their DCT coefficients.
-func (m *Mixture) featuresOf(planes []float32, pose affine) (features, coefficients []float32) {
+func (m *Mixture) featuresOf(planes []float32, placement pose.Affine) (features, coefficients []float32) {
 	coefficients = m.dct.Apply(planes)
 	var layout, edges []float32
 	if m.isOriented() {
 		layout, edges = m.orientedFeatures(planes, coefficients)
 	} else {
-		layout, edges = m.layoutOf(planes, coefficients, pose), m.edges.appendFeatures(nil, planes[:m.area()])
+		layout, edges = m.layoutOf(planes, coefficients, placement), m.edges.appendFeatures(nil, planes[:m.area()])
 	}
 	return slices.Concat(m.appendBands(layout, coefficients), edges, m.paletteOf(planes)), coefficients
 }
@@ -56,11 +58,11 @@ func (m *Mixture) featuresOf(planes []float32, pose affine) (features, coefficie
 // of a grey image is the same in one channel as in three.
 func (m *Mixture) planesOf(values []float32) []float32 {
 	c := m.Shape[0]
-	return dct.MixChannels(values, c, func(i, j int) float32 { return m.colours[i*c+j] / sqrt(float32(c)) })
+	return dct.MixChannels(values, c, func(i, j int) float32 { return m.colours[i*c+j] / linalg.Sqrt(float32(c)) })
 }
 
 // valuesOf is the inverse of planesOf.
 func (m *Mixture) valuesOf(planes []float32) []float32 {
 	c := m.Shape[0]
-	return dct.MixChannels(planes, c, func(i, j int) float32 { return m.colours[j*c+i] * sqrt(float32(c)) })
+	return dct.MixChannels(planes, c, func(i, j int) float32 { return m.colours[j*c+i] * linalg.Sqrt(float32(c)) })
 }

@@ -1,5 +1,7 @@
 package format3
 
+import "github.com/dploda/dploda/internal/numeric/linalg"
+
 // Finish ends a fit that has fewer than Rounds sums, and leaves a complete one as it is. It reports
 // whether the mixture has a covariance: without one, all samples of a class have the same layout.
 func (m *Mixture) Finish() (usable bool) {
@@ -31,14 +33,14 @@ func (m *Mixture) shareCovariance() {
 	for first := 0; first < m.total(); first += m.Components {
 		shares, centres := m.weights[first:][:m.Components], m.centres[first*d:][:m.Components*d]
 		m.normaliseWeights(shares)
-		mean := combine(centres, shares)
+		mean := linalg.Combine(centres, shares)
 		for i, c := range centres {
 			between[i%d] += shares[i/d] * (c - mean[i%d]) * (c - mean[i%d]) / float32(m.Classes)
 		}
 	}
 	for k := range m.total() {
 		for i, v := range m.variances {
-			m.factor(k)[i*d+i] = sqrt(lostVariance * max(v-between[i], minWithinShare*v))
+			m.factor(k)[i*d+i] = linalg.Sqrt(lostVariance * max(v-between[i], minWithinShare*v))
 		}
 		m.findStretch(k)
 	}

@@ -19,7 +19,9 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/numeric/dct"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/fmath"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
 
 const (
@@ -124,7 +126,7 @@ type Mixture struct {
 
 // New returns the mixture before its first round. The spec must be valid.
 func New(s Spec, sigma float64) *Mixture {
-	m := &Mixture{Spec: s, spectrum: newSpectrum(s), edges: newEdges(s), thumbnail: newThumbnail(s.Shape[1], s.Shape[2]), sigma: float32(sigma)}
+	m := &Mixture{Spec: s, spectrum: newSpectrum(s), edges: newEdges(s), thumbnail: pose.NewThumbnail(s.Shape[1], s.Shape[2]), sigma: float32(sigma)}
 	c, n, f, d := s.Shape[0], s.total(), s.features(), s.Directions
 	parts := []struct {
 		slice *[]float32
@@ -132,7 +134,7 @@ func New(s Spec, sigma float64) *Mixture {
 	}{
 		{&m.round, 1}, {&m.colours, c * c}, {&m.weights, n}, {&m.means, n * f}, {&m.radii, n}, {&m.basis, f * d}, {&m.factors, n * d * d},
 		{&m.stretch, n * 2 * s.quantiles()}, {&m.scales, f}, {&m.variances, d}, {&m.pending, s.Dim()}, {&m.centres, n * d},
-		{&m.templates, s.Classes * thumbArea}, {&m.oriented, 1},
+		{&m.templates, s.Classes * pose.ThumbnailArea}, {&m.oriented, 1},
 	}
 	size := 0
 	for _, p := range parts {
@@ -149,13 +151,13 @@ func New(s Spec, sigma float64) *Mixture {
 	// Any image is about one unit from these means.
 	radius := float32(0.8 * math.Sqrt(float64(s.area())))
 	for g, size := range s.groupSizes() {
-		root := sqrt(float32(size))
-		fill(s.group(m.scales, g), [...]float32{layoutGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
+		root := linalg.Sqrt(float32(size))
+		linalg.Fill(s.group(m.scales, g), [...]float32{layoutGroup: 1.2 * radius, bandGroup: 3 * root, edgeGroup: 2.5 * root, paletteGroup: 2.5 * root}[g])
 	}
-	fill(m.radii, radius)
+	linalg.Fill(m.radii, radius)
 	for k := range n {
-		fill(s.group(m.mean(k), bandGroup), -2.5)
-		fill(s.group(m.mean(k), edgeGroup), -2.5)
+		linalg.Fill(s.group(m.mean(k), bandGroup), -2.5)
+		linalg.Fill(s.group(m.mean(k), edgeGroup), -2.5)
 	}
 	return m
 }

@@ -11,7 +11,9 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
 
 var (
@@ -45,7 +47,7 @@ func fit(t testing.TB, s Spec, n int, sigma float64) *Mixture {
 			t.Fatal(err)
 		}
 		random.Stream(uint64(round), 0, draws.Noise).Normals(sum)
-		scale(sum, float32(sigma))
+		linalg.Scale(sum, float32(sigma))
 		for i := range n {
 			worker.Contribute(sum, image(i), i%2)
 		}
@@ -111,7 +113,7 @@ func TestSamplesHaveTheClassesModesTexturesAndColours(t *testing.T) {
 func distance(a, b []float32) float64 {
 	d := slices.Clone(a)
 	kernel.AddScaled(d, -1, b)
-	return float64(sqrt(dot(d, d) / float32(len(d))))
+	return float64(linalg.Sqrt(linalg.Dot(d, d) / float32(len(d))))
 }
 
 func TestGuideRestoresPaletteAndEdges(t *testing.T) {
@@ -121,9 +123,9 @@ func TestGuideRestoresPaletteAndEdges(t *testing.T) {
 	for i := range estimate {
 		estimate[i] = 0.6*estimate[i] + 0.2 // blurred and too light
 	}
-	before, _ := m.featuresOf(m.planesOf(estimate), affine{})
+	before, _ := m.featuresOf(m.planesOf(estimate), pose.Affine{})
 	start.Guide(estimate)
-	after, _ := m.featuresOf(m.planesOf(estimate), affine{})
+	after, _ := m.featuresOf(m.planesOf(estimate), pose.Affine{})
 	for g, want := range map[int][]float32{edgeGroup: start.Edges, paletteGroup: start.Palette} {
 		if from, to := distance(m.group(before, g), want), distance(m.group(after, g), want); to > from/2 {
 			t.Errorf("group %d is %.3f from the start's features, and was %.3f", g, to, from)
@@ -158,7 +160,7 @@ func TestTwoTonesStayTwoTones(t *testing.T) {
 			sum := make([]float32, s.Dim())
 			for i := range n {
 				x := slices.Repeat([]float32{-1}, 64)
-				fill(x[:4*(3+i%11)], 1)
+				linalg.Fill(x[:4*(3+i%11)], 1)
 				m.Contribute(sum, x, 0)
 			}
 			if err := m.Update(round, sum); err != nil {
@@ -167,7 +169,7 @@ func TestTwoTonesStayTwoTones(t *testing.T) {
 		}
 		for i := range drawn {
 			for _, v := range m.Sample(0, random.Stream(uint64(i), 0, draws.Mixture)).Palette {
-				if abs(v) < 0.7 {
+				if linalg.Abs(v) < 0.7 {
 					share += 1.0 / drawn / maxQuantiles
 				}
 			}
@@ -214,7 +216,7 @@ func TestMatchingTurnsNoiseIntoTheTargetsEdges(t *testing.T) {
 	e := newEdges(Spec{Shape: [3]int{1, 16, 32}, Cells: 4})
 	target, plane := e.appendFeatures(nil, stripes(16, 32)), make([]float32, 16*32)
 	random.Stream(0, 0, draws.Start).Normals(plane)
-	scale(plane, 0.2)
+	linalg.Scale(plane, 0.2)
 	before := distance(e.appendFeatures(nil, plane), target)
 	e.match(plane, target, 4*startSteps, true)
 	if after := distance(e.appendFeatures(nil, plane), target); after > before/2 {
@@ -238,7 +240,7 @@ func TestMatchingAPaletteKeepsTheRanks(t *testing.T) {
 	s := Spec{Shape: [3]int{2, 16, 16}}
 	planes, target := make([]float32, 2*s.area()), make([]float32, 2*maxQuantiles)
 	random.Stream(0, 0, draws.Start).Normals(planes[:s.area()])
-	scale(planes, 0.1)
+	linalg.Scale(planes, 0.1)
 	for q := range maxQuantiles {
 		target[q], target[maxQuantiles+q] = float32(q)/8-1, float32(q)/-16 // the bright pixels get another hue
 	}
@@ -266,18 +268,18 @@ func TestMatchingAPaletteKeepsEqualPixelsEqual(t *testing.T) {
 
 func TestPrincipalFindsWhatStandsOutOfTheNoise(t *testing.T) {
 	const n, count, sigma = 120, 5, 0.01
-	packed, x := make([]float32, triangle(n)), make([]float32, n)
+	packed, x := make([]float32, linalg.Triangle(n)), make([]float32, n)
 	random.Stream(0, 2, draws.Noise).Normals(packed)
-	scale(packed, sigma)
+	linalg.Scale(packed, sigma)
 	for i := range count {
 		random.Stream(uint64(i), 3, draws.Noise).Normals(x)
-		scale(x, 0.05*float32(i+1))
-		addOuter(packed, x)
+		linalg.Scale(x, 0.05*float32(i+1))
+		linalg.AddOuter(packed, x)
 	}
-	wantValues, wantVectors := eigen(unpack(packed, n), n)
-	values, vectors := principal(unpack(packed, n), n, count, sigma*sqrt(2*n))
+	wantValues, wantVectors := linalg.Eigen(linalg.Unpack(packed, n), n)
+	values, vectors := principal(linalg.Unpack(packed, n), n, count, sigma*linalg.Sqrt(2*n))
 	for k, value := range values {
-		if cosine := dot(vectors[k*n:][:n], wantVectors[k*n:]); abs(value/wantValues[k]-1) > 1e-3 || abs(cosine) < 0.999 {
+		if cosine := linalg.Dot(vectors[k*n:][:n], wantVectors[k*n:]); linalg.Abs(value/wantValues[k]-1) > 1e-3 || linalg.Abs(cosine) < 0.999 {
 			t.Errorf("eigenvalue %d is %v, want %v; the vectors' cosine is %v", k, value, wantValues[k], cosine)
 		}
 	}
@@ -296,7 +298,7 @@ func TestNoiseAloneGivesNumbers(t *testing.T) {
 				t.Fatalf("%+v at %g: %v", s, sigma, err)
 			}
 			start := m.Sample(0, random.Stream(0, 0, draws.Mixture))
-			if x, spread := start.Values, start.Spread; math.IsNaN(float64(dot(x, x))+spread) || math.IsInf(spread, 0) {
+			if x, spread := start.Values, start.Spread; math.IsNaN(float64(linalg.Dot(x, x))+spread) || math.IsInf(spread, 0) {
 				t.Errorf("%+v at %g: a sample is %v, of spread %v", s, sigma, x, spread)
 			}
 		}
@@ -311,12 +313,12 @@ func TestContributionsStayInTheirBlockAndNorm(t *testing.T) {
 		sum := make([]float32, s.Dim())
 		for i := range 60 {
 			x, own := image(i), make([]float32, s.Dim())
-			scale(x, []float32{1, 1, 1e3, 0}[i%4])
+			linalg.Scale(x, []float32{1, 1, 1e3, 0}[i%4])
 			from, to := m.Contribute(own, x, i%2)
 			extra := map[stage]float32{colourStage: colourWeight, classStage: explainedWeight}[m.stage(round)] // the worker clips it
-			limit := sqrt(Norm+extra*extra) * 1.0001
-			if norm := sqrt(dot(own, own)); !(norm <= limit) || dot(own[from:to], own[from:to]) != dot(own, own) {
-				t.Fatalf("round %d, image %d: norm %v, of which %v in its block", round, i, norm, sqrt(dot(own[from:to], own[from:to])))
+			limit := linalg.Sqrt(Norm+extra*extra) * 1.0001
+			if norm := linalg.Sqrt(linalg.Dot(own, own)); !(norm <= limit) || linalg.Dot(own[from:to], own[from:to]) != linalg.Dot(own, own) {
+				t.Fatalf("round %d, image %d: norm %v, of which %v in its block", round, i, norm, linalg.Sqrt(linalg.Dot(own[from:to], own[from:to])))
 			}
 			m.Contribute(sum, x, i%2)
 		}
@@ -331,9 +333,9 @@ func TestContributionsStayInTheirBlockAndNorm(t *testing.T) {
 
 func TestEigenAgainstGonum(t *testing.T) {
 	for _, n := range []int{1, 2, 17, 70} {
-		packed := make([]float32, triangle(n))
+		packed := make([]float32, linalg.Triangle(n))
 		random.Stream(uint64(n), 0, draws.Init).Normals(packed)
-		a, reference := unpack(packed, n), mat.NewSymDense(n, nil)
+		a, reference := linalg.Unpack(packed, n), mat.NewSymDense(n, nil)
 		for i, v := range a {
 			reference.SetSym(i/n, i%n, float64(v))
 		}
@@ -341,13 +343,13 @@ func TestEigenAgainstGonum(t *testing.T) {
 		if !e.Factorize(reference, false) {
 			t.Fatal("no reference")
 		}
-		values, vectors := eigen(a, n)
+		values, vectors := linalg.Eigen(a, n)
 		for k, value := range values {
 			v := vectors[k*n:][:n]
-			if want := e.Values(nil)[n-1-k]; math.Abs(float64(value)-want) > 1e-4 || math.Abs(float64(dot(v, v))-1) > 1e-4 {
-				t.Fatalf("side %d: eigenvalue %d is %v, want %v; its vector has length² %v", n, k, value, want, dot(v, v))
+			if want := e.Values(nil)[n-1-k]; math.Abs(float64(value)-want) > 1e-4 || math.Abs(float64(linalg.Dot(v, v))-1) > 1e-4 {
+				t.Fatalf("side %d: eigenvalue %d is %v, want %v; its vector has length² %v", n, k, value, want, linalg.Dot(v, v))
 			}
-			for i, av := range apply(a, v) {
+			for i, av := range linalg.Apply(a, v) {
 				if math.Abs(float64(av-value*v[i])) > 2e-4 {
 					t.Fatalf("side %d: vector %d is no eigenvector", n, k)
 				}
@@ -358,13 +360,13 @@ func TestEigenAgainstGonum(t *testing.T) {
 
 func TestShrinkKeepsWhatStandsOutOfTheNoise(t *testing.T) {
 	const n, sigma, spike = 60, 0.01, 0.5
-	packed := make([]float32, triangle(n))
+	packed := make([]float32, linalg.Triangle(n))
 	random.Stream(0, 1, draws.Noise).Normals(packed)
-	scale(packed, sigma)
+	linalg.Scale(packed, sigma)
 	packed[0] += spike
-	noisy, shrunk := unpack(packed, n), shrink(unpack(packed, n), make([]float32, n*n), n, sigma)
+	noisy, shrunk := linalg.Unpack(packed, n), linalg.Shrink(linalg.Unpack(packed, n), make([]float32, n*n), n, sigma)
 	noisy[0], shrunk[0] = noisy[0]-spike, shrunk[0]-spike
-	if before, after := dot(noisy, noisy), dot(shrunk, shrunk); after > before/10 {
+	if before, after := linalg.Dot(noisy, noisy), linalg.Dot(shrunk, shrunk); after > before/10 {
 		t.Errorf("the squared error went from %v to %v", before, after)
 	}
 }

@@ -1,6 +1,10 @@
 package format3
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
 
 // A Gaussian's outlines wobble, and the network does not straighten them. So rotated images have one more
 // feature, their rectilinearity, and by that much a sample is blended with a mosaic of rectangles.
@@ -35,7 +39,7 @@ func rectilinearity(plane []float32, side int) float32 {
 			cos4, sin4, total = cos4+(cos2+sin2)*(cos2-sin2)/square, sin4+2*cos2*sin2/square, total+square
 		}
 	}
-	return sqrt(float32(cos4*cos4)+float32(sin4*sin4)) / total
+	return linalg.Sqrt(float32(cos4*cos4)+float32(sin4*sin4)) / total
 }
 
 // straighten blends a start of component k with its mosaic.

@@ -2,7 +2,9 @@ package format3
 
 import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
 
 // A Gaussian over straight edges at all angles draws blobs. So where images have no upright, as those
@@ -28,7 +30,7 @@ const (
 func (m *Mixture) isOriented() bool { return m.oriented[0] != 0 }
 
 // axisUnit turns cos 4θ into a feature.
-func (s Spec) axisUnit() float32 { return sqrt(float32(s.area())) / 32 }
+func (s Spec) axisUnit() float32 { return linalg.Sqrt(float32(s.area())) / 32 }
 
 // quarterTurn returns a square plane, rotated.
 func quarterTurn(plane []float32, side int) []float32 {
@@ -49,34 +51,34 @@ func (m *Mixture) isotropic() bool {
 	for k := 0; k < m.total(); k += m.Components {
 		brightness := m.idct.Apply(m.scatter(m.mean(k))[:m.area()])
 		kernel.AddScaled(brightness, -1, quarterTurn(brightness, side))
-		layoutChange += dot(brightness, brightness)
+		layoutChange += linalg.Dot(brightness, brightness)
 		variance += float32(m.radii[k] * m.radii[k])
 		edges := m.group(m.mean(k), edgeGroup)
 		for o := range orientations { // they change places in pairs
 			change := quarterTurn(edges[o*cells:], m.Cells)
 			kernel.AddScaled(change, -1, edges[(o^1)*cells:][:cells])
-			edgeChange += dot(change, change) / float32(orientations*cells*m.Classes)
+			edgeChange += linalg.Dot(change, change) / float32(orientations*cells*m.Classes)
 		}
 	}
 	return layoutChange < maxLayoutChange*variance && edgeChange < maxEdgeChange
 }
 
 // rotation is the map that turns the vertical into the direction (x, y), which need not be of unit length.
-func rotation(x, y float32) affine {
-	length := sqrt(float32(x*x) + float32(y*y))
+func rotation(x, y float32) pose.Affine {
+	length := linalg.Sqrt(float32(x*x) + float32(y*y))
 	if !(length > 0) {
-		return affine{}
+		return pose.Affine{}
 	}
-	return affine{y/length - 1, x / length, 0, -x / length, y/length - 1, 0}
+	return pose.Affine{y/length - 1, x / length, 0, -x / length, y/length - 1, 0}
 }
 
 // orientationOf returns the rotation that makes a square plane's dominant edges horizontal, with their
 // bright side below, and cos 4θ of its angle. They are found by the structure tensor.
-func orientationOf(plane []float32, side int) (a affine, axial float32) {
+func orientationOf(plane []float32, side int) (a pose.Affine, axial float32) {
 	window := make([]float32, side)
 	for i := range window {
-		u := coordinate(i, side) / orientationWindow
-		window[i] = exp(-u * u / 2)
+		u := pose.Coordinate(i, side) / orientationWindow
+		window[i] = linalg.Exp(-u * u / 2)
 	}
 	var cos2, sin2, slopeX, slopeY float32
 	for y := 1; y < side-1; y++ {
@@ -87,12 +89,12 @@ func orientationOf(plane []float32, side int) (a affine, axial float32) {
 			slopeX, slopeY = slopeX+float32(weight*dx), slopeY+float32(weight*dy)
 		}
 	}
-	length := sqrt(float32(cos2*cos2) + float32(sin2*sin2))
+	length := linalg.Sqrt(float32(cos2*cos2) + float32(sin2*sin2))
 	if !(length > 1e-9) {
 		return a, 0
 	}
 	cos2 /= length
-	x, y := sqrt(max(1+cos2, 0)), sqrt(max(1-cos2, 0))
+	x, y := linalg.Sqrt(max(1+cos2, 0)), linalg.Sqrt(max(1-cos2, 0))
 	if sin2 < 0 {
 		y = -y
 	}
@@ -106,8 +108,8 @@ func orientationOf(plane []float32, side int) (a affine, axial float32) {
 func (m *Mixture) orientedFeatures(planes, coefficients []float32) (layout, edges []float32) {
 	side := m.Shape[1]
 	a, axial := orientationOf(m.idct.Apply(m.scatter(m.lowest(coefficients))[:m.area()]), side)
-	turned, pose := a.warp(planes, side, side), affine{axial * m.axisUnit(), rectilinearity(planes, side) * m.rectilinearityUnit()}
-	return append(m.lowest(m.dct.Apply(turned)), pose[:]...), m.edgesAtLevel(turned, m.edges.appendFeatures(nil, planes[:m.area()]))
+	turned, placement := a.Warp(planes, side, side), pose.Affine{axial * m.axisUnit(), rectilinearity(planes, side) * m.rectilinearityUnit()}
+	return append(m.lowest(m.dct.Apply(turned)), placement[:]...), m.edgesAtLevel(turned, m.edges.appendFeatures(nil, planes[:m.area()]))
 }
 
 // edgesAtLevel returns the edge amplitudes of rotated planes, with the mean of those from before at
@@ -138,14 +140,14 @@ func (m *Mixture) outlined(features, palette []float32, random *draws.Stream) []
 }
 
 // drawRotation draws one for component k: along the axes or the diagonals as often as its images are, else at any angle.
-func (m *Mixture) drawRotation(k int, random *draws.Stream) affine {
+func (m *Mixture) drawRotation(k int, random *draws.Stream) pose.Affine {
 	z, axial := normals(random, 4), axisGain*m.mean(k)[m.Frequencies]/m.axisUnit()
 	x, y := z[0], z[1]
-	if uniform := exp(-dot(z[2:], z[2:]) / 2); uniform < abs(axial) {
+	if uniform := linalg.Exp(-linalg.Dot(z[2:], z[2:]) / 2); uniform < linalg.Abs(axial) {
 		switch {
 		case axial < 0:
-			x, y = x*abs(y), y*abs(x)
-		case abs(x) < abs(y):
+			x, y = x*linalg.Abs(y), y*linalg.Abs(x)
+		case linalg.Abs(x) < linalg.Abs(y):
 			x = 0
 		default:
 			y = 0
@@ -155,9 +157,9 @@ func (m *Mixture) drawRotation(k int, random *draws.Stream) affine {
 }
 
 // rotate turns a start, and the edge amplitudes toward which it guides.
-func (s *Start) rotate(a affine) {
+func (s *Start) rotate(a pose.Affine) {
 	m := s.mixture
-	planes := a.warp(m.planesOf(s.Values), m.Shape[1], m.Shape[2])
+	planes := a.Warp(m.planesOf(s.Values), m.Shape[1], m.Shape[2])
 	s.Edges = m.edgesAtLevel(planes, s.Edges)
 	s.Values = s.match(planes, guideSteps, false)
 }

@@ -5,7 +5,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
 
 const barSide = 16
@@ -15,7 +17,7 @@ func bar(angle, offset float64) (plane []float32) {
 	sin, cos := math.Sincos(angle)
 	for y := range barSide {
 		for x := range barSide {
-			d := float64(coordinate(y, barSide))*cos + float64(coordinate(x, barSide))*sin - offset
+			d := float64(pose.Coordinate(y, barSide))*cos + float64(pose.Coordinate(x, barSide))*sin - offset
 			plane = append(plane, float32(1.6*math.Exp(-d*d/0.06)-0.8))
 		}
 	}
@@ -47,7 +49,7 @@ func diagonalAngle(u float64) float64 { return axisAngle(u) + math.Pi/4 }
 // disc returns the pixels that every rotation keeps within the image.
 func disc(plane []float32) (inside []float32) {
 	for i, v := range plane {
-		if x, y := coordinate(i%barSide, barSide), coordinate(i/barSide, barSide); x*x+y*y < 0.9 {
+		if x, y := pose.Coordinate(i%barSide, barSide), pose.Coordinate(i/barSide, barSide); x*x+y*y < 0.9 {
 			inside = append(inside, v)
 		}
 	}
@@ -59,7 +61,7 @@ func TestOrientationTurnsEdgesHorizontal(t *testing.T) {
 		angle := degrees * math.Pi / 180
 		plane := bar(angle, 0.5)
 		a, axial := orientationOf(plane, barSide)
-		turned := a.warp(plane, barSide, barSide)
+		turned := a.Warp(plane, barSide, barSide)
 		// Which side counts as bright is open for a bar.
 		if d := min(distance(disc(turned), disc(bar(0, 0.5))), distance(disc(turned), disc(bar(0, -0.5)))); d > 0.1 || math.Abs(float64(axial)-math.Cos(4*angle)) > 0.2 {
 			t.Errorf("%g°: %.3f from a horizontal bar, and cos 4θ is %.2f", degrees, d, axial)
@@ -70,7 +72,7 @@ func TestOrientationTurnsEdgesHorizontal(t *testing.T) {
 // crookedness is the share of a plane's variance that lies along its dominant edges, and cos 4θ of these.
 func crookedness(plane []float32) (share float64, axial float32) {
 	a, axial := orientationOf(plane, barSide)
-	turned := a.warp(plane, barSide, barSide)
+	turned := a.Warp(plane, barSide, barSide)
 	_, whole := meanAndDeviation(turned)
 	for y := range barSide {
 		_, along := meanAndDeviation(turned[y*barSide:][:barSide])
@@ -92,7 +94,7 @@ func TestBarsStayStraightAndKeepTheirAngles(t *testing.T) {
 			x := m.Sample(0, random.Stream(uint64(i), 0, draws.Mixture)).Values
 			share, cos4 := crookedness(x)
 			crooked, axial = crooked+share/drawn, axial+float64(cos4)/drawn
-			if a, _ := orientationOf(x, barSide); abs(a[1]) < 0.5 {
+			if a, _ := orientationOf(x, barSide); linalg.Abs(a[1]) < 0.5 {
 				horizontal += 1.0 / drawn
 			}
 		}

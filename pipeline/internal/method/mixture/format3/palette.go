@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // An image's palette is its mean colour in each quantile of brightness: its histogram, and which
@@ -75,9 +76,9 @@ func (s Spec) limitContrast(palette, coefficients []float32) {
 		for _, v := range colours {
 			variance += (v - mean) * (v - mean) / float32(n)
 		}
-		if most := 2 * dot(varying, varying) / float32(area); variance > most {
+		if most := 2 * linalg.Dot(varying, varying) / float32(area); variance > most {
 			for i, v := range colours {
-				colours[i] = mean + float32(sqrt(most/variance)*(v-mean))
+				colours[i] = mean + float32(linalg.Sqrt(most/variance)*(v-mean))
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package format3
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -28,8 +29,8 @@ func (m *Mixture) Sample(class int, random *draws.Stream) Start {
 		}
 	}
 	features := slices.Clone(m.mean(k))
-	m.move(features, apply(m.basis, combine(m.factor(k), normals(random, m.Directions))))
-	s := Start{Spread: float64(m.radii[k] / sqrt(float32(m.area()))), mixture: m, Edges: m.group(features, edgeGroup), Palette: m.group(features, paletteGroup)}
+	m.move(features, linalg.Apply(m.basis, linalg.Combine(m.factor(k), normals(random, m.Directions))))
+	s := Start{Spread: float64(m.radii[k] / linalg.Sqrt(float32(m.area()))), mixture: m, Edges: m.group(features, edgeGroup), Palette: m.group(features, paletteGroup)}
 
 	m.bound(s.Palette, k)
 	var coefficients []float32

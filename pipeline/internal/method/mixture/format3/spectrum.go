@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/numeric/dct"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/fmath"
 )
 
@@ -55,7 +56,7 @@ func newSpectrum(s Spec) *spectrum {
 	slices.SortStableFunc(p.low, func(a, b int) int { return cmp.Compare(rank[a], rank[b]) })
 	p.low = p.low[:s.Frequencies]
 	for _, band := range p.band {
-		amplitude := sqrt(power(p.slope, band))
+		amplitude := linalg.Sqrt(power(p.slope, band))
 		for _, i := range band {
 			p.slope[i] /= amplitude
 		}
@@ -101,10 +102,10 @@ func (p *spectrum) scatter(features []float32) []float32 {
 // noise if it has less even at surplus times its power.
 func (p *spectrum) matchBands(coefficients, amplitudes, noise []float32, surplus float32) {
 	for b, band := range p.band {
-		have, want := power(coefficients, band), max(exp(2*min(amplitudes[b], maxLogAmplitude))-minAmplitude*minAmplitude, 0)
-		keep, add := float32(1), sqrt(max(want-float32(surplus*have), 0))
+		have, want := power(coefficients, band), max(linalg.Exp(2*min(amplitudes[b], maxLogAmplitude))-minAmplitude*minAmplitude, 0)
+		keep, add := float32(1), linalg.Sqrt(max(want-float32(surplus*have), 0))
 		if have > want {
-			keep = sqrt(want / have)
+			keep = linalg.Sqrt(want / have)
 		}
 		for _, i := range band {
 			coefficients[i] = float32(keep*coefficients[i]) + float32(add*p.slope[i]*noise[i])

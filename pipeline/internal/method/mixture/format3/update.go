@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -72,14 +73,14 @@ func (m *Mixture) repeats(round int) int {
 // endStage does the work that follows a stage's last round.
 func (m *Mixture) endStage(round int) {
 	n := float32(m.repeats(round))
-	scale(m.pending, 1/n)
+	linalg.Scale(m.pending, 1/n)
 	switch m.stage(round) {
 	case directionStage:
-		m.findDirections(m.sigma / sqrt(n))
+		m.findDirections(m.sigma / linalg.Sqrt(n))
 	case clusterStage:
 		m.shrinkMeans()
 	case momentStage:
-		m.findFactors(m.sigma / sqrt(n))
+		m.findFactors(m.sigma / linalg.Sqrt(n))
 	}
 	clear(m.pending)
 }
@@ -97,32 +98,32 @@ func (m *Mixture) updateMean(k int, sum []float32, rate float32) {
 	block, f := sum[k*m.residualBlock():], m.features()
 	m.weights[k] = block[f] / countWeight
 	step := slices.Clone(block[:f])
-	scale(step, 1/(residualWeight*m.count(k)))
-	clip(step, 1)
-	scale(step, rate)
+	linalg.Scale(step, 1/(residualWeight*m.count(k)))
+	linalg.Clip(step, 1)
+	linalg.Scale(step, rate)
 	m.move(m.mean(k), step)
-	m.radii[k] *= exp(maxLogRadius * min(max(block[f+1]/(radiusWeight*m.count(k)), -1), 1))
-	m.radii[k] = max(m.radii[k], minAmplitude*sqrt(float32(m.Frequencies)))
+	m.radii[k] *= linalg.Exp(maxLogRadius * min(max(block[f+1]/(radiusWeight*m.count(k)), -1), 1))
+	m.radii[k] = max(m.radii[k], minAmplitude*linalg.Sqrt(float32(m.Frequencies)))
 }
 
 // findColours turns the channels, and the means with them, to their principal colours.
 func (m *Mixture) findColours(sum []float32) {
 	c := m.Shape[0]
-	moments := make([]float32, triangle(c))
+	moments := make([]float32, linalg.Triangle(c))
 	for k := 0; k < m.total(); k += m.Components {
 		kernel.AddScaled(moments, 1, sum[(k+1)*m.residualBlock()-len(moments):][:len(moments)])
 	}
-	_, vectors := eigen(unpack(moments, c), c)
+	_, vectors := linalg.Eigen(linalg.Unpack(moments, c), c)
 	if vectors[0] < 0 { // brightness keeps its order
-		scale(vectors[:c], -1)
+		linalg.Scale(vectors[:c], -1)
 	}
 	before := slices.Clone(m.colours)
 	for i := range c {
-		copy(m.colours[i*c:], combine(before, vectors[i*c:][:c]))
+		copy(m.colours[i*c:], linalg.Combine(before, vectors[i*c:][:c]))
 	}
 	turn := func(planes []float32) (turned []float32) {
 		for row := range slices.Chunk(vectors, c) {
-			turned = append(turned, combine(planes, row)...)
+			turned = append(turned, linalg.Combine(planes, row)...)
 		}
 		return turned
 	}
@@ -135,10 +136,10 @@ func (m *Mixture) findColours(sum []float32) {
 		radius += m.radii[k] / float32(m.Classes)
 	}
 	factor := 1.5 * radius / m.scales[0]
-	scale(m.group(m.scales, layoutGroup), factor)
-	scale(m.group(m.scales, paletteGroup), factor)
-	scale(m.group(m.scales, bandGroup), 0.7)
-	scale(m.group(m.scales, edgeGroup), 0.7)
+	linalg.Scale(m.group(m.scales, layoutGroup), factor)
+	linalg.Scale(m.group(m.scales, paletteGroup), factor)
+	linalg.Scale(m.group(m.scales, bandGroup), 0.7)
+	linalg.Scale(m.group(m.scales, edgeGroup), 0.7)
 }
 
 // totalCount is that of all classes, before they are split.
@@ -160,17 +161,17 @@ func (m *Mixture) findScales(sum []float32) {
 		var total float32
 		for j, v := range m.group(sum, g) {
 			deviation := normal * max(v, 2*m.sigma, 1e-4*count) / count
-			scales[j] *= sqrt(deviation)
+			scales[j] *= linalg.Sqrt(deviation)
 			total += deviation
 		}
-		scale(scales, sqrt(total/share))
+		linalg.Scale(scales, linalg.Sqrt(total/share))
 	}
 }
 
 // findDirections takes the principal ones, and splits each class along them.
 func (m *Mixture) findDirections(sigma float32) {
 	f, d, units := m.features(), m.Directions, m.totalCount()
-	values, vectors := principal(unpack(m.pending, f), f, d, sigma*sqrt(float32(2*f)))
+	values, vectors := principal(linalg.Unpack(m.pending, f), f, d, sigma*linalg.Sqrt(float32(2*f)))
 	for i := range d {
 		m.variances[i] = max(values[i]/units, 1e-4)
 		for j := range f {
@@ -190,11 +191,11 @@ func (m *Mixture) split(k, other, round int) {
 	step := make([]float32, m.Directions)
 	draws.New(draws.SeedKey(0, "mixture")).Stream(uint64(k), uint16(round), draws.Init).Normals(step)
 	for i, v := range m.variances {
-		step[i] *= 0.1 * sqrt(v)
+		step[i] *= 0.1 * linalg.Sqrt(v)
 	}
 	copy(m.mean(k), m.mean(other))
 	m.radii[k] = m.radii[other]
-	m.move(m.mean(k), apply(m.basis, step))
+	m.move(m.mean(k), linalg.Apply(m.basis, step))
 }
 
 // replaceSmall lets each class's components of under a quarter of their share split the largest.
@@ -226,13 +227,13 @@ func (m *Mixture) shrinkMeans() {
 			shares[i] = m.count(first + i)
 			total += shares[i]
 		}
-		scale(shares, 1/total)
-		classMean := combine(m.means[first*f:][:m.Components*f], shares)
+		linalg.Scale(shares, 1/total)
+		classMean := linalg.Combine(m.means[first*f:][:m.Components*f], shares)
 		for k := first; k < first+m.Components; k++ {
 			outside := m.residual(classMean, k)
-			kernel.AddScaled(outside, -1, apply(m.basis, combine(m.basis, outside)))
+			kernel.AddScaled(outside, -1, linalg.Apply(m.basis, linalg.Combine(m.basis, outside)))
 			noise := m.sigma / (residualWeight * m.count(k))
-			scale(outside, min(1, noise*noise*float32(f-m.Directions)/(dot(outside, outside)+1e-12)))
+			linalg.Scale(outside, min(1, noise*noise*float32(f-m.Directions)/(linalg.Dot(outside, outside)+1e-12)))
 			m.move(m.mean(k), outside)
 		}
 	}
@@ -247,10 +248,10 @@ func (m *Mixture) findFactors(sigma float32) {
 	d, whitening := m.Directions, m.whitening()
 	scatters := make([][]float32, m.total()) // covariance times units
 	for k := range scatters {
-		moments := unpack(m.pending[k*m.momentBlock():], d+1)
+		moments := linalg.Unpack(m.pending[k*m.momentBlock():], d+1)
 		m.weights[k] = moments[len(moments)-1] / (biasCoordinate * biasCoordinate)
 		mean := moments[d*(d+1):][:d]
-		scale(mean, 1/(biasCoordinate*m.count(k)))
+		linalg.Scale(mean, 1/(biasCoordinate*m.count(k)))
 		scatters[k] = make([]float32, d*d)
 		for i := range d {
 			kernel.Combine(scatters[k][i*d:][:d], 1, moments[i*(d+1):][:d], -m.count(k)*mean[i], mean)
@@ -258,7 +259,7 @@ func (m *Mixture) findFactors(sigma float32) {
 		for i, w := range whitening {
 			mean[i] /= w
 		}
-		m.move(m.mean(k), apply(m.basis, mean))
+		m.move(m.mean(k), linalg.Apply(m.basis, mean))
 	}
 	pooled := func(first, n int) (covariance []float32, noise float32) {
 		covariance = make([]float32, d*d)
@@ -267,18 +268,18 @@ func (m *Mixture) findFactors(sigma float32) {
 			kernel.AddScaled(covariance, 1, scatters[k])
 			units += m.count(k)
 		}
-		scale(covariance, 1/units)
-		return covariance, sigma * sqrt(float32(n)) / units
+		linalg.Scale(covariance, 1/units)
+		return covariance, sigma * linalg.Sqrt(float32(n)) / units
 	}
 	ofAll, _ := pooled(0, m.total())
 	for first := 0; first < m.total(); first += m.Components {
 		covariance, noise := pooled(first, m.Components)
-		ofClass := shrink(covariance, ofAll, d, noise)
+		ofClass := linalg.Shrink(covariance, ofAll, d, noise)
 		for k := first; k < first+m.Components; k++ {
 			covariance, noise = pooled(k, 1)
-			values, vectors := eigen(shrink(covariance, ofClass, d, noise), d)
+			values, vectors := linalg.Eigen(linalg.Shrink(covariance, ofClass, d, noise), d)
 			for i, v := range vectors {
-				m.factor(k)[i] = v * sqrt(lostVariance*max(values[i/d], 0)) / whitening[i%d]
+				m.factor(k)[i] = v * linalg.Sqrt(lostVariance*max(values[i/d], 0)) / whitening[i%d]
 			}
 			m.findStretch(k)
 		}
@@ -300,5 +301,5 @@ func (m *Mixture) normaliseWeights(counts []float32) {
 		}
 		total += counts[i]
 	}
-	scale(counts, 1/total)
+	linalg.Scale(counts, 1/total)
 }

@@ -1,4 +1,4 @@
-package format3
+package pose
 
 import (
 	"math"
@@ -30,13 +30,13 @@ func TestWarpAgreesWithFloat64(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
 		h, w := 1+r.IntN(16), 1+r.IntN(16)
-		planes, a := make([]float32, 2*h*w), affine{}
+		planes, a := make([]float32, 2*h*w), Affine{}
 		for _, values := range [][]float32{planes, a[:]} {
 			for i := range values {
 				values[i] = 2*r.Float32() - 1
 			}
 		}
-		for i, got := range a.warp(planes, h, w) {
+		for i, got := range a.Warp(planes, h, w) {
 			y, x := float64(i/w%h), float64(i%w)
 			u, v := (2*x+1)/float64(w)-1, (2*y+1)/float64(h)-1
 			x += (float64(a[0])*u + float64(a[1])*v + float64(a[2])) * float64(w) / 2

@@ -1,40 +1,41 @@
-package format3
+package pose
 
 import (
 	"math"
 	"slices"
 )
 
-// affine maps a point to another. Both coordinates run from -1 to 1 over an image, and the numbers
+// Affine maps a point to another. Both coordinates run from -1 to 1 over an image, and the numbers
 // are the differences from the identity, by rows: xx, xy, x, yx, yy, y.
-type affine [6]float32
+type Affine [6]float32
 
-// maxAffine bounds each of the numbers, which keeps the map invertible.
-const maxAffine = 0.45
+// Limit bounds each of the numbers, which keeps the map invertible.
+const Limit = 0.45
 
-func (a affine) inverse() affine {
+// Inverse undoes a.
+func (a Affine) Inverse() Affine {
 	xx, yy := 1+a[0], 1+a[4]
 	det := float32(xx*yy) - float32(a[1]*a[3])
-	return affine{
+	return Affine{
 		yy/det - 1, -a[1] / det, (float32(a[1]*a[5]) - float32(yy*a[2])) / det,
 		-a[3] / det, xx/det - 1, (float32(a[3]*a[2]) - float32(xx*a[5])) / det,
 	}
 }
 
-// coordinate is that of the centre of pixel i of n.
-func coordinate(i, n int) float32 { return float32(float32(2*i+1-n) / float32(n)) }
+// Coordinate is that of the centre of pixel i of n.
+func Coordinate(i, n int) float32 { return float32(float32(2*i+1-n) / float32(n)) }
 
-// warp returns planes of h x w in which each point has the value at the point that a maps it to, by
+// Warp returns planes of h x w in which each point has the value at the point that a maps it to, by
 // bicubic interpolation. Beyond the border, its pixels repeat.
-func (a affine) warp(planes []float32, h, w int) []float32 {
+func (a Affine) Warp(planes []float32, h, w int) []float32 {
 	warped, stride := make([]float32, len(planes)), w+2*margin
 	padded, area := padEdges(planes, h, w), (h+2*margin)*stride
 	us, columns, rows := make([]float32, w), make([]taps, w), make([]taps, w)
 	for x := range us {
-		us[x] = coordinate(x, w)
+		us[x] = Coordinate(x, w)
 	}
 	for y := range h {
-		v := coordinate(y, h)
+		v := Coordinate(y, h)
 		for x, u := range us {
 			columns[x].set(float32(x)+float32((float32(a[0]*u)+float32(a[1]*v)+a[2])*(float32(w)/2)), w)
 			rows[x].set(float32(y)+float32((float32(a[3]*u)+float32(a[4]*v)+a[5])*(float32(h)/2)), h)

@@ -1,0 +1,73 @@
+package linalg
+
+import (
+	"math"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
+
+// Scaled returns factor times x.
+func Scaled(factor float32, x []float32) []float32 {
+	y := make([]float32, len(x))
+	kernel.AddScaled(y, factor, x)
+	return y
+}
+
+// Sum adds x up in 16 chains.
+func Sum(x []float32) (sum float32) {
+	var lanes [kernel.Lanes]float32
+	whole := len(x) / kernel.Lanes
+	kernel.PlaneSums(kernel.Extent{C: 1, H: 1, W: whole}, lanes[:], 0, kernel.View{Data: x})
+	for _, part := range [][]float32{lanes[:], x[whole*kernel.Lanes:]} {
+		for _, v := range part {
+			sum += v
+		}
+	}
+	return sum
+}
+
+var origin = []int32{0}
+
+// Inner is Dot for long vectors: it sums in 16 chains, and so has other last bits.
+func Inner(a, b []float32) float32 {
+	var lanes [kernel.Lanes]float32
+	whole := len(a) / kernel.Lanes
+	kernel.LaneProduct(lanes[:], a, b, &kernel.ProductSpec{
+		A: origin, B: origin, DstO: origin, DstT: origin, Rows: 1, Cols: whole, APix: kernel.Lanes, BPix: kernel.Lanes,
+	}, false)
+	return Sum(lanes[:]) + Dot(a[whole*kernel.Lanes:], b[whole*kernel.Lanes:])
+}
+
+// Norm is the L2 norm, but at least 1e-10, so that it can divide.
+func Norm(x []float32) float32 { return Sqrt(Inner(x, x) + 1e-20) }
+
+// Pack is the inverse of Unpack.
+func Pack(packed, matrix []float32, n int) {
+	for i := range n {
+		row := matrix[i*n+i : (i+1)*n]
+		for j, v := range row {
+			packed[j] = math.Sqrt2 * v
+		}
+		packed[0], packed = row[0], packed[len(row):]
+	}
+}
+
+// MapEigenvalues returns a symmetric matrix of side n with f applied to its eigenvalues.
+func MapEigenvalues(matrix []float32, n int, f func(float32) float32) []float32 {
+	mapped := make([]float32, n*n)
+	values, vectors := Eigen(matrix, n)
+	for k, value := range values {
+		vector, kept := vectors[k*n:][:n], f(value)
+		for i, v := range vector {
+			kernel.AddScaled(mapped[i*n:][:n], kept*v, vector)
+		}
+	}
+	return mapped
+}
+
+// JamesStein moves an estimate toward a prior by the share of their squared distance that noise of sigma explains.
+func JamesStein(estimate, prior []float32, sigma float32) {
+	kernel.AddScaled(estimate, -1, prior)
+	keep := max(0, 1-sigma*sigma*float32(len(estimate))/(Inner(estimate, estimate)+1e-20))
+	kernel.Combine(estimate, keep, estimate, 1, prior)
+}
