@@ -45,6 +45,7 @@ const (
 	Init                         // initial weights; id is the tensor
 	Unit                         // which of a privacy unit's images its copies use
 	Mixture                      // the sample that an image starts from
+	Grain                        // the noise from which a cohort grows its detail
 )
 
 // Draws opens streams under one key. It may be shared by goroutines.

@@ -103,6 +103,8 @@ type Base struct {
 	Public  *PublicImages
 	// Knowledge is a hash of the two files, "" without them.
 	Knowledge string
+
+	thumbnails *Base // see ForThumbnails
 }
 
 // Load reads a base by name ("builtin:demo") or folder.

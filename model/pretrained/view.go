@@ -1,6 +1,7 @@
 package pretrained
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 )
@@ -25,6 +26,27 @@ func (b *Base) For(image []int) (*Base, error) {
 	view.Base, view.Traits.Image = network, [3]int(image)
 	return &view, err
 }
+
+// ForThumbnails is For with a network that works on smaller copies of the images, of this height and
+// width. Without a size it is For.
+func (b *Base) ForThumbnails(image, size []int) (*Base, error) {
+	if len(size) == 0 {
+		return b.For(image)
+	}
+	if len(image) != 3 || len(size) != 2 || size[0] > image[1] || size[1] > image[2] || !b.Resizable() {
+		return nil, fmt.Errorf("base %s cannot draw images of %v from thumbnails of %v", b.Source, image, size)
+	}
+	small, err := b.For([]int{image[0], size[0], size[1]})
+	if err != nil {
+		return nil, err
+	}
+	view := *small
+	view.thumbnails, view.Traits.Image = small, [3]int(image)
+	return &view, nil
+}
+
+// Thumbnails returns the base for the images that its network works on. That is b, unless ForThumbnails made it.
+func (b *Base) Thumbnails() *Base { return cmp.Or(b.thumbnails, b) }
 
 // Resizable reports that nothing in the base is tied to the shape of its images.
 func (b *Base) Resizable() bool {

@@ -39,6 +39,16 @@ type Conditioner interface {
 	Condition(c *Compiled, r *diffusion.Request, random *draws.Draws)
 }
 
+// A Steerer changes a cohort of images of one class together, before the network denoises their starts
+// and after it. Values run from -1 to 1. Goroutines call it at once.
+type Steerer interface {
+	CohortSize() int
+	// Prepare changes the starts in place.
+	Prepare(ctx context.Context, class int, starts [][]float32) error
+	// Finish replaces what the network drew by images of the full size.
+	Finish(ctx context.Context, class int, images [][]float32, random *draws.Stream) error
+}
+
 // A Supplier makes the first images of a class in place of the network. Later links go first.
 type Supplier interface {
 	Origin() string      // as samples.npz names it

@@ -5,9 +5,12 @@ import (
 	"context"
 	"iter"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/resample"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/results"
@@ -25,7 +28,7 @@ type Compiled struct {
 // Compile compiles the networks for the generator's device.
 func (g *Generator) Compile() (_ *Compiled, err error) {
 	c := &Compiled{Generator: g, renderers: map[string]Renderer{}, Sampler: &diffusion.Sampler{
-		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Codec(),
+		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Thumbnails().Codec(),
 		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
 		Guidance: float32(g.Settings.Guidance), Key: g.Key, Threads: g.Device.Streams(g.Threads),
 	}}
@@ -59,6 +62,9 @@ const batchGroups = 64
 // at once. The first error ends the work.
 func (c *Compiled) Draw(ctx context.Context, indices iter.Seq[int], out Sink) error {
 	renderers := map[string]Renderer{results.OriginDrawn: {batchGroups * max(c.Sampler.Threads, 1) * c.Denoiser.Lanes, denoise}}
+	if _, ok := First[Steerer](c.Generator); ok {
+		renderers[results.OriginDrawn] = Renderer{math.MaxInt, drawCohorts} // a batch's end would cut cohorts
+	}
 	maps.Copy(renderers, c.renderers)
 	pending := map[string][]int{}
 	for i := range indices {
@@ -83,15 +89,31 @@ func denoise(ctx context.Context, c *Compiled, indices []int, out Sink) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var failed error
+	enlarge := newEnlarger(c.Sampler.Codec.Image, c.Base.Codec().Image)
 	err := c.Sampler.Sample(ctx, c.Denoiser, c.Requests(indices), func(i int, image []uint8) {
 		if failed != nil {
 			return
 		}
-		if failed = out(indices[i], image); failed != nil {
+		if failed = out(indices[i], enlarge(image)); failed != nil {
 			cancel()
 		}
 	})
 	return cmp.Or(failed, err)
+}
+
+// newEnlarger interpolates thumbnails, where no Steerer gives them detail. It reuses its result.
+func newEnlarger(from, to device.Shape) func([]uint8) []uint8 {
+	if from == to {
+		return func(image []uint8) []uint8 { return image }
+	}
+	scaler := resample.New(from, to.H, to.W)
+	small, large, pixels := make([]float32, from.Len()), make([]float32, to.Len()), make([]uint8, to.Len())
+	return func(image []uint8) []uint8 {
+		diffusion.Levels(small, image)
+		resample.Scale(scaler, large, small)
+		diffusion.Bytes(pixels, large)
+		return pixels
+	}
 }
 
 // Requests passes the images of the given indices through the chain's starters and conditioners.

@@ -19,15 +19,29 @@ func (g *Generator) Ordinal(i int) int {
 	if g.Turn == nil {
 		return i / len(g.Classes)
 	}
+	places := g.placesOf(g.Class(i))
+	earlier, _ := slices.BinarySearch(places, i%len(g.Turn))
+	return i/len(g.Turn)*len(places) + earlier
+}
+
+// placesOf are those of a class in Turn.
+func (g *Generator) placesOf(class int) []int {
 	g.indexTurn.Do(func() {
 		g.places = map[int][]int{}
 		for place, class := range g.Turn {
 			g.places[class] = append(g.places[class], place)
 		}
 	})
-	places := g.places[g.Class(i)]
-	earlier, _ := slices.BinarySearch(places, i%len(g.Turn))
-	return i/len(g.Turn)*len(places) + earlier
+	return g.places[class]
+}
+
+// index is the inverse of Class and Ordinal.
+func (g *Generator) index(class, ordinal int) int {
+	if g.Turn == nil {
+		return ordinal*len(g.Classes) + class
+	}
+	places := g.placesOf(class)
+	return ordinal/len(places)*len(g.Turn) + places[ordinal%len(places)]
 }
 
 // Supplier returns the link that makes image i, and how many of that class it has made before.
