@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"runtime"
 	"slices"
 	"time"
@@ -35,7 +36,7 @@ func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, sh
 		return nil, err
 	}
 	hash := sampler.Hash(parameters)
-	set := &parts.Images{Store: r.partial, Name: fmt.Sprintf("%.16s-%d", hash, n), Fingerprint: []byte(hash), Len: n, Size: size, LabelSize: m.LabelSize(), Stride: 1}
+	set := &parts.Images{Store: r.partial, Name: fmt.Sprintf("%.16s-%d", hash, n), Fingerprint: []byte(hash), Cohorts: m.Cohorts(n), Size: size, LabelSize: m.LabelSize()}
 	if err := set.Scan(ctx, r.obs); err != nil {
 		return nil, err
 	}
@@ -74,7 +75,7 @@ func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, sh
 func (m *model) collect(n int, each func(add func(image []uint8) error) ([]float32, error)) (dataset.Dataset, error) {
 	var soft []float32
 	shape := m.Base.Codec().Image
-	set, err := dataset.Collect(shape.C, shape.H, shape.W, m.Classes, m.labels(0, n), func(add func([]uint8) error) (err error) {
+	set, err := dataset.Collect(shape.C, shape.H, shape.W, m.Classes, m.labels(sampler.Range(0, n)), func(add func([]uint8) error) (err error) {
 		soft, err = each(add)
 		return err
 	})
@@ -84,10 +85,9 @@ func (m *model) collect(n int, each func(add func(image []uint8) error) ([]float
 	return dataset.NewSoft(set, slices.Collect(slices.Chunk(soft, len(m.Classes))))
 }
 
-func (m *model) labels(from, to int) []uint16 {
-	labels := make([]uint16, to-from)
-	for i := range labels {
-		labels[i] = uint16(m.Class(from + i))
+func (m *model) labels(indices iter.Seq[int]) (labels []uint16) {
+	for i := range indices {
+		labels = append(labels, uint16(m.Class(i)))
 	}
 	return labels
 }
@@ -103,28 +103,23 @@ type drawing struct {
 }
 
 const (
-	// mostPartImages bounds a part; on a GPU two groups of lanes do, if these are more.
+	// mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
 	mostPartImages = 256
 	// partsEach is how many parts each worker draws at least, so that all end at about the same time.
 	partsEach = 8
-	// partTime is how long a part should take, its wait in the queue included.
-	partTime = 30 * time.Second
 )
 
-// partSize is how many images the next part has, if inTime could be drawn in partTime: whole groups
-// of lanes for each of a worker's threads.
-func (d *drawing) partSize(workers, inTime int) int {
+func (d *drawing) cutter() *parts.Cutter {
 	lanes, threads := d.workerLanes(), runplan.Threads(d.Spec.Workers)
 	if d.opts.Replica != nil { // a worker has a machine to itself
 		threads = cmp.Or(d.Spec.Workers.Threads, runtime.NumCPU())
 	}
-	groups := lanes * threads
-	part := min(d.set.Len/(partsEach*workers)+groups-1, inTime) / groups * groups
-	most := mostInPart(d.set.Size + 4*d.set.LabelSize)
-	if most > lanes {
-		most -= most % lanes // a group that is not full takes as long
+	size := d.set.Size + 4*d.set.LabelSize
+	if d.set.CohortSize() > 1 {
+		return d.set.Cutter(lanes, threads, wire.MaxPiece/4/size)
 	}
-	return min(max(part, groups), max(mostPartImages, 2*lanes), most)
+	// Workers up to 6cf3527 answer in one message.
+	return d.set.Cutter(lanes, threads, min(max(mostPartImages, 2*lanes), wire.MaxWork/size))
 }
 
 // drawMissing keeps two parts under way for each worker, so that none waits while a part is stored.
@@ -137,16 +132,16 @@ func (d *drawing) drawMissing(ctx context.Context, workers fleet.Fleet) (failed 
 	}
 	work, cancel := context.WithCancel(ctx)
 	defer cancel()
-	gaps, answers, underWay, inTime := d.set.Missing(), make(chan answer), 0, 0
-	for len(gaps) > 0 || underWay > 0 {
-		for n := max(1, len(workers.Workers())); len(gaps) > 0 && underWay < 2*n; underWay++ {
-			s := parts.Span{From: gaps[0].From, To: min(gaps[0].To, gaps[0].From+d.partSize(n, inTime))}
-			if gaps[0].From = s.To; s.To == gaps[0].To {
-				gaps = gaps[1:]
+	cutter, answers, underWay := d.cutter(), make(chan answer), 0
+	for failed == nil && cutter.More() || underWay > 0 {
+		for n := max(1, len(workers.Workers())); failed == nil && cutter.More() && underWay < 2*n; underWay++ {
+			s, body := cutter.Next(partsEach*n), []byte(nil)
+			for from, to := range parts.Ranges(d.set.Indices(s)) {
+				body = append(body, span(from, to)...)
 			}
 			go func() {
 				began := time.Now()
-				result, err := workers.Work(work, phaseSample, span(s.From, s.To))
+				result, err := workers.Work(work, phaseSample, body)
 				answers <- answer{s, result, time.Since(began), err}
 			}()
 		}
@@ -157,11 +152,9 @@ func (d *drawing) drawMissing(ctx context.Context, workers fleet.Fleet) (failed 
 				a.err = d.store(ctx, a.Span, a.result)
 			}
 			if failed = cmp.Or(failed, a.err); failed != nil {
-				gaps = nil
 				cancel()
 			}
-			// At most a doubling: the images so far may have been cheap ones, of a Supplier.
-			inTime = int(time.Duration(a.To-a.From) * partTime / max(a.took, partTime/2))
+			cutter.Took(a.Span, a.took)
 		case <-time.After(time.Second): // workers may have joined
 		}
 	}
@@ -170,7 +163,7 @@ func (d *drawing) drawMissing(ctx context.Context, workers fleet.Fleet) (failed 
 
 // store keeps and reports what sampleTask.Do returned.
 func (d *drawing) store(ctx context.Context, s parts.Span, result []byte) error {
-	n := s.To - s.From
+	n := len(d.set.Indices(s))
 	if len(result) == 0 {
 		return diffusion.ErrNotNumbers
 	}
@@ -178,19 +171,19 @@ func (d *drawing) store(ctx context.Context, s parts.Span, result []byte) error 
 	if len(pixels) < n*d.set.Size || floatbits.Read(soft, result[len(pixels):]) != nil {
 		return fmt.Errorf("a worker drew %d bytes of images, not %d", len(result), n*d.set.Size+4*len(soft))
 	}
-	if err := d.set.Put(ctx, s.From, pixels, soft); err != nil {
+	if err := d.set.Put(ctx, s, pixels, soft); err != nil {
 		return err
 	}
 	if d.show != nil {
 		shape := d.model.Base.Codec().Image
-		some, err := dataset.NewMemory(shape.C, shape.H, shape.W, d.model.Classes, pixels, d.model.labels(s.From, s.To))
+		some, err := dataset.NewMemory(shape.C, shape.H, shape.W, d.model.Classes, pixels, d.model.labels(slices.Values(d.set.Indices(s))))
 		if err != nil {
 			return err
 		}
 		d.show(some)
 	}
 	d.done += n
-	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len, Unit: "images"}
+	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len(), Unit: "images"}
 	d.meter.Advance(&p, 1)
 	d.obs.Progress(p)
 	return nil

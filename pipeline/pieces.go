@@ -7,11 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"slices"
 
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -103,30 +105,24 @@ func span(from, to int) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), uint64(to))
 }
 
-// Do implements worker.Doer: the pixels of the images of a span and then their soft labels, or
-// nothing where the network's predictions are no numbers.
+// Do implements worker.Doer: the pixels of the images of one or more spans and then their soft
+// labels, or nothing where the network's predictions are no numbers.
 func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
-	if len(body) != 16 {
+	if len(body) == 0 || len(body)%16 != 0 {
 		return nil, fmt.Errorf("a part of a sampling is described in %d bytes", len(body))
 	}
-	from, to, size := binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:]), t.compiled.Base.Codec().Size()
-	if from >= to || to-from > uint64(mostInPart(size+4*t.compiled.LabelSize())) {
-		return nil, fmt.Errorf("a part of a sampling from image %d to %d", from, to)
+	var indices []int
+	most := wire.MaxPiece / (t.compiled.Base.Codec().Size() + 4*t.compiled.LabelSize())
+	for s := range slices.Chunk(body, 16) {
+		from, to := binary.LittleEndian.Uint64(s), binary.LittleEndian.Uint64(s[8:])
+		if from >= to || to-from > uint64(most-len(indices)) {
+			return nil, fmt.Errorf("a part of a sampling from image %d to %d", from, to)
+		}
+		indices = slices.AppendSeq(indices, sampler.Range(int(from), int(to)))
 	}
-	pixels, first := make([]byte, int(to-from)*size), int(from)
-	err := t.compiled.Draw(ctx, sampler.Range(first, int(to)), func(i int, image []uint8) error {
-		copy(pixels[(i-first)*size:], image)
-		return nil
-	})
+	pixels, labels, err := parts.Draw(ctx, t.compiled, indices)
 	if errors.Is(err, diffusion.ErrNotNumbers) {
 		return nil, nil // another worker would fare no better
 	}
-	if err != nil {
-		return nil, err
-	}
-	labels, err := t.compiled.Label(ctx, first, pixels)
 	return floatbits.Append(pixels, labels), err
 }
-
-// mostInPart is how many images of so many bytes fit into a message.
-func mostInPart(size int) int { return wire.MaxWork / size }

@@ -39,13 +39,13 @@ func TestAPartIsThatOfTheWhole(t *testing.T) {
 		if err := task.SetParameters(parameters); err != nil {
 			t.Fatal(err)
 		}
-		part, err := task.Do(context.Background(), span(4, 7))
+		part, err := task.Do(context.Background(), append(span(4, 7), span(1, 2)...))
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i := range 3 {
-			if !bytes.Equal(part[64*i:64*(i+1)], whole.Image(4+i)) {
-				t.Errorf("%s: image %d differs", name, 4+i)
+		for i, index := range []int{4, 5, 6, 1} {
+			if !bytes.Equal(part[64*i:64*(i+1)], whole.Image(index)) {
+				t.Errorf("%s: image %d differs", name, index)
 			}
 		}
 		for _, body := range [][]byte{nil, span(7, 7), span(7, 4), span(0, 1<<40)} {

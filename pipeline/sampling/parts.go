@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"iter"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -24,15 +23,14 @@ import (
 // are joined into the formats that were asked for, and the parts go.
 type sampling struct {
 	*results.Sampled
-	path      string
-	complete  bool
-	labelSize int        // probabilities of an image
-	lock      *disk.Lock // nil when complete
-	parts     *parts.Images
+	path     string
+	complete bool
+	lock     *disk.Lock // nil when complete
+	parts    *parts.Images
 }
 
-// partImages is how many images a part has, the last one aside: a death loses
-// little more than one part for each thread.
+// partImages bounds a part, unless the threads need more. Releases up to 6cf3527 made all parts
+// of this size, and numbered them.
 const partImages = 256
 
 // inPart is partImages, and fewer of images so large that as many would burden the memory.
@@ -90,18 +88,13 @@ func (f *sampling) fingerprint() []byte {
 
 func (f *sampling) size() int { return f.Shape[0] * f.Shape[1] * f.Shape[2] }
 
-// span is the images [from, to) of a part.
-func (f *sampling) span(part int) (from, to int) {
-	return part * f.inPart(), min((part+1)*f.inPart(), f.Sample.Images)
-}
-
 // find takes stock of the parts that are there.
-func (f *sampling) find(ctx context.Context, obs watch.Observer) error {
+func (f *sampling) find(ctx context.Context, g *sampler.Generator, obs watch.Observer) error {
 	store, err := parts.Open(filepath.Join(f.path, partsFolder))
 	if err != nil {
 		return err
 	}
-	f.parts = &parts.Images{Store: store, Name: "images", Fingerprint: f.fingerprint(), Len: f.Sample.Images, Size: f.size(), LabelSize: f.labelSize, Stride: f.inPart()}
+	f.parts = &parts.Images{Store: store, Name: "from", Fingerprint: f.fingerprint(), Cohorts: g.Cohorts(f.Sample.Images), Size: f.size(), LabelSize: g.LabelSize(), ReleasedPart: f.inPart()}
 	return f.parts.Scan(ctx, obs)
 }
 
@@ -116,59 +109,23 @@ func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Obs
 		return 0, err
 	}
 	m := watch.NewMeter(time.Now, before)
-	open := map[int]*openPart{}
-	err = d.Draw(ctx, f.missing(), func(i int, image []uint8) error {
-		if err := f.add(ctx, d, open, i, image); err != nil {
-			return err
+	lanes, threads := g.Device.Lanes(), max(1, d.Sampler.Threads)
+	for cutter := f.parts.Cutter(lanes, threads, max(f.inPart(), lanes*threads)); cutter.More(); {
+		part, began := cutter.Next(1), time.Now()
+		pixels, labels, err := parts.Draw(ctx, d, f.parts.Indices(part))
+		if err == nil {
+			err = f.parts.Put(ctx, part, pixels, labels)
 		}
-		drawn++
+		if err != nil {
+			return drawn, err
+		}
+		cutter.Took(part, time.Since(began))
+		drawn += len(pixels) / f.size()
 		p := watch.Progress{Stage: "sample", Done: before + drawn, Total: f.Sample.Images, Unit: "images"}
 		m.Advance(&p, 1)
 		obs.Progress(p)
-		return nil
-	})
-	return drawn, err
-}
-
-// missing yields the images of the parts that are not there when it begins.
-func (f *sampling) missing() iter.Seq[int] {
-	gaps := f.parts.Missing()
-	return func(yield func(int) bool) {
-		for _, gap := range gaps {
-			for i := gap.From; i < gap.To; i++ {
-				if !yield(i) {
-					return
-				}
-			}
-		}
 	}
-}
-
-// openPart is a part of which images are missing.
-type openPart struct {
-	pixels  []uint8
-	missing int
-}
-
-// add takes an image into its part and stores the part that it completes.
-func (f *sampling) add(ctx context.Context, d *sampler.Compiled, open map[int]*openPart, i int, image []uint8) error {
-	part := i / f.inPart()
-	from, to := f.span(part)
-	p := open[part]
-	if p == nil {
-		p = &openPart{pixels: make([]uint8, (to-from)*f.size()), missing: to - from}
-		open[part] = p
-	}
-	copy(p.pixels[(i-from)*f.size():], image)
-	if p.missing--; p.missing > 0 {
-		return nil
-	}
-	delete(open, part)
-	labels, err := d.Label(ctx, from, p.pixels)
-	if err != nil {
-		return err
-	}
-	return f.parts.Put(ctx, from, p.pixels, labels)
+	return drawn, nil
 }
 
 // join writes the formats from the parts and removes these.
@@ -203,8 +160,8 @@ func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Gener
 	}
 	layout.Origin = g.Origins(layout.Images)
 	var soft []float32 // writers ask for them after the last image
-	if f.labelSize > 0 {
-		layout.Probabilities = func(i int) []float32 { return soft[i*f.labelSize:][:f.labelSize] }
+	if g.LabelSize() > 0 {
+		layout.Probabilities = func(i int) []float32 { return soft[i*g.LabelSize():][:g.LabelSize()] }
 	}
 	var w images.Writer
 	var err error
@@ -227,7 +184,7 @@ func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Gener
 	if soft, err = f.parts.Each(ctx, w.Add); err != nil {
 		return err
 	}
-	if f.labelSize > 0 {
+	if g.LabelSize() > 0 {
 		g.Balance(soft)
 	}
 	return w.Close()

@@ -148,9 +148,8 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 		if _, err := m.handOnStatement(opts.Out); err != nil {
 			return nil, err
 		}
-		folder.labelSize = g.LabelSize()
 		obs.Stage("sample")
-		if err := folder.find(ctx, obs); err != nil {
+		if err := folder.find(ctx, g, obs); err != nil {
 			return nil, err
 		}
 		if report.Drawn, err = folder.draw(ctx, g, obs); err != nil {

@@ -28,6 +28,7 @@ func TestSampleGoesOn(t *testing.T) {
 	r := tinyShare(t, asLoDA, true)
 	const n = 3*partImages + 7
 	opts := r.options(t, n)
+	opts.Threads = 1 // the first part is one group of lanes, the second two
 	if _, err := Sample(context.Background(), opts, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -60,7 +61,7 @@ func TestSampleGoesOn(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if report.Drawn == 0 || report.Drawn > n-partImages {
+	if report.Drawn != n-2*choice.Current().Lanes() {
 		t.Errorf("%d of %d images were drawn again", report.Drawn, n)
 	}
 	if len(seen.notes) != 2 || !strings.HasSuffix(seen.notes[0], "is damaged: its images are drawn again") {
@@ -131,7 +132,7 @@ func TestSampleOnAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	must(t, f.find(t.Context(), watch.Quiet{}))
+	must(t, f.find(t.Context(), g, watch.Quiet{}))
 	if _, err := Sample(context.Background(), opts, nil); err == nil || !strings.HasPrefix(err.Error(), "another dploda works in "+opts.Out) {
 		t.Errorf("two at a time: %v", err)
 	}
@@ -148,11 +149,11 @@ func TestSampleOnAFullDisk(t *testing.T) {
 	if !errors.Is(err, syscall.ENOSPC) || !strings.Contains(err.Error(), "the disk is full: free some space and run the same command again") {
 		t.Fatalf("a full disk: %v", err)
 	}
-	must(t, f.find(t.Context(), watch.Quiet{}))
-	if f.parts.Stored() != partImages {
+	must(t, f.find(t.Context(), g, watch.Quiet{}))
+	if f.parts.Stored() != g.Device.Lanes() {
 		t.Errorf("%d images after the second part could not be written", f.parts.Stored())
 	}
-	if drawn, err := f.draw(context.Background(), g, watch.Quiet{}); drawn != partImages || err != nil {
+	if drawn, err := f.draw(context.Background(), g, watch.Quiet{}); drawn != 2*partImages-g.Device.Lanes() || err != nil {
 		t.Errorf("%d images drawn with space again: %v", drawn, err)
 	}
 }

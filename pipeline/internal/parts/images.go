@@ -4,29 +4,32 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
-// Images is a set of images that is stored in parts of consecutive ones. Parts may overlap, since
+// Images is a set of images that is stored in parts of consecutive cohorts. Parts may overlap, since
 // two leaders may cut the set differently. Scan comes before any other method.
 type Images struct {
 	Store       *Store
-	Name        string // tells the sets of a store apart
-	Fingerprint []byte // of all that the images are a function of
-	Len         int
-	Size        int // bytes of an image
-	LabelSize   int // probabilities of an image
-	Stride      int // parts begin at multiples of it
+	Name        string          // tells the sets of a store apart
+	Fingerprint []byte          // of all that the images are a function of
+	Cohorts     iter.Seq[[]int] // the indices of the images that are drawn together
+	Size        int             // bytes of an image
+	LabelSize   int             // probabilities of an image
+	// ReleasedPart is the size of the numbered parts that releases up to 6cf3527 may have left in the store.
+	ReleasedPart int
 
-	parts map[int]part // by their first image
+	order   []int        // the indices of all images, cohort by cohort
+	starts  []int        // of each cohort in order, and then its end
+	largest int          // cohort
+	parts   map[int]part // by their first cohort
 }
 
 type part struct {
@@ -34,7 +37,7 @@ type part struct {
 	to  int
 }
 
-// Span is the images [From, To).
+// Span is the cohorts [From, To).
 type Span struct{ From, To int }
 
 const (
@@ -43,7 +46,27 @@ const (
 	labelsSection      = "probabilities"
 )
 
-func (s *Images) label(first int) string { return fmt.Sprintf("%s-%09d", s.Name, first/s.Stride) }
+func (s *Images) label(first int) string { return fmt.Sprintf("%s-%09d", s.Name, first) }
+
+// first is the inverse of label.
+func (s *Images) first(label string) (first int, ours bool) {
+	if _, err := fmt.Sscanf(label, "images-%d", &first); err == nil && s.ReleasedPart > 0 {
+		return first * s.ReleasedPart, true
+	}
+	_, err := fmt.Sscanf(label, s.Name+"-%d", &first)
+	return first, err == nil
+}
+
+// Len is the number of images.
+func (s *Images) Len() int { return len(s.order) }
+
+func (s *Images) cohorts() int { return len(s.starts) - 1 }
+
+// CohortSize is the number of images in the largest cohort.
+func (s *Images) CohortSize() int { return s.largest }
+
+// Indices are those of a part's images, in the order in which it stores them.
+func (s *Images) Indices(part Span) []int { return s.order[s.starts[part.From]:s.starts[part.To]] }
 
 // Scan finds the stored parts. It removes those that are damaged, or of other images.
 func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
@@ -51,10 +74,13 @@ func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
 	if err != nil {
 		return err
 	}
-	s.parts = map[int]part{}
+	s.parts, s.order, s.starts, s.largest = map[int]part{}, nil, []int{0}, 1
+	for cohort := range s.Cohorts {
+		s.order = append(s.order, cohort...)
+		s.starts, s.largest = append(s.starts, len(s.order)), max(s.largest, len(cohort))
+	}
 	for _, ref := range refs {
-		digits, ours := strings.CutPrefix(ref.Label, s.Name+"-")
-		if index, err := strconv.Atoi(digits); !ours || err == nil && s.admit(ref, index*s.Stride) {
+		if first, ours := s.first(ref.Label); !ours || s.admit(ref, first) {
 			continue
 		}
 		path := s.Store.Local.Path(ref)
@@ -80,14 +106,14 @@ func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
 // admit adds a file to the set, and reports whether it is a whole part of it.
 func (s *Images) admit(ref checkpoint.Ref, first int) bool {
 	pixels, _, err := s.read(ref)
-	n := len(pixels) / s.Size
-	if err != nil || first < 0 || n > s.Len-first {
+	if err != nil || first < 0 || first >= s.cohorts() {
 		return false
 	}
-	if first+n > s.parts[first].to {
-		s.parts[first] = part{ref, first + n}
+	to, whole := slices.BinarySearch(s.starts, s.starts[first]+len(pixels)/s.Size)
+	if whole && to > s.parts[first].to {
+		s.parts[first] = part{ref, to}
 	}
-	return true
+	return whole
 }
 
 func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, err error) {
@@ -107,10 +133,10 @@ func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, err
 	return pixels, labels, nil
 }
 
-// Missing returns the images that no part has, in order.
+// Missing returns the cohorts that no part has, in order.
 func (s *Images) Missing() (gaps []Span) {
 	next := 0
-	for _, first := range append(slices.Sorted(maps.Keys(s.parts)), s.Len) {
+	for _, first := range append(slices.Sorted(maps.Keys(s.parts)), s.cohorts()) {
 		if first > next {
 			gaps = append(gaps, Span{next, first})
 		}
@@ -121,32 +147,34 @@ func (s *Images) Missing() (gaps []Span) {
 
 // Stored is the number of images that are not missing.
 func (s *Images) Stored() int {
-	n := s.Len
+	n := s.Len()
 	for _, gap := range s.Missing() {
-		n -= gap.To - gap.From
+		n -= len(s.Indices(gap))
 	}
 	return n
 }
 
-// Put durably stores the images from first on, one after another in CHW order, and their soft labels.
-func (s *Images) Put(ctx context.Context, first int, pixels []uint8, labels []float32) error {
+// Put durably stores a part's images, one after another in CHW order, and their soft labels.
+func (s *Images) Put(ctx context.Context, span Span, pixels []uint8, labels []float32) error {
 	sections := []checkpoint.Section{{Name: fingerprintSection, Data: s.Fingerprint}, {Name: pixelsSection, Data: pixels}}
 	if len(labels) > 0 {
 		sections = append(sections, checkpoint.Section{Name: labelsSection, Data: floatbits.Append(nil, labels)})
 	}
-	ref, err := s.Store.put(ctx, s.label(first), sections)
+	ref, err := s.Store.put(ctx, s.label(span.From), sections)
 	if err == nil {
-		s.parts[first] = part{ref, first + len(pixels)/s.Size}
+		s.parts[span.From] = part{ref, span.To}
 	}
 	return err
 }
 
-// Each visits the images of a complete set in order, and returns the soft labels of all.
+// Each visits the images of a complete set by index, and returns the soft labels of all. It holds
+// one part, and the rest of the cohorts that it has begun.
 func (s *Images) Each(ctx context.Context, visit func(image []uint8) error) (soft []float32, _ error) {
-	if missing := s.Len - s.Stored(); missing > 0 {
+	if missing := s.Len() - s.Stored(); missing > 0 {
 		return nil, fmt.Errorf("%d images have not been drawn", missing)
 	}
-	next := 0
+	soft = make([]float32, s.Len()*s.LabelSize)
+	next, waiting := 0, map[int][]uint8{}
 	for _, first := range slices.Sorted(maps.Keys(s.parts)) {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -155,10 +183,16 @@ func (s *Images) Each(ctx context.Context, visit func(image []uint8) error) (sof
 		if err != nil {
 			return nil, fmt.Errorf("%w; give the same command again, and it is drawn again", err)
 		}
-		for ; next < s.parts[first].to; next++ {
-			soft = append(soft, labels[(next-first)*s.LabelSize:][:s.LabelSize]...)
-			if err := visit(pixels[(next-first)*s.Size:][:s.Size]); err != nil {
-				return nil, err
+		for k, i := range s.Indices(Span{first, s.parts[first].to}) {
+			if i >= next {
+				waiting[i] = slices.Clone(pixels[k*s.Size:][:s.Size])
+				copy(soft[i*s.LabelSize:], labels[k*s.LabelSize:][:s.LabelSize])
+			}
+			for ; waiting[next] != nil; next++ {
+				if err := visit(waiting[next]); err != nil {
+					return nil, err
+				}
+				delete(waiting, next)
 			}
 		}
 	}

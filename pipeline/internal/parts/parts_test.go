@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -17,14 +19,22 @@ func must(t *testing.T, err error) {
 }
 
 func TestPartsOfTwoLeadersMakeOneSet(t *testing.T) {
-	pixels, labels := []uint8{0, 1, 2, 3, 4, 5, 6, 7, 8}, []float32{0, 1, 2, 3, 4, 5, 6, 7, 8}
+	cohorts := [][]int{{0, 2, 4}, {1, 3, 5}, {6, 8}, {7, 13}, {9}, {10}, {11}, {12}, {14}}
+	draw := func(indices []int) (pixels []uint8, labels []float32) {
+		for _, i := range indices {
+			pixels, labels = append(pixels, uint8(i)), append(labels, float32(i))
+		}
+		return pixels, labels
+	}
+	pixels, labels := draw(slices.Collect(sampler.Range(0, 15)))
 	leader := func(spans ...Span) *Images {
 		store, err := Open(t.TempDir())
 		must(t, err)
-		s := &Images{Store: store, Name: "set", Fingerprint: []byte("model"), Len: len(pixels), Size: 1, LabelSize: 1, Stride: 1}
+		s := &Images{Store: store, Name: "set", Fingerprint: []byte("model"), Cohorts: slices.Values(cohorts), Size: 1, LabelSize: 1}
 		must(t, s.Scan(t.Context(), watch.Quiet{}))
 		for _, p := range spans {
-			must(t, s.Put(t.Context(), p.From, pixels[p.From:p.To], labels[p.From:p.To]))
+			pixels, labels := draw(s.Indices(p))
+			must(t, s.Put(t.Context(), p, pixels, labels))
 		}
 		return s
 	}
@@ -44,7 +54,7 @@ func TestPartsOfTwoLeadersMakeOneSet(t *testing.T) {
 	if _, err := s.Each(t.Context(), nil); err == nil || !slices.Equal(s.Missing(), []Span{{8, 9}}) {
 		t.Fatalf("%v are missing: %v", s.Missing(), err)
 	}
-	must(t, s.Put(t.Context(), 8, pixels[8:], labels[8:]))
+	must(t, s.Put(t.Context(), Span{8, 9}, pixels[14:], labels[14:]))
 	var got []uint8
 	soft, err := s.Each(t.Context(), func(image []uint8) error { got = append(got, image...); return nil })
 	if err != nil || !slices.Equal(got, pixels) || !slices.Equal(soft, labels) {
@@ -65,5 +75,47 @@ func TestSaveReplaces(t *testing.T) {
 	}
 	if refs, _ := s.Local.List(); len(refs) != 2 {
 		t.Errorf("%d files hold two values", len(refs))
+	}
+}
+
+// inCohorts is a set of 1,000 images of one byte.
+func inCohorts(t *testing.T, size int) *Images {
+	store, err := Open(t.TempDir())
+	must(t, err)
+	s := &Images{Store: store, Name: "set", Cohorts: slices.Chunk(slices.Collect(sampler.Range(0, 1000)), size), Size: 1, ReleasedPart: 64}
+	must(t, s.Scan(t.Context(), watch.Quiet{}))
+	return s
+}
+
+func TestNumberedPartsOfAReleaseAreKept(t *testing.T) {
+	s := inCohorts(t, 1)
+	_, err := s.Store.Local.Put("images-000000010", []checkpoint.Section{{Name: "images", Data: make([]byte, 64)}})
+	must(t, err)
+	must(t, s.Scan(t.Context(), watch.Quiet{}))
+	if !slices.Equal(s.Missing(), []Span{{0, 640}, {704, 1000}}) {
+		t.Errorf("%v are missing", s.Missing())
+	}
+}
+
+func TestPartsGrowWhileTheyAreQuick(t *testing.T) {
+	for _, tc := range []struct {
+		cohort int
+		each   time.Duration // image
+		want   []int
+	}{
+		{1, time.Millisecond, []int{32, 64, 128, 192, 192}},
+		{1, 400 * time.Millisecond, []int{32, 64, 64}},
+		{10, 400 * time.Millisecond, []int{20, 40, 60, 60}},
+		{10, time.Minute, []int{20, 20}},
+	} {
+		s := inCohorts(t, tc.cohort)
+		c := s.Cutter(16, 2, 200)
+		for _, want := range tc.want {
+			part := c.Next(1)
+			got := len(s.Indices(part))
+			if c.Took(part, time.Duration(got)*tc.each); got != want {
+				t.Errorf("%+v: a part of %d images, not %d", tc, got, want)
+			}
+		}
 	}
 }
