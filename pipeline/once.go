@@ -32,6 +32,9 @@ func (r *run) once(ctx context.Context, stage string, do func(context.Context) e
 
 // onceOnCluster also publishes a stage that this replica finished just before it was killed.
 func (r *run) onceOnCluster(ctx context.Context, stage string, do func(context.Context) error) error {
+	if timed, ok := r.obs.(*stageLog); ok {
+		timed.end() // a follower begins no stage while it waits
+	}
 	site := r.opts.Replica.Site()
 	replicas, where := site.Replicas(), path.Join("jobs", jobs.ID(r.opts.Replica.RunID()).String(), rundir.PartsFolder, stage)
 	local, err := replicas.Store(where)

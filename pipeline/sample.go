@@ -94,6 +94,7 @@ func (r *run) loadSamples(ctx context.Context, m *model) error {
 	if r.synthetic != nil {
 		return nil
 	}
+	r.obs.Stage("read the synthetic images")
 	shape, path := m.Base.Codec().Image, r.folder.Share(samplesFile)
 	layout := images.Layout{Images: r.Spec.Sample.Images, C: shape.C, H: shape.H, W: shape.W, Classes: m.Classes}
 	synthetic, err := m.collect(layout.Images, func(add func([]uint8) error) ([]float32, error) { return images.ReadNPZ(path, layout, add) })

@@ -27,4 +27,5 @@ func (s *stageLog) end() {
 	if s.name != "" {
 		s.log.Info("stage ended", "stage", s.name, "seconds", math.Round(10*time.Since(s.began).Seconds())/10)
 	}
+	s.name = ""
 }

@@ -83,10 +83,14 @@ func common(images classifier.Images, n int) (mean []float64, contrast float64) 
 	c, h, w := images.Shape()
 	mean = make([]float64, c*h*w)
 	variance, plane := 0., float64(h*w)
+	var share [256]float64 // of each level in the mean
+	for v := range share {
+		share[v] = float64(v) / float64(n)
+	}
 	for i := range n {
 		image := images.Image(i)
 		for k, v := range image {
-			mean[k] += float64(v) / float64(n)
+			mean[k] += share[v]
 		}
 		for channel := range slices.Chunk(image, h*w) {
 			sum, squares := 0., 0.
@@ -113,9 +117,9 @@ func apart(images classifier.Images, n int, mean []float64) (difference, correla
 		for k, v := range images.Image(i) {
 			rest[k] = float64(v) - mean[k]
 		}
+		x, y := 0, 0 // counted, since a division for each pixel would take most of the time
 		for k, v := range rest {
 			squares += v * v
-			x, y := k%w, k/w%h
 			if x > 0 {
 				right += v * rest[k-1]
 			}
@@ -124,6 +128,9 @@ func apart(images classifier.Images, n int, mean []float64) (difference, correla
 			}
 			if x > 0 && y > 0 {
 				diagonal += v * rest[k-w-1]
+			}
+			if x++; x == w {
+				x, y = 0, (y+1)%h
 			}
 		}
 	}

@@ -18,11 +18,12 @@ var allowedCalls = map[string]string{
 	`pipeline: d.obs.Progress(p)`: "counts synthetic images",
 	`pipeline: r.obs.Note(fmt.Sprintf("%d of %d images were drawn before", d.done, n))`:                  "counts synthetic images",
 	`pipeline: r.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))`: "a file of synthetic images",
-	`pipeline: r.obs.Progress(progress)`:              "counts steps on synthetic or public images",
-	`pipeline: r.obs.Stage("account for the phases")`: noImages,
-	`pipeline: r.obs.Stage("write the report")`:       noImages,
-	`pipeline: r.obs.Stage("write the images")`:       noImages,
-	`pipeline: s.Observer.Stage(name)`:                "passes on what is listed here",
+	`pipeline: r.obs.Progress(progress)`:                 "counts steps on synthetic or public images",
+	`pipeline: r.obs.Stage("account for the phases")`:    noImages,
+	`pipeline: r.obs.Stage("read the synthetic images")`: noImages,
+	`pipeline: r.obs.Stage("write the report")`:          noImages,
+	`pipeline: r.obs.Stage("write the images")`:          noImages,
+	`pipeline: s.Observer.Stage(name)`:                   "passes on what is listed here",
 	`pipeline: s.log.Info("stage ended", "stage", s.name, "seconds", math.Round(10*time.Since(s.began).Seconds())/10)`: "whole stages, in run.log, which has timestamps and stays with the owner",
 
 	// A pre-training on a cluster.
