@@ -19,8 +19,8 @@ func (t Transform) Scaled(height, width int) (h, w int) {
 	return min(atFullWidth, h), min(atFullHeight, w)
 }
 
-// extend centres an image in h x w pixels, one side of which it fills already. The margins continue
-// its edges and fade to their median colour: black bars would be the strongest edges of a photograph.
+// extend centres an image in h x w pixels, one side of which it fills already. The margins get the median
+// colours of its edges. Black bars would be a photograph's strongest edges, and repeated pixels would smear an object.
 func extend(p codec.Image, h, w int) codec.Image {
 	top, left := (h-p.H)/2, (w-p.W)/2
 	out := move(p, h, w, top, left)
@@ -36,18 +36,17 @@ func extend(p codec.Image, h, w int) codec.Image {
 
 // fillMargin fills the lines at distances 1 to depth from an edge of so many pixels.
 func fillMargin(depth, length int, pixel func(distance, i int) *uint8) {
-	const fade = 4 // the distance at which only the median is left
 	if depth == 0 {
 		return
 	}
-	edge := make([]int, length)
+	edge := make([]uint8, length)
 	for i := range edge {
-		edge[i] = int(*pixel(0, i))
+		edge[i] = *pixel(0, i)
 	}
 	median := slices.Sorted(slices.Values(edge))[length/2]
 	for d := 1; d <= depth; d++ {
-		for i, v := range edge {
-			*pixel(d, i) = uint8(median + (v-median)*max(fade-d, 0)/fade)
+		for i := range edge {
+			*pixel(d, i) = median
 		}
 	}
 }

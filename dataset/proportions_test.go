@@ -21,14 +21,14 @@ func TestKeepProportions(t *testing.T) {
 	}
 }
 
-func TestMarginsFadeToTheEdgesMedian(t *testing.T) {
+func TestMarginsHaveTheEdgesMedian(t *testing.T) {
 	line := []uint8{20, 100, 20}
 	for _, c := range []struct {
 		from, box [2]int
 		want      []uint8
 	}{
-		{[2]int{1, 3}, [2]int{4, 3}, []uint8{20, 80, 20, 20, 100, 20, 20, 80, 20, 20, 60, 20}},
-		{[2]int{3, 1}, [2]int{3, 4}, []uint8{20, 20, 20, 20, 80, 100, 80, 60, 20, 20, 20, 20}},
+		{[2]int{1, 3}, [2]int{4, 3}, []uint8{20, 20, 20, 20, 100, 20, 20, 20, 20, 20, 20, 20}},
+		{[2]int{3, 1}, [2]int{3, 4}, []uint8{20, 20, 20, 20, 20, 100, 20, 20, 20, 20, 20, 20}},
 	} {
 		got, err := Transform{Resize: c.box, KeepProportions: true}.apply(codec.Image{C: 1, H: c.from[0], W: c.from[1], Pix: line})
 		if err != nil || !bytes.Equal(got.Pix, c.want) {

@@ -73,6 +73,6 @@ func (r *run) recipe() *results.Recipe {
 	times := r.Generative.Times()
 	return &results.Recipe{
 		Format: results.RecipeFormat, Name: r.Spec.Name, RunID: ledger.RunID(r.drawID()).String(), Public: r.Spec.Data.Public, Classes: r.train.Classes(),
-		TimeRange: [2]int{times.From, times.To}, Sample: r.Spec.Sample, Autoencoder: r.Base.Traits.Autoencoder, Image: r.Spec.Image,
+		TimeRange: [2]int{times.From, times.To}, Sample: r.Spec.Sample, Autoencoder: r.Base.Traits.Autoencoder, Image: r.Spec.Image, Thumbnail: r.Spec.Thumbnail,
 	}
 }

@@ -37,6 +37,7 @@ func (r *RunSpec) checkDirect(c *checker) {
 	}{
 		{"base", r.Base, usual.Base},
 		{"image", r.Image, usual.Image},
+		{"thumbnail", r.Thumbnail, usual.Thumbnail},
 		{"mixture", r.Mixture, usual.Mixture},
 		{"guide", r.Guide, usual.Guide},
 		{"prototypes", r.Prototypes, usual.Prototypes},

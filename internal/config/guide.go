@@ -1,19 +1,29 @@
 package config
 
-// Guide configures a private classifier that steers each drawn image toward its class.
+// Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 type Guide struct {
 	// Share sets the guide's noise, so that the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
-	// Steps is the number of noised sums. The first eighth of them give the features' means, and the others are gradient steps.
+	// Steps is the number of noised sums. A little over half of them give the statistics, and the others train the classifier.
 	Steps int `yaml:"steps"`
 }
 
 // DefaultGuide is the section before its keys are read, if there is one.
-func DefaultGuide() *Guide { return &Guide{Share: 0.5, Steps: 50} }
+func DefaultGuide() *Guide { return &Guide{Share: 0.72, Steps: 48} }
+
+// MinGuideSteps has a step for each stage of the training, and a second for the classifier.
+const MinGuideSteps = 5
 
 func (r *RunSpec) checkGuide(c *checker) {
 	g := r.Guide
-	c.require("guide", r.Mixture != nil && r.Mixture.Noise > 0, "steers what the network makes of a mixture's samples: add the section mixture, with a noise above 0, or leave this one out")
 	c.require("guide.share", g.Share > 0 && g.Share < 1, "must lie between 0 and 1, not %v", g.Share)
-	c.within("guide.steps", g.Steps, 2, 1000)
+	c.within("guide.steps", g.Steps, MinGuideSteps, 1000)
+}
+
+func (r *RunSpec) checkThumbnail(c *checker) {
+	t := r.Thumbnail
+	c.require("thumbnail", len(t) == 2 && len(r.Image) == 3 && min(t[0], t[1]) > 0 && t[0] <= r.Image[1] && t[1] <= r.Image[2],
+		"must be a height and a width within those of the key image, not %v", t)
+	c.require("thumbnail", r.Guide != nil, "needs the section guide, which enlarges the thumbnails")
+	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format == LayoutMixture), "goes with neither a teacher nor a mixture of format 3")
 }

@@ -15,8 +15,11 @@ type RunSpec struct {
 	DataShare float64 `yaml:"data_share"`
 	// Base is the public model to fine-tune: builtin:NAME, hf:OWNER/NAME or a UNet2DModel folder.
 	Base string `yaml:"base"`
-	// Image is the [channels, height, width] at which the base works, if that is not the shape it was trained on.
-	Image      []int       `yaml:"image,omitempty"`
+	// Image is the [channels, height, width] of the synthetic images, if that is not the shape that the base was trained on.
+	Image []int `yaml:"image,omitempty"`
+	// Thumbnail is the [height, width] at which the mixture and the network work, if that is less than image's.
+	// The guide then enlarges their images and adds the detail.
+	Thumbnail  []int       `yaml:"thumbnail,omitempty"`
 	Privacy    Privacy     `yaml:"privacy"`
 	Prototypes *Prototypes `yaml:"prototypes,omitempty"` // nil: no such stage
 	Teacher    *Teacher    `yaml:"teacher,omitempty"`    // nil: no such stage
@@ -278,6 +281,9 @@ func (r *RunSpec) Validate() error {
 	}
 	if r.Distill != nil {
 		r.checkDistill(&c)
+	}
+	if r.Thumbnail != nil {
+		r.checkThumbnail(&c)
 	}
 	if r.Guide != nil {
 		r.checkGuide(&c)

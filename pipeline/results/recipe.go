@@ -27,8 +27,9 @@ type Recipe struct {
 	Autoencoder string        `json:"autoencoder_sha256,omitempty"` // of the base; the adapter itself names its network
 	Teacher     *Teaching     `json:"teacher,omitempty"`
 	Mixture     *Starts       `json:"mixture,omitempty"`
-	Image       []int         `json:"image,omitempty"` // the config's key
-	Sample      config.Sample `json:"sample"`          // of the run's own images
+	Image       []int         `json:"image,omitempty"`     // the config's key
+	Thumbnail   []int         `json:"thumbnail,omitempty"` // likewise
+	Sample      config.Sample `json:"sample"`              // of the run's own images
 	// Files has the SHA-256 of each file beside the adapter that carries its own sampling settings.
 	Files map[string]string `json:"files,omitempty"`
 }

@@ -73,7 +73,7 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	if m.base, err = findBase(files, named, h.BaseHash); err != nil {
 		return nil, err
 	}
-	if m.base, err = m.base.For(m.Image); err != nil {
+	if m.base, err = m.base.ForThumbnails(m.Image, m.Thumbnail); err != nil {
 		return nil, err
 	}
 	if m.adapter, err = adapter.Load(files.Adapter, m.base.Base); err != nil {

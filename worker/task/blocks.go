@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/process/safeguard"
 )
 
@@ -23,8 +24,9 @@ type Blocks struct {
 	// Contribute adds an image's part to dst[from:to], of Mechanism.Dim values, and changes no other.
 	Contribute func(dst []float32, image int) (from, to int)
 	Threads    int // that call Contribute at once; 0 means 1, in the order of the units' images
-	// Scatter, unless nil, replaces Contribute for images that add to several blocks. It calls touch for each.
-	Scatter func(dst []float32, image int, touch func(from, to int))
+	// Unit, unless nil, replaces Contribute where a unit's vector is not the mean over its images. It
+	// writes that vector, and calls touch for each block that it changed. Clipping follows all the same.
+	Unit func(dst []float32, images []uint32, touch func(from, to int))
 }
 
 // span is a range [from, to) of coordinates.
@@ -69,7 +71,7 @@ func (b Blocks) accumulate(ctx context.Context, ids []uint32, sum []int32, clipp
 
 // add is one thread's part. However it ends, its buffers are wiped.
 func (b Blocks) add(ctx context.Context, ids []uint32, sum []int32, clipped clipper) error {
-	full, packed := make([]float32, len(sum)), make([]float32, len(sum))
+	full, packed := make([]float32, len(sum)), make([]float32, len(sum)+kernel.Lanes)
 	defer clear(full)
 	defer clear(packed)
 	var spans []span
@@ -83,10 +85,10 @@ func (b Blocks) add(ctx context.Context, ids []uint32, sum []int32, clipped clip
 			return err
 		}
 		spans = spans[:0]
-		for _, image := range images {
-			if b.Scatter != nil {
-				b.Scatter(full, int(image), touch)
-			} else {
+		if b.Unit != nil {
+			b.Unit(full, images, touch)
+		} else {
+			for _, image := range images {
 				touch(b.Contribute(full, int(image)))
 			}
 		}
@@ -99,16 +101,49 @@ func (b Blocks) add(ctx context.Context, ids []uint32, sum []int32, clipped clip
 			part.Dim += copy(packed[part.Dim:], full[s.from:s.to])
 			clear(full[s.from:s.to])
 		}
-		v, _ := clipped(packed[:part.Dim], len(images), 0, part) // zero where it is not a number
-		left := v
-		for _, s := range touched {
-			addTo(sum[s.from:], left[:s.to-s.from])
-			left = left[s.to-s.from:]
+		if b.Unit != nil {
+			addClipped(sum, packed[:part.Dim], touched, part)
+		} else {
+			v, _ := clipped(packed[:part.Dim], len(images), 0, part) // zero where it is not a number
+			left := v
+			for _, s := range touched {
+				addTo(sum[s.from:], left[:s.to-s.from])
+				left = left[s.to-s.from:]
+			}
+			clear(v)
 		}
-		clear(v)
 		clear(spans)
 	}
 	return nil
+}
+
+var unscaled = [kernel.Lanes]float64(slices.Repeat([]float64{1}, kernel.Lanes))
+
+// addClipped clips values, rounds them to the grid and adds them to their spans of the sum, unless they fail the
+// exact check of their norm. It is clip.Contribution in vector kernels, whose other last bits would change the
+// stored runs of the phases that use Contribute. values must have room for a vector more.
+func addClipped(sum []int32, values []float32, spans []span, m plan.Mechanism) {
+	padded := values[:(len(values)+kernel.Lanes-1)/kernel.Lanes*kernel.Lanes]
+	clear(padded[len(values):])
+	var norms [kernel.Lanes]float64
+	var squaredNorm float64
+	kernel.SquaredNorms(norms[:], padded)
+	for _, n := range norms {
+		squaredNorm += n
+	}
+	factor, _ := clip.Factor(squaredNorm, 1, m)
+	kernel.Combine(padded, float32(factor), padded, 0, padded)
+	integers, room := kernel.Quantize(padded, &unscaled), uint64(m.GradientDelta())*uint64(m.GradientDelta())
+	for lane, square := range integers.SquaredNorm {
+		if !integers.Valid[lane] || square > room {
+			return
+		}
+		room -= square
+	}
+	for _, s := range spans {
+		kernel.AddRounded(sum[s.from:s.to], 1, values[:s.to-s.from], 1<<31)
+		values = values[s.to-s.from:]
+	}
 }
 
 func addTo(sum, v []int32) {

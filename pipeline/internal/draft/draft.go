@@ -88,6 +88,7 @@ type draft struct {
 	// folder and source are the images and the base as the config names them.
 	folder, source string
 	image          []int // the config's key; nil: the base's own shape
+	thumbnail      []int // likewise; nil: the network draws the images whole
 	// nominal is public; all settings follow from it and never from the counts.
 	nominal   int
 	transform config.Transform

@@ -55,6 +55,7 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft) (*draft, error) 
 	if err != nil {
 		return nil, err
 	}
+	sharper := d.aboutLargerSize(ctx, surveyed)
 	if d.Base == "" && d.Hub != nil && hoursOnPublished(h) <= d.Hours {
 		larger := &surveyed
 		if larger.Base, larger.BaseName, err = d.Hub.Download(pretrained.Published); err == nil {
@@ -69,10 +70,28 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft) (*draft, error) 
 			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, which was made from CIFAR-10; if your images are from there, give --base %s", pretrained.Published, pretrained.General))
 		}
 	}
+	d.notes = append(d.notes, sharper...)
 	if err := d.scale(h); err != nil {
 		return nil, err
 	}
 	return d, d.fitToNoise(ctx)
+}
+
+// aboutLargerSize names the largest size that the images have and whose default run fits Options.Hours.
+func (d *draft) aboutLargerSize(ctx context.Context, surveyed draft) []string {
+	if d.Size != 0 || d.Resize != [2]int{} || !d.enlarges() {
+		return nil
+	}
+	for size := d.fittingSize(maxSize); size >= maxPixelSize; size /= 2 {
+		larger := surveyed
+		if larger.Size = size; larger.decide(ctx) != nil {
+			continue
+		}
+		if h, err := larger.measure(ctx); err == nil && h.Total <= d.Hours {
+			return []string{fmt.Sprintf("there is time for sharper images: with --size %d a run takes about %s", size, forecast.FormatHours(h.Total))}
+		}
+	}
+	return nil
 }
 
 // scale changes the settings, which take h, so that they take Options.Hours. Time for training goes to

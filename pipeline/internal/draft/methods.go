@@ -4,36 +4,62 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples
-// the adapters refine, and a score where the units allow one. It fills in r.Spec, which run.yaml.tmpl
+// a guide and the adapters refine, and a score where the units allow one. It fills in r.Spec, which run.yaml.tmpl
 // prints, from public values alone: the base, the number of classes, the nominal size and (ε, δ).
 // Only the choice of the score's images depends on the units in the folder's test split.
-func recommend(r *phase.Run, testUnits int) error {
+func recommend(r *phase.Run, testUnits int, grouped bool) error {
+	s, choose := r.Spec, withoutGuide
+	if guide.Fits(r) {
+		choose = withGuide
+	}
+	s.Adapter = config.Adapter{Kind: "loda", Rank: 4, Alpha: 4, Targets: []string{"conv"}}
+	s.Finetune = config.Finetune{Copies: 1, Clip: 1e-3, Beta1: 0.8, TimePower: 1.25}
+	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8}
+	maxTime, err := diffusionTime(r, choose(r))
+	s.Score = score.Recommended(r, testUnits)
+
+	f := &s.Finetune
+	batch := max(1, min(f.Batch, s.Nominal()/3))
+	if grouped { // each copy takes another of a unit's images
+		f.Copies = min(f.Batch/batch, maxCopies)
+	}
+	f.Batch, f.TimeRange = batch, []float64{0, maxTime}
+	setLearningRate(f, fullRate)
+	return err
+}
+
+// withGuide gives most of ε and of the time to the guide, which adds most (docs/results). It returns
+// the most noise that the network is trained for.
+func withGuide(r *phase.Run) (maxNoise float64) {
+	const maxContrast = 0.7 // of an image from -1 to 1
+	s := r.Spec
+	s.Mixture, s.Guide = &config.Mixture{Format: config.LayoutMixture, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
+	if s.Privacy.Epsilon > 20 { // the larger ε is, the more nearly shares add up
+		s.Mixture.Share, s.Guide.Share = 0.3, 0.55
+	}
+	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 192, 32, 0.7
+	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
+	return s.Mixture.Noise * maxContrast
+}
+
+// withoutGuide is for latents and for very many classes. The mixture and the network then make the textures.
+func withoutGuide(r *phase.Run) (maxNoise float64) {
+	const maxSpread = 1.0 / 3 // of a component, for a signal of 1
 	s := r.Spec
 	s.Mixture = config.DefaultMixture()
 	if mixture.Components(r) >= manyComponents {
 		s.Mixture.Noise /= 2
 	}
-	s.Score = score.Recommended(r, testUnits)
-
-	maxTime, err := maxDiffusionTime(r)
-	if err != nil {
-		return err
-	}
-	s.Adapter = config.Adapter{Kind: "loda", Rank: 4, Alpha: 4, Targets: []string{"conv"}}
-	s.Finetune = config.Finetune{
-		Batch: max(1, min(512, s.Nominal()/3)), Steps: 100, Copies: 1, Clip: 1e-3, Beta1: 0.8, EMA: 0.9,
-		TimeRange: []float64{0, maxTime}, TimePower: 1.25,
-	}
-	setLearningRate(&s.Finetune, fullRate)
+	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 512, 100, 0.9
 	s.Sample = config.Sample{Images: 50_000, Sampler: "ddpm", Steps: 3}
-	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8}
-	return nil
+	return s.Mixture.Noise * maxSpread
 }
 
 const (
@@ -43,10 +69,8 @@ const (
 	fullRate, fullSignal = 0.03, 5000
 )
 
-// maxDiffusionTime is the time of the most noise that a sample of the mixture gets.
-func maxDiffusionTime(r *phase.Run) (float64, error) {
-	const maxSpread = 1.0 / 3 // of a component, for a signal of 1; wider ones get no more noise
-	maxNoise := r.Spec.Mixture.Noise * maxSpread
+// diffusionTime is the time at which an image has so much noise.
+func diffusionTime(r *phase.Run, maxNoise float64) (float64, error) {
 	if r.Base.Codec().Replicate {
 		maxNoise *= math.Sqrt(3) // it averages out over the channels
 	}

@@ -3,17 +3,18 @@ package draft
 import (
 	"context"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // maxSampleBytes bounds the pixels of a draft's synthetic images, and so their time and disk space.
-const maxSampleBytes = 256 << 20
+const maxSampleBytes = 5000 * 3 * 128 * 128
 
 // chooseSettings sets all that does not describe the images.
 func (d *draft) chooseSettings() error {
 	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
-	if err := recommend(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}, d.testUnits); err != nil {
+	if err := recommend(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}, d.testUnits, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)

@@ -10,11 +10,14 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/method/guide"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 const (
 	maxPadding   = 4   // pixels by which a side may be too short for the image to be padded and not scaled
-	maxPixelSize = 64  // the longest side that a small base draws well without an autoencoder
+	maxPixelSize = 64  // the longest side that a small base draws well by itself
+	usualSize    = 128 // is recommended unless --hours allow more
 	maxSize      = 256 // bounds --size: time grows with its square
 	maxResize    = 512 // bounds --resize, as a config does
 
@@ -52,10 +55,33 @@ func (d *draft) fitImages() error {
 	if image := [3]int{c, canvas[0], canvas[1]}; image != own {
 		d.image = image[:]
 	}
+	if side := max(own[1], own[2]); d.enlarges() && 2*max(canvas[0], canvas[1]) >= 3*side {
+		for _, n := range scaled(canvas, [2]int{side, side}) {
+			d.thumbnail = append(d.thumbnail, max((n+multiple/2)/multiple, 2)*multiple)
+		}
+		if max(canvas[0], canvas[1]) > maxSize {
+			return fmt.Errorf("--resize must have sides of at most %d for base %s; larger images need a latent base (docs/latents.md)", maxSize, d.base.Source)
+		}
+	}
 	d.notes = slices.Concat(d.notes, d.aboutSizes(box, canvas))
 	var err error
-	d.base, err = d.base.For(d.image)
+	d.base, err = d.base.ForThumbnails(d.image, d.thumbnail)
 	return err
+}
+
+// enlarges reports that a guide can make larger images of the base's own.
+func (d *draft) enlarges() bool {
+	return d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes})
+}
+
+// fittingSize is the largest usual --size that most images reach, up to a limit. It is only ever shown to the owner.
+func (d *draft) fittingSize(limit int) int {
+	for size := limit; size >= maxPixelSize; size /= 2 {
+		if votes := tally(d.units, func(t dataset.Traits) bool { return max(t.Height, t.Width) >= size }); votes[true] > votes[false] {
+			return size
+		}
+	}
+	return 0
 }
 
 func (d *draft) chooseTones() {
@@ -140,17 +166,14 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	}
 	side, onPixels := max(canvas[0], canvas[1]), d.base.Autoencoder == nil
 	sharper := "crop them to what matters"
-	if side < maxPixelSize && d.base.Resizable() {
-		sharper += fmt.Sprintf(", or give --size %d", maxPixelSize)
-	}
-	if onPixels {
-		sharper += ", or make a latent base for up to 512 pixels (docs/latents.md)"
+	if size := d.fittingSize(usualSize); size > side && d.enlarges() && d.Hours == 0 {
+		sharper += fmt.Sprintf(", or give --size %d, which takes a few times as long", size)
 	}
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
 	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
 		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too, unless you crop or tile yours to one shape")
-	if own := d.base.Traits.Image; onPixels && side > max(maxPixelSize, own[1], own[2]) {
+	if own := d.base.Traits.Image; onPixels && d.thumbnail == nil && side > max(maxPixelSize, own[1], own[2]) {
 		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/latents.md)",
 			d.base.Source, own[1], own[2], maxPixelSize))
 	}

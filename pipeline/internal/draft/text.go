@@ -28,7 +28,7 @@ var runYAML = template.Must(template.New("run.yaml").Funcs(template.FuncMap{
 type values struct {
 	Name, Kind, Folder, Source string
 	Base                       *pretrained.Base
-	Image                      []int
+	Image, Thumbnail           []int
 	Public, Files, Few         bool
 	Classes                    []string
 	Data                       dataValues
@@ -42,7 +42,7 @@ type values struct {
 func (d *draft) text() []byte {
 	var b strings.Builder
 	err := runYAML.Execute(&b, values{
-		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image,
+		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, Thumbnail: d.thumbnail,
 		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,

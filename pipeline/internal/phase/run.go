@@ -2,6 +2,7 @@ package phase
 
 import (
 	"context"
+	"fmt"
 	"math"
 
 	"github.com/dploda/dploda/dp/account"
@@ -94,4 +95,32 @@ func Step(t worker.Task, m plan.Mechanism, n int) *bench.Step {
 		clear(sum)
 		return t.Accumulate(ctx, 0, [32]byte{1}, ids, sum)
 	}}
+}
+
+// Subsampled calibrates so many steps to cost epsilon. Each takes all units or, where there are more than
+// batch, a Poisson sample of about that size. Its contributions have a norm of 1, and dim gives their
+// length for the units of a step over its noise multiplier.
+func (r *Run) Subsampled(name string, epsilon float64, steps, batch int, dim func(signal float64) int) (plan.Mechanism, error) {
+	batch = min(batch, r.Spec.Nominal())
+	q := float64(batch) / float64(r.Spec.Nominal())
+	z, err := account.Calibrate(epsilon, r.Spec.Privacy.Delta, q, steps+SmallReserve, nil, r.Adjacency())
+	if err != nil {
+		return plan.Mechanism{}, fmt.Errorf("%s: calibrate the noise to ε %g: %w", name, epsilon, err)
+	}
+	m, err := plan.New(plan.Spec{
+		Phase: name, SampleRate: q, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
+		ClipNorm: 1, Dim: dim(float64(batch) / z), Steps: steps, Reserve: SmallReserve,
+	})
+	if err != nil {
+		return m, fmt.Errorf("%s: %w", name, err)
+	}
+	return m, nil
+}
+
+// Batch is the expected number of units in a mechanism's step.
+func (r *Run) Batch(m plan.Mechanism) float64 { return m.SampleRate() * float64(r.Spec.Nominal()) }
+
+// DrawsPixels reports whether a base's network works on grey or RGB pixels.
+func DrawsPixels(base *pretrained.Base) bool {
+	return base.Autoencoder == nil && (base.Traits.Image[0] == 1 || base.Traits.Image[0] == 3)
 }

@@ -52,7 +52,7 @@ func Load(spec *config.RunSpec, source string) (*Plan, error) {
 		return nil, err
 	}
 	base.Source = spec.Base
-	if base, err = base.For(spec.Image); err != nil {
+	if base, err = base.ForThumbnails(spec.Image, spec.Thumbnail); err != nil {
 		return nil, fmt.Errorf("image: %w", err)
 	}
 	return New(spec, base)

@@ -141,6 +141,17 @@ func (c *Compiled) Requests(indices []int) []diffusion.Request {
 	return requests
 }
 
+// Timestep is the one whose noise is so many times a start's spread, or -1 for no noise.
+func (c *Compiled) Timestep(noise, spread float64) int {
+	if noise == 0 {
+		return -1
+	}
+	if c.Sampler.Codec.Replicate {
+		spread *= math.Sqrt(3) // the noise of three channels averages out
+	}
+	return min(c.Sampler.Tables.TimestepOf(noise*spread), c.Times.To-1)
+}
+
 // Label is the chain's LabelFunc, and returns nil where it has none. The labels of a whole set
 // then go to Balance.
 func (c *Compiled) Label(ctx context.Context, first int, pixels []uint8) ([]float32, error) {

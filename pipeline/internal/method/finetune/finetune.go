@@ -87,7 +87,7 @@ func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) 
 			return err
 		}
 		g.Preparation = &diffusion.Preparation{
-			Prediction: base.Traits.Prediction, Codec: base.Codec(), Times: p.Times(), TimePower: p.run.Spec.Finetune.TimePower,
+			Prediction: base.Traits.Prediction, Codec: base.Thumbnails().Codec(), Times: p.Times(), TimePower: p.run.Spec.Finetune.TimePower,
 			Mix: diffusion.LabelDrop(drop), NoLabel: len(p.run.Classes), PrototypeChannels: base.PrototypeChannels(),
 		}
 		if g.Preparation.Tables, g.Time, err = base.Schedule(); err != nil {
@@ -96,7 +96,7 @@ func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) 
 		if conditions, ok := phase.Find[conditioningPhase](p.run.Phases); ok {
 			g.Centers, g.Preparation.Mix = prototype.New(conditions.ConditionSpec()), diffusion.Mix{None: drop, Both: 1 - drop}
 		}
-		g.Latents = w.Latents
+		g.Data, g.Latents = w.Thumbnails(base), w.Latents
 		return g.Preparation.Validate()
 	})
 }

@@ -1,102 +1,94 @@
-// Package guide is the method that trains a linear classifier of fixed features under differential
-// privacy, and steers what the network draws by its gradient.
+// Package guide is the method that releases each class's mean texture statistics and a linear classifier
+// of them. Drawn images are steered by the gradients of both.
 package guide
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"math"
 
 	"github.com/dploda/dploda/audit"
-	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
-	"github.com/dploda/dploda/worker/task"
 )
 
-const name = "guide"
+const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
 var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name}}
 
 type guide struct {
 	phase.Info
-	run *phase.Run
+	run      *phase.Run
+	settings settings
+	descent  float64 // the classifier's share of the steps
 }
 
-// maxBatch is the expected size of a step's Poisson sample, where there are more units.
-const maxBatch = 16_000
+const (
+	// maxBatch units are in a step: more would add time and little else.
+	maxBatch = 16_000
+	// descentShare of the steps after the centring train the classifier.
+	descentShare = 0.4
+	// maxClasses bounds a sum, which has about 7,000 values for each.
+	maxClasses = 500
+)
 
-func checkBase(base *pretrained.Base) error {
-	if _, ok := colourSpaces[base.Traits.Image[0]]; !ok || base.Autoencoder != nil {
-		return fmt.Errorf("a guide steers grey or RGB pixels, and base %s draws latents or other channels", base.Source)
-	}
-	return nil
+// A sum's noise grows with the root of its length. So where the units are fewer than minFullSignal times the
+// noise multiplier of all steps together, the statistics are less than half as many.
+const minFullSignal = 600
+
+var fullDepth, compactDepth = moments.Depth{Levels: 3, Mapped: 2}, moments.Depth{Levels: 2}
+
+func settingsOf(r *phase.Run) settings {
+	return settings{Image: r.Base.Traits.Image, Thumbnail: [2]int(r.Base.Thumbnails().Traits.Image[1:]), Depth: fullDepth, Classes: len(r.Classes), Steering: steeringFor(0)}
+}
+
+// Fits reports whether a run's base and classes allow a guide.
+func Fits(r *phase.Run) bool {
+	return phase.DrawsPixels(r.Base) && settingsOf(r).valid() && len(r.Classes) <= maxClasses
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	if r.Spec.Guide == nil {
 		return nil, nil
 	}
-	if len(r.Classes) < 2 {
-		return nil, errors.New("a guide tells classes apart, and there is one: leave the section guide out")
-	}
-	if err := checkBase(r.Base); err != nil {
-		return nil, fmt.Errorf("%w: leave the section guide out", err)
+	if !Fits(r) {
+		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", maxSide, maxClasses)
 	}
 	return calibrate(r)
 }
 
 func calibrate(r *phase.Run) (phase.Phase, error) {
-	steps := r.Spec.Guide.Steps
-	epsilon, q := r.Spec.Guide.Share*r.Spec.Privacy.Epsilon, min(1, maxBatch/float64(r.Spec.Nominal()))
-	z, err := account.Calibrate(epsilon, r.Spec.Privacy.Delta, q, steps+phase.SmallReserve, nil, r.Adjacency())
-	if err != nil {
-		return nil, fmt.Errorf("guide: calibrate the noise to ε %g: %w", epsilon, err)
+	p, epsilon := &guide{run: r, settings: settingsOf(r)}, r.Spec.Guide.Share*r.Spec.Privacy.Epsilon
+	if len(r.Classes) > 1 {
+		p.descent = descentShare
 	}
-	m, err := plan.New(plan.Spec{
-		Phase: name, SampleRate: q, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
-		ClipNorm: 1, Dim: len(r.Classes) * rowSize, Steps: steps, Reserve: phase.SmallReserve,
+	m, err := r.Subsampled(name, epsilon, r.Spec.Guide.Steps, maxBatch, func(signal float64) int {
+		if signal*math.Sqrt(float64(r.Spec.Guide.Steps)) < minFullSignal {
+			p.settings.Depth = compactDepth
+		}
+		return newModel(p.settings).dim()
 	})
-	if err != nil {
-		return nil, fmt.Errorf("guide: %w", err)
-	}
-	return &guide{run: r, Info: phase.Info{
+	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower guide.share", File: file,
-		Releases: file + " holds each class's noised count and noised means of the private images' features, and a classifier fitted to noised gradients, which steers the drawn images",
-	}}, nil
+		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised gradients; these steer the drawn images",
+	}
+	return p, err
 }
-
-// maxCached images keep their features between steps, in 5 kB each.
-const maxCached = 60_000
 
 func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	return p.task(newTraining(m, defaultSteering), w), nil
-}
-
-func (p *guide) task(t *training, w *phase.Worker) *task.Blocks {
-	e := newExtractor(p.run.Base.Codec().Image, t.filters)
-	cache := make([][]float32, w.Data.Len()) // an image belongs to one unit, and so to one thread
-	return &task.Blocks{Mechanism: t.mechanism, Units: w.Units, Threads: w.Threads, SetState: t.SetState, Scatter: func(dst []float32, i int, touch func(from, to int)) {
-		features := cache[i]
-		if features == nil {
-			features = e.features(w.Data.Image(i))
-		}
-		if i < maxCached {
-			cache[i] = features
-		}
-		t.contribute(dst, features, w.Data.Label(i), touch)
-	}}
+	return newTask(p.newTraining(m), w), nil
 }
 
 func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
-	return &phase.Fit{Estimator: newTraining(m, defaultSteering), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return &phase.Fit{Estimator: p.newTraining(m), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
 	}}, nil
 }
@@ -104,28 +96,28 @@ func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, 
 func (p *guide) Report(_ context.Context, o *phase.Outcome) error {
 	l, _ := sampler.First[*link](o.Generator)
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
-	if n := l.classes() - l.steered(); n > 0 {
-		section.Summary += fmt.Sprintf(" It knows %d of the %d classes no better than chance, and leaves their images as they are.", n, l.classes())
+	if n := l.classes() - l.steered(); n > 0 && l.classes() > 1 {
+		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.classes())
 	}
 	if p.run.Baselines() {
-		predicted := make([]int, o.Test.Len())
-		for i := range predicted {
-			predicted[i] = l.predict(o.Test.Image(i))
-		}
 		section.Ablations = []*results.Ablation{{
-			TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
+			TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, l.predict(o.Test))),
 		}}
 	}
 	o.Report.Phases[name] = section
 	return nil
 }
 
-func (l *link) predict(pixels []uint8) int {
-	x, _ := l.input(l.features(pixels))
-	return argmax(l.logits(x))
+func (m *model) predict(data dataset.Dataset) []int {
+	r, predicted := m.newReader(data, nil), make([]int, data.Len())
+	for i := range predicted {
+		predicted[i] = r.predict(i)
+	}
+	return predicted
 }
 
+// audited has steps of every stage.
 func audited(r *phase.Run, steps int) error {
-	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: steps}
+	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: max(steps, config.MinGuideSteps)}
 	return r.Add(phase.Method{New: calibrate})
 }

@@ -1,225 +1,180 @@
 package guide
 
 import (
-	"encoding/binary"
-	"errors"
-	"fmt"
-	"math"
+	"hash/crc32"
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
 
-// A contribution has a row for each class: inputs values, and three counts of images. Its norm is about 1.
-const (
-	actual, predicted, correct, rowSize = inputs, inputs + 1, inputs + 2, inputs + 3
-	tallyWeight                         = 0.57
-	featureWeight                       = 0.43 // features have a norm of up to 1.9
-)
+// A stage is what a step sums.
+type stage int
 
 const (
-	// clipNorm is the norm of the residual from which gradients are clipped.
-	clipNorm = 0.5
-	// minResidual drops the rows of unlikely classes, so that a step's time hardly grows with their number.
-	minResidual = 0.03
-	momentum    = 0.85
-	// The learning rate lets the noise of all steps add up to about logitNoise in a logit. Beyond
-	// maxRate over the units of an average class, the descent would oscillate.
-	logitNoise, maxRate = 2.2, 10
+	centreStage    stage = iota // all features, which centre and whiten them
+	deviationStage              // their absolute values, which give the gains
+	meanStage                   // each class's features
+	descentStage                // the classifier's gradient
 )
 
-// training first sums the features for their means, and then descends on the cross entropy with
-// momentum. The counts are priors in the loss, so that rare classes are learnt too (Menon et al.
-// 2021, logit adjustment). The model is usable after every step.
+// The steps before the means change the features, which so cannot be cached. They take at most maxUncached
+// images of a unit, and about uncachedSignal times as many units as their noise multiplier.
+const maxUncached, uncachedSignal = 16, 700
+
+// training is a guide under way. It implements phase.Estimator.
 type training struct {
 	*model
+	phase.Fields
 	mechanism plan.Mechanism
-	steering  steering
+	ends      [descentStage]int // the step after each stage's last
+	thinning  uint32            // one unit in so many takes part in the steps before the means
 
-	step     int
-	sums     []float32 // [class][feature]
-	velocity []float32 // [class][input]
-	units    []float32 // of each class, summed over the centring steps
-	tallies  []float32 // the three counts of each class, summed over the later steps
-	prior    []float32
+	step       int32
+	deviations []float32 // of the public images' statistics
+	totals     clipped.Totals
+	velocity   []float32 // as weights
+	shares     []float32 // of the classes among the units
+	tallies    []float32 // see validate
 }
 
-func newTraining(m plan.Mechanism, s steering) *training {
-	k := m.Dim / rowSize
-	return &training{
-		model: newModel(k), mechanism: m, steering: s, sums: make([]float32, k*dimensions),
-		velocity: make([]float32, k*inputs), units: make([]float32, k), tallies: make([]float32, 3*k), prior: make([]float32, k),
+// dim is the length of a sum: of the means, or of the gradient and the tallies.
+func (m *model) dim() int { return max(clipped.Dim(m.classes(), m.Dim), len(m.weights)+m.classes()) }
+
+func (p *guide) newTraining(m plan.Mechanism) *training {
+	s := p.settings
+	t := &training{model: newModel(s), mechanism: m, shares: make([]float32, s.Classes), tallies: make([]float32, s.Classes)}
+	t.deviations, t.velocity, t.totals.Rows = make([]float32, t.Dim), make([]float32, len(t.weights)), make([]float32, t.dim())
+	t.thinning = p.thinning(m)
+	centred := p.centreSteps(m)
+	t.ends = [...]int{centred, centred + 1, max(centred+2, m.Steps-int(p.descent*float64(m.Steps-centred)))}
+	t.totals.Radius = t.setPrior()
+	t.Fields = append(t.totals.Fields(), &t.step, t.velocity, t.shares, t.tallies)
+	for _, tensor := range t.tensors() {
+		t.Fields = append(t.Fields, tensor.Data)
 	}
+	return t
 }
 
-func (t *training) centringSteps() int { return max(1, t.mechanism.Steps/8) }
+// centreSteps are more where the noise is large. Each divides the centre's squared error by one plus its
+// squared signal-to-noise ratio, and what is left of that error takes up the clipping radius.
+func (p *guide) centreSteps(m plan.Mechanism) int {
+	signal := p.run.Batch(m) / m.NoiseMultiplier()
+	return max(1, min(3+int(4*float64(m.Dim/p.settings.Classes)/(signal*signal)), m.Steps/3))
+}
 
-// contribute adds an image's part of the next sum to dst, and names the rows that it changed.
-// Goroutines may share a training for it.
-func (t *training) contribute(dst, features []float32, class int, touch func(from, to int)) {
-	row := func(k int) []float32 {
-		touch(k*rowSize, (k+1)*rowSize)
-		return dst[k*rowSize:][:rowSize]
+func (p *guide) thinning(m plan.Mechanism) uint32 {
+	return uint32(max(1, p.run.Batch(m)/max(m.NoiseMultiplier(), 1)/uncachedSignal))
+}
+
+func (t *training) stage() stage {
+	s, _ := slices.BinarySearch(t.ends[:], int(t.step)+1)
+	return stage(s)
+}
+
+func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
+
+func (t *training) estimator() clipped.Means {
+	m := clipped.Means{Groups: 1, Width: t.Dim, Sigma: t.sigma(), Totals: &t.totals}
+	if t.stage() >= meanStage {
+		m.Groups = t.classes()
 	}
-	if t.step < t.centringSteps() {
-		kernel.AddScaled(row(class)[:meansAt], featureWeight, features[:meansAt])
-		kernel.AddScaled(row(0)[meansAt:dimensions], featureWeight, features[meansAt:]) // of all classes, with one row's noise
-		row(class)[actual] += tallyWeight
-		return
-	}
-	x, _ := t.input(features)
-	logits := t.logits(x)
-	if answer := argmax(logits); validates(features) {
-		row(class)[actual] += tallyWeight
-		row(answer)[predicted] += tallyWeight
-		if answer == class {
-			row(class)[correct] += tallyWeight
+	return m
+}
+
+// contribute writes a unit's part of the next sum. Goroutines may share a training for it.
+func (t *training) contribute(dst []float32, images []uint32, touch func(from, to int), r *reader) {
+	switch stage := t.stage(); stage {
+	case descentStage:
+		t.gradient(dst, images, touch, r)
+	case meanStage:
+		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+			kernel.AddScaled(row(r.Label(i)), 1, r.cached(i))
+		})
+	default:
+		if (crc32.ChecksumIEEE(r.Image(int(images[0])))+uint32(t.step))%t.thinning != 0 {
+			return
 		}
-		return
-	}
-	kernel.AddScaled(logits, 1, t.prior)
-	r := residual(logits, class)
-	for k, v := range scaled(1/max(sqrt(dot(r, r)), clipNorm), r) {
-		if max(v, -v) > minResidual {
-			kernel.AddScaled(row(k)[:inputs], v, x)
-		}
+		t.estimator().Contribute(dst, phase.Subsample(images, maxUncached, int(t.step)), touch, func(i int, row func(int) []float32) {
+			features := r.exact(i)
+			if stage == deviationStage {
+				kernel.MultiplySign(features, features, features)
+			}
+			kernel.AddScaled(row(0), 1, features)
+		})
 	}
 }
 
 // Update implements phase.Estimator.
 func (t *training) Update(step int, sum []float32) error {
-	if m := t.mechanism; step != t.step || step >= m.Steps || len(sum) != m.Dim {
-		return fmt.Errorf("the guide expects step %d of %d with %d coordinates, not step %d with %d", t.step, m.Steps, m.Dim, step, len(sum))
+	if err := phase.CheckStep(t.mechanism, int(t.step), step, sum); err != nil {
+		return err
 	}
-	rows := slices.Collect(slices.Chunk(sum, rowSize))
-	if t.step++; step < t.centringSteps() {
-		t.updateMeans(rows)
-	} else {
-		t.descend(rows)
-		t.tally(rows)
+	switch e := t.estimator(); t.stage() {
+	case centreStage:
+		e.Add(sum)
+		t.recentre(e.Mean(0, 1))
+		e.Reset(e.Radius)
+	case deviationStage:
+		e.Add(sum)
+		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
+	case meanStage:
+		e.Add(sum)
+		t.updateMeans(e)
+	case descentStage:
+		t.descend(sum[:len(t.weights)])
+		t.tally(sum[len(t.weights):][:t.classes()])
 	}
-	return nil
-}
-
-// tallyNoise is the standard deviation of a tally that is summed over so many steps.
-func (t *training) tallyNoise(steps int) float32 {
-	return float32(phase.Sigma(t.mechanism)) * sqrt(float32(steps)) / tallyWeight
-}
-
-func (t *training) totalUnits() (total float32) {
-	for _, n := range t.units {
-		total += n
-	}
-	return max(total, 1)
-}
-
-func (t *training) updateMeans(rows [][]float32) {
-	for k, row := range rows {
-		t.units[k] += float32(row[actual] / tallyWeight)
-		t.counts[k] = t.units[k] / float32(float64(t.step)*t.mechanism.SampleRate())
-		t.prior[k] = kernel.Log(max(t.units[k], 2*t.tallyNoise(t.step), 1))
-		kernel.AddScaled(t.sums[k*dimensions:][:dimensions], 1/featureWeight, row[:dimensions])
-	}
-	total, noise := t.totalUnits(), t.tallyNoise(t.step)*(tallyWeight/featureWeight)
-	copy(t.centre, scaled(1/total, t.sums[:dimensions]))
-	for k := 1; k < t.classes(); k++ {
-		kernel.AddScaled(t.centre[:meansAt], 1/total, t.sums[k*dimensions:][:meansAt])
-	}
-	for _, b := range spatialBlocks {
-		common := zeroMean(t.centre[b[0]:b[1]])
-		shrink(common, make([]float32, len(common)), noise*sqrt(float32(t.classes()))/total)
-		for k, n := range t.units {
-			n = max(n, 2*t.tallyNoise(t.step), 1)
-			template := t.template(k)[b[0]:b[1]]
-			copy(template, zeroMean(scaled(1/n, t.sums[k*dimensions:][b[0]:b[1]])))
-			shrink(template, common, noise/n)
-		}
-	}
-}
-
-// zeroMean keeps a template from asking for edges everywhere.
-func zeroMean(x []float32) []float32 {
-	y := slices.Repeat([]float32{1}, len(x))
-	kernel.Combine(y, 1, x, -dot(x, y)/float32(len(x)), y)
-	return y
-}
-
-// shrink moves an estimate toward a prior by the share of their distance that is noise (James and Stein).
-func shrink(estimate, prior []float32, sigma float32) {
-	kernel.AddScaled(estimate, -1, prior)
-	keep := max(0, 1-sigma*sigma*float32(len(estimate))/(dot(estimate, estimate)+1e-20))
-	kernel.Combine(estimate, keep, estimate, 1, prior)
-}
-
-func (t *training) descend(gradient [][]float32) {
-	total := float32(t.mechanism.Steps)
-	perClass := t.totalUnits() / float32(t.centringSteps()*t.classes())
-	rate := min(maxRate/perClass, logitNoise*(1-momentum)/(float32(phase.Sigma(t.mechanism))*sqrt(total)))
-	rate *= min(1, 4*(total-float32(t.step-1))/total) // oscillations die down in the last quarter
-	for k, row := range gradient {
-		velocity := t.velocity[k*inputs:][:inputs]
-		kernel.Combine(velocity, momentum, velocity, 1, row[:inputs])
-		for j, v := range velocity {
-			t.weights[j*t.stride()+k] += float32(rate * v)
-		}
-	}
-}
-
-// validates keeps a twelfth of the images out of the descent, each by its own features alone. On
-// the training images, a guide that has learnt only their noise would beat chance.
-func validates(features []float32) bool {
-	var hash uint32
-	for _, v := range features[meansAt:peaksAt] {
-		hash = 31*hash + math.Float32bits(v)
-	}
-	return hash%12 == 0
-}
-
-// tally decides which classes the model knows: those of which it gets three standard deviations
-// more validation images right than it would by giving the same answers at random.
-func (t *training) tally(rows [][]float32) {
-	var total float32
-	for k, row := range rows {
-		kernel.AddScaled(t.tallies[3*k:][:3], 1/tallyWeight, row[actual:])
-		total += t.tallies[3*k]
-	}
-	steps := t.step - t.centringSteps()
-	noise, visits := t.tallyNoise(steps), max(1, float32(float64(steps)*t.mechanism.SampleRate()))
-	for k := range t.known {
-		images, answers, hits := max(t.tallies[3*k], 0), t.tallies[3*k+1], t.tallies[3*k+2]
-		chance := min(max(answers/max(total, 1), 0), 1)
-		// Hypergeometric, of images that are each counted in so many visits.
-		variance := float32(visits*images*chance*(1-chance)*max(0, 1-images/max(total, 1))) + float32(noise*noise)
-		if t.known[k] = 0; hits-float32(chance*images) > 3*sqrt(variance) {
-			t.known[k] = 1
-		}
-	}
-}
-
-func (t *training) vectors() [][]float32 {
-	return [][]float32{t.centre, t.templates, t.sums, t.weights, t.counts, t.known, t.velocity, t.units, t.tallies, t.prior}
-}
-
-// State implements phase.Estimator.
-func (t *training) State() []byte {
-	return floatbits.Append(binary.LittleEndian.AppendUint32(nil, uint32(t.step)), slices.Concat(t.vectors()...))
-}
-
-// SetState implements phase.Estimator.
-func (t *training) SetState(state []byte) error {
-	values := slices.Concat(t.vectors()...)
-	if len(state) < 4 || floatbits.Read(values, state[4:]) != nil {
-		return errors.New("the guide's state is of another shape than this run's")
-	}
-	t.step = int(binary.LittleEndian.Uint32(state))
-	for _, v := range t.vectors() {
-		values = values[copy(v, values):]
-	}
+	t.step++
 	return nil
 }
 
 // Encode implements phase.Estimator.
-func (t *training) Encode() ([]byte, error) { return encode(t.model, t.steering) }
+func (t *training) Encode() ([]byte, error) {
+	s := t.settings
+	s.Steering = steeringFor(linalg.Dot(t.shares, t.noise))
+	return container.Encode(s, t.tensors())
+}
+
+// Finish implements phase.Finisher. Without means there is nothing to steer toward.
+func (t *training) Finish() (usable bool) { return int(t.step) > t.ends[deviationStage] }
+
+// updateMeans shrinks each class's mean toward the pooled one by a Wiener filter. The features' variances
+// between the classes also say how relevant they are to the classifier.
+func (t *training) updateMeans(e clipped.Means) {
+	pooled, pooledNoise := e.Mean(0, t.classes())
+	copy(t.pooled, pooled)
+	linalg.JamesStein(t.pooled, make([]float32, t.Dim), pooledNoise)
+	for k := range t.classes() {
+		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), 1e-3)
+	}
+	linalg.Scale(t.shares, 1/linalg.Sum(t.shares))
+	between, noise := make([]float32, t.Dim), float32(0)
+	for k, share := range t.shares {
+		var mean []float32
+		mean, t.noise[k] = e.Mean(k, k+1)
+		kernel.Combine(t.mean(k), 1, mean, -1, pooled)
+		kernel.AddMultiplied(between, linalg.Scaled(share, t.mean(k)), t.mean(k))
+		noise += float32(share * (1 - share) * t.noise[k] * t.noise[k])
+	}
+	// A variance from few classes is uncertain, so its block's counts as so many more.
+	const priorClasses = 3
+	own := float32(t.classes()-1) / float32(t.classes()-1+priorClasses)
+	for _, b := range t.Blocks {
+		block := between[b.From:b.To]
+		mean := linalg.Sum(block) / float32(len(block))
+		for j, v := range block {
+			block[j] = max(float32(own*v)+float32((1-own)*mean)-noise, noise/20) + 1e-12
+			t.relevance[b.From+j] = linalg.Sqrt(linalg.Sqrt(block[j]) / b.Weight())
+		}
+	}
+	for k, share := range t.shares {
+		mean, variance := t.mean(k), float32((1-share)*t.noise[k]*t.noise[k]/4) // the pull of other classes does more harm to an image than noise
+		for j, v := range between {
+			mean[j] = t.pooled[j] + mean[j]*v/(v+variance)
+		}
+	}
+}

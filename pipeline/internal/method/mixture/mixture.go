@@ -14,9 +14,11 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format4"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
@@ -24,8 +26,23 @@ import (
 
 const name = "mixture"
 
-// Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format3.Format, Audit: audited, Attack: audit.Attack{Name: name}}
+// Method registers the phase of format 3, and the file of both formats.
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name}}
+
+var format = sampler.Format{
+	File: format3.File,
+	Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+		return formatOf(content).Open(g, recipe, content)
+	},
+	Describe: func(content []byte) (string, error) { return formatOf(content).Describe(content) },
+}
+
+func formatOf(content []byte) sampler.Format {
+	if _, metadata, _ := safetensors.Decode(content); metadata["dploda.mixture"] == "4" {
+		return format4.Format
+	}
+	return format3.Format
+}
 
 type gaussians struct {
 	phase.Info
@@ -70,7 +87,7 @@ func largestDesign(r *phase.Run, epsilon float64) (format3.Spec, plan.Mechanism,
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
-	if c == nil {
+	if c == nil || c.Format == config.LayoutMixture {
 		return nil, nil
 	}
 	epsilon := c.Share * r.Spec.Privacy.Epsilon
@@ -102,10 +119,7 @@ func blocks(fit *format3.Mixture, m plan.Mechanism, w *phase.Worker) *task.Block
 			if w.Latents != nil {
 				return w.Latents.Values[i]
 			}
-			pixels := w.Data.Image(i)
-			values := make([]float32, len(pixels))
-			diffusion.Levels(values, pixels)
-			return values
+			return phase.Levels(w.Data.Image(i))
 		})
 	}}
 }

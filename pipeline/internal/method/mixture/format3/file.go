@@ -68,7 +68,7 @@ func Decode(content []byte) (*Mixture, error) {
 		return nil, fmt.Errorf("is not a readable safetensors file: %w", err)
 	}
 	if metadata[keyFormat] != format {
-		return nil, fmt.Errorf("has mixture format %q; this dploda reads %q", metadata[keyFormat], format)
+		return nil, fmt.Errorf("has mixture format %q; this dploda reads 3 and 4", metadata[keyFormat])
 	}
 	var s Spec
 	if err := errors.Join(json.Unmarshal([]byte(metadata[keySpec]), &s), s.Validate()); err != nil {

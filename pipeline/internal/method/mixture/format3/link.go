@@ -4,7 +4,6 @@ import (
 	"cmp"
 	_ "embed"
 	"fmt"
-	"math"
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/safetensors"
@@ -61,13 +60,7 @@ func (l link) sample(r *diffusion.Request, random *draws.Draws) Start {
 func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) {
 	start := l.sample(r, random)
 	r.Start, r.Guide = start.Values, start.Guide
-	spread := start.Spread
-	if c.Sampler.Codec.Replicate {
-		spread *= math.Sqrt(3) // the noise of three channels averages out
-	}
-	if r.From = min(c.Sampler.Tables.TimestepOf(l.noise*spread), c.Times.To-1); l.noise == 0 {
-		r.From = -1
-	}
+	r.From = c.Timestep(l.noise, start.Spread)
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {

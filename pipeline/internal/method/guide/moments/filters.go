@@ -1,0 +1,120 @@
+package moments
+
+import (
+	"math"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/model/fmath"
+)
+
+// A Blur takes Gaussian averages of planes, on a grid of the same or another size.
+type Blur struct {
+	*kernel.Banded
+	adjoint *kernel.Banded
+}
+
+// NewBlur has a standard deviation of sigma output pixels.
+func NewBlur(in, out [2]int, sigma float64) Blur {
+	var rows [2][][]float32
+	for axis := range rows {
+		for to := range out[axis] {
+			row := make([]float32, in[axis])
+			for from := range row {
+				// The tail is cut off, since subnormal weights would slow every product down.
+				if z := float64((2*to+1)*in[axis]-(2*from+1)*out[axis]) / (float64(2*in[axis]) * sigma); math.Abs(z) < 5.9 {
+					row[from] = float32(fmath.Exp(-z * z / 2))
+				}
+			}
+			rows[axis] = append(rows[axis], linalg.Scaled(1/linalg.Sum(row), row))
+		}
+	}
+	return Blur{
+		kernel.NewBanded(in, out, func(axis, to, from int) float32 { return rows[axis][to][from] }),
+		kernel.NewBanded(out, in, func(axis, from, to int) float32 { return rows[axis][to][from] }),
+	}
+}
+
+// kernelSide gives grey and colour filters about as many taps.
+func kernelSide(channels int) int { return map[int]int{1: 5, 3: 3}[channels] }
+
+// FilterDims are those of Filters' weights.
+func FilterDims(channels int) []int {
+	return []int{responses, channels, kernelSide(channels), kernelSide(channels)}
+}
+
+// Filters returns the weights and biases of the convolution at each level. The first are band-pass filters:
+// edges and lines in four orientations, a checkerboard, a spot, and then spots and edges of both chromas or,
+// for grey images, further luma filters. The rest are tones, which read one pixel.
+func Filters(channels int) (weights, biases []float32) {
+	colours := [][]float32{{1}}
+	if channels == 3 {
+		colours = [][]float32{{1.0 / 3, 1.0 / 3, 1.0 / 3}, {1, 0, -1}, {0.5, -1, 0.5}}
+	}
+	side := kernelSide(channels)
+	add := func(colour, taps []float32, bias float32) {
+		for _, c := range colour {
+			weights = append(weights, linalg.Scaled(c, taps)...)
+		}
+		biases = append(biases, bias)
+	}
+	// bandPass is a pattern under a Gaussian window, without a mean, turned by so many sixteenths of a circle.
+	bandPass := func(colour []float32, turn int, across, along float32, pattern func(p, q float32) float32) {
+		taps, window := make([]float32, side*side), make([]float32, side*side)
+		sin, cos := fmath.SinCos(float64(turn) * math.Pi / 8)
+		for i := range taps {
+			x, y := float64(i%side-side/2), float64(i/side-side/2)
+			p, q := float32(x*cos)+float32(y*sin), float32(y*cos)-float32(x*sin)
+			window[i] = linalg.Exp(-p*p/(2*across*across) - q*q/(2*along*along))
+			taps[i] = window[i] * pattern(p, q)
+		}
+		kernel.AddScaled(taps, -linalg.Sum(taps)/linalg.Sum(window), window)
+		add(colour, linalg.Scaled(1/linalg.Norm(taps), taps), 0)
+	}
+	cosine := func(x float32) float32 {
+		_, cos := fmath.SinCos(float64(x))
+		return float32(cos)
+	}
+	edge := func(p, _ float32) float32 { return p }
+	line := func(p, _ float32) float32 { return cosine(2.2 * p) }
+	spot := func(p, q float32) float32 { return -float32(p*p) - float32(q*q) }
+	for turn := 0; turn < 8; turn += 2 {
+		bandPass(colours[0], turn, 0.8, 1.4, edge)
+		bandPass(colours[0], turn, 0.8, 1.4, line)
+	}
+	bandPass(colours[0], 0, 0.7, 0.7, func(p, q float32) float32 { return cosine(math.Pi * (p + q)) })
+	for _, colour := range colours {
+		bandPass(colour, 0, 0.9, 0.9, spot)
+	}
+	for _, colour := range colours[1:] {
+		bandPass(colour, 0, 0.7, 0.7, edge)
+		bandPass(colour, 4, 0.7, 0.7, edge)
+	}
+	// A tone is weights of the colours, and a bias.
+	table := [tones][]float32{{1, 0, 0, 0}, {0, 1, 0, 0}, {0, 0, 1, 0}, {1, 0, 0, 0.4}, {1, 0, 0, -0.3}, {0.3, 1.2, 0, -0.1}, {-0.3, 0, 1.5, -0.05}}
+	if channels == 1 {
+		for turn := 0; turn < 4; turn += 2 {
+			bandPass(colours[0], turn, 1.2, 1.2, func(p, q float32) float32 { return p * q })
+		}
+		for turn := 0; turn < 8; turn += 2 {
+			bandPass(colours[0], turn, 0.8, 1.4, func(p, q float32) float32 { return q * line(p, q) })
+		}
+		table = [tones][]float32{{0.7, 0}, {0.7, 0}, {0.7, 0.85 * 0.7}, {0.7, 0.55 * 0.7}, {0.7, 0.25 * 0.7}, {0.7, -0.35 * 0.7}, {0.7, -0.7 * 0.7}}
+	}
+	centre := make([]float32, side*side)
+	centre[len(centre)/2] = 1
+	for _, tone := range table {
+		add(linalg.Combine(slices.Concat(colours...), tone[:channels]), centre, tone[channels])
+	}
+	return weights, biases
+}
+
+// position returns the channels that say where a pixel lies. Both coordinates run from -1 to 1.
+func position(y, x float32) [positions + morePositions]float32 {
+	xx, yy := float32(x*x), float32(y*y)
+	return [...]float32{
+		0.5, y / 2, linalg.Exp(-1.5*(xx+yy)) - 0.5, linalg.Exp(-6*(xx+yy)) - 0.15,
+		x / 2, 0.75 * x * y, (xx - yy) / 2, linalg.Exp(-20 * (xx + yy)),
+	}
+}

@@ -1,0 +1,78 @@
+package moments
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/model/draws"
+)
+
+func normals(seed uint64, n int, sigma float32) []float32 {
+	x := make([]float32, n)
+	draws.New(draws.SeedKey(seed, "moments test")).Stream(0, 0, draws.Noise).Normals(x)
+	return linalg.Scaled(sigma, x)
+}
+
+// randomlyWhitened has symmetric whitening matrices that mix all channels.
+func randomlyWhitened(shape device.Shape, thumbnail [2]int) (*Pyramid, *Extractor) {
+	weights, biases := Filters(shape.C)
+	p := New(shape, thumbnail, Depth{3, 2}, weights, biases)
+	whitening := make([]float32, p.Levels()*WhiteningSize)
+	for _, b := range p.Blocks {
+		copy(whitening[b.Level*WhiteningSize:], linalg.Unpack(normals(1, b.To-b.From, 0.3), b.Side))
+	}
+	return p, p.Extractor(shape, whitening)
+}
+
+// Each block is tried alone, so that no large one hides the error of a small one.
+func TestGradientAgainstFiniteDifferences(t *testing.T) {
+	const h = 0.01
+	for shape, thumbnail := range map[device.Shape][2]int{{C: 3, H: 32, W: 32}: {32, 32}, {C: 1, H: 28, W: 20}: {28, 20}, {C: 3, H: 45, W: 70}: {12, 16}} {
+		p, e := randomlyWhitened(shape, thumbnail)
+		image, statistics := normals(2, shape.Len(), 0.4), make([]float32, p.Dim)
+		for _, b := range p.Blocks {
+			weights := make([]float32, p.Dim)
+			copy(weights[b.From:b.To], normals(3, p.Dim, 1))
+			gradient, along := slices.Clone(e.Gradient(image, weights)), normals(4, len(image), 1/linalg.Sqrt(float32(len(image))))
+			kernel.AddScaled(along, 1/linalg.Norm(gradient), gradient)
+			at := func(step float32) float32 {
+				moved := slices.Clone(image)
+				kernel.AddScaled(moved, step, along)
+				e.Statistics(statistics, moved)
+				return linalg.Inner(weights, statistics)
+			}
+			if got, want := linalg.Inner(gradient, along), (at(h)-at(-h))/(2*h); !(linalg.Abs(got/want-1) < 0.02) {
+				t.Errorf("%v, block %v: the slope is %v, by differences %v", shape, b, got, want)
+			}
+		}
+	}
+}
+
+// A unit's contribution must not depend on the image that its thread saw before.
+func TestAnExtractorKeepsNothingOfAnImage(t *testing.T) {
+	shape := device.Shape{C: 1, H: 7, W: 9}
+	p, e := randomlyWhitened(shape, [2]int{7, 9})
+	first, again := make([]float32, p.Dim), make([]float32, p.Dim)
+	e.Statistics(first, normals(1, shape.Len(), 0.4))
+	e.Gradient(normals(2, shape.Len(), 1), first)
+	if e.Statistics(again, normals(1, shape.Len(), 0.4)); !slices.Equal(first, again) {
+		t.Error("the statistics have changed")
+	}
+}
+
+func BenchmarkStep(b *testing.B) {
+	for _, side := range []int{32, 128, 256} {
+		b.Run(fmt.Sprint(side), func(b *testing.B) {
+			p, e := randomlyWhitened(device.Shape{C: 3, H: side, W: side}, [2]int{32, 32})
+			image, statistics := normals(1, p.Image.Len(), 0.4), make([]float32, p.Dim)
+			for b.Loop() {
+				e.Statistics(statistics, image)
+				e.Gradient(image, statistics)
+			}
+		})
+	}
+}

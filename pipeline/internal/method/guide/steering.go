@@ -1,0 +1,59 @@
+package guide
+
+// steering says how images are steered. The file carries it, so that new defaults leave stored runs as they are.
+type steering struct {
+	Cohort int `json:"cohort"` // the images whose mean features are matched to their class's
+	// The passes before the network, after it, and on enlarged thumbnails.
+	Prepare pass    `json:"prepare"`
+	Finish  pass    `json:"finish"`
+	Enlarge pass    `json:"enlarge"`
+	Grain   float32 `json:"grain"` // the noise from which an enlarged thumbnail grows its detail
+
+	// Maps and Peaks weigh their squared errors beside the Gram matrices'.
+	Maps  float32 `json:"maps"`
+	Peaks float32 `json:"peaks"`
+	// A peak's gradient is multiplied by Grow where it strengthens a spot at a coarse level. Elsewhere it
+	// would leave specks, and is multiplied by Fade.
+	Grow float32 `json:"grow"`
+	Fade float32 `json:"fade"`
+	// The classifier's gradient has this weight times its probability of another class at Temperature. It is never
+	// stronger than the means', which keep it from writing its answer into patterns that real images lack.
+	Classifier  float32 `json:"classifier"`
+	Temperature float32 `json:"temperature"`
+
+	// The image's gradient is blurred by so many pixels, its chroma is weighted down and its low frequencies are weighted up.
+	Blur       float64 `json:"blur"`
+	ChromaBlur float64 `json:"chroma_blur"`
+	Chroma     float32 `json:"chroma"`
+	Coarse     float32 `json:"coarse"`
+	// As in Adam. The second moment is an average over about Memory steps.
+	Momentum float32 `json:"momentum"`
+	Memory   int     `json:"memory"`
+	Epsilon  float32 `json:"epsilon"`
+	// A rate is multiplied by MinSpread plus an image's deviation from its cohort: what all images share needs little change.
+	MinSpread float32 `json:"min_spread"`
+}
+
+// A pass is gradient descent whose rate falls to zero.
+type pass struct {
+	Steps int     `json:"steps"`
+	Rate  float32 `json:"rate"`
+}
+
+// steeringFor is for class means with so much noise in a feature. With more, it trusts the many fine
+// statistics less, and the few peaks more.
+func steeringFor(noise float32) steering {
+	noise = min(noise, 2)
+	return steering{
+		Cohort: 16, Prepare: pass{10, 0.11}, Finish: pass{16, 0.055}, Enlarge: pass{20, 0.06}, Grain: 0.015,
+		Maps: 0.3, Peaks: 0.2, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 3,
+		Blur: float64(0.43 + noise/8), ChromaBlur: 0.6, Chroma: 0.25, Coarse: 1.5,
+		Momentum: 0.75, Memory: 5, Epsilon: 0.1, MinSpread: 0.1,
+	}
+}
+
+func (s steering) valid() bool {
+	const maxCohort, maxSteps, minBlur = 256, 1000, 0.1
+	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur) >= minBlur &&
+		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= maxSteps
+}

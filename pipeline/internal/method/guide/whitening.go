@@ -1,0 +1,106 @@
+package guide
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
+)
+
+const (
+	// ridge is added to the Gram matrices' eigenvalues before they are inverted.
+	ridge = 0.012
+	// minDeviation is added to a statistic's mean absolute deviation before it is inverted.
+	minDeviation = 0.02
+	// priorImages give the first centre and gains, which few units can hardly improve on.
+	priorImages = 32
+)
+
+// deadLeaves is a public image: overlapping discs of random sizes and colours, with grain.
+func deadLeaves(s device.Shape, random *draws.Stream) []float32 {
+	image, area := make([]float32, s.Len()), s.H*s.W
+	contrast, discs := float32(random.Uniform(0.1, 0.5)), 2<<random.Intn(7)
+	light, z := float32(random.Uniform(-0.5, 0.5)), make([]float32, s.C+1)
+	for disc := range discs {
+		y, x, squaredRadius := random.Intn(s.H), random.Intn(s.W), 2*area/(1+8*disc)
+		random.Normals(z)
+		for i := range area {
+			for c := 0; c < s.C && (i/s.W-y)*(i/s.W-y)+(i%s.W-x)*(i%s.W-x) < squaredRadius; c++ {
+				image[c*area+i] = light + float32(contrast*(z[s.C]+z[c]/3))
+			}
+		}
+	}
+	size, grain := [2]int{s.H, s.W}, make([]float32, area)
+	moments.NewBlur(size, size, random.Uniform(0.3, 0.7)).Apply(image, image)
+	random.Normals(grain)
+	amplitude := linalg.Exp(float32(random.Uniform(-6, -3)))
+	for plane := range slices.Chunk(image, area) {
+		kernel.AddScaled(plane, amplitude, grain)
+	}
+	kernel.Clamp(image, 1)
+	return image
+}
+
+// setPrior standardises the features for public images, and returns their typical norm.
+func (t *training) setPrior() (radius float32) {
+	for _, b := range t.Blocks {
+		for i := range b.Side {
+			t.whitening[b.Level*moments.WhiteningSize+i*b.Side+i] = 1
+		}
+	}
+	linalg.Fill(t.gains, 1)
+	random, e := draws.New(draws.SeedKey(0, name)).Stream(0, 0, draws.Init), t.Extractor(t.Image, t.whitening)
+	images, features, mean := make([][]float32, priorImages), make([]float32, t.Dim), make([]float32, t.Dim)
+	for i := range images {
+		images[i] = deadLeaves(t.Image, random)
+		t.features(features, e, images[i])
+		kernel.AddScaled(mean, 1.0/priorImages, features)
+	}
+	t.recentre(mean, 0)
+	for _, image := range images {
+		t.features(features, e, image)
+		kernel.MultiplySign(features, features, features)
+		kernel.AddScaled(t.deviations, 1.0/priorImages, features)
+		radius += float32(linalg.Norm(features) / priorImages)
+	}
+	return radius
+}
+
+// recentre moves the centre by what stands out of the noise in the mean features, and whitens the Gram
+// matrices by the new centre, as CoinPress does (Biswas et al. 2020). The gains must still be 1.
+func (t *training) recentre(mean []float32, noise float32) {
+	scratch := make([]float32, 2*moments.WhiteningSize)
+	for _, b := range t.Blocks {
+		centre, estimate, n := t.centre[b.From:b.To], mean[b.From:b.To], b.Side
+		kernel.AddScaled(estimate, 1, centre)
+		if n > 0 { // large eigenvalues of the difference are surer than the rest
+			linalg.Pack(centre, linalg.Shrink(linalg.Unpack(estimate, n), linalg.Unpack(centre, n), n, 1.1*noise), n)
+		}
+		linalg.JamesStein(estimate, centre, noise)
+		if copy(centre, estimate); n == 0 {
+			continue
+		}
+		gram, whitening := linalg.Unpack(centre, n), t.whitening[b.Level*moments.WhiteningSize:][:n*n]
+		moments.Congruence(gram, linalg.MapEigenvalues(whitening, n, func(v float32) float32 { return 1 / v }), scratch, n)
+		copy(whitening, linalg.MapEigenvalues(gram, n, func(v float32) float32 { return 1 / linalg.Sqrt(linalg.Abs(v)+ridge) }))
+		moments.Congruence(gram, whitening, scratch, n)
+		linalg.Pack(centre, gram, n)
+	}
+}
+
+// setGains evens the statistics' deviations out, and returns the factor by which that stretches the features.
+func (t *training) setGains(deviations []float32, noise float32) (stretch float32) {
+	prior := linalg.Scaled(max(linalg.Sum(deviations)/linalg.Sum(t.deviations), 0.1), t.deviations)
+	linalg.JamesStein(deviations, prior, noise)
+	before := linalg.Norm(deviations)
+	for _, b := range t.Blocks {
+		for j := b.From; j < b.To; j++ {
+			t.gains[j] = 1 / (max(deviations[j], 0)/b.Weight() + minDeviation)
+		}
+	}
+	kernel.Multiply(deviations, deviations, t.gains)
+	return linalg.Norm(deviations) / before
+}

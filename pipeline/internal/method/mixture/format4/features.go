@@ -1,0 +1,143 @@
+package format4
+
+import (
+	"cmp"
+	"github.com/dploda/dploda/internal/numeric/dct"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
+)
+
+// An image's features are the mean of each plane, the logarithm of its contrast, its pose, and then its
+// lowest DCT coefficients once these three are taken out. Planes are luma and, of colour images, two chromas.
+
+// Features are weighted to vary about alike, so that the noise drowns none of them. The file holds the weights.
+const (
+	lightWeight, contrastWeight, poseWeight = 0.35, 0.15, 0.5
+	chromaWeight                            = 2
+	frequencyOffset                         = 0.1 // a coefficient's weight is its frequency plus this, where Nyquist's is 1
+	chromaRank                              = 2.5 // a chroma's frequencies are ranked as if they were so many times as high
+	minContrast                             = 0.02
+)
+
+// A transform maps images to features and back. Goroutines may share it.
+type transform struct {
+	device.Shape
+	dct, idct, thumbnail *dct.Separable
+	highPass             []float32
+	order                []int     // the coefficients that are features
+	weights              []float32 // of all features
+}
+
+// leading is the number of features before the coefficients.
+func leading(channels int) int { return channels + 1 + pose.Size }
+
+func newTransform(s device.Shape, features int) *transform {
+	t := &transform{Shape: s, thumbnail: pose.NewThumbnail(s.H, s.W)}
+	t.dct, t.idct = dct.Planes(s.H, s.W)
+	rank, weights := make([]float32, s.Len()), make([]float32, s.Len())
+	for i := range rank {
+		u, v := float32(i%t.area()/s.W)/float32(s.H), float32(i%s.W)/float32(s.W)
+		rank[i] = linalg.Sqrt(float32(u*u) + float32(v*v))
+		weights[i] = (rank[i] + frequencyOffset) / linalg.Sqrt(float32(t.area()))
+		if i >= t.area() {
+			rank[i], weights[i] = chromaRank*rank[i], chromaWeight*weights[i]
+		}
+		if rank[i] > 0 {
+			t.order = append(t.order, i)
+		}
+	}
+	t.highPass = weights[:t.area()]
+	slices.SortStableFunc(t.order, func(a, b int) int { return cmp.Compare(rank[a], rank[b]) })
+	t.order = t.order[:features-leading(s.C)]
+	light := []float32{lightWeight, chromaWeight * lightWeight, chromaWeight * lightWeight}
+	t.weights = slices.Concat(light[:s.C], []float32{contrastWeight}, slices.Repeat([]float32{poseWeight}, pose.Size))
+	for _, i := range t.order {
+		t.weights = append(t.weights, weights[i])
+	}
+	return t
+}
+
+func (t *transform) area() int { return t.H * t.W }
+
+// features are those of an image from -1 to 1, which is registered to a template unless that is zero.
+func (t *transform) features(image, template []float32) []float32 {
+	planes := dct.MixChannels(image, t.C, func(i, j int) float32 { return dct.Basis(i, j, t.C) / linalg.Sqrt(float32(t.C)) })
+	a, _ := pose.Register(t.outlines(t.dct.Apply(planes[:t.area()])), template)
+	if a != (pose.Affine{}) {
+		planes = t.warp(a, planes)
+	}
+	coefficients, features := t.dct.Apply(planes), make([]float32, 0, len(t.weights))
+	for plane := range slices.Chunk(coefficients, t.area()) {
+		features, plane[0] = append(features, plane[0]/linalg.Sqrt(float32(t.area()))), 0
+	}
+	contrast := linalg.Sqrt(linalg.Inner(coefficients, coefficients)/float32(t.area()) + minContrast*minContrast)
+	features = append(append(features, kernel.Log(contrast)), a[:]...)
+	for _, i := range t.order {
+		features = append(features, coefficients[i]/contrast)
+	}
+	kernel.Multiply(features, features, t.weights)
+	return features
+}
+
+// warp works in place, and fills what lies beyond each side with that side's median. Repeating its pixels would smear an object that touches it.
+func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
+	median := func(plane []float32, n, step int) float32 {
+		side := make([]float32, n)
+		for i := range side {
+			side[i] = plane[i*step]
+		}
+		slices.Sort(side)
+		return side[(n-1)/2]
+	}
+	h, w := t.H+2, t.W+2
+	framed := make([]float32, 0, t.C*h*w)
+	for plane := range slices.Chunk(planes, t.area()) {
+		left, right := median(plane, t.H, t.W), median(plane[t.W-1:], t.H, t.W)
+		framed = append(framed, slices.Repeat([]float32{median(plane, t.W, 1)}, w)...)
+		for row := range slices.Chunk(plane, t.W) {
+			framed = append(append(append(framed, left), row...), right)
+		}
+		framed = append(framed, slices.Repeat([]float32{median(plane[t.area()-t.W:], t.W, 1)}, w)...)
+	}
+	framed = a.Warp(framed, h, w)
+	for i := range t.C * t.H {
+		copy(planes[i*t.W:][:t.W], framed[(i/t.H*h+i%t.H+1)*w+1:])
+	}
+	return planes
+}
+
+// outlines is a thumbnail of the luma without its lowest frequencies, whose shadows would mislead registration.
+func (t *transform) outlines(coefficients []float32) []float32 {
+	luma := make([]float32, t.area())
+	kernel.Multiply(luma, coefficients[:len(luma)], t.highPass)
+	return t.thumbnail.Apply(t.idct.Apply(luma))
+}
+
+// coefficients are those of features before their pose is applied.
+func (t *transform) coefficients(features []float32) (_ []float32, contrast float32) {
+	coefficients, first := make([]float32, t.Len()), leading(t.C)
+	contrast = linalg.Exp(min(features[t.C]/t.weights[t.C], 0))
+	for c := range t.C {
+		coefficients[c*t.area()] = features[c] / t.weights[c] * linalg.Sqrt(float32(t.area()))
+	}
+	for j, i := range t.order {
+		coefficients[i] = contrast * features[first+j] / t.weights[first+j]
+	}
+	return coefficients, contrast
+}
+
+// image is the inverse of features.
+func (t *transform) image(features []float32) (image []float32, contrast float32) {
+	var a pose.Affine
+	for j := range a {
+		a[j] = min(max(features[t.C+1+j]/t.weights[t.C+1+j], -pose.Limit), pose.Limit)
+	}
+	coefficients, contrast := t.coefficients(features)
+	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.Apply(coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })
+	kernel.Clamp(image, 1)
+	return image, contrast
+}

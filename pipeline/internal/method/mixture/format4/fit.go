@@ -1,0 +1,244 @@
+package format4
+
+import (
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
+)
+
+// A stage is some steps that estimate the same means.
+type stage struct {
+	kind kind
+	end  int // the step after its last
+}
+
+type kind int
+
+const (
+	templateStage   kind = iota // each class's mean, to which its images are then registered
+	meanStage                   // each component's mean: an iteration of k-means
+	covarianceStage             // each component's second moments
+)
+
+// steps is the number of noised sums.
+const steps = 20
+
+func (s spec) stages() []stage {
+	stages := []stage{{templateStage, 1}, {templateStage, 3}}
+	for end := 4; end <= 8 && s.Components > 1; end++ {
+		stages = append(stages, stage{meanStage, end})
+	}
+	return append(stages, stage{meanStage, 13}, stage{covarianceStage, steps})
+}
+
+func (s spec) dim() int { return clipped.Dim(s.total(), max(s.Features, linalg.Triangle(s.Varying))) }
+
+const (
+	firstContrast, firstRadius = 0.3, 0.3 // guesses, for the first step
+	// inflation makes up for the variance that clipping and shrinkage lose.
+	inflation = 1.3
+	// band is how many features are shrunk together.
+	band = 32
+	// maxImages of a unit take part in a step.
+	maxImages = 64
+)
+
+// fit is a mixture under way. It implements phase.Estimator.
+type fit struct {
+	*model
+	phase.Fields
+	mechanism plan.Mechanism
+	stages    []stage
+
+	step      int32
+	templates []float32 // [class][pixel of a thumbnail]
+	totals    clipped.Totals
+}
+
+func newFit(s spec, m plan.Mechanism) *fit {
+	f := &fit{
+		model: newModel(s), mechanism: m, stages: s.stages(), templates: make([]float32, s.Classes*pose.ThumbnailArea),
+		totals: clipped.Totals{Radius: firstRadius, Rows: make([]float32, s.dim())},
+	}
+	for k := range s.total() {
+		f.mean(k)[f.C] = contrastWeight * kernel.Log(firstContrast)
+	}
+	f.Fields = append(f.totals.Fields(), &f.step, f.templates, f.means)
+	return f
+}
+
+// stage is that of the next step, or else the last.
+func (f *fit) stage() stage {
+	return f.stages[slices.IndexFunc(f.stages, func(s stage) bool { return s.end > min(int(f.step), steps-1) })]
+}
+
+func (f *fit) estimator(k kind) clipped.Means {
+	m := clipped.Means{Groups: f.total(), Width: f.Features, Sigma: float32(phase.Sigma(f.mechanism)), Totals: &f.totals}
+	switch k {
+	case templateStage:
+		m.Groups = f.Classes
+	case covarianceStage:
+		m.Width = linalg.Triangle(f.Varying)
+	}
+	return m
+}
+
+func (f *fit) template(class int) []float32 {
+	return f.templates[class*pose.ThumbnailArea:][:pose.ThumbnailArea]
+}
+
+// contribute writes a unit's part of the next sum. Goroutines may share a fit for it.
+func (f *fit) contribute(dst []float32, images []uint32, touch func(from, to int), observe func(image int) (features []float32, class int)) {
+	kind, residual := f.stage().kind, make([]float32, f.Features)
+	f.estimator(kind).Contribute(dst, phase.Subsample(images, maxImages, int(f.step)), touch, func(image int, row func(int) []float32) {
+		features, class := observe(image)
+		k := f.nearest(features, class, residual[:f.Varying])
+		kernel.Combine(residual, 1, features, -1, f.mean(k))
+		switch kind {
+		case templateStage:
+			kernel.AddScaled(row(class), 1, residual)
+		case meanStage:
+			kernel.AddScaled(row(k), 1, residual)
+		case covarianceStage:
+			linalg.AddOuter(row(k), residual[:f.Varying])
+		}
+	})
+}
+
+// nearest is the component of a class that features belong to.
+func (f *fit) nearest(features []float32, class int, scratch []float32) (best int) {
+	least := float32(math.Inf(1))
+	for k := class * f.Components; k < (class+1)*f.Components; k++ {
+		kernel.Combine(scratch, 1, features[:f.Varying], -1, f.mean(k)[:f.Varying])
+		if distance := linalg.Inner(scratch, scratch); distance < least {
+			best, least = k, distance
+		}
+	}
+	return best
+}
+
+// Update implements phase.Estimator.
+func (f *fit) Update(step int, sum []float32) error {
+	if err := phase.CheckStep(f.mechanism, int(f.step), step, sum); err != nil {
+		return err
+	}
+	s := f.stage()
+	e := f.estimator(s.kind)
+	e.Add(sum)
+	if f.step++; int(f.step) < s.end || s.kind == covarianceStage {
+		return nil
+	}
+	f.updateMeans(e)
+	next, radius := f.stage().kind, e.Radius
+	if s.kind == templateStage {
+		f.updateTemplates()
+	}
+	if s.kind == templateStage && next == meanStage {
+		f.split()
+	}
+	if next == covarianceStage {
+		radius *= radius / 2 // the varying features hold about half of a residual's square
+	}
+	e.Reset(radius)
+	return nil
+}
+
+// updateMeans shrinks each group's mean toward its class's, that toward the mean of all, and that toward zero.
+func (f *fit) updateMeans(e clipped.Means) {
+	perClass, stride := e.Groups/f.Classes, f.total()/e.Groups
+	estimates, noises := make([][]float32, e.Groups), make([]float32, e.Groups)
+	for g := range estimates {
+		estimates[g], noises[g] = e.Mean(g, g+1)
+		kernel.AddScaled(estimates[g], 1, f.mean(g*stride))
+	}
+	pooled := func(from, n int, prior []float32) []float32 {
+		mean, precision := make([]float32, f.Features), float32(0)
+		for g := from; g < from+n; g++ {
+			weight := 1 / (noises[g] + 1e-12) // in proportion to its units
+			kernel.AddScaled(mean, weight, estimates[g])
+			precision += weight
+		}
+		linalg.Scale(mean, 1/precision)
+		for from, to := 0, f.C+1; from < len(mean); from, to = to, min(to+band, len(mean)) {
+			linalg.JamesStein(mean[from:to], prior[from:to], linalg.Sqrt(float32(n))/precision)
+		}
+		return mean
+	}
+	ofAll := pooled(0, e.Groups, make([]float32, f.Features))
+	for class := range f.Classes {
+		ofClass := pooled(class*perClass, perClass, ofAll)
+		for k := class * f.Components; k < (class+1)*f.Components; k++ {
+			if copy(f.mean(k), ofClass); perClass > 1 {
+				copy(f.mean(k), pooled(k, 1, ofClass))
+			}
+		}
+	}
+}
+
+func (f *fit) updateTemplates() {
+	for class := range f.Classes {
+		coefficients, _ := f.coefficients(f.mean(class * f.Components))
+		copy(f.template(class), pose.Centred(f.outlines(coefficients)))
+	}
+}
+
+// split moves a class's equal components slightly apart, so that k-means divides its images.
+func (f *fit) split() {
+	random, z := draws.New(draws.SeedKey(0, name)).Stream(0, 0, draws.Init), make([]float32, min(band, f.Varying))
+	for k := range f.total() {
+		random.Normals(z)
+		kernel.AddScaled(f.mean(k)[:len(z)], 1e-3, z)
+	}
+}
+
+// Finish implements phase.Finisher. Without a covariance, all samples of a component would be equal.
+func (f *fit) Finish() (usable bool) { return f.stage().kind == covarianceStage && f.totals.Steps > 0 }
+
+// Encode implements phase.Estimator. Each covariance is shrunk toward its class's, and that toward the pooled one.
+func (f *fit) Encode() ([]byte, error) {
+	if !f.Finish() {
+		return f.model.Encode()
+	}
+	e, m, d := f.estimator(covarianceStage), newModel(f.spec), f.Varying
+	pooled := func(from, n int, prior []float32) []float32 {
+		moments, noise := e.Mean(from, from+n)
+		return linalg.Shrink(linalg.Unpack(moments, d), prior, d, noise)
+	}
+	ofAll := pooled(0, f.total(), diagonal(e, d))
+	var wg sync.WaitGroup
+	for first := 0; first < f.total(); first += f.Components {
+		wg.Go(func() {
+			ofClass, shares := pooled(first, f.Components, ofAll), m.shares[first:][:f.Components]
+			for i := range shares {
+				covariance := ofClass
+				if f.Components > 1 {
+					covariance = pooled(first+i, 1, ofClass)
+				}
+				copy(m.factor(first+i), linalg.MapEigenvalues(covariance, d, func(v float32) float32 { return linalg.Sqrt(inflation * max(v, 0)) }))
+				shares[i] = max(e.Units(first+i)-e.UnitsNoise(), 1e-3)
+			}
+			linalg.Scale(shares, 1/linalg.Sum(shares))
+		})
+	}
+	wg.Wait()
+	m.means = f.means
+	return m.Encode()
+}
+
+// diagonal is the pooled covariance without its correlations, which has far less noise.
+func diagonal(e clipped.Means, d int) []float32 {
+	moments, noise := e.Mean(0, e.Groups)
+	full, covariance := linalg.Unpack(moments, d), make([]float32, d*d)
+	for i := range d {
+		covariance[i*d+i] = max(full[i*d+i]-noise, 0)
+	}
+	return covariance
+}

@@ -1,0 +1,117 @@
+// Package clipped estimates the means of several groups from noised sums, with a clipping radius that it
+// finds privately. It shapes a unit's vector; the task still clips that vector and checks its norm.
+package clipped
+
+import (
+	"math"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
+
+// A unit's vector has a row for each group and a tail. A row holds the group's values, its share of the
+// unit's images times the clipping factor, and that share itself. The tail holds 1 and the logarithm of the
+// unit's norm over the radius. The squares of these five weights sum to less than 1.
+const (
+	valueWeight, factorWeight, shareWeight = 0.92, 0.27, 0.14
+	unitWeight, logNormWeight              = 0.12, 0.2
+
+	// margin is the radius over the geometric mean of the units' norms.
+	margin = 1.1
+)
+
+// Dim is the number of coordinates of a sum.
+func Dim(groups, width int) int { return groups*(width+2) + 2 }
+
+// Means are weighted means, in which a unit beyond the radius counts less. Unlike means of clipped
+// values, they are not biased toward zero.
+type Means struct {
+	Groups, Width int
+	Sigma         float32 // of the noise in a sum
+	*Totals
+}
+
+// Totals are what the sums so far add up to.
+type Totals struct {
+	Radius  float32
+	Steps   float32
+	Squares float32   // of the steps' radii
+	Rows    []float32 // as in a sum, and perhaps longer
+}
+
+// Reset starts other means.
+func (t *Totals) Reset(radius float32) {
+	clear(t.Rows)
+	t.Radius, t.Steps, t.Squares = radius, 0, 0
+}
+
+// Fields are its part of a phase.State.
+func (t *Totals) Fields() []any { return []any{&t.Radius, &t.Steps, &t.Squares, t.Rows} }
+
+func (m Means) row(vector []float32, group int) []float32 {
+	return vector[group*(m.Width+2):][:m.Width+2]
+}
+
+// Contribute writes a unit's vector into dst, which is zero. add must call row once for its image's
+// group, and add the image's values to the result.
+func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to int), add func(image int, row func(group int) []float32)) {
+	var rows [][]float32
+	for _, image := range images {
+		add(int(image), func(group int) []float32 {
+			row := m.row(dst, group)
+			if row[m.Width]++; row[m.Width] == 1 {
+				rows = append(rows, row)
+				touch(group*len(row), (group+1)*len(row))
+			}
+			return row[:m.Width]
+		})
+	}
+	var squares float32
+	for _, row := range rows {
+		squares += linalg.Inner(row[:m.Width], row)
+	}
+	n := float32(len(images))
+	ratio := linalg.Sqrt(squares) / (n * m.Radius)
+	factor := 1 / max(ratio, 1)
+	for _, row := range rows {
+		share := row[m.Width] / n
+		kernel.Combine(row, valueWeight*factor/(n*m.Radius), row, 0, row)
+		row[m.Width], row[m.Width+1] = factorWeight*factor*share, shareWeight*share
+	}
+	end := Dim(m.Groups, m.Width)
+	dst[end-2], dst[end-1] = unitWeight, logNormWeight*min(kernel.Log(max(margin*ratio, 1/math.E)), 1)
+	touch(end-2, end)
+}
+
+// Add takes a noised sum, and moves the radius (Andrew et al. 2021) as far as the noise allows.
+func (m Means) Add(sum []float32) {
+	for group := range m.Groups {
+		total, row := m.row(m.Rows, group), m.row(sum, group)
+		kernel.AddScaled(total[:m.Width], m.Radius/valueWeight, row[:m.Width])
+		total[m.Width] += row[m.Width] / factorWeight
+		total[m.Width+1] += row[m.Width+1] / shareWeight
+	}
+	m.Steps++
+	m.Squares += float32(m.Radius * m.Radius)
+	tail := sum[Dim(m.Groups, m.Width)-2:]
+	units := max(tail[0]/unitWeight, 1) + float32(2*m.Sigma/logNormWeight*linalg.Sqrt(m.Steps))
+	const minRadius = 1e-4 // equal images would drive it to zero
+	m.Radius = max(m.Radius*linalg.Exp(min(max(tail[1]/(logNormWeight*units), -1), 1)), minRadius)
+}
+
+// Units is the noised number of a group's units in an average step.
+func (m Means) Units(group int) float32 { return m.row(m.Rows, group)[m.Width+1] / max(m.Steps, 1) }
+
+// UnitsNoise is the standard deviation of Units.
+func (m Means) UnitsNoise() float32 { return m.Sigma / (shareWeight * linalg.Sqrt(max(m.Steps, 1))) }
+
+// Mean pools the groups [from, to). It also returns the standard deviation of each value's noise.
+func (m Means) Mean(from, to int) (mean []float32, noise float32) {
+	mean = make([]float32, m.Width+2)
+	for group := from; group < to; group++ {
+		kernel.AddScaled(mean, 1, m.row(m.Rows, group))
+	}
+	sigma := m.Sigma * linalg.Sqrt(float32(to-from))
+	weight := max(mean[m.Width], 2*sigma*linalg.Sqrt(m.Steps)/factorWeight, 1e-3) // a smaller one is noise
+	return linalg.Scaled(1/weight, mean[:m.Width]), sigma * linalg.Sqrt(m.Squares) / (valueWeight * weight)
+}

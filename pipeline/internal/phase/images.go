@@ -1,0 +1,99 @@
+package phase
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/numeric/resample"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/worker/task"
+)
+
+// Thumbnails are the worker's images as the base's network takes them.
+func (w *Worker) Thumbnails(base *pretrained.Base) dataset.Dataset {
+	from, to := base.Codec().Image, base.Thumbnails().Codec().Image
+	if from == to {
+		return w.Data
+	}
+	return thumbnails{w.Data, resample.New(from, to.H, to.W)}
+}
+
+type thumbnails struct {
+	dataset.Dataset
+	*resample.Scaler
+}
+
+func (t thumbnails) Shape() (c, h, w int) { return t.To.C, t.To.H, t.To.W }
+
+func (t thumbnails) Image(i int) []uint8 {
+	values, pixels := make([]float32, t.To.Len()), make([]uint8, t.To.Len())
+	resample.Scale(t.Scaler, values, Levels(t.Dataset.Image(i)))
+	diffusion.Bytes(pixels, values)
+	return pixels
+}
+
+// Levels are an image's values from -1 to 1.
+func Levels(pixels []uint8) []float32 {
+	values := make([]float32, len(pixels))
+	diffusion.Levels(values, pixels)
+	return values
+}
+
+// Subsample returns at most n of a unit's images, evenly spaced, and others in each step.
+func Subsample(images []uint32, n, step int) []uint32 {
+	some := make([]uint32, min(n, len(images)))
+	for i := range some {
+		some[i] = images[(i*len(images)/len(some)+step)%len(images)]
+	}
+	return some
+}
+
+// A Cache keeps each image's features between steps, for as many images as fit its size. Threads may
+// share it, since an image belongs to one unit.
+type Cache[T any] struct {
+	key     []float32
+	entries [][]T
+}
+
+// CacheBytes is the most that a Cache holds.
+const CacheBytes = 448 << 20
+
+// NewCache is for so many images, with entries of so many bytes.
+func NewCache[T any](images, bytes int) *Cache[T] {
+	return &Cache[T]{entries: make([][]T, min(images, CacheBytes/bytes))}
+}
+
+// SetKey empties the cache if the parameters on which features depend have changed.
+func (c *Cache[T]) SetKey(parameters ...[]float32) {
+	if key := slices.Concat(parameters...); !slices.Equal(key, c.key) {
+		c.Drop()
+		c.key = key
+	}
+}
+
+// Drop implements worker.Dropper.
+func (c *Cache[T]) Drop() {
+	for _, entry := range c.entries {
+		clear(entry)
+	}
+	clear(c.entries)
+}
+
+// Get returns an image's features, which the caller must not change.
+func (c *Cache[T]) Get(image int, compute func() []T) []T {
+	if image >= len(c.entries) {
+		return compute()
+	}
+	if c.entries[image] == nil {
+		c.entries[image] = compute()
+	}
+	return c.entries[image]
+}
+
+// CachedTask frees its cache when its phase is over.
+type CachedTask struct {
+	*task.Blocks
+	worker.Dropper
+}

@@ -1,0 +1,49 @@
+package phase
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/dploda/dploda/dp/plan"
+)
+
+// Fields give an Estimator its State and SetState. Each is a []float32 or a pointer to a number of fixed size.
+type Fields []any
+
+// State implements Estimator.
+func (f Fields) State() (state []byte) {
+	for _, field := range f {
+		var err error
+		if state, err = binary.Append(state, binary.LittleEndian, field); err != nil {
+			panic(err) // a field of another type
+		}
+	}
+	return state
+}
+
+// SetState implements Estimator.
+func (f Fields) SetState(state []byte) error {
+	size := 0
+	for _, field := range f {
+		size += binary.Size(field)
+	}
+	if len(state) != size {
+		return fmt.Errorf("the state has %d bytes, and this run's has %d", len(state), size)
+	}
+	for _, field := range f {
+		n, err := binary.Decode(state, binary.LittleEndian, field)
+		if err != nil {
+			return err
+		}
+		state = state[n:]
+	}
+	return nil
+}
+
+// CheckStep refuses a sum that is not the mechanism's next.
+func CheckStep(m plan.Mechanism, next, step int, sum []float32) error {
+	if step != next || step >= m.Steps || len(sum) != m.Dim {
+		return fmt.Errorf("%s expects step %d of %d with %d coordinates, not step %d with %d", m.Phase, next, m.Steps, m.Dim, step, len(sum))
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package sampler
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/safetensors"
+)
+
+// A Container is a safetensors file whose metadata hold its format's version, and its settings as JSON.
+type Container struct{ Kind, Version string }
+
+const keySettings = "dploda.settings"
+
+// Encode returns the file.
+func (c Container) Encode(settings any, tensors []safetensors.Tensor) ([]byte, error) {
+	text, err := json.Marshal(settings)
+	if err != nil {
+		return nil, err
+	}
+	return safetensors.Encode(tensors, map[string]string{"dploda." + c.Kind: c.Version, keySettings: string(text)})
+}
+
+// Decode reads the settings, and then fills the tensors that allocate returns. allocate returns nil if the
+// settings are impossible, or ask for more than so many values.
+func (c Container) Decode(content []byte, settings any, allocate func(values int) []safetensors.Tensor) error {
+	stored, metadata, err := safetensors.Decode(content)
+	if err != nil {
+		return fmt.Errorf("it is not a readable safetensors file: %w", err)
+	}
+	if version := metadata["dploda."+c.Kind]; version != c.Version {
+		return fmt.Errorf("it has %s format %q; this dploda reads %q", c.Kind, version, c.Version)
+	}
+	var tensors []safetensors.Tensor
+	if jsonfile.DecodeStrict([]byte(metadata[keySettings]), settings) == nil {
+		tensors = allocate(len(content) / 4)
+	}
+	if tensors == nil {
+		return errors.New("its settings are damaged")
+	}
+	for _, want := range tensors {
+		i := slices.IndexFunc(stored, func(t safetensors.Tensor) bool { return t.Name == want.Name && slices.Equal(t.Dims, want.Dims) })
+		if i < 0 || copy(want.Data, stored[i].Data) != len(want.Data) || !kernel.Clamp(want.Data, 1e9) {
+			return fmt.Errorf("it is damaged: it lacks a tensor %s of %v numbers", want.Name, want.Dims)
+		}
+	}
+	return nil
+}
