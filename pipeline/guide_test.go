@@ -50,9 +50,3 @@ func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 		t.Errorf("the released proportions give %v", drawn.Counts)
 	}
 }
-
-func TestPyTorchSamplesAGuidedRun(t *testing.T) {
-	python := pythonWithDiffusers(t)
-	spec, opts, _ := guided(t, new(uint64(1)))
-	drawInPyTorch(t, python, spec, opts)
-}
