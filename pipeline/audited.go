@@ -46,14 +46,23 @@ func auditedRun(method phase.Method, canaries, steps int) (r *phase.Run, err err
 	return r, method.Audit(r, steps)
 }
 
-// auditedImages are drawn as the demo's, and brought to the run's size.
+// auditedImages are drawn as the demo's, and brought to the run's size and number of classes.
 func auditedImages(r *phase.Run, n int) (dataset.Dataset, error) {
-	side := [2]int(r.Base.Traits.Image[1:])
+	side, images := [2]int(r.Base.Traits.Image[1:]), fewerClasses{drawn.Shapes(1, n), r.Classes}
 	if side[0] < drawn.Side {
-		return dataset.Transform{Resize: side}.Apply(drawn.Shapes(1, n))
+		return dataset.Transform{Resize: side}.Apply(images)
 	}
-	return dataset.Transform{Pad: side}.Apply(drawn.Shapes(1, n))
+	return dataset.Transform{Pad: side}.Apply(images)
 }
+
+// fewerClasses joins the classes of a data set.
+type fewerClasses struct {
+	dataset.Dataset
+	classes []string
+}
+
+func (f fewerClasses) Classes() []string { return f.classes }
+func (f fewerClasses) Label(i int) int   { return f.Dataset.Label(i) % len(f.classes) }
 
 // auditUnit is how many images a canary has that is attacked by itself: a count of images, not of
 // units, is then far off.

@@ -26,12 +26,13 @@ type mode struct {
 	pixel      func(image, x, y int) int // nil: the audit's images
 	components int                       // of a mixture
 	totalsOnly bool                      // a score as earlier releases count it
+	enlarged   bool                      // with thumbnails and little noise, for the methods that know thumbnails
 }
 
 var (
 	onLatents = mode{name: "latents", latent: true, components: 2}
 	posed     = mode{name: "poses", pixel: shiftedBlob, components: 1, totalsOnly: true}
-	rotated   = mode{name: "rotations", pixel: rotatedStripes, components: 2}
+	rotated   = mode{name: "rotations", pixel: rotatedStripes, components: 2, enlarged: true}
 	modes     = []mode{onLatents, posed, rotated}
 )
 
@@ -101,7 +102,14 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 		case r.Base != base && r.Classifier == nil: // the audit took a base of its own, without conditions
 			r.Base, r.Phases = base, nil
 			must(t, r.Add(prototypes.Method))
-		case audit.name == "mixture":
+		case m.enlarged && (audit.name == "guide" || audit.name == "format4"):
+			general, err := pretrained.Load(pretrained.General)
+			must(t, err)
+			r.Base, err = general.ForThumbnails(base.Traits.Image[:], []int{modeSide / 2, modeSide / 2})
+			must(t, err)
+			// The guide then has all its statistics, and its first steps take half of the units.
+			r.Spec.Data.NominalSize, r.Spec.Privacy.Epsilon, r.Phases = 3000, 80, nil
+		case audit.name == "mixture" || audit.name == "format4" && !m.latent:
 			r.Spec.Mixture.Components, r.Phases = m.components, nil
 		default:
 			return nil

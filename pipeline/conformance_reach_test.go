@@ -22,17 +22,19 @@ import (
 )
 
 // privatePackages compute contributions. The devices have a conformance suite of their own.
-var privatePackages = []string{"./internal/method/...", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+var privatePackages = []string{"./internal/method/...", "./internal/phase", "./internal/phase/clipped", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
 	"accumulate: clear(sum)":                        "wipes after an error",
 	"Start: a.KeepClasses(p.run.Base.Base)":         "copies public weights",
 	"contribute: t.scale[lane] = 0":                 "zeroes an example whose loss is not a number",
+	"Get: return compute()":                         "needs a full cache, as in phase.TestACacheChangesNoFeatures",
+	"addClipped: return":                            "drops a vector that is not a number",
 	"stretch: return":                               "leaves a zero vector",
 	"LoadExample: return nil":                       "only pre-training has no class",
 	"measure: return make([]float32, g.features())": "returns a constant",
-	"rotation: return affine{}":                     "returns a constant",
+	"rotation: return pose.Affine{}":                "returns a constant",
 }
 
 // Every statement that a phase's task can reach is run by the test of sensitivity, unless it only

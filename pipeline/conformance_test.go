@@ -42,7 +42,8 @@ const (
 )
 
 func (s *specimen) testdata(file string) string {
-	return filepath.Join("internal", "method", s.name, "testdata", file)
+	_, folder, _ := strings.Cut(reflect.TypeOf(s.Phases[len(s.Phases)-1]).Elem().PkgPath(), "/pipeline/")
+	return filepath.Join(folder, "testdata", file)
 }
 
 func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem().PkgPath()) }
@@ -99,18 +100,6 @@ func (s *specimen) populate(t *testing.T, grouped bool) (units population) {
 		var unit []labelled
 		for n := 0; i < data.Len() && (n == 0 || grouped && n < 3-len(units)%3); i, n = i+1, n+1 {
 			unit = append(unit, labelled{data.Image(i), i % 3})
-		}
-		units = append(units, unit)
-	}
-	return units
-}
-
-// relabelled is a copy in which every image's class is shifted.
-func (p population) relabelled(shift int) (units population) {
-	for _, unit := range p {
-		unit = slices.Clone(unit)
-		for i := range unit {
-			unit[i].class = (unit[i].class + shift) % 3
 		}
 		units = append(units, unit)
 	}
@@ -220,9 +209,6 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 	eachMode(t, func(t *testing.T, s *specimen) {
 		for _, grouped := range []bool{false, true} {
 			units, dev := s.populate(t, grouped), cpu.New()
-			if s.name == "guide" { // It validates on few images, and must get one of them right.
-				units = slices.Concat(units, units.relabelled(1), units.relabelled(2))
-			}
 			last, ids := len(units)-1, idsBelow(len(units))
 			// The first unit becomes an extreme one: of another class, all white, and of other size if grouped.
 			exchanged, white := slices.Clone(units), labelled{bytes.Repeat([]uint8{255}, len(units[0][0].pixels)), 1}

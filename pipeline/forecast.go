@@ -120,7 +120,7 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 	if heldErr == nil {
 		f.HeldSigma = held.Training().NoiseMultiplier()
 	}
-	var some *runplan.Plan // of any ε that can be had: the noise changes neither time nor memory
+	var some *runplan.Plan // of any ε that can be had
 	for _, e := range o.Epsilons {
 		if err := ctx.Err(); err != nil {
 			return nil, err
@@ -140,6 +140,9 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 		f.Rows, some = append(f.Rows, row), own
 	}
 	if some != nil {
+		if heldErr == nil { // a mixture and a guide grow with ε
+			some = held
+		}
 		if err := f.cost(ctx, some, o); err != nil {
 			return nil, err
 		}

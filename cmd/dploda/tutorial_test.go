@@ -33,7 +33,7 @@ func TestTutorial(t *testing.T) {
 	writeTintedClasses(t, filepath.Join(work, "cells"), 200)
 	env := append(os.Environ(), "XDG_STATE_HOME="+t.TempDir(), "XDG_CACHE_HOME="+t.TempDir(),
 		"PYTHONPATH="+filepath.Join(root, "python", "src"), "PYTHONDONTWRITEBYTECODE=1",
-		"DPLODA_FINETUNE_STEPS=2", "DPLODA_FINETUNE_BATCH=64", "DPLODA_MIXTURE_COMPONENTS=1",
+		"DPLODA_FINETUNE_STEPS=2", "DPLODA_FINETUNE_BATCH=64", "DPLODA_MIXTURE_COMPONENTS=1", "DPLODA_GUIDE_STEPS=5",
 		"DPLODA_SAMPLE_IMAGES=32", "DPLODA_SAMPLE_STEPS=2", "DPLODA_EVALUATE_EPOCHS=1")
 
 	want := []string{"2 classes", "wrote run.yaml", "privacy spent", "verified"}

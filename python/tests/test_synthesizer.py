@@ -26,7 +26,7 @@ LABELS = np.arange(120) % 3
 IMAGES = np.random.default_rng(1).integers(0, 256, (120, 28, 28), dtype=np.uint8)
 PATIENTS = [f"secret-{i // 2}" for i in range(120)]
 QUICK: dict[str, Any] = {
-    "epsilon": 2, "nominal_size": 100, "class_names": NAMES, "base": "builtin:demo", "mixture": None, "prototypes": None,
+    "epsilon": 2, "nominal_size": 100, "class_names": NAMES, "base": "builtin:demo", "mixture": None, "guide": None, "prototypes": None,
     "finetune": {"batch": 8, "time_range": None}, "finetune__steps": 2, "sample": {"images": 6, "steps": 2}, "evaluate": {"classifiers": []},
 }
 

@@ -68,6 +68,7 @@ var layers = map[string][]string{
 	// Models are op lists and mathematics; no DP, ranks or files of a run.
 	"dataset/drawn":             {"dataset", "model/fmath"},
 	"internal/numeric/resample": {"internal/device"},
+	"internal/numeric/linalg":   {"internal/device/cpu/kernel", "model/fmath"},
 	"internal/numeric/dct":      {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise": {"internal/numeric/dct", "internal/device", "model", "worker/task"},
 	"model":                     {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},

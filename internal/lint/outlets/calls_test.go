@@ -182,6 +182,7 @@ var allowedCalls = map[string]string{
 	`pipeline: r.opts.Owner(terminal.Harmless(remark))`: "for the terminal alone, and says so: TestRunOnAnImageFolder",
 	`pipeline: r.opts.Owner(warning)`:                   "likewise; that there are more images than declared",
 	`cmd/dploda: l.write(map[string]string{"event": "owner", "text": terminal.OwnersEyes + text})`:         "for the terminal alone, and says so: TestRunOnAnImageFolder",
+	`pipeline/internal/phase: binary.Append(state, binary.LittleEndian, field)`:                            "an estimator's state, which follows from released sums",
 	`pipeline/internal/method/mixture/format3: f.interpolate.Append(f.scratch[:0], gains)`:                 "appends to a slice in memory",
 	`cmd/dploda: owner.Append(filepath.Join(n.folder, "private"), text)`:                                   "a file in private/ that only the owner can read",
 	`pipeline: owner.Append(r.folder.Private(), private.Detail)`:                                           "likewise, on a coordinator",

@@ -35,6 +35,11 @@ func recommend(r *phase.Run, testUnits int, grouped bool) error {
 	return err
 }
 
+// enlarges reports that a guide can make larger images of the base's own.
+func (d *draft) enlarges() bool {
+	return d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes})
+}
+
 // withGuide gives most of ε and of the time to the guide, which adds most (docs/results). It returns
 // the most noise that the network is trained for.
 func withGuide(r *phase.Run) (maxNoise float64) {

@@ -10,8 +10,6 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/method/guide"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 const (
@@ -67,11 +65,6 @@ func (d *draft) fitImages() error {
 	var err error
 	d.base, err = d.base.ForThumbnails(d.image, d.thumbnail)
 	return err
-}
-
-// enlarges reports that a guide can make larger images of the base's own.
-func (d *draft) enlarges() bool {
-	return d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes})
 }
 
 // fittingSize is the largest usual --size that most images reach, up to a limit. It is only ever shown to the owner.

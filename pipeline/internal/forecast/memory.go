@@ -80,6 +80,10 @@ func workerMemory(r *runplan.Plan) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	var cache int64 // one phase's at a time
+	for _, p := range r.Phases {
+		cache = max(cache, p.Forecast().CacheBytes)
+	}
 	m, threads := exe.Memory(), runplan.Streams(r.Spec.Workers)
-	return m.Weights + int64(threads)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads), nil
+	return m.Weights + int64(threads)*(m.ArenaPerStream+m.GradientPerStream) + r.HostBytes(threads) + cache, nil
 }

@@ -60,6 +60,14 @@ type Cache[T any] struct {
 // CacheBytes is the most that a Cache holds.
 const CacheBytes = 448 << 20
 
+// CacheSize is what a Cache with entries of so many bytes may grow to. The number of a unit's images is not public.
+func (r *Run) CacheSize(bytes int) int64 {
+	if r.Spec.Data.Grouped() {
+		return CacheBytes
+	}
+	return min(int64(r.Spec.Nominal())*int64(bytes), CacheBytes)
+}
+
 // NewCache is for so many images, with entries of so many bytes.
 func NewCache[T any](images, bytes int) *Cache[T] {
 	return &Cache[T]{entries: make([][]T, min(images, CacheBytes/bytes))}

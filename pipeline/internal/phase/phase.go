@@ -176,7 +176,8 @@ type Forecast struct {
 	// ClassSignal, of a phase that decides what the images show, is the units of an average class
 	// over the noise multiplier. The verdict then follows from it.
 	ClassSignal float64
-	NotDrawn    int // images of the run that the phase makes in place of the network
+	NotDrawn    int   // images of the run that the phase makes in place of the network
+	CacheBytes  int64 // that each worker holds while the phase lasts
 }
 
 // Work is a computation whose time is forecast.

@@ -21,17 +21,18 @@ func (p *guide) Forecast() phase.Forecast {
 	)
 	m, spec, s := p.Mechanisms[0], p.run.Spec, p.settings
 	small := float64(s.Thumbnail[0]*s.Thumbnail[1]) / float64(s.Image[1]*s.Image[2])
-	steps := small * float64(s.Steering.Prepare.Steps+s.Steering.Finish.Steps)
+	steps := float64(small * float64(s.Steering.Prepare.Steps+s.Steering.Finish.Steps))
 	if small < 1 {
 		steps += float64(s.Steering.Enlarge.Steps)
 	}
 	batch, nominal := p.run.Batch(m), float64(spec.Nominal())
 	cached, visits := min(nominal, float64(phase.CacheBytes/(m.Dim/s.Classes))), batch*float64(m.Steps)
-	passes := batch*float64(p.centreSteps(m)+1)/float64(p.thinning(m)) + cached + visits*(1-cached/nominal+cachedCost*small)
+	passes := batch*float64(p.centreSteps(m)+1)/float64(p.thinning(m)) + cached + float64(visits*(1-cached/nominal+float64(cachedCost*small)))
 	return phase.Forecast{
-		Summary: fmt.Sprintf("guide: %g of each ε below by itself; texture statistics and a classifier, which steer the images", spec.Guide.Share),
-		Details: details{p.Epsilon, m.NoiseMultiplier()},
-		Work:    []phase.Work{{Name: name, Images: int(passes), PerSample: int(steerCost * steps), Step: p.timeFeatures}},
+		Summary:    fmt.Sprintf("guide: %g of each ε below by itself; texture statistics and a classifier, which steer the images", spec.Guide.Share),
+		Details:    details{p.Epsilon, m.NoiseMultiplier()},
+		CacheBytes: p.run.CacheSize(m.Dim / s.Classes),
+		Work:       []phase.Work{{Name: name, Images: int(passes), PerSample: int(steerCost * steps), Step: p.timeFeatures}},
 	}
 }
 

@@ -22,13 +22,14 @@ import (
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name}}
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.FewCanaries}}
 
 type guide struct {
 	phase.Info
 	run      *phase.Run
 	settings settings
 	descent  float64 // the classifier's share of the steps
+	prior    prior
 }
 
 const (
@@ -116,8 +117,9 @@ func (m *model) predict(data dataset.Dataset) []int {
 	return predicted
 }
 
-// audited has steps of every stage.
-func audited(r *phase.Run, steps int) error {
-	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: max(steps, config.MinGuideSteps)}
+// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
+func audited(r *phase.Run, _ int) error {
+	r.Classes = r.Classes[:3]
+	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: 7}
 	return r.Add(phase.Method{New: calibrate})
 }

@@ -51,7 +51,7 @@ func (p *guide) newTraining(m plan.Mechanism) *training {
 	t.thinning = p.thinning(m)
 	centred := p.centreSteps(m)
 	t.ends = [...]int{centred, centred + 1, max(centred+2, m.Steps-int(p.descent*float64(m.Steps-centred)))}
-	t.totals.Radius = t.setPrior()
+	p.prior.apply(t)
 	t.Fields = append(t.totals.Fields(), &t.step, t.velocity, t.shares, t.tallies)
 	for _, tensor := range t.tensors() {
 		t.Fields = append(t.Fields, tensor.Data)

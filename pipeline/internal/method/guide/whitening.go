@@ -2,12 +2,14 @@ package guide
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 const (
@@ -42,6 +44,21 @@ func deadLeaves(s device.Shape, random *draws.Stream) []float32 {
 	}
 	kernel.Clamp(image, 1)
 	return image
+}
+
+// prior keeps the result of setPrior, which takes seconds on large images, for all tasks and learners of a phase.
+type prior struct {
+	once  sync.Once
+	state []byte
+}
+
+func (p *prior) apply(t *training) {
+	fields := phase.Fields{&t.totals.Radius, t.whitening, t.centre, t.gains, t.deviations}
+	p.once.Do(func() {
+		t.totals.Radius = t.setPrior()
+		p.state = fields.State()
+	})
+	_ = fields.SetState(p.state) // all trainings of a phase have the same sizes
 }
 
 // setPrior standardises the features for public images, and returns their typical norm.

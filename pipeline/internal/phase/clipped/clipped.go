@@ -45,7 +45,7 @@ func (t *Totals) Reset(radius float32) {
 	t.Radius, t.Steps, t.Squares = radius, 0, 0
 }
 
-// Fields are its part of a phase.State.
+// Fields are its part of a phase.Fields.
 func (t *Totals) Fields() []any { return []any{&t.Radius, &t.Steps, &t.Squares, t.Rows} }
 
 func (m Means) row(vector []float32, group int) []float32 {
@@ -111,7 +111,7 @@ func (m Means) Mean(from, to int) (mean []float32, noise float32) {
 	for group := from; group < to; group++ {
 		kernel.AddScaled(mean, 1, m.row(m.Rows, group))
 	}
-	sigma := m.Sigma * linalg.Sqrt(float32(to-from))
+	sigma := float32(m.Sigma * linalg.Sqrt(float32(to-from)))
 	weight := max(mean[m.Width], 2*sigma*linalg.Sqrt(m.Steps)/factorWeight, 1e-3) // a smaller one is noise
 	return linalg.Scaled(1/weight, mean[:m.Width]), sigma * linalg.Sqrt(m.Squares) / (valueWeight * weight)
 }

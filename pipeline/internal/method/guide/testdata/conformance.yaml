@@ -1,2 +1,2 @@
-mixture: {share: 0.3}
-guide: {share: 0.4, steps: 3}
+mixture: {format: 4, share: 0.3}
+guide: {share: 0.4, steps: 5}

@@ -2,11 +2,11 @@ package format4
 
 import (
 	"cmp"
-	"github.com/dploda/dploda/internal/numeric/dct"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/dct"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )

@@ -26,7 +26,7 @@ const (
 )
 
 // Method registers the phase. Package mixture opens the files of both formats.
-var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: "layout mixture"}}
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.FewCanaries}}
 
 type gaussians struct {
 	phase.Info
@@ -110,6 +110,7 @@ func (p *gaussians) Forecast() phase.Forecast {
 			s.Mixture.Share, s.Privacy.Epsilon, terminal.Count(p.spec.Components, "Gaussian"), p.spec.Varying),
 		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
 		ClassSignal: p.run.Batch(m) / float64(p.spec.Classes) / m.NoiseMultiplier(),
+		CacheBytes:  p.run.CacheSize(4 * p.spec.Features),
 		// The first step is timed. Later ones sum more, but find the features cached.
 		Work: []phase.Work{{Name: name, Images: int(steps * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
 			t, err := p.Task(m, w)
