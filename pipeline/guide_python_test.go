@@ -1,9 +1,34 @@
 package pipeline
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/dploda/dploda/internal/config"
+)
+
+// drawSteered compares each class's mean image and the deviation around it with the run's own. No class
+// fills its last cohort.
+const drawSteered = `
+import sys, numpy, torch
+from diffusers import DiffusionPipeline
+pipe = DiffusionPipeline.from_pretrained(sys.argv[1], trust_remote_code=True)
+assert pipe.config.num_inference_steps == 2, "the steps are not the run's"
+ours = numpy.load(sys.argv[2])["arr_0"].reshape(-1, 3, 12, 12, 1) / 255
+with torch.inference_mode():
+    theirs = pipe(batch_size=90, generator=[torch.Generator().manual_seed(i) for i in range(90)], output_type="np").images.reshape(30, 3, 12, 12, 1)
+deviation = ours.std(0).mean()
+means, deviations = abs(theirs.mean(0) - ours.mean(0)).mean() / deviation, theirs.std(0).mean() / deviation
+assert means < 0.25 and abs(deviations - 1) < 0.1, (means, deviations)
+`
 
 func TestPyTorchSamplesAGuidedRun(t *testing.T) {
 	python := pythonWithDiffusers(t)
-	spec, opts, _ := guided(t, new(uint64(1)))
-	drawInPyTorch(t, python, spec, opts)
+	spec, opts := fromMixture(t, 1)
+	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.LayoutMixture, 0.6, &config.Guide{Share: 0.5, Steps: 12}
+	spec.Image, spec.Thumbnail, spec.Data.Transform.Resize = []int{1, 12, 12}, []int{8, 8}, []int{12, 12}
+	spec.Adapter, spec.Sample.Sampler, spec.Sample.Steps, spec.Evaluate.Classifiers = tinySpec(t).Adapter, "ddim", 2, nil
+	opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
+	_, err := Run(t.Context(), spec, opts, nil)
+	must(t, err)
+	drawInPyTorch(t, python, drawSteered, spec, opts)
 }

@@ -124,11 +124,11 @@ func TestPyTorchStartsFromTheMixture(t *testing.T) {
 	opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
-	drawInPyTorch(t, python, spec, opts)
+	drawInPyTorch(t, python, drawFromMixture, spec, opts)
 }
 
-// drawInPyTorch samples a finished run by its export and by the example.
-func drawInPyTorch(t *testing.T, python string, spec *config.RunSpec, opts RunOptions) {
+// drawInPyTorch samples a finished run by its export, which a script judges, and by the example.
+func drawInPyTorch(t *testing.T, python, script string, spec *config.RunSpec, opts RunOptions) {
 	export := func(format string) string {
 		out := filepath.Join(t.TempDir(), format)
 		_, err := sampling.Export(t.Context(), sampling.ExportOptions{Files: sampling.SharedFiles{Run: opts.Out}, Format: format, Out: out}, nil)
@@ -137,7 +137,7 @@ func drawInPyTorch(t *testing.T, python string, spec *config.RunSpec, opts RunOp
 	}
 	share, example := filepath.Join(opts.Out, "share"), filepath.Join("..", "examples", "python", "sample.py")
 	for _, arguments := range [][]string{
-		{"-c", drawFromMixture, export(sampling.ExportDiffusers), filepath.Join(share, "samples.npz")},
+		{"-c", script, export(sampling.ExportDiffusers), filepath.Join(share, "samples.npz")},
 		{example, share, "--base", spec.Base, "--check", filepath.Join(export(sampling.ExportCheck), sampling.CheckFile)},
 		{example, share, "--base", spec.Base, "--out", filepath.Join(t.TempDir(), "images.npz")},
 	} {

@@ -59,11 +59,11 @@ func (m *sharedModel) writeCheck(folder string) error {
 	if err != nil {
 		return err
 	}
-	// Other programs cannot repeat to the pixel what a link does not trace.
+	// Steering amplifies rounding errors, so the check ends with what the network draws.
+	g.Base = g.Base.Thumbnails()
 	g.Chain = slices.DeleteFunc(slices.Clone(g.Chain), func(link sampler.Link) bool {
-		_, conditions := link.(sampler.Conditioner)
-		_, traces := link.(sampler.Tracer)
-		return conditions && !traces
+		_, steers := link.(sampler.Steerer)
+		return steers
 	})
 	images, err := sampled(g)
 	if err != nil {

@@ -48,7 +48,11 @@ func saveForDiffusers(folder string, b *pretrained.Base, run *sharedModel) error
 			return err
 		}
 	}
-	return writeCard(folder, networkCard, &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b)})
+	c := &card{Traits: b.Traits, Labels: b.PublicClasses(), Run: run, OwnPipeline: ownPipeline(b)}
+	if run != nil {
+		c.Traits.Image = run.base.Traits.Image // the network's may be thumbnails
+	}
+	return writeCard(folder, networkCard, c)
 }
 
 // Exports are the links' parts of an export.
@@ -116,6 +120,12 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 			if e.File != "" {
 				links[e.File] = e.Settings
 			}
+			if e.RunSteps {
+				index["num_inference_steps"] = run.Sample.Steps
+			}
+		}
+		if s, ok := sampler.First[sampler.Steerer](run.linked); ok {
+			index["cohort"] = s.CohortSize()
 		}
 		index["links"] = links
 		if s := run.adapter.Spec; nonlinear(s) {

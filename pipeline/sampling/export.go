@@ -86,7 +86,7 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 		if err != nil {
 			return nil, err
 		}
-		b := &pretrained.Base{Base: merged, Traits: m.base.Traits, Autoencoder: m.base.Autoencoder}
+		b := &pretrained.Base{Base: merged, Traits: m.base.Thumbnails().Traits, Autoencoder: m.base.Autoencoder}
 		b.Traits.NoLabelRow = b.Traits.NoLabelRow || m.adapter.Spec.Classes > 0
 		b.Traits.HoldRun(m.RunID, m.Public || m.adapter.TestMode) // which needs public images
 		return diffusersWriter(b, m, report), nil
@@ -120,7 +120,7 @@ func (m *sharedModel) savePEFT(folder string) error {
 	if err := m.adapter.SavePEFT(folder); err != nil {
 		return err
 	}
-	return writeCard(folder, adapterCard, &card{Traits: m.base.Traits, Labels: m.rows(), Run: m, BaseHash: m.base.Hash})
+	return writeCard(folder, adapterCard, &card{Traits: m.base.Thumbnails().Traits, Labels: m.rows(), Run: m, BaseHash: m.base.Hash})
 }
 
 // rows are those of the class embedding that the adapter brings: its classes and "no label".

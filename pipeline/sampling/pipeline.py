@@ -27,10 +27,11 @@ from torch.nn import functional as F
 ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
 
 # The export appends a function link(job, tensors, settings) for each further file. It reads the job's
-# classes, randn, steps, scheduler, grey and latent, and may set
+# classes, randn, steps, scheduler, device, grey and latent, and may set
 #   condition: channels that the network gets beside the image;
 #   denoise(predict, noise): what replaces the scheduler's loop;
-#   steer(estimate, adjusted, steps_left): what changes that loop's estimates of the images.
+#   prepare(starts): what changes the images from which denoise starts;
+#   finish(images): what changes the network's images, and may enlarge them.
 LINKS: dict[str, Callable[..., None]] = {}
 
 
@@ -42,6 +43,12 @@ def loda(
     if down.dim() == 4:
         return output + F.conv2d(nonlinearity(F.conv2d(inputs[0], down, stride=layer.stride, padding=layer.padding)), up)
     return output + F.linear(nonlinearity(F.linear(inputs[0], down)), up)
+
+
+def whole_cohorts(classes: torch.Tensor, size: int) -> torch.Tensor:
+    """The indices of all images, and then each class's first as often as its last cohort has room."""
+    members = [(classes == k).nonzero()[:, 0] for k in classes.unique()]
+    return torch.cat([torch.arange(len(classes)), *(indices[:1].repeat(-len(indices) % size) for indices in members)])
 
 
 class DplodaPipeline(DiffusionPipeline):
@@ -60,12 +67,14 @@ class DplodaPipeline(DiffusionPipeline):
         grey: bool = False,  # images are the mean of the network's three channels
         adapter: Optional[dict] = None,  # ADAPTER lies beside this file: its scale, nonlinearity and time_range
         links: Optional[dict] = None,  # the settings of each of LINKS
+        cohort: int = 1,  # so many images of a class are drawn together
+        num_inference_steps: int = 50,
     ) -> None:
         super().__init__()
         self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
         self.register_to_config(
             unshuffle=unshuffle, no_label_row=no_label_row, guidance_scale=guidance_scale, id2label=id2label,
-            grey=grey, adapter=adapter, links=links,
+            grey=grey, adapter=adapter, links=links, cohort=cohort, num_inference_steps=num_inference_steps,
         )
 
     def rows(self, batch_size: int, class_labels: int | str | Sequence[int | str] | None) -> torch.Tensor | None:
@@ -104,7 +113,7 @@ class DplodaPipeline(DiffusionPipeline):
         class_labels: int | str | Sequence[int | str] | None = None,
         generator: torch.Generator | list[torch.Generator] | None = None,
         eta: float = 0.0,
-        num_inference_steps: int = 50,
+        num_inference_steps: int | None = None,
         guidance_scale: float | None = None,
         latents: torch.Tensor | None = None,  # the noise to begin from
         prototypes: torch.Tensor | None = None,
@@ -118,10 +127,20 @@ class DplodaPipeline(DiffusionPipeline):
             size = config.sample_size
             shape = (batch_size, config.out_channels, *((size, size) if isinstance(size, int) else size))
             latents = randn_tensor(shape, generator=generator, device=device, dtype=dtype)
-        rows = self.rows(len(latents), class_labels)
+        if num_inference_steps is None:
+            num_inference_steps = self.config.num_inference_steps
+        wanted, rows = len(latents), self.rows(len(latents), class_labels)
+        if rows is not None and self.config.cohort > 1:
+            source = whole_cohorts(rows, self.config.cohort)
+            rows, prototypes = rows[source], None if prototypes is None else prototypes[source]
+            if isinstance(generator, list) and len(generator) > 1:
+                generator = [generator[i] for i in source]
+            surplus = randn_tensor((len(rows), *latents.shape[1:]), generator=generator, device=device)[wanted:]
+            latents = torch.cat([latents, surplus.to(latents)])
         job = SimpleNamespace(
             classes=rows, randn=lambda *shape: randn_tensor(shape, generator=generator), steps=num_inference_steps, scheduler=self.scheduler,
-            grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, steer=None,
+            device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None,
+            prepare=lambda starts: starts, finish=lambda images: images,
         )
         for file, apply in LINKS.items():
             apply(job, self.released(file), self.config.links[file])
@@ -163,7 +182,7 @@ class DplodaPipeline(DiffusionPipeline):
             x = x.mean(1, keepdim=True)
         if self.vae is not None:
             x = self.vae.decode(x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)).sample
-        images = (x / 2 + 0.5).clamp(0, 1)
+        images = (job.finish(x)[:wanted] / 2 + 0.5).clamp(0, 1)
         images = images.cpu().permute(0, 2, 3, 1).float().numpy()
         if output_type == "pil":
             images = self.numpy_to_pil(images)

@@ -101,6 +101,7 @@ type Export struct {
 	Module   []byte         // Python source that defines link(job, tensors, settings): see pipeline.py
 	Settings map[string]any // for that function
 	Card     string         // a paragraph of the model card
+	RunSteps bool           // the pipeline defaults to the run's number of steps, not to diffusers' 50
 }
 
 // A Tracer says what it has given to requests, so that other programs can draw the same images.

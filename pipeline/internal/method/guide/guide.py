@@ -1,99 +1,164 @@
-"""Steers images by the guide.safetensors of a dploda run, in PyTorch. Images are from -1 to 1."""
+"""Steers and classifies images by the guide of a dploda run, in PyTorch. Images are from -1 to 1."""
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
+from functools import cache
 from typing import Any
 
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-# The features of format 1. All settings of the steering are in the file's metadata.
-SIDE, BLOCKS, BLOCK_NORM, BIAS_INPUT = 32, [384, 512, 192, 192], 0.49, 0.19
-COLOURS = [[1 / 3, 1 / 3, 1 / 3], [1, 0, -1], [0.5, -1, 0.5]]
+# The statistics of format 2. The filters and all settings of the steering are in the file.
+BANDS, MIN_CONTRAST, FLATNESS = 16, 0.01, 0.05
+INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hands to the next
+PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
+MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
+REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
+BIAS_INPUT = 0.2
 
 
-def pool(x: Tensor, side: int, sigma: float) -> Tensor:
-    n = x.shape[-1]
-    z = ((torch.arange(side)[:, None] + 0.5) * n / side - 0.5 - torch.arange(n)).to(x) / sigma
-    weights = F.normalize((-z * z / 2).exp() * (z.abs() < 6), p=1)
-    return weights @ x @ weights.T
+def coordinates(n: int) -> Tensor:
+    return (2 * torch.arange(n) + 1 - n) / n
 
 
-def contrast(x: Tensor, sigma: float, floor: float) -> Tensor:
-    return (pool(x.square().sum(1, keepdim=True), x.shape[-1], sigma) + floor**2).sqrt()
+@cache
+def gaussian(inputs: int, outputs: int, sigma: float) -> Tensor:
+    z = (coordinates(outputs)[:, None] - coordinates(inputs)) * outputs / (2 * sigma)
+    return F.normalize((-z * z / 2).exp() * (z.abs() < 5.9), p=1)
 
 
-def planes_of(images: Tensor) -> Tensor:
-    x = F.interpolate(images, (SIDE, SIDE), mode="bicubic", antialias=True).expand(-1, 3, -1, -1)
-    return torch.einsum("pc,ncyx->npyx", x.new_tensor(COLOURS), x)
+def blur(x: Tensor, sigma: float, size: Sequence[int] | None = None) -> Tensor:
+    """Gaussian averages over sigma pixels of the result."""
+    rows, columns = (gaussian(n, m, sigma).to(x) for n, m in zip(x.shape[2:], size or x.shape[2:], strict=True))
+    return rows @ x @ columns.T
 
 
-def features_of(guide: dict[str, Tensor], x: Tensor) -> Tensor:
-    """The layout, edges, mean responses and peak responses of planes."""
-    layout = pool(x, 16, 0.8)
-    layout = layout - pool(layout, 16, 2.5)
-    layout = layout / contrast(layout, 2.5, 0.03)
-    angles = torch.arange(8).to(x)[:, None, None] * math.pi / 4
-    falling, rising = x[:, :1, 1:, 1:] - x[:, :1, :-1, :-1], x[:, :1, :-1, 1:] - x[:, :1, 1:, :-1]
-    edges = pool(((falling + rising) * angles.cos() + (falling - rising) * angles.sin()).relu() / 2, 8, 1.6)
-    means, peaks = [], []
-    for filters in guide["filters"]:
-        responses = F.conv2d(x, filters[:, :27].reshape(-1, 3, 3, 3), filters[:, 27]).relu().flatten(2)
-        means.append((responses.mean(2) + 0.002).sqrt() / 5)
-        peaks.append((responses.max(2).values + 0.01).sqrt() / 12)
-        x = F.avg_pool2d(x, 2)
-    parts = layout[:, 0] / 16, pool(layout[:, 1:], 8, 0.8) / 8, edges / contrast(edges, 1, 0.02) / 8, *means, *peaks
-    return torch.cat([part.flatten(1) for part in parts], 1)
+@cache
+def positions(height: int, width: int) -> Tensor:
+    y, x = torch.meshgrid(coordinates(height), coordinates(width), indexing="ij")
+    bump = (-x * x - y * y).exp()
+    return torch.stack([torch.full_like(x, 0.5), y / 2, bump**1.5 - 0.5, bump**6 - 0.15, x / 2, 0.75 * x * y, (x * x - y * y) / 2, bump**20])
 
 
-def logits_of(guide: dict[str, Tensor], features: Tensor) -> Tensor:
-    x = torch.cat([BLOCK_NORM * F.normalize(block) for block in (features - guide["centre"]).split(BLOCKS, 1)], 1)
-    return F.pad(x, (0, 1), value=BIAS_INPUT) @ guide["weights"][:, : len(guide["counts"])]
+def halved(size: Sequence[int]) -> list[int]:
+    return [(n + 1) // 2 for n in size]
 
 
-def direction(guide: dict[str, Tensor], steering: dict[str, Any], features: Tensor, classes: Tensor, confidence: float) -> Tensor:
-    """Where features must move; zero for those that show their class."""
-    loss = F.cross_entropy(logits_of(guide, features) / steering["temperature"], classes, reduction="none")
-    d = -F.normalize(torch.autograd.grad(loss.sum(), features)[0]) * ((-loss).exp() < confidence)[:, None]
-    templates = guide["templates"][classes].split(BLOCKS[:2], 1)
-    for template, have, part in zip(templates, features.split(BLOCKS, 1), d.split(BLOCKS, 1), strict=False):
-        norm = template.norm(dim=1, keepdim=True)
-        part += steering["pull"] * F.normalize(template) * ((have * template).sum(1, keepdim=True) < norm * (norm - steering["slack"]))
-    return d * guide["known"][classes, None]
+def spreads(images: Tensor) -> Tensor:
+    """The root mean squares of the images' differences from their mean image, up to light and contrast."""
+    x = (images - images.mean((2, 3), keepdim=True)).flatten(1)
+    common = F.normalize(x.sum(0, keepdim=True))
+    return (x - x @ common.T @ common).square().mean(1).sqrt().reshape(-1, 1, 1, 1)
 
 
-@torch.enable_grad()
-def steer(guide: dict[str, Tensor], steering: dict[str, Any], stage: dict[str, Any], images: Tensor, classes: Tensor) -> Tensor:
-    luma = planes_of(images)[:, :1]
-    velocity, gain = torch.zeros_like(images), contrast(luma - pool(luma, SIDE, 2), 2, 0.02)
-    for _ in range(stage["steps"]):
-        x = images.detach().requires_grad_()
-        planes = planes_of(x)
-        features = features_of(guide, planes)
-        toward = direction(guide, steering, features, classes, stage["confidence"])
-        d = gain * torch.autograd.grad(features, planes, toward)[0]
-        d = torch.cat([pool(d[:, :1], SIDE, steering["luma_blur"]), steering["chroma"] * pool(d[:, 1:], SIDE, steering["chroma_blur"])], 1)
-        d = torch.autograd.grad(planes, x, d)[0]
-        velocity = steering["momentum"] * velocity + d / (d.square().mean((1, 2, 3), keepdim=True) + 1e-20).sqrt()
-        images = torch.where(toward.any(1)[:, None, None, None], (images + stage["rate"] * velocity).clamp(-1, 1), images)
-    return images
+class Guide:
+    """settings are the file's metadata under dploda.settings."""
+
+    def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu") -> None:
+        self.tensors = {name: tensor.to(device) for name, tensor in tensors.items()}
+        self.steering, self.mapped = settings["steering"], settings["mapped"]
+        self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid
+        self.sizes = [settings["image"][1:]]
+        for level in range(1, len(tensors["whitening"])):
+            self.sizes.append(settings["thumbnail"] if level == self.thumbnail else halved(self.sizes[-1]))
+
+    def channels(self, images: Tensor, finer: Tensor | None) -> Tensor:
+        """Describes each pixel of a level. finer are the channels of the level from which it inherits."""
+        filters, (n, colours, *size) = self.tensors["filters"], images.shape
+        responses = F.conv2d(F.pad(images, [filters.shape[-1] // 2] * 4, "replicate"), filters, self.tensors["biases"])
+        bands, colour, tones = responses.tensor_split([BANDS, BANDS + colours], 1)
+        root = (bands.square().mean(1, keepdim=True) + MIN_CONTRAST**2) ** 0.25
+        signed, tones = bands / root, torch.cat([root - FLATNESS / root, colour, tones.abs()], 1)
+        means, position = tones[:, :4].mean((2, 3), keepdim=True).expand(-1, -1, *size), positions(*size).to(images).expand(n, -1, -1, -1)
+        rest = [position[:, :4]] if finer is None else [position, INHERITED_GAIN * blur(finer[:, INHERITED], POOL_BLUR, size)]
+        return torch.cat([signed, signed.abs(), tones, means, *rest], 1)
+
+    def blocks(self, images: Tensor) -> Iterator[tuple[str, int, Tensor]]:
+        """The kind, level and values of each block of statistics. A thumbnail lacks the finer levels."""
+        first, channels = self.sizes.index(list(images.shape[2:])), None
+        for level, size in enumerate(self.sizes[first:], first):
+            images = blur(images, REDUCE_BLUR, size) if level > first else images
+            channels = self.channels(images, None if level == self.thumbnail else channels)
+            x, n = channels.flatten(2), channels.shape[1]
+            whitening, (i, j) = self.tensors["whitening"][level, : n * n].reshape(n, n), torch.triu_indices(n, n).to(x.device)
+            yield "gram", level, (whitening @ (x @ x.mT / x.shape[2]) @ whitening)[:, i, j] * torch.where(i == j, 1, math.sqrt(2))
+            peaked = x[:, PEAKED]
+            yield "peaks", level, PEAK_WEIGHT * torch.stack([peaked.min(2).values, peaked.max(2).values], 2).flatten(1)
+            if 0 <= level - self.thumbnail < self.mapped:
+                yield "maps", level, blur(channels[:, MAPPED], MAP_BLUR, [min(side, MAP_SIDE) for side in size]).flatten(1)
+
+    def features(self, blocks: Sequence[tuple[str, int, Tensor]]) -> Tensor:
+        """Standardises statistics. The pooled mean stands for those that a thumbnail lacks."""
+        t, x = self.tensors, torch.cat([values for _, _, values in blocks], 1)
+        first = len(t["centre"]) - x.shape[1]
+        return torch.cat([t["pooled"][:first].expand(len(x), -1), (x - t["centre"][first:]) * t["gains"][first:]], 1)
+
+    def logits(self, features: Tensor) -> Tensor:
+        x = F.pad(F.normalize((features - self.tensors["pooled"]) * self.tensors["relevance"]), (0, 1), value=BIAS_INPUT)
+        return x @ self.tensors["weights"][:, : x.shape[1]].T
+
+    def classify(self, images: Tensor) -> Tensor:
+        """The logits of equally likely classes."""
+        return self.logits(self.features(list(self.blocks(images))))
+
+    @torch.enable_grad()
+    def gradient(self, cohort: Tensor, k: int) -> Tensor:
+        """Points to where the cohort has the mean features of class k, and the classifier recognises each image."""
+        t, s, cohort = self.tensors, self.steering, cohort.detach().requires_grad_()
+        blocks = list(self.blocks(cohort))
+        features = self.features(blocks)
+        metric = torch.cat([torch.full_like(values[0], 1 if kind == "gram" else s[kind]) for kind, _, values in blocks])
+        first = features.shape[1] - len(metric)
+        d = ((t["means"][k] - features.detach().mean(0)) * F.pad(metric, (first, 0)) / t["gains"].square()).repeat(len(cohort), 1)
+        if t["known"][k]:
+            log_p = (self.logits(features) / s["temperature"]).log_softmax(1)[:, k, None]
+            weight = (s["classifier"] * (1 - log_p.detach().exp())).clamp(max=1)
+            d += weight * d[0].norm() * F.normalize(torch.autograd.grad(log_p.sum(), features)[0])
+        for (kind, level, _), part in zip(blocks, d[:, first:].split([values.shape[1] for _, _, values in blocks], 1), strict=True):
+            if kind == "peaks":  # spots may grow only at coarse levels, where they leave no specks
+                outward = (part > 0) == torch.arange(part.shape[1], device=d.device) % 2
+                part *= torch.where(outward & (level > self.thumbnail), s["grow"], s["fade"])
+        return torch.autograd.grad(features, cohort, d)[0]
+
+    def descend(self, cohort: Tensor, k: int, steps: int, rate: float) -> Tensor:
+        """Follows the smoothed gradient, divided by its local running root mean square as in Adam."""
+        s = self.steering
+        rates, velocity, variance = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), torch.zeros_like(cohort[:, :1])
+        for step in range(steps):
+            d = blur(self.gradient(cohort, k), s["blur"])
+            luma = d.mean(1, keepdim=True)
+            d = luma + s["chroma"] * blur(d - luma, s["chroma_blur"])
+            d = F.normalize(d + s["coarse"] * blur(d, 2), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
+            variance = variance.lerp(blur(d.square().mean(1, keepdim=True), 1), 1 / min(step + 1, s["memory"]))
+            velocity = s["momentum"] * velocity + d / (variance + s["epsilon"]).sqrt()
+            cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
+        return cohort
+
+    @torch.inference_mode(False)
+    def steer(self, images: Tensor, classes: Tensor, stage: str) -> Tensor:
+        """The images of each class must fill whole cohorts."""
+        images = images.to(self.tensors["means"], copy=True)
+        for rows in classes.argsort(stable=True).split(self.steering["cohort"]):
+            images[rows] = self.descend(images[rows], int(classes[rows[0]]), **self.steering[stage])
+        return images
+
+    def prepare(self, starts: Tensor, classes: Tensor) -> Tensor:
+        """Steers a mixture's samples, before the network denoises them."""
+        return self.steer(starts, classes, "prepare").to(starts)
+
+    def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor]) -> Tensor:
+        """Steers what the network drew, and enlarges thumbnails."""
+        images = self.steer(images, classes, "finish")
+        if self.thumbnail == 0:
+            return images
+        grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
+        return self.steer(F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain, classes, "enlarge")
 
 
-def steerer(guide: dict[str, Tensor], steering: dict[str, Any], classes: Tensor) -> Callable[[Tensor, Tensor, int], Tensor]:
-    """A function of the network's estimate, what earlier links made of it, and the steps that are left, this one included."""
-
-    def apply(estimate: Tensor, adjusted: Tensor, left: int) -> Tensor:
-        if left > len(steering["stages"]):
-            return adjusted
-        stage = steering["stages"][-left]
-        if stage["exclusive"]:
-            adjusted = torch.where(guide["known"][classes, None, None, None] > 0, estimate, adjusted)
-        return steer(guide, steering, stage, adjusted, classes)
-
-    return apply
-
-
-def link(job: Any, guide: dict[str, Tensor], settings: dict[str, Any]) -> None:
-    """Makes an exported pipeline steer its estimates."""
-    job.steer = steerer(guide, settings["steering"], job.classes)
+@torch.inference_mode(False)
+def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None:
+    """Makes an exported pipeline steer its cohorts. The tensors are cloned, since autograd refuses those loaded in inference mode."""
+    guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device)
+    job.prepare = lambda starts: guide.prepare(starts, job.classes)
+    job.finish = lambda images: guide.finish(images, job.classes, job.randn)

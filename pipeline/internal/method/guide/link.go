@@ -91,5 +91,9 @@ func (*link) Note() string {
 }
 
 func (l *link) Export(*sampler.Generator) sampler.Export {
-	return sampler.Export{File: file, Module: module, Settings: map[string]any{"guide": l.settings}, Card: l.Note()}
+	card := l.Note() + fmt.Sprintf(" The run's diffusers pipeline steers %d images of a class together, so fewer take as long. The network alone does not steer", l.CohortSize())
+	if l.Image != l.Thumbnail {
+		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail.H, l.Thumbnail.W)
+	}
+	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: map[string]any{"guide": l.settings}, Card: card + "."}
 }

@@ -238,7 +238,6 @@ def starts(
 def denoise(
     mixture: dict[str, torch.Tensor], predict: Callable[[torch.Tensor, torch.Tensor], torch.Tensor],
     start: Start, first: torch.Tensor, noise: torch.Tensor, alpha_bar: torch.Tensor, steps: int, prediction_type: str, clip: bool,
-    steer: Callable[[torch.Tensor, torch.Tensor, int], torch.Tensor] | None = None,
 ) -> torch.Tensor:
     """Noises each start to its first timestep and denoises it by DDIM. noise and the result are in the network's grid."""
     unshuffle = start.values.shape[2] // noise.shape[2]
@@ -254,16 +253,14 @@ def denoise(
     for i in range(1, steps):  # evenly in the logarithm of the noise
         t = timesteps_of(alpha_bar, sigma * (VISIBLE_NOISE / sigma).clamp(max=LAST_NOISE) ** (i / (steps - 1)))
         times.append(torch.minimum(t, times[-1] - 1).clamp(min=steps - 1 - i))
-    for i, t in enumerate(times):
+    for t in times:
         bar = alpha_bar[t].reshape(-1, 1, 1, 1)
         a, s = bar.sqrt().to(x), (1 - bar).sqrt().to(x)
         noisy = a * x + s * noise
         y = predict(noisy, t.to(x.device))
         x = (noisy - s * y) / a if prediction_type == "epsilon" else a * noisy - s * y
         estimate = F.pixel_shuffle(x.clamp(-1, 1) if clip else x, unshuffle).float().cpu()
-        estimate = estimate.mean(1, keepdim=True) if start.values.shape[1] == 1 else estimate
-        adjusted = guide(mixture, start, estimate)
-        x = to_grid(steer(estimate, adjusted, steps - i) if steer else adjusted)
+        x = to_grid(guide(mixture, start, estimate.mean(1, keepdim=True) if start.values.shape[1] == 1 else estimate))
         noise = (noisy - a * x) / s
     return x
 
@@ -272,4 +269,6 @@ def link(job: Any, mixture: dict[str, torch.Tensor], settings: dict[str, Any]) -
     """Makes an exported pipeline start from the mixture."""
     alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
     start, first = starts(mixture, job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
-    job.denoise = lambda predict, noise: denoise(mixture, predict, start, first, noise, alpha_bar, job.steps, prediction, not job.latent, job.steer)
+    job.denoise = lambda predict, noise: denoise(
+        mixture, predict, start._replace(values=job.prepare(start.values)), first, noise, alpha_bar, job.steps, prediction, not job.latent
+    )

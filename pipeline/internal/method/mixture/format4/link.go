@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-//go:embed mixture.py
+//go:embed mixture4.py
 var module []byte
 
 // Format reads the file.
@@ -49,7 +49,7 @@ func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Dra
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {
-	return sampler.Export{File: file, Module: module, Settings: map[string]any{"noise": l.noise, "end": g.Times.To, "shape": l.spec.Shape}}
+	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: map[string]any{"noise": l.noise, "end": g.Times.To, "shape": l.spec.Shape}}
 }
 
 func (l link) Trace(_ *sampler.Compiled, requests []diffusion.Request) []safetensors.Tensor {

@@ -1,0 +1,1 @@
+../../pipeline/internal/method/mixture/format4/mixture4.py

@@ -1,0 +1,87 @@
+"""Diffusion that starts from a dploda run's mixture.safetensors of format 4, in PyTorch. Images are from -1 to 1."""
+
+import math
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
+LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
+
+
+def dct_matrix(n: int) -> Tensor:
+    k = torch.arange(n)[:, None]
+    return torch.cos(math.pi * k * (2 * k.T + 1) / (2 * n)) * ((k + 1).clamp(max=2) / n).sqrt()
+
+
+def posed(planes: Tensor, pose: Tensor) -> Tensor:
+    """Undoes the registration. Beyond each side lies that side's median."""
+    framed = F.pad(planes, (1, 1, 1, 1))
+    framed[..., [0, -1]] = planes[..., [0, -1]].median(2, keepdim=True).values
+    framed[:, :, [0, -1]] = planes[:, :, [0, -1]].median(3, keepdim=True).values
+    maps = (F.pad(pose.clamp(-MAX_AFFINE, MAX_AFFINE), (0, 3)).reshape(-1, 3, 3) + torch.eye(3)).inverse()[:, :2]
+    return F.grid_sample(framed, F.affine_grid(maps, list(framed.shape), False), "bicubic", "border", False)[..., 1:-1, 1:-1]
+
+
+def images_of(mixture: dict[str, Tensor], shape: Sequence[int], features: Tensor) -> tuple[Tensor, Tensor]:
+    """The images that have these features, and their contrasts."""
+    channels, height, width = shape
+    light, log_contrast, pose, layout = (features / mixture["weights"]).split([channels, 1, POSE, len(mixture["order"])], 1)
+    contrast, coefficients = log_contrast.clamp(max=0).exp(), torch.zeros(len(features), math.prod(shape))
+    coefficients[:, mixture["order"].long()] = contrast * layout
+    planes = dct_matrix(height).T @ coefficients.reshape(-1, *shape) @ dct_matrix(width) + light[..., None, None]
+    images = torch.einsum("pc,npyx->ncyx", math.sqrt(channels) * dct_matrix(channels), posed(planes, pose))
+    return images.clamp(-1, 1), contrast[:, 0]
+
+
+def timesteps_of(alpha_bar: Tensor, noise: Tensor) -> Tensor:
+    """The timesteps whose noise, for a signal of 1, is nearest."""
+    return (((1 - alpha_bar) / alpha_bar).sqrt() - noise[:, None]).abs().argmin(1)
+
+
+def starts(
+    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor],
+    alpha_bar: Tensor, noise: float, end: int, replicated: bool,
+) -> tuple[Tensor, Tensor]:
+    """Samples, and the timestep below end to which each is noised; -1 where it stays as it is."""
+    n, varying = len(classes), mixture["factors"].shape[-1]
+    components = (mixture["shares"][classes].cumsum(1)[:, :-1] <= torch.special.ndtr(randn(n, 1))).sum(1)
+    features = mixture["means"][classes, components]
+    for row, z, k, component in zip(features, randn(n, varying), classes, components, strict=True):
+        row[:varying] += z @ mixture["factors"][k, component]
+    images, contrast = images_of(mixture, shape, features)
+    first = timesteps_of(alpha_bar, noise * contrast * math.sqrt(3 if replicated else 1)).clamp(max=end - 1)
+    return images, first if noise else torch.full_like(first, -1)
+
+
+def denoise(
+    predict: Callable[[Tensor, Tensor], Tensor], start: Tensor, first: Tensor, noise: Tensor, alpha_bar: Tensor, steps: int, prediction_type: str,
+) -> Tensor:
+    """Noises each start to its first timestep and denoises it by DDIM. noise and the result are in the network's grid."""
+    unshuffle = start.shape[2] // noise.shape[2]
+    x = F.pixel_unshuffle(start.expand(-1, noise.shape[1] // unshuffle**2, -1, -1), unshuffle).to(noise)
+    if first[0] < 0:
+        return x
+    times = [first.clamp(min=steps - 1)]
+    sigma = ((1 - alpha_bar) / alpha_bar).sqrt()[times[0]]
+    for i in range(1, steps):  # evenly in the logarithm of the noise
+        t = timesteps_of(alpha_bar, sigma * (VISIBLE_NOISE / sigma).clamp(max=LAST_NOISE) ** (i / (steps - 1)))
+        times.append(torch.minimum(t, times[-1] - 1).clamp(min=steps - 1 - i))
+    for t in times:
+        bar = alpha_bar[t].reshape(-1, 1, 1, 1)
+        a, s = bar.sqrt().to(x), (1 - bar).sqrt().to(x)
+        noisy = a * x + s * noise
+        y = predict(noisy, t.to(x.device))
+        x = ((noisy - s * y) / a if prediction_type == "epsilon" else a * noisy - s * y).clamp(-1, 1)
+        noise = (noisy - a * x) / s
+    return x
+
+
+def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None:
+    """Makes an exported pipeline start from the mixture."""
+    alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
+    start, first = starts(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
+    job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction)
