@@ -31,6 +31,7 @@ var mayBeUnreached = map[string]string{
 	"contribute: t.scale[lane] = 0":                 "zeroes an example whose loss is not a number",
 	"Get: return compute()":                         "needs a full cache, as in phase.TestACacheChangesNoFeatures",
 	"addClipped: return":                            "drops a vector that is not a number",
+	"State: panic(err) // a field of another type":  "depends on types alone",
 	"stretch: return":                               "leaves a zero vector",
 	"LoadExample: return nil":                       "only pre-training has no class",
 	"measure: return make([]float32, g.features())": "returns a constant",

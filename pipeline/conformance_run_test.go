@@ -167,10 +167,13 @@ func (s snapshots) Progress(p watch.Progress) {
 // From what is on the disk at any step, a run goes on to the same files. Test mode fixes the noise,
 // and keeps the ledger in the run folder.
 func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
-	testtier.Need(t, "some twenty runs")
+	testtier.Need(t, "some fifty runs")
 	t.Parallel()
 	eachExample(t, func(t *testing.T, spec *config.RunSpec, own phase.Info) {
 		spec.Data.Public, spec.Privacy.Domain = true, ""
+		if spec.HasBase() && spec.Mixture != nil { // it has many steps, and a classifier would take most of each run
+			spec.Evaluate.Classifiers = nil
+		}
 		o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
 		finish := func(obs watch.Observer) map[string][]byte {
 			report, err := Run(t.Context(), spec, o, obs)

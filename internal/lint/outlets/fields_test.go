@@ -617,7 +617,7 @@ var fields = map[string]map[string]string{
 		"Knowledge string":      "of the base; it is there if the rule, of released sums, says so",
 	},
 	"pipeline/results.Recipe": {
-		"Thumbnail []int":         "the config's key",
+		"Thumbnail []int":         setting,
 		"Files map[string]string": "the hashes of what was released",
 		"Autoencoder string":      "the hash of a public network",
 		"Mixture *Starts":         "a results.Starts",

@@ -2,10 +2,12 @@ package draft
 
 import (
 	"context"
+	"errors"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 // maxSampleBytes bounds the pixels of a draft's synthetic images, and so their time and disk space.
@@ -31,7 +33,13 @@ func (d *draft) fitToNoise(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if at, err := r.AtEpsilon(d.Epsilon); err == nil { // else the forecast says why there is no such run
+	at, err := r.AtEpsilon(d.Epsilon)
+	// At a very large δ the phases compose to more than usual.
+	if s := &d.settings; errors.As(err, new(*runplan.NoRoomError)) && s.Guide != nil && s.Guide.Share > 0.2 {
+		s.Mixture.Share, s.Guide.Share = s.Mixture.Share/2, s.Guide.Share/2
+		return d.fitToNoise(ctx)
+	}
+	if err == nil { // else the forecast says why there is no such run
 		fitLearningRate(&d.settings.Finetune, at.Training().NoiseMultiplier())
 	}
 	return ctx.Err()

@@ -30,7 +30,7 @@ func randomlyWhitened(shape device.Shape, thumbnail [2]int) (*Pyramid, *Extracto
 
 // Each block is tried alone, so that no large one hides the error of a small one.
 func TestGradientAgainstFiniteDifferences(t *testing.T) {
-	const h = 0.01
+	const h, short = 0.01, 5e-4
 	for shape, thumbnail := range map[device.Shape][2]int{{C: 3, H: 32, W: 32}: {32, 32}, {C: 1, H: 28, W: 20}: {28, 20}, {C: 3, H: 45, W: 70}: {12, 16}} {
 		p, e := randomlyWhitened(shape, thumbnail)
 		image, statistics := normals(2, shape.Len(), 0.4), make([]float32, p.Dim)
@@ -45,7 +45,11 @@ func TestGradientAgainstFiniteDifferences(t *testing.T) {
 				e.Statistics(statistics, moved)
 				return linalg.Inner(weights, statistics)
 			}
-			if got, want := linalg.Inner(gradient, along), (at(h)-at(-h))/(2*h); !(linalg.Abs(got/want-1) < 0.02) {
+			got, want := linalg.Inner(gradient, along), []float32{(at(h) - at(-h)) / (2 * h)}
+			if b.Kind == Peaks { // the least of absolute values lies beside a kink, so only one side has its slope
+				want = []float32{(at(short) - at(0)) / short, (at(0) - at(-short)) / short}
+			}
+			if !slices.ContainsFunc(want, func(want float32) bool { return linalg.Abs(got/want-1) < 0.02 }) {
 				t.Errorf("%v, block %v: the slope is %v, by differences %v", shape, b, got, want)
 			}
 		}

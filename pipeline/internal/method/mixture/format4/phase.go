@@ -109,7 +109,7 @@ func (p *gaussians) Forecast() phase.Forecast {
 		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %s a class in %d directions",
 			s.Mixture.Share, s.Privacy.Epsilon, terminal.Count(p.spec.Components, "Gaussian"), p.spec.Varying),
 		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
-		ClassSignal: p.run.Batch(m) / float64(p.spec.Classes) / m.NoiseMultiplier(),
+		ClassSignal: p.run.ClassSignal(m),
 		CacheBytes:  p.run.CacheSize(4 * p.spec.Features),
 		// The first step is timed. Later ones sum more, but find the features cached.
 		Work: []phase.Work{{Name: name, Images: int(steps * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {

@@ -1,0 +1,59 @@
+package kernel
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"testing"
+)
+
+func TestBandedAgainstFloat64(t *testing.T) {
+	restore := active
+	t.Cleanup(func() { active = restore })
+	for _, sizes := range [][2][2]int{{{1, 1}, {1, 1}}, {{16, 32}, {16, 32}}, {{7, 19}, {7, 19}}, {{50, 17}, {25, 9}}, {{3, 18}, {17, 53}}} {
+		in, out := sizes[0], sizes[1]
+		weight := func(axis, to, from int) float32 {
+			if d := from - to*in[axis]/out[axis]; d < -2 || d > 3 {
+				return 0
+			}
+			return float32(math.Sin(float64(1 + axis + 3*to + 7*from)))
+		}
+		r, inArea, outArea := rand.New(rand.NewPCG(1, 2)), in[0]*in[1], out[0]*out[1]
+		x, _ := fenced(2 * inArea)
+		for i := range x {
+			x[i] = normal(r)
+		}
+		b, first := NewBanded(in, out, weight), []float32(nil)
+		for _, level := range Levels() {
+			use(t, level)
+			dst, check := fenced(2 * outArea)
+			if b.Apply(dst, x); first == nil {
+				first = dst
+			}
+			check(t)
+			sameBits(t, level, first, dst)
+		}
+		for i, got := range first {
+			var want float64
+			for j, v := range x[i/outArea*inArea:][:inArea] {
+				want += float64(weight(0, i%outArea/out[1], j/in[1])) * float64(v) * float64(weight(1, i%out[1], j%in[1]))
+			}
+			near(t, fmt.Sprint(sizes, i), want, got, 1e-5)
+		}
+		if in == out {
+			sameBits(t, "in place", first, b.Apply(x, x))
+		}
+	}
+}
+
+func TestPackPointwiseIsPackConv(t *testing.T) {
+	for _, n := range []int{8, 48} {
+		w, want, got := make([]float32, n*n), make([]float32, n*n), make([]float32, n*n)
+		for i := range w {
+			w[i] = float32(i)
+		}
+		PackConv(want, w, n, n, []int32{0}, 1, true)
+		PackPointwise(got, w, n)
+		sameBits(t, fmt.Sprint(n), want, got)
+	}
+}

@@ -1,0 +1,84 @@
+package clipped
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
+
+const width = 16
+
+func newMeans(groups int, sigma, radius float32) Means {
+	return Means{groups, width, sigma, &Totals{Radius: radius, Rows: make([]float32, Dim(groups, width))}}
+}
+
+// vector is a unit's, which must be no longer than 1, and zero outside the blocks that it names.
+func vector(t *testing.T, m Means, images int, group func() int, value func() float32) []float32 {
+	dst, touched := make([]float32, len(m.Rows)), make([]bool, len(m.Rows))
+	touch := func(from, to int) { copy(touched[from:], slices.Repeat([]bool{true}, to-from)) }
+	m.Contribute(dst, make([]uint32, images), touch, func(_ int, row func(int) []float32) {
+		values := row(group())
+		for j := range values {
+			values[j] += value()
+		}
+	})
+	for i, v := range dst {
+		if v != 0 && !touched[i] {
+			t.Fatalf("coordinate %d would stay for the next unit", i)
+		}
+	}
+	if !(linalg.Norm(dst) <= 1) {
+		t.Fatalf("a unit's vector has the norm %v", linalg.Norm(dst))
+	}
+	return dst
+}
+
+func TestVectorsStayInTheirBlocksAndNorm(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, scale := range []float32{0, 1e-20, 0.3, 1, 1e12} {
+		for images := 1; images < 20; images++ {
+			vector(t, newMeans(4, 1, 1), images, func() int { return r.IntN(4) }, func() float32 { return scale * r.Float32() })
+		}
+	}
+}
+
+// Values are ±0.25 plus standard noise, which a unit's images average out. The third group is empty.
+func TestMeansFindTheRadius(t *testing.T) {
+	const units, size = 400, 0.25
+	r := rand.New(rand.NewPCG(1, 2))
+	for _, images := range []int{1, 25} {
+		for _, guess := range []float32{0.01, 300} {
+			m := newMeans(3, 2, guess)
+			for step := range 14 {
+				if step <= 10 {
+					m.Reset(m.Radius)
+				}
+				sum := make([]float32, len(m.Rows))
+				for i := range sum {
+					sum[i] = m.Sigma * float32(r.NormFloat64())
+				}
+				for u := range units {
+					kernel.AddScaled(sum, 1, vector(t, m, images, func() int { return u % 2 }, func() float32 { return size*float32(1-u%2*2) + float32(r.NormFloat64()) }))
+				}
+				m.Add(sum)
+			}
+			near := func(name string, got, want, tolerance float32) {
+				if !(linalg.Abs(got-want) < tolerance) {
+					t.Errorf("%d images a unit, from a radius of %v: %s is %v, want %v ± %v", images, guess, name, got, want, tolerance)
+				}
+			}
+			radius := margin * linalg.Sqrt(width*(size*size+1/float32(images)))
+			near("the radius", m.Radius, radius, radius/8)
+			for group, want := range []float32{size, -size} {
+				mean, _ := m.Mean(group, group+1)
+				near("a mean", linalg.Sum(mean)/width, want, size/5)
+				near("a count", m.Units(group), units/2, 4*m.UnitsNoise())
+			}
+			empty, noise := m.Mean(2, 3)
+			near("the noise", linalg.Norm(empty)/linalg.Sqrt(width), noise, noise/2)
+		}
+	}
+}
