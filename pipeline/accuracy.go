@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/worker/task"
 )
 
 // Accuracy is how a finished run's classifier does on real images, without noise. It is as private
@@ -112,7 +113,7 @@ func (r *run) imagesToTest() (_ dataset.Dataset, description string, _ error) {
 
 // sharedClassifier opens the classifier in share/. If the run kept none, it trains one on the
 // synthetic images there.
-func (r *run) sharedClassifier(ctx context.Context, share string) (*classifier.Classifier, error) {
+func (r *run) sharedClassifier(ctx context.Context, share string) (task.Predictor, error) {
 	protocol, path := evaluate.Config(&r.Run, runtime.NumCPU()), filepath.Join(share, results.ClassifierFile)
 	file, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && r.Generative != nil {
@@ -126,11 +127,8 @@ func (r *run) sharedClassifier(ctx context.Context, share string) (*classifier.C
 	if err != nil {
 		return nil, err
 	}
-	network := classifier.Spec{Network: protocol.Network, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
-	if r.Classifier != nil {
-		network = r.Classifier.Spec
-	}
-	trained, err := network.Open(file, r.dev, runtime.NumCPU())
+	network := task.Network{Network: protocol.Network, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
+	trained, err := cmp.Or[task.Opener](r.Opener, network).Open(file, r.dev, runtime.NumCPU())
 	if err != nil {
 		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}

@@ -35,7 +35,7 @@ func TestClassesStartFromTheBasesOnRequest(t *testing.T) {
 
 func TestClassMultiplierReachesWorkerAndOptimizer(t *testing.T) {
 	r := tinyRun(t, "batch: 16", everyone, "rank: 2,", "rank: 2, class_multiplier: 9,")
-	list, err := r.Trainer.List()
+	list, err := r.Network.List()
 	must(t, err)
 	if !slices.ContainsFunc(list.Ops, func(op device.Op) bool { s, ok := op.(*device.Scale); return ok && s.S == 3 }) {
 		t.Error("no gradient is scaled by the multiplier's root")

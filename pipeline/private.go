@@ -37,9 +37,11 @@ func (r *run) finetuneStage(ctx context.Context) error {
 	if err := r.checkUnits(); err != nil {
 		return err
 	}
-	r.obs.Stage("probe: two noiseless steps on public random images")
-	if err := r.probe(ctx); err != nil {
-		return err
+	if r.Network != nil {
+		r.obs.Stage("probe: two noiseless steps on public random images")
+		if err := r.probe(ctx); err != nil {
+			return err
+		}
 	}
 	if err := r.encodeImages(ctx); err != nil {
 		return err

@@ -88,7 +88,7 @@ func (r *run) probe(ctx context.Context) error {
 	if !slices.Equal(again, first) {
 		return fmt.Errorf("the probe found that the frozen base changes on device %s, or that its steps are not reproducible; nothing private was touched", r.dev.Kind())
 	}
-	list, err := r.Trainer.List()
+	list, err := r.Network.List()
 	if err != nil {
 		return err
 	}

@@ -56,7 +56,9 @@ func (w *watcher) observe(p coordinator.Progress) {
 	}
 	line := metrics.Line{Phase: p.Phase, PhaseStep: p.Step, Charges: p.Charges, Epsilon: epsilon, Workers: p.Workers}
 	if p.Phase == w.Training().Phase {
-		line.Stats = w.learner.Stats()
+		if w.learner != nil {
+			line.Stats = w.learner.Stats()
+		}
 		progress.Loss = line.LossSmoothed
 		w.meter.Advance(&progress, w.Spec.Finetune.Batch)
 		line.Rate = progress.Rate
@@ -174,7 +176,7 @@ func (w *watcher) record(phase string, committed int) {
 // tell; false if they tell nothing of it.
 func (w *watcher) missed(view ledger.RunView, phase, step, charges int) (line metrics.Line, ok bool) {
 	line.Phase, line.PhaseStep, line.Charges = w.Mechanisms[phase].Phase, step, charges
-	if phase == w.TrainerIndex && w.learner.StatsAt(step) == nil {
+	if phase == w.TrainerIndex && w.Network != nil && w.learner.StatsAt(step) == nil {
 		return line, false // taken by an earlier version
 	}
 	then := view

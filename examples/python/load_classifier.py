@@ -7,15 +7,19 @@ arr_1 their classes.
 The names of the classes are JSON in the file's metadata, under dploda.classes.
 """
 
+import json
 import sys
 
 import numpy as np
 import torch
+from safetensors import safe_open
 from safetensors.torch import load_file
 from torch.nn import functional as F
 
+from from_guide import Guide
 
-def logits(weights, images):
+
+def logits(weights, images, guide=None):
     """The classes' scores of images, which are bytes as N x channels x height x width."""
 
     def convolve(name, x, **geometry):
@@ -25,7 +29,9 @@ def logits(weights, images):
         return torch.tanh(F.group_norm(x, 4, weights[f"{name}.weight"], weights[f"{name}.bias"]))
 
     x = images.float() / 127.5 - 1
-    if "dense.weight" in weights:  # the direct classifier
+    if guide:
+        return guide.classify(x)
+    if "dense.weight" in weights:  # the direct CNN
         x = convolve("conv2", activate("norm1", F.max_pool2d(convolve("conv1", x, stride=2, padding=3), 2)))
         while min(x.shape[2:]) > 5:
             x = F.max_pool2d(x, 2)
@@ -42,8 +48,10 @@ def main():
     weights, data = load_file(sys.argv[1]), np.load(sys.argv[2])
     if "patches.weight" in weights:
         sys.exit("this classifier takes images of more than 64 pixels a side, through a stem that this example lacks")
+    with safe_open(sys.argv[1], framework="pt") as f:
+        guide = Guide(weights, json.loads(f.metadata()["dploda.settings"])) if "dploda.guide" in f.metadata() else None
     images = torch.from_numpy(data["arr_0"]).permute(0, 3, 1, 2)
-    predicted = torch.cat([logits(weights, some).argmax(1) for some in images.split(1000)])
+    predicted = torch.cat([logits(weights, some, guide).argmax(1) for some in images.split(32)])
     print(f"accuracy {(predicted.numpy() == data['arr_1']).mean():.4f}")
 
 

@@ -1,10 +1,16 @@
 package config
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // Direct makes a run train a classifier on the private images in place of a generator. The
 // section finetune says how; there is no base, and no image is drawn.
 type Direct struct {
+	// Kind is cnn for a small convolutional network, or guide for a linear classifier of texture statistics. A guide
+	// takes no augmentation, and of the section finetune only batch and steps.
+	Kind string `yaml:"kind"`
 	// Image is the [channels, height, width] of the classifier's input. It is public.
 	Image []int `yaml:"image"`
 	// Degrees is the largest random rotation of an augmented copy.
@@ -17,10 +23,20 @@ type Direct struct {
 	Mirror bool `yaml:"mirror"`
 }
 
+// The kinds of direct classifiers.
+const (
+	DirectCNN   = "cnn"
+	DirectGuide = "guide"
+)
+
+// IsGuide reports that there is such a section, and that it asks for the guide's classifier.
+func (d *Direct) IsGuide() bool { return d != nil && d.Kind == DirectGuide }
+
 // DefaultDirect is the section before its keys are read, if there is one.
-func DefaultDirect() *Direct { return &Direct{Image: []int{1, 28, 28}} }
+func DefaultDirect() *Direct { return &Direct{Kind: DirectCNN, Image: []int{1, 28, 28}} }
 
 func (d Direct) check(c *checker) {
+	c.oneOf("direct.kind", d.Kind, DirectCNN, DirectGuide)
 	c.shape("direct.image", d.Image)
 	c.require("direct.degrees", d.Degrees >= 0 && d.Degrees <= 180, "must lie from 0 to 180, not %v", d.Degrees)
 	c.decay("direct.scale", d.Scale)
@@ -31,6 +47,11 @@ func (d Direct) check(c *checker) {
 func (r *RunSpec) checkDirect(c *checker) {
 	r.Direct.check(c)
 	usual := defaultRun()
+	if r.Direct.IsGuide() {
+		c.within("finetune.steps", r.Finetune.Steps, MinGuideSteps, maxSteps)
+		c.guideReads("direct", *r.Direct, *DefaultDirect(), "kind", "image")
+		c.guideReads("finetune", r.Finetune, usual.Finetune, guideFinetuneKeys...)
+	}
 	for _, k := range []struct {
 		key         string
 		said, usual any
@@ -50,6 +71,17 @@ func (r *RunSpec) checkDirect(c *checker) {
 		{"evaluate", r.Evaluate, usual.Evaluate},
 	} {
 		c.require(k.key, reflect.DeepEqual(k.said, k.usual), "is for runs that make images, and the section direct asks for a classifier alone: leave one of them out")
+	}
+}
+
+// guideFinetuneKeys are those that a direct guide reads.
+var guideFinetuneKeys = []string{"batch", "steps"}
+
+// guideReads requires a section's other keys to have their defaults.
+func (c *checker) guideReads(name string, said, usual any, keys ...string) {
+	for f := range fields(reflect.TypeOf(said)) {
+		value := func(section any) any { return reflect.ValueOf(section).FieldByIndex(f.Index).Interface() }
+		c.require(name+"."+yamlName(f), slices.Contains(keys, yamlName(f)) || reflect.DeepEqual(value(said), value(usual)), "has no effect with direct.kind guide: leave it out")
 	}
 }
 

@@ -22,9 +22,17 @@ func (r *RunSpec) Shareable() []byte {
 	if r.Direct != nil {
 		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
 	}
-	return marshal(slices.DeleteFunc(part.text(sameRun), func(key yaml.MapItem) bool {
-		return !slices.Contains(public, key.Key.(string))
-	}))
+	text := onlyKeys(part.text(sameRun), public)
+	for i, item := range text {
+		if item.Key == "finetune" && r.Direct.IsGuide() {
+			text[i].Value = onlyKeys(item.Value.(yaml.MapSlice), guideFinetuneKeys)
+		}
+	}
+	return marshal(text)
+}
+
+func onlyKeys(text yaml.MapSlice, keys []string) yaml.MapSlice {
+	return slices.DeleteFunc(text, func(item yaml.MapItem) bool { return !slices.Contains(keys, item.Key.(string)) })
 }
 
 // Resolved is the pre-training as a config file that says all of it.

@@ -252,6 +252,9 @@ func (r *RunSpec) fill() {
 	if r.Teacher != nil {
 		words(&r.Teacher.PublicImages)
 	}
+	if r.Direct != nil {
+		words(&r.Direct.Kind)
+	}
 	if r.Adapter.Kind == "none" {
 		r.Adapter.Targets = nil // the class embedding alone is trained
 	}

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -26,6 +27,24 @@ const (
 	ScoreClassWeight = 0.8
 )
 
+// A Predictor gives each image a class, which must not depend on the other images.
+type Predictor interface {
+	Predict(context.Context, classifier.Images) ([]int, error)
+}
+
+// An Opener reads the file of a classifier.
+type Opener interface {
+	Open(file []byte, dev device.Device, threads int) (Predictor, error)
+}
+
+// Network is the Opener of a network's weights.
+type Network classifier.Spec
+
+// Open implements Opener.
+func (n Network) Open(file []byte, dev device.Device, threads int) (Predictor, error) {
+	return classifier.Spec(n).Open(file, dev, threads)
+}
+
 // Score adds up how a classifier does on examples (units of protection with all their images).
 // Each contributes the shares of its images that are classified rightly and wrongly, which add
 // up to 1. If the mechanism has more than ScoreDim coordinates, these totals are followed by
@@ -35,15 +54,16 @@ type Score struct {
 	Data      dataset.Dataset
 	Units     *dataset.Units // of Data; ids count them
 	Spec      classifier.Spec
+	Opener    Opener // unless nil, it replaces Spec
 	Device    device.Device
 	Threads   int // at least 1
 
-	classifier *classifier.Classifier
+	classifier Predictor
 }
 
 // SetParameters implements worker.Task: they are the classifier's file.
 func (s *Score) SetParameters(file []byte) (err error) {
-	if s.classifier, err = s.Spec.Open(file, s.Device, s.Threads); err != nil {
+	if s.classifier, err = cmp.Or[Opener](s.Opener, Network(s.Spec)).Open(file, s.Device, s.Threads); err != nil {
 		return fmt.Errorf("the classifier to be scored: %w", err)
 	}
 	return nil

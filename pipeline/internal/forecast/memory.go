@@ -72,7 +72,10 @@ func Memory(r *runplan.Plan, l *Latents) (int64, error) {
 
 // workerMemory compiles the training step and returns what a worker takes, in bytes.
 func workerMemory(r *runplan.Plan) (int64, error) {
-	list, err := r.Trainer.List()
+	if r.Network == nil {
+		return r.HostBytes(runplan.Threads(r.Spec.Workers)) + r.Trainer.Forecast().CacheBytes, nil
+	}
+	list, err := r.Network.List()
 	if err != nil {
 		return 0, err
 	}

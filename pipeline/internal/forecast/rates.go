@@ -129,6 +129,12 @@ func Measure(ctx context.Context, r *runplan.Plan, about time.Duration) (*Rates,
 // finetuneRate takes steps of whole groups on every thread: one group, then as
 // many as a worker of this run would have, or as the time allows.
 func (r benchmark) finetuneRate(ctx context.Context, threads int, about time.Duration) (rate, error) {
+	if r.Network == nil {
+		work := r.Trainer.Forecast().Work[0]
+		got, err := r.workRate(ctx, work, about)
+		got.perSecond *= float64(threads*WorkloadOf(r.Plan).Finetune) / float64(work.Images)
+		return got, err
+	}
 	group := threads * r.MicroBatch()
 	images := group
 	for {

@@ -56,16 +56,24 @@ type Phase interface {
 	Report(context.Context, *Outcome) error
 }
 
-// Trainer is the phase of DP-SGD, of which a run has one. It gets the budget that the others
-// leave: its Info has one mechanism with only Phase and Dim, and the run calibrates the rest.
+// Trainer is the phase of DP-SGD, of which a run has one. It takes finetune.steps steps of finetune.batch units, and
+// gets the budget that the others leave. Its Info has one mechanism, of which the run reads only Phase and Dim.
 type Trainer interface {
 	Phase
+	// Mechanism has the noise multiplier that the run calibrated, and plan.DefaultReserve.
+	Mechanism(noise float64) (plan.Mechanism, error)
+}
+
+// NetworkTrainer is a Trainer that computes on a device, with package dpsgd. The run probes it and
+// measures its steps. Any other Trainer forecasts its time by one Work.
+type NetworkTrainer interface {
+	Trainer
 	List() (*device.OpList, error) // what a step computes
 }
 
 // Generative is a Trainer whose result draws images.
 type Generative interface {
-	Trainer
+	NetworkTrainer
 	Start() (*adapter.Adapter, error) // before any private step
 	Times() diffusion.Range           // at which the adapter is on
 }

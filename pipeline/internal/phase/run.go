@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/worker"
+	"github.com/dploda/dploda/worker/task"
 )
 
 // Run is what is known before any private image is opened.
@@ -21,7 +22,8 @@ type Run struct {
 	Spec       *config.RunSpec
 	Base       *pretrained.Base
 	Classes    []string
-	Classifier *classifier.Direct // what the Trainer trains, unless it is Generative
+	Classifier *classifier.Direct // the network of a direct run, if it has one
+	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
 }
 

@@ -30,7 +30,7 @@ func (r *Plan) calibrate() error {
 	if err != nil {
 		return cmp.Or(r.checkRoom(b), fmt.Errorf("calibrate the noise to privacy.epsilon %g: %w", r.Spec.Privacy.Epsilon, err))
 	}
-	if r.Mechanisms[r.TrainerIndex], err = dpsgd.Mechanism(r.Training().Phase, r.Spec, r.Dim(), sigma); err != nil {
+	if r.Mechanisms[r.TrainerIndex], err = r.Trainer.Mechanism(sigma); err != nil {
 		return fmt.Errorf("finetune: %w", err)
 	}
 	r.addHeadroom()

@@ -19,9 +19,10 @@ import (
 type Plan struct {
 	phase.Run
 	Trainer      phase.Trainer
-	Generative   phase.Generative // the trainer; nil where the run makes no images
-	Mechanisms   []plan.Mechanism // of all phases, in their order
-	TrainerIndex int              // how many come before the trainer's
+	Network      phase.NetworkTrainer // the trainer; nil where it trains no network
+	Generative   phase.Generative     // the trainer; nil where the run makes no images
+	Mechanisms   []plan.Mechanism     // of all phases, in their order
+	TrainerIndex int                  // how many come before the trainer's
 	// Calibrated are the Mechanisms before their headroom, on the finest grids for the nominal size.
 	Calibrated []plan.Mechanism
 	legacy     bool // see UseLegacyMechanisms
@@ -75,6 +76,7 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 		}
 		r.Mechanisms = append(r.Mechanisms, p.About().Mechanisms...)
 	}
+	r.Network, _ = r.Trainer.(phase.NetworkTrainer)
 	if r.Generative, _ = r.Trainer.(phase.Generative); r.Generative == nil {
 		return r, nil
 	}

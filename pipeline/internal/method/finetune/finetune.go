@@ -44,7 +44,7 @@ type (
 )
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
-	if r.Base == nil {
+	if !r.Spec.HasBase() {
 		return nil, nil
 	}
 	c, classes := r.Spec.Adapter, len(r.Classes)
@@ -74,6 +74,10 @@ func (p *finetune) Start() (*adapter.Adapter, error) {
 func (p *finetune) Times() diffusion.Range {
 	t := p.run.Spec.Finetune.TimeRange
 	return diffusion.Fractions(t[0], t[1], p.run.Base.Traits.Timesteps)
+}
+
+func (p *finetune) Mechanism(noise float64) (plan.Mechanism, error) {
+	return dpsgd.Mechanism(p.Mechanisms[0].Phase, p.run.Spec, p.Mechanisms[0].Dim, noise)
 }
 
 func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {

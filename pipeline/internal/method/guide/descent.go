@@ -22,7 +22,7 @@ const (
 // rare classes are learnt too (Menon et al. 2021, logit adjustment).
 func (t *training) gradient(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	weight := 1 / linalg.Sqrt(float32(len(images)))
-	if r.hash(int(images[0]))%validationEvery == 0 {
+	if !t.settings.Direct && r.hash(int(images[0]))%validationEvery == 0 {
 		t.validate(dst[len(t.weights):], images, weight, r)
 		touch(len(t.weights), len(t.weights)+t.classes())
 		return

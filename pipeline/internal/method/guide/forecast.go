@@ -15,6 +15,14 @@ type details struct {
 }
 
 func (p *guide) Forecast() phase.Forecast {
+	f := p.cost()
+	f.Summary = fmt.Sprintf("guide: %g of each ε below by itself; texture statistics and a classifier, which steer the images", p.run.Spec.Guide.Share)
+	f.Details = details{p.Epsilon, p.Mechanisms[0].NoiseMultiplier()}
+	return f
+}
+
+// cost forecasts time and memory.
+func (p *guide) cost() phase.Forecast {
 	const (
 		steerCost  = 2.5 // of a step of steering, in forward passes
 		cachedCost = 0.3 // of an image whose features are cached, in forward passes on a thumbnail
@@ -29,8 +37,6 @@ func (p *guide) Forecast() phase.Forecast {
 	cached, visits := min(nominal, float64(phase.CacheBytes/(m.Dim/s.Classes))), batch*float64(m.Steps)
 	passes := batch*float64(p.centreSteps(m)+1)/float64(p.thinning(m)) + cached + float64(visits*(1-cached/nominal+float64(cachedCost*small)))
 	return phase.Forecast{
-		Summary:    fmt.Sprintf("guide: %g of each ε below by itself; texture statistics and a classifier, which steer the images", spec.Guide.Share),
-		Details:    details{p.Epsilon, m.NoiseMultiplier()},
 		CacheBytes: p.run.CacheSize(m.Dim / s.Classes),
 		Work:       []phase.Work{{Name: name, Images: int(passes), PerSample: int(steerCost * steps), Step: p.timeFeatures}},
 	}

@@ -8,7 +8,6 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/audit"
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/classifier"
@@ -57,6 +56,9 @@ func Fits(r *phase.Run) bool {
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
+	if r.Spec.Direct.IsGuide() {
+		return newDirect(r)
+	}
 	if r.Spec.Guide == nil {
 		return nil, nil
 	}
@@ -71,17 +73,22 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
-	m, err := r.Subsampled(name, epsilon, r.Spec.Guide.Steps, maxBatch, func(signal float64) int {
-		if signal*math.Sqrt(float64(r.Spec.Guide.Steps)) < minFullSignal {
-			p.settings.Depth = compactDepth
-		}
-		return newModel(p.settings).dim()
-	})
+	m, err := p.subsampled(name, epsilon, r.Spec.Guide.Steps, maxBatch)
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower guide.share", File: file,
 		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised gradients; these steer the drawn images",
 	}
 	return p, err
+}
+
+// subsampled calibrates a mechanism, and sets the depth that its noise allows.
+func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan.Mechanism, error) {
+	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) int {
+		if signal*math.Sqrt(float64(steps)) < minFullSignal {
+			p.settings.Depth = compactDepth
+		}
+		return newModel(p.settings).dim()
+	})
 }
 
 func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
@@ -94,27 +101,23 @@ func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, 
 	}}, nil
 }
 
-func (p *guide) Report(_ context.Context, o *phase.Outcome) error {
+func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 	l, _ := sampler.First[*link](o.Generator)
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
 	if n := l.classes() - l.steered(); n > 0 && l.classes() > 1 {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.classes())
 	}
 	if p.run.Baselines() {
+		predicted, err := predictor{l.model, o.Generator.Threads}.Predict(ctx, o.Test)
+		if err != nil {
+			return err
+		}
 		section.Ablations = []*results.Ablation{{
-			TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, l.predict(o.Test))),
+			TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
 		}}
 	}
 	o.Report.Phases[name] = section
 	return nil
-}
-
-func (m *model) predict(data dataset.Dataset) []int {
-	r, predicted := m.newReader(data, nil), make([]int, data.Len())
-	for i := range predicted {
-		predicted[i] = r.predict(i)
-	}
-	return predicted
 }
 
 // audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.

@@ -50,6 +50,9 @@ func describe(content []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if m.settings.Direct {
+		return fmt.Sprintf("a direct classifier of texture statistics, for %d classes and images of %v", m.classes(), m.settings.Image), nil
+	}
 	return fmt.Sprintf("a guide whose classifier knows %d of %d classes", m.steered(), m.classes()), nil
 }
 

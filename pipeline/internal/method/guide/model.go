@@ -18,6 +18,8 @@ type settings struct {
 	moments.Depth
 	Classes  int      `json:"classes"`
 	Steering steering `json:"steering"`
+	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
+	Direct bool `json:"direct,omitempty"`
 }
 
 func (s settings) image() device.Shape {

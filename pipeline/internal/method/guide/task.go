@@ -4,8 +4,8 @@ import (
 	"hash/crc32"
 	"sync"
 
-	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
@@ -23,14 +23,14 @@ var dequantised = func() (values [256]float32) {
 
 // A reader gives one thread the features of a worker's images. Each call overwrites the last one's result.
 type reader struct {
-	dataset.Dataset
+	classifier.Images
 	model           *model
 	cache           *phase.Cache[uint8]
 	extractor       *moments.Extractor
 	features, input []float32
 }
 
-func (m *model) newReader(data dataset.Dataset, cache *phase.Cache[uint8]) *reader {
+func (m *model) newReader(data classifier.Images, cache *phase.Cache[uint8]) *reader {
 	return &reader{data, m, cache, m.Extractor(m.Image, m.whitening), make([]float32, m.Dim), make([]float32, m.inputs())}
 }
 

@@ -43,9 +43,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, nil
 	}
 	p := &score{run: r}
-	if r.Classifier != nil {
-		p.network = r.Classifier.Spec
-	} else {
+	if r.Opener == nil {
 		p.network = classifier.Spec{Network: classifier.Network(r.Spec.Evaluate.Classifiers[0]), Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
 		if n, err := p.network.Parameters(); err != nil || n > maxParameters {
 			return nil, cmp.Or(err, fmt.Errorf("score: the first of evaluate.classifiers has %s parameters, and one that is counted at most %s: name %s first, or take smaller images", terminal.Grouped(n), terminal.Grouped(maxParameters), classifier.CNN))
@@ -73,7 +71,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 }
 
 func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	return &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Device: w.Device, Threads: w.Threads}, nil
+	return &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Opener: p.run.Opener, Device: w.Device, Threads: w.Threads}, nil
 }
 
 func (p *score) Forecast() phase.Forecast {
