@@ -47,4 +47,10 @@ func TestSubmitFromPython(t *testing.T) {
 	}
 	submit(direct, t.TempDir(), "classifier.safetensors", true, 2)
 	submit(direct, t.TempDir(), "submitted as job", true, 3, "--again")
+
+	text = []byte(strings.NewReplacer("direct: {}", "direct: {kind: guide}\nscore: {held_out: 0.3}", "steps: 2", "steps: 5").Replace(string(text)))
+	if err := os.WriteFile(direct, text, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	submit(direct, t.TempDir(), "classifier.safetensors", true, 4)
 }

@@ -87,11 +87,7 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 func (r *Plan) AtEpsilon(epsilon float64) (*Plan, error) {
 	spec := *r.Spec
 	spec.Privacy.Epsilon = epsilon
-	base := r.Base
-	if !spec.HasBase() {
-		base = nil // r has a stand-in
-	}
-	own, err := New(&spec, base) // a phase may take a share of ε
+	own, err := New(&spec, r.Base) // a phase may take a share of ε
 	if err != nil {
 		return nil, err
 	}
