@@ -91,8 +91,9 @@ func TestAClassifierOfRandomLabelsStandsAside(t *testing.T) {
 	random := phasetest.Random(1)
 	data := phasetest.Images(t, square, 2, 300, func(int) []float32 { return textured(plain, random) })
 	m, right := decoded(t, phasetest.Fit(t, Method, guideAt(200, 16), data, nil)), 0
-	for i, class := range m.predict(data) {
-		if class == data.Label(i) {
+	r := m.newReader(data, nil)
+	for i := range data.Len() {
+		if r.predict(i) == data.Label(i) {
 			right++
 		}
 	}
