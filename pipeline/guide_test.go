@@ -8,30 +8,23 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
-
-// guided is a finished default kind of run: a mixture, LoDA and a guide.
-func guided(t *testing.T, seed *uint64) (*config.RunSpec, RunOptions, *results.Report) {
-	spec, opts := fromMixture(t, 1)
-	spec.Mixture.Share, spec.Guide, spec.Adapter = 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
-	opts.TestSeed = seed
-	report, err := Run(t.Context(), spec, opts, nil)
-	must(t, err)
-	return spec, opts, report
-}
 
 func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 	testtier.Need(t, "a whole run with its baselines")
 	t.Parallel()
-	spec, opts, report := guided(t, nil)
+	spec, opts := fromMixture(t, 1)
+	spec.Mixture.Share, spec.Guide, spec.Adapter = 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
+	spec.Sample.Images, spec.Evaluate.Epochs = 30, 1
+	report, err := Run(t.Context(), spec, opts, nil)
+	must(t, err)
 	own := report.Phases["guide"]
 	if alone, share := *own.EpsilonAlone, spec.Guide.Share*spec.Privacy.Epsilon; alone < 0.95*share || alone > share || *own.Ablations[0].Accuracy < 0.9 {
 		t.Errorf("the guide costs %v, and has an accuracy of %v", alone, *own.Ablations[0].Accuracy)
 	}
 	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ, sampling.FormatFolder}, Threads: 3}
-	_, err := sampling.Sample(t.Context(), again, nil)
+	_, err = sampling.Sample(t.Context(), again, nil)
 	must(t, err)
 	share := filepath.Join(opts.Out, "share")
 	if !bytes.Equal(fileOf(t, again.Out, "samples.npz"), fileOf(t, share, "samples.npz")) {

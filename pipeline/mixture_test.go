@@ -22,7 +22,7 @@ func fromMixture(t *testing.T, noise float64) (*config.RunSpec, RunOptions) {
 	spec := tinySpec(t, "kind: idx", "kind: idx, public: true", "domain: tiny, ", "", "nominal_size: 60", "nominal_size: 900",
 		"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", fmt.Sprintf("image: [1, 8, 8]\nmixture: {noise: %g}", noise),
 		"kind: loda", "kind: lora", "batch: 16, steps: 4", "batch: 900, steps: 1", "[0.2, 0.8]", "[0, 0.5]", "images: 9", "images: 150",
-		"epochs: 1", "epochs: 8, batch: 16, augment: false")
+		"epochs: 1", "epochs: 4, batch: 8, augment: false")
 	colour, err := dataset.Transform{Channels: dataset.RGB, Resize: [2]int{16, 16}}.Apply(tinyImages(t, 3, 1))
 	must(t, err)
 	spec.Base = filepath.Join(t.TempDir(), "base")

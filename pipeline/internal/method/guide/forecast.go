@@ -18,6 +18,7 @@ func (p *guide) Forecast() phase.Forecast {
 	f := p.cost()
 	f.Summary = fmt.Sprintf("guide: %g of each ε below by itself; texture statistics and a classifier, which steer the images", p.run.Spec.Guide.Share)
 	f.Details = details{p.Epsilon, p.Mechanisms[0].NoiseMultiplier()}
+	f.ClassSignal = p.run.ClassSignal(p.Mechanisms[0])
 	return f
 }
 
