@@ -17,6 +17,8 @@ class Notebook(Case):
         import nbformat
 
         notebook = nbformat.read(NOTEBOOK, as_version=4)
+        for cell in notebook.cells:  # one cohort of each digit is enough here
+            cell.source = re.sub(r'("images": |sample\()1000', r"\g<1>160", cell.source)
         with mock.patch.dict(os.environ, XDG_STATE_HOME=str(self.work / "state")):
             nbclient.execute(notebook, cwd=str(self.work), timeout=600)
         shown = str([cell.get("outputs") for cell in notebook.cells])
