@@ -2,21 +2,21 @@
 //
 //	go run ./tools/samplers -run RUN -resnet FOLDER mixture frozen/ddpm:3 ddpm:3 dpm++:8
 //
-// A setting is SAMPLER:STEPS[:GUIDANCE]; with frozen/ before it, without the adapters; mixture, for
-// the samples that diffusion starts from; or real, for the run's training images. A row has the Fréchet
-// distance to real images in the ResNet's features, and the accuracy on them of a CNN that is trained on
-// the drawn ones as the run's was.
+// A setting is SAMPLER:STEPS[:GUIDANCE]; mixture, for the samples that diffusion starts from; or real, for the
+// run's training images. A prefix leaves a part out: frozen/ the adapters, unguided/ the guide, and noise/ the
+// mixture. A row has the Fréchet distance to real images in the ResNet's features, and the accuracy on them of a
+// CNN that is trained on the drawn ones as the run's was.
 // The real ones are training images unless -test is given, so that a setting may be chosen by it.
 package main
 
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"runtime"
 	"strconv"
@@ -118,25 +118,41 @@ type study struct {
 	gaussian *classifier.Gaussian // of real; nil before the first row
 }
 
+// withOnly returns a generator of g's network and one other file of the run.
+func withOnly(g *sampling.Generator, recipe *results.Recipe, name string) (*sampling.Generator, error) {
+	file, err := os.ReadFile(filepath.Join(*run, "share", name))
+	if err != nil {
+		return nil, err
+	}
+	g = &sampling.Generator{Base: g.Base, Adapter: g.Adapter, Times: g.Times, Classes: g.Classes, Settings: g.Settings, Key: g.Key, Threads: g.Threads, Device: g.Device}
+	return g, g.Attach(recipe, map[string][]byte{name: file})
+}
+
 func generator(setting string) (*sampling.Generator, error) {
 	g, err := sampling.Open(sampling.SharedFiles{Run: *run})
 	if err != nil {
 		return nil, err
 	}
-	if setting == "mixture" {
-		file, err := os.ReadFile(filepath.Join(*run, "share", sampling.MixtureFile))
-		if err != nil {
-			return nil, err
-		}
-		unnoised := &results.Recipe{Mixture: &results.Starts{Hash: fmt.Sprintf("%x", sha256.Sum256(file))}}
-		return g, g.Attach(unnoised, map[string][]byte{sampling.MixtureFile: file})
+	recipe, err := results.ParseRecipe(g.Adapter.Sampling)
+	if err != nil {
+		return nil, err
 	}
-	setting, frozen := strings.CutPrefix(setting, "frozen/")
-	if frozen {
-		none := adapter.Spec{Kind: adapter.None, Classes: len(g.Classes)}
-		if g.Adapter, err = adapter.Start(g.Base.Base, none, draws.New(g.Key)); err != nil {
-			return nil, err
-		}
+	prefix, setting := path.Split(setting)
+	switch {
+	case setting == "mixture" && recipe.Mixture != nil:
+		recipe.Mixture.Noise = 0
+		return withOnly(g, recipe, sampling.MixtureFile)
+	case prefix == "unguided/":
+		g, err = withOnly(g, recipe, sampling.MixtureFile)
+	case prefix == "noise/":
+		g, err = withOnly(g, recipe, "guide.safetensors")
+	case prefix == "frozen/":
+		g.Adapter, err = adapter.Start(g.Base.Base, adapter.Spec{Kind: adapter.None, Classes: len(g.Classes)}, draws.New(g.Key))
+	case prefix != "":
+		err = fmt.Errorf("there is no prefix %s", prefix)
+	}
+	if err != nil {
+		return nil, err
 	}
 	sampler, steps, _ := strings.Cut(setting, ":")
 	steps, guidance, _ := strings.Cut(steps, ":")
