@@ -63,6 +63,7 @@ func withoutGuide(r *phase.Run) (maxNoise float64) {
 		s.Mixture.Noise /= 2
 	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 512, 100, 0.9
+	s.Evaluate.Augment = true
 	s.Sample = config.Sample{Images: 50_000, Sampler: "ddpm", Steps: 3}
 	return s.Mixture.Noise * maxSpread
 }
