@@ -93,6 +93,10 @@ func TestReleasedProgramsShareAnEvaluation(t *testing.T) {
 		s.programs[old] = released
 		s.begin()
 		s.ready(1, 1)
-		s.complete(s.submit("testdata/tiny.yaml"))
+		if j := s.submit("testdata/tiny.yaml"); old == "c1" {
+			s.waitForCompletion(j) // the first release writes no training curve, which complete looks for
+		} else {
+			s.complete(j)
+		}
 	}
 }

@@ -337,11 +337,7 @@ func (s *site) count(j api.Job) (most int) {
 	return most
 }
 
-// complete waits for the job's end, fetches the model as a person does, and finds it on a
-// majority of the coordinators: in the archives of the job's stages, which are on their
-// disks before the job is complete. One that could not carry the job out at its end,
-// for want of room, has not unpacked them.
-func (s *site) complete(j api.Job) (made model) {
+func (s *site) waitForCompletion(j api.Job) {
 	s.t.Helper()
 	s.wait("the end of the job", func() bool {
 		ctx, cancel := context.WithTimeout(s.t.Context(), 10*time.Second)
@@ -352,6 +348,15 @@ func (s *site) complete(j api.Job) (made model) {
 		}
 		return err == nil && now.State == jobs.Completed
 	})
+}
+
+// complete waits for the job's end, fetches the model as a person does, and finds it on a
+// majority of the coordinators: in the archives of the job's stages, which are on their
+// disks before the job is complete. One that could not carry the job out at its end,
+// for want of room, has not unpacked them.
+func (s *site) complete(j api.Job) (made model) {
+	s.t.Helper()
+	s.waitForCompletion(j)
 	read := func(share string) (m model, ok bool) {
 		adapter, err1 := os.ReadFile(filepath.Join(share, "adapter.safetensors"))
 		prototypes, err2 := os.ReadFile(filepath.Join(share, "prototypes.safetensors"))
