@@ -2,8 +2,9 @@
 //
 //	go run ./tools/samplers -run RUN -resnet FOLDER mixture frozen/ddpm:3 ddpm:3 dpm++:8
 //
-// A setting is SAMPLER:STEPS[:GUIDANCE]; mixture, for the samples that diffusion starts from; or real, for the
-// run's training images. A prefix leaves a part out: frozen/ the adapters, unguided/ the guide, and noise/ the
+// A setting is SAMPLER:STEPS[:GUIDANCE]; mixture, for the samples that diffusion starts from; stored, for the
+// run's own images; or real, for its training images.
+// A prefix leaves a part out: frozen/ the adapters, unguided/ the guide, and noise/ the
 // mixture. A row has the Fréchet distance to real images in the ResNet's features, and the accuracy on them of a
 // CNN that is trained on the drawn ones as the run's was.
 // The real ones are training images unless -test is given, so that a setting may be chosen by it.
@@ -15,6 +16,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"path/filepath"
@@ -26,6 +28,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/augment"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/encoder"
@@ -35,11 +38,12 @@ import (
 )
 
 var (
-	run    = flag.String("run", "", "the run's folder")
-	data   = flag.String("data", "", "the folder of its images, unless its config names it")
-	resnet = flag.String("resnet", "", "the folder of a ResNet")
-	images = flag.Int("images", 5000, "to draw for each setting")
-	test   = flag.Bool("test", false, "measure on the held-out images")
+	run       = flag.String("run", "", "the run's folder")
+	data      = flag.String("data", "", "the folder of its images, unless its config names it")
+	resnet    = flag.String("resnet", "", "the folder of a ResNet; without it there is no distance")
+	augmented = flag.Bool("augment", true, "augment the CNN's images, if the run did")
+	images    = flag.Int("images", 5000, "to draw for each setting")
+	test      = flag.Bool("test", false, "measure on the held-out images")
 )
 
 // A distance is that of so many images on each side, scaled to this size.
@@ -96,11 +100,12 @@ func table(ctx context.Context, settings []string) error {
 	if err != nil {
 		return err
 	}
-	network, err := encoder.Load(*resnet, distanceSide)
-	if err != nil {
-		return err
+	s := &study{run: spec, real: spread{real, 10_000}}
+	if *resnet != "" {
+		if s.network, err = encoder.Load(*resnet, distanceSide); err != nil {
+			return err
+		}
 	}
-	s := &study{run: spec, network: network, real: spread{real, 10_000}}
 	fmt.Println("setting         distance  accuracy")
 	for _, setting := range settings {
 		if err := s.row(ctx, setting); err != nil {
@@ -171,6 +176,9 @@ func (s *study) images(ctx context.Context, setting string) (dataset.Dataset, er
 		train, err := inputs.Train(s.run.Data, *data)
 		return spread{train, *images}, err
 	}
+	if setting == "stored" {
+		return dataset.Source{Kind: dataset.KindNPZ, Folder: filepath.Join(*run, "share"), Classes: s.real.Classes()}.Open(dataset.Train)
+	}
 	g, err := generator(setting)
 	if err != nil {
 		return nil, err
@@ -189,6 +197,9 @@ func (s *study) row(ctx context.Context, setting string) error {
 	}
 	c := classifier.DefaultConfig(len(drawn.Classes()), runtime.NumCPU())
 	c.Epochs, c.Batch, c.LR = s.run.Evaluate.Epochs, s.run.Evaluate.Batch, s.run.Evaluate.LearningRate
+	if !*augmented || !s.run.Evaluate.Augment {
+		c.Augment = augment.Affine{}
+	}
 	trained, err := classifier.Train(ctx, choice.Current(), drawn, c)
 	if err != nil {
 		return err
@@ -202,6 +213,9 @@ func (s *study) row(ctx context.Context, setting string) error {
 }
 
 func (s *study) distance(ctx context.Context, drawn dataset.Dataset) (float64, error) {
+	if s.network == nil {
+		return math.NaN(), nil
+	}
 	fit := func(d dataset.Dataset) (*classifier.Gaussian, error) {
 		rows, err := s.network.Table(ctx, choice.Current(), runtime.NumCPU(), spread{d, distanceImages})
 		if err != nil {
