@@ -94,7 +94,7 @@ func TestReleasedProgramsShareAnEvaluation(t *testing.T) {
 		s.begin()
 		s.ready(1, 1)
 		if j := s.submit("testdata/tiny.yaml"); old == "c1" {
-			s.waitForCompletion(j) // the first release writes no training curve, which complete looks for
+			s.waitForCompletion(j) // the first release writes no TensorBoard events, which complete looks for
 		} else {
 			s.complete(j)
 		}

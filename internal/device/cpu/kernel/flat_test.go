@@ -124,6 +124,10 @@ func TestFlatFormulas(t *testing.T) {
 		func(d, x, y, z float64) float64 { return 0.3*d + y },
 		func(d, x, y, z float64) float64 { return d + 0.3*x },
 		func(d, x, y, z float64) float64 { return (x - 0.3*y) / 0.7 },
+		func(d, x, y, z float64) float64 { return d * x },
+		func(d, x, y, z float64) float64 { return d + x*z },
+		func(d, x, y, z float64) float64 { return x * math.Copysign(1, z) },
+		func(d, x, y, z float64) float64 { return 0.3 / math.Sqrt(y+0.01) },
 		func(d, x, y, z float64) float64 { return min(max(d, -1), 1) },
 		adam(0), adam(0.2),
 	}
