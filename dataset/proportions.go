@@ -12,6 +12,9 @@ func (t Transform) Scaled(height, width int) (h, w int) {
 	if !t.KeepProportions {
 		return h, w
 	}
+	if a, b := height*w, width*h; 100*max(a, b) <= (100+t.MaxStretch)*min(a, b) {
+		return h, w
+	}
 	atFullWidth, atFullHeight := max((2*height*w+width)/(2*width), 1), max((2*width*h+height)/(2*height), 1)
 	if atFullWidth == h || atFullHeight == w { // the proportions are Resize's, but for rounding
 		return h, w

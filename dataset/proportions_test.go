@@ -36,3 +36,11 @@ func TestMarginsHaveTheEdgesMedian(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyImagesThatNearlyFitAreStretched(t *testing.T) {
+	for from, want := range map[[2]int][2]int{{100, 250}: {16, 32}, {125, 200}: {16, 32}, {100, 251}: {13, 32}, {126, 200}: {16, 25}} {
+		if h, w := (Transform{Resize: [2]int{16, 32}, KeepProportions: true, MaxStretch: 25}).Scaled(from[0], from[1]); [2]int{h, w} != want {
+			t.Errorf("%v becomes %dx%d, want %v", from, h, w, want)
+		}
+	}
+}

@@ -34,6 +34,8 @@ type Transform struct {
 	Crop [2]int
 	// Pad puts the image into the middle, black around it.
 	Pad [2]int
+	// MaxStretch exempts an image from KeepProportions if stretching one side by at most so many percent fills the margins.
+	MaxStretch int
 }
 
 // The values of Transform.Channels.

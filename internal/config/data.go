@@ -171,6 +171,8 @@ type Transform struct {
 	Pad []int `yaml:"pad,omitempty"`
 	// KeepProportions makes Resize scale both axes alike, and fill the margins with the colours of the image's edges.
 	KeepProportions bool `yaml:"keep_proportions,omitempty"`
+	// MaxStretch exempts an image from KeepProportions if stretching one side by at most so many percent fills the margins.
+	MaxStretch int `yaml:"max_stretch,omitempty"`
 }
 
 // The values of data.unusable, data.corrupt and data.links.
@@ -365,7 +367,7 @@ func (d *Data) checkLayout(c *checker) {
 const maxSide = 512
 
 func (t Transform) none() bool {
-	return !t.Upright && !t.KeepProportions && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
+	return !t.Upright && !t.KeepProportions && t.MaxStretch == 0 && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
 }
 
 func (t Transform) check(c *checker) {
@@ -380,6 +382,8 @@ func (t Transform) check(c *checker) {
 		c.oneOf("data.transform.channels", t.Channels, "grey", "rgb")
 	}
 	c.require("data.transform.keep_proportions", !t.KeepProportions || t.Resize != nil, "needs data.transform.resize")
+	c.require("data.transform.max_stretch", t.MaxStretch == 0 || t.KeepProportions, "needs data.transform.keep_proportions")
+	c.require("data.transform.max_stretch", 0 <= t.MaxStretch && t.MaxStretch <= 100, "must be a percentage from 0 to 100")
 	var before []int // the size so far, if a step fixes it
 	for _, step := range []struct {
 		key  string

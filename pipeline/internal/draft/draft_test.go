@@ -195,7 +195,7 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 		}
 		o := Options{Epsilon: 8, Nominal: 5000}
 		without, spec := draftOf(t, dir, o)
-		tc.want.KeepProportions = true
+		tc.want.KeepProportions, tc.want.MaxStretch = true, maxStretch
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: the transform is %+v, want %+v", name, got, tc.want)
 		}

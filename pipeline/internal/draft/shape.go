@@ -14,6 +14,7 @@ import (
 
 const (
 	maxPadding   = 4   // pixels by which a side may be too short for the image to be padded and not scaled
+	maxStretch   = 25  // percent by which a side is stretched rather than given thin margins, which would be learnt as edges
 	maxPixelSize = 64  // the longest side that a small base draws well by itself
 	usualSize    = 128 // is recommended unless --hours allow more
 	maxSize      = 256 // bounds --size: time grows with its square
@@ -40,7 +41,7 @@ func (d *draft) fitImages() error {
 		d.transform.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[c]
 	}
 	if files || box != sizeOf(first) {
-		d.transform.Resize, d.transform.KeepProportions = box[:], true
+		d.transform.Resize, d.transform.KeepProportions, d.transform.MaxStretch = box[:], true, maxStretch
 	}
 	if d.base.Resizable() { // no more padding than the network needs
 		for i, side := range box {
