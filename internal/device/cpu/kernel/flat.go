@@ -95,6 +95,7 @@ const (
 	opMultiplySign                   // d = x xor (y and s0)
 	opInverseSqrt                    // d = s0/√(x + s1)
 	opClamp                          // d = min(max(d, s0), s1)
+	opMinMax                         // the 16 floats of d and of y become the least and the greatest of their lanes of x
 	opAddRounded                     // d, an integer, += round(s0·x) where |s0·x| < s1
 	opAdam                           // d, x, y = p, m, v of Adam
 	opAdamNoise                      // the same with a noise variance

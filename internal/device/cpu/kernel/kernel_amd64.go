@@ -423,6 +423,9 @@ func inverseSqrtAVX512(a *flatArgs)
 func clampAVX512(a *flatArgs)
 
 //go:noescape
+func minMaxAVX512(a *flatArgs)
+
+//go:noescape
 func addRoundedAVX512(a *flatArgs)
 
 //go:noescape
@@ -797,6 +800,8 @@ func flatAVX512(op flatOp, a *flatArgs) {
 		inverseSqrtAVX512(a)
 	case opClamp:
 		clampAVX512(a)
+	case opMinMax:
+		minMaxAVX512(a)
 	case opAddRounded:
 		addRoundedAVX512(a)
 	case opAdam:
@@ -1139,6 +1144,9 @@ func inverseSqrtAVX2(a *flatArgs)
 func clampAVX2(a *flatArgs)
 
 //go:noescape
+func minMaxAVX2(a *flatArgs)
+
+//go:noescape
 func addRoundedAVX2(a *flatArgs)
 
 //go:noescape
@@ -1454,6 +1462,8 @@ func flatAVX2(op flatOp, a *flatArgs) {
 		inverseSqrtAVX2(a)
 	case opClamp:
 		clampAVX2(a)
+	case opMinMax:
+		minMaxAVX2(a)
 	case opAddRounded:
 		addRoundedAVX2(a)
 	case opAdam:

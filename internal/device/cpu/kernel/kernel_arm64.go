@@ -342,6 +342,9 @@ func inverseSqrtNEON(a *flatArgs)
 func clampNEON(a *flatArgs)
 
 //go:noescape
+func minMaxNEON(a *flatArgs)
+
+//go:noescape
 func addRoundedNEON(a *flatArgs)
 
 //go:noescape
@@ -655,6 +658,8 @@ func flatNEON(op flatOp, a *flatArgs) {
 		inverseSqrtNEON(a)
 	case opClamp:
 		clampNEON(a)
+	case opMinMax:
+		minMaxNEON(a)
 	case opAddRounded:
 		addRoundedNEON(a)
 	case opAdam:

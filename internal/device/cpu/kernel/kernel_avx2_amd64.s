@@ -23030,6 +23030,35 @@ loop:
 	VZEROUPPER
 	RET
 
+// func minMaxAVX2(a *flatArgs)
+TEXT ·minMaxAVX2(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	VMOVUPS 0(R9), Y0
+	VMOVUPS 0(R9), Y2
+	VMOVUPS 32(R9), Y1
+	VMOVUPS 32(R9), Y3
+	XORQ AX, AX
+
+loop:
+	VMINPS 0(R9)(AX*1), Y0, Y0
+	VMAXPS 0(R9)(AX*1), Y2, Y2
+	VMINPS 32(R9)(AX*1), Y1, Y1
+	VMAXPS 32(R9)(AX*1), Y3, Y3
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VMOVUPS Y0, 0(R8)
+	VMOVUPS Y2, 0(R10)
+	VMOVUPS Y1, 32(R8)
+	VMOVUPS Y3, 32(R10)
+	VZEROUPPER
+	RET
+
 // func addRoundedAVX2(a *flatArgs)
 TEXT ·addRoundedAVX2(SB), NOSPLIT, $0-8
 	MOVQ a+0(FP), DI

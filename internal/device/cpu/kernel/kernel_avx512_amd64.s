@@ -24417,6 +24417,29 @@ loop:
 	VZEROUPPER
 	RET
 
+// func minMaxAVX512(a *flatArgs)
+TEXT ·minMaxAVX512(SB), NOSPLIT, $0-8
+	MOVQ a+0(FP), DI
+	MOVQ flatArgs_dst(DI), R8
+	MOVQ flatArgs_x(DI), R9
+	MOVQ flatArgs_y(DI), R10
+	MOVQ flatArgs_z(DI), R11
+	MOVQ flatArgs_n(DI), CX
+	VMOVUPS 0(R9), Z0
+	VMOVUPS 0(R9), Z2
+	XORQ AX, AX
+
+loop:
+	VMINPS 0(R9)(AX*1), Z0, Z0
+	VMAXPS 0(R9)(AX*1), Z2, Z2
+	ADDQ $64, AX
+	DECQ CX
+	JNZ loop
+	VMOVUPS Z0, 0(R8)
+	VMOVUPS Z2, 0(R10)
+	VZEROUPPER
+	RET
+
 // func addRoundedAVX512(a *flatArgs)
 TEXT ·addRoundedAVX512(SB), NOSPLIT, $0-8
 	MOVQ a+0(FP), DI

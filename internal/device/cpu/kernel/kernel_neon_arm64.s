@@ -23919,6 +23919,45 @@ loop:
 	MOVD R7, flatArgs_found(R0)
 	RET
 
+// func minMaxNEON(a *flatArgs)
+TEXT ·minMaxNEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_x(R0), R2
+	MOVD flatArgs_y(R0), R3
+	MOVD flatArgs_z(R0), R4
+	MOVD flatArgs_n(R0), R5
+	MOVD $flatArgs_s(R0), R6
+	FLDPQ 0(R2), (F4, F5)
+	FLDPQ 32(R2), (F6, F7)
+	FLDPQ 0(R2), (F8, F9)
+	FLDPQ 32(R2), (F10, F11)
+
+loop:
+	FLDPQ 0(R2), (F0, F1)
+	FLDPQ 32(R2), (F2, F3)
+	WORD $0x4ea0f484 // fmin v4.4s, v4.4s, v0.4s
+	WORD $0x4ea1f4a5 // fmin v5.4s, v5.4s, v1.4s
+	WORD $0x4ea2f4c6 // fmin v6.4s, v6.4s, v2.4s
+	WORD $0x4ea3f4e7 // fmin v7.4s, v7.4s, v3.4s
+	WORD $0x4e20f508 // fmax v8.4s, v8.4s, v0.4s
+	WORD $0x4e21f529 // fmax v9.4s, v9.4s, v1.4s
+	WORD $0x4e22f54a // fmax v10.4s, v10.4s, v2.4s
+	WORD $0x4e23f56b // fmax v11.4s, v11.4s, v3.4s
+	ADD $64, R1
+	ADD $64, R2
+	ADD $64, R3
+	ADD $64, R4
+	SUBS $1, R5, R5
+	BNE loop
+	MOVD flatArgs_dst(R0), R1
+	MOVD flatArgs_y(R0), R3
+	FSTPQ (F4, F5), 0(R1)
+	FSTPQ (F6, F7), 32(R1)
+	FSTPQ (F8, F9), 0(R3)
+	FSTPQ (F10, F11), 32(R3)
+	RET
+
 // func addRoundedNEON(a *flatArgs)
 TEXT ·addRoundedNEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0

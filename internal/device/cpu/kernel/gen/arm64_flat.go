@@ -124,6 +124,22 @@ func (t *arm64) flats() {
 			g.put(a, dst, 0)
 		}, func() { g.findCleared(numbers) }
 	}})
+	t.flat(neonFlat{"opMinMax", "minMax", 0, func(g *group, _ []vec) (one, finish func()) {
+		a, low, high := g.wide(), g.wide(), g.wide()
+		g.get(x, 0, low)
+		g.get(x, 0, high)
+		finish = func() {
+			t.field("flatArgs", "dst", dst)
+			t.field("flatArgs", "y", y)
+			g.put(low, dst, 0)
+			g.put(high, y, 0)
+		}
+		return func() {
+			g.get(x, 0, a)
+			g.do("fmin", low, low, a)
+			g.do("fmax", high, high, a)
+		}, finish
+	}})
 	t.flat(neonFlat{"opAddRounded", "addRounded", 2, func(g *group, s []vec) (one, finish func()) {
 		a, small, always := g.wide(), g.wide(), g.wide()
 		g.do("fcmeq", always, s[1], s[1])

@@ -86,6 +86,7 @@ func (t *target) flats() {
 		t.p("VMOVUPS %s, %s", v(0), at("R8", off))
 	}})
 	t.clamp(at)
+	t.minMax(at)
 	t.addRounded(at)
 	t.adam("opAdam", "adam", at, func(x string) {
 		t.p("VSQRTPS %[1]s, %[1]s", x)
@@ -143,6 +144,28 @@ func (t *target) clamp(at func(pointer string, off int) string) {
 		t.p("VMAXPS %[1]s, %[2]s, %[1]s", x, t.s(0))
 		t.p("VMINPS %[1]s, %[2]s, %[1]s", x, t.s(1))
 		t.p("VMOVUPS %s, %s", x, at("R8", off))
+	})
+}
+
+func (t *target) minMax(at func(pointer string, off int) string) {
+	low := func(off int) string { return t.v(off / t.width) }
+	high := func(off int) string { return t.v(2 + off/t.width) }
+	both := func(ofLow, ofHigh string) func() {
+		return func() {
+			for off := 0; off < 64; off += t.width {
+				t.p(ofLow, off, low(off))
+				t.p(ofHigh, off, high(off))
+			}
+		}
+	}
+	t.flat(flat{
+		op: "opMinMax", name: "minMax",
+		setup:  both("VMOVUPS %d(R9), %s", "VMOVUPS %d(R9), %s"),
+		finish: both("VMOVUPS %[2]s, %[1]d(R8)", "VMOVUPS %[2]s, %[1]d(R10)"),
+		one: func(off int) {
+			t.p("VMINPS %s, %[2]s, %[2]s", at("R9", off), low(off))
+			t.p("VMAXPS %s, %[2]s, %[2]s", at("R9", off), high(off))
+		},
 	})
 }
 

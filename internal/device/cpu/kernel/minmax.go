@@ -1,0 +1,42 @@
+package kernel
+
+// ArgMinMax returns the first indices of the least and of the greatest value. With a NaN in x, they are any indices.
+func ArgMinMax(x []float32) (low, high int) {
+	whole := len(x) / Lanes * Lanes
+	if active == portable {
+		whole = 0
+	}
+	if whole > 0 {
+		var lows, highs [Lanes]float32
+		runFlat(opMinMax, &flatArgs{dst: &lows[0], x: &x[0], y: &highs[0], n: whole / Lanes})
+		low, _ = scan(lows[:], 1, 0, 0)
+		_, high = scan(highs[:], 1, 0, 0)
+		low, high = findInLanes(x[:whole], &lows, lows[low]), findInLanes(x[:whole], &highs, highs[high])
+	}
+	return scan(x, whole, low, high)
+}
+
+// scan continues ArgMinMax from an index on.
+func scan(x []float32, from, low, high int) (int, int) {
+	for i := from; i < len(x); i++ {
+		if x[i] < x[low] {
+			low = i
+		} else if x[i] > x[high] {
+			high = i
+		}
+	}
+	return low, high
+}
+
+// findInLanes returns the first index of a value, and looks only in the lanes whose extreme it is.
+func findInLanes(x []float32, extremes *[Lanes]float32, value float32) int {
+	first := len(x) - 1
+	for lane, extreme := range extremes {
+		for i := lane; extreme == value && i < first; i += Lanes {
+			if x[i] == value {
+				first = i
+			}
+		}
+	}
+	return first
+}
