@@ -9,7 +9,7 @@ type Guide struct {
 }
 
 // DefaultGuide is the section before its keys are read, if there is one.
-func DefaultGuide() *Guide { return &Guide{Share: 0.72, Steps: 48} }
+func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
 
 // MinGuideSteps has a step for each stage of the training, and a second for the means.
 const MinGuideSteps = 5

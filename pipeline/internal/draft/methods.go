@@ -46,10 +46,10 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 	const maxContrast = 0.7 // of an image from -1 to 1
 	s := r.Spec
 	s.Mixture, s.Guide = &config.Mixture{Format: config.LayoutMixture, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
-	if s.Privacy.Epsilon > 20 { // the larger ε is, the more nearly shares add up
-		s.Mixture.Share, s.Guide.Share = 0.3, 0.55
-	}
-	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 192, 32, 0.7
+	// The larger ε is, the more nearly shares add up.
+	scale := math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1)
+	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
+	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
 	return s.Mixture.Noise * maxContrast
 }

@@ -35,7 +35,7 @@ const (
 	// maxBatch units are in a step: more would add time and little else.
 	maxBatch = 16_000
 	// descentShare of the steps after the centring train the classifier.
-	descentShare = 0.4
+	descentShare = 0.35
 	// maxClasses bounds a sum, which has about 7,000 values for each.
 	maxClasses = 500
 )

@@ -9,7 +9,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-# The statistics of format 2. The filters and all settings of the steering are in the file.
+# The statistics of format 3. The filters and all settings of the steering are in the file.
 BANDS, MIN_CONTRAST, FLATNESS = 16, 0.01, 0.05
 INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hands to the next
 PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
@@ -38,7 +38,7 @@ def blur(x: Tensor, sigma: float, size: Sequence[int] | None = None) -> Tensor:
 def positions(height: int, width: int) -> Tensor:
     y, x = torch.meshgrid(coordinates(height), coordinates(width), indexing="ij")
     bump = (-x * x - y * y).exp()
-    return torch.stack([torch.full_like(x, 0.5), y / 2, bump**1.5 - 0.5, bump**6 - 0.15, x / 2, 0.75 * x * y, (x * x - y * y) / 2, bump**20])
+    return torch.stack([torch.full_like(x, 0.5), bump**1.5 - 0.5, bump**6 - 0.15, bump**20, y / 2, x / 2, (x * x - y * y) / 2])
 
 
 def halved(size: Sequence[int]) -> list[int]:
@@ -70,8 +70,10 @@ class Guide:
         bands, colour, tones = responses.tensor_split([BANDS, BANDS + colours], 1)
         root = (bands.square().mean(1, keepdim=True) + MIN_CONTRAST**2) ** 0.25
         signed, tones = bands / root, torch.cat([root - FLATNESS / root, colour, tones.abs()], 1)
-        means, position = tones[:, :4].mean((2, 3), keepdim=True).expand(-1, -1, *size), positions(*size).to(images).expand(n, -1, -1, -1)
-        rest = [position[:, :4]] if finer is None else [position, INHERITED_GAIN * blur(finer[:, INHERITED], POOL_BLUR, size)]
+        anisotropies = (signed[:, :4].abs() - signed[:, 4:8].abs()).unflatten(1, (2, 2)).sum(2)
+        means = torch.cat([tones[:, :4], anisotropies], 1).mean((2, 3), keepdim=True).expand(-1, -1, *size)
+        position = positions(*size).to(images).expand(n, -1, -1, -1)
+        rest = [position[:, :3]] if finer is None else [position, INHERITED_GAIN * blur(finer[:, INHERITED], POOL_BLUR, size)]
         return torch.cat([signed, signed.abs(), tones, means, *rest], 1)
 
     def blocks(self, images: Tensor) -> Iterator[tuple[str, int, Tensor]]:

@@ -104,7 +104,7 @@ func (m *model) tensors() (tensors []safetensors.Tensor) {
 }
 
 // The statistics' channels and levels belong to the format. All else is in the file.
-var container = sampler.Container{Kind: name, Version: "2"}
+var container = sampler.Container{Kind: name, Version: "3"}
 
 func decode(content []byte) (m *model, _ error) {
 	var s settings

@@ -49,6 +49,7 @@ func pyTorchCase(t *testing.T, s settings, class int) map[string]any {
 	s.Steering.Classifier = 1 // so that its weight is not clipped
 	m, random := &training{model: newModel(s)}, stream(0)
 	m.deviations, m.known[1] = make([]float32, m.Dim), 1
+	m.structure, m.emphasis = m.Structure(), make([]float32, m.Dim)
 	m.setPrior()
 	m.setGains(slices.Clone(m.deviations), 0)
 	for _, values := range [][]float32{m.means, m.pooled, m.relevance, m.weights} {

@@ -45,8 +45,8 @@ type pass struct {
 func steeringFor(noise float32) steering {
 	noise = min(noise, 2)
 	return steering{
-		Cohort: 16, Prepare: pass{10, 0.11}, Finish: pass{16, 0.055}, Enlarge: pass{20, 0.06}, Grain: 0.015,
-		Maps: 0.3, Peaks: 0.2, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 3,
+		Cohort: 16, Prepare: pass{12, 0.14}, Finish: pass{14, 0.06}, Enlarge: pass{20, 0.08}, Grain: 0.015,
+		Maps: 0.3, Peaks: 0.2, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
 		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25, Coarse: 1.5,
 		Momentum: 0.75, Memory: 5, Epsilon: 0.1, MinSpread: 0.1,
 	}

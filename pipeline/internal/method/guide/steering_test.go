@@ -85,6 +85,17 @@ func TestSteeringDrawsSpotsAndStripesInTheirClassesOnly(t *testing.T) {
 	}
 }
 
+// Undenoised means of equal classes would differ by about their noise. The seeds are fixed.
+func TestNoiseDoesNotMarkEqualClasses(t *testing.T) {
+	random := phasetest.Random(1)
+	data := phasetest.Images(t, square, 2, 100, func(int) []float32 { return textured(plain, random) })
+	m := decoded(t, phasetest.Fit(t, Method, guideAt(10, 7), data, nil))
+	difference := linalg.Combine(m.means, []float32{1, -1})
+	if ratio := linalg.Norm(difference) / (linalg.Norm(m.noise) * linalg.Sqrt(float32(m.Dim))); !(ratio < 0.2) {
+		t.Errorf("the means differ by %v of their noise", ratio)
+	}
+}
+
 // With so little noise the classifier memorises its images, which only the validation units can tell.
 // The seeds are fixed; with others, a class would pass for known about once in 40 times.
 func TestAClassifierOfRandomLabelsStandsAside(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
@@ -30,11 +31,14 @@ type training struct {
 	*model
 	phase.Fields
 	mechanism plan.Mechanism
+	structure shrinkage.Structure
 	ends      [descentStage]int // the step after each stage's last
-	thinning  uint32            // one unit in so many takes part in the steps before the means
+	margin    float32
+	thinning  uint32 // one unit in so many takes part in the steps before the means
 
 	step       int32
 	deviations []float32 // of the public images' statistics
+	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
 	velocity   []float32 // as weights
 	shares     []float32 // of the classes among the units
@@ -48,11 +52,12 @@ func (p *guide) newTraining(m plan.Mechanism) *training {
 	s := p.settings
 	t := &training{model: newModel(s), mechanism: m, shares: make([]float32, s.Classes), tallies: make([]float32, s.Classes)}
 	t.deviations, t.velocity, t.totals.Rows = make([]float32, t.Dim), make([]float32, len(t.weights)), make([]float32, t.dim())
-	t.thinning = p.thinning(m)
+	t.structure, t.emphasis, t.thinning = t.Structure(), make([]float32, t.Dim), p.thinning(m)
+	t.margin = p.margin(m)
 	centred := p.centreSteps(m)
 	t.ends = [...]int{centred, centred + 1, max(centred+2, m.Steps-int(p.descent*float64(m.Steps-centred)))}
 	p.prior.apply(t)
-	t.Fields = append(t.totals.Fields(), &t.step, t.velocity, t.shares, t.tallies)
+	t.Fields = append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
 	for _, tensor := range t.tensors() {
 		t.Fields = append(t.Fields, tensor.Data)
 	}
@@ -64,6 +69,11 @@ func (p *guide) newTraining(m plan.Mechanism) *training {
 func (p *guide) centreSteps(m plan.Mechanism) int {
 	signal := p.run.Batch(m) / m.NoiseMultiplier()
 	return max(1, min(3+int(4*float64(m.Dim/p.settings.Classes)/(signal*signal)), m.Steps/3))
+}
+
+// margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
+func (p *guide) margin(m plan.Mechanism) float32 {
+	return min(max(linalg.Sqrt(linalg.Sqrt(float32(p.run.ClassSignal(m)/300))), 0.9), 1.8)
 }
 
 func (p *guide) thinning(m plan.Mechanism) uint32 {
@@ -78,7 +88,7 @@ func (t *training) stage() stage {
 func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
 
 func (t *training) estimator() clipped.Means {
-	m := clipped.Means{Groups: 1, Width: t.Dim, Sigma: t.sigma(), Totals: &t.totals}
+	m := clipped.Means{Groups: 1, Width: t.Dim, Sigma: t.sigma(), Margin: t.margin, Totals: &t.totals}
 	if t.stage() >= meanStage {
 		m.Groups = t.classes()
 	}
@@ -92,7 +102,7 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 		t.gradient(dst, images, touch, r)
 	case meanStage:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-			kernel.AddScaled(row(r.Label(i)), 1, r.cached(i))
+			kernel.AddMultiplied(row(r.Label(i)), t.emphasis, r.cached(i))
 		})
 	default:
 		if (crc32.ChecksumIEEE(r.Image(int(images[0])))+uint32(t.step))%t.thinning != 0 {
@@ -122,8 +132,9 @@ func (t *training) Update(step int, sum []float32) error {
 		e.Add(sum)
 		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
 	case meanStage:
-		e.Add(sum)
-		t.updateMeans(e)
+		if e.Add(sum); step+1 == t.ends[meanStage] {
+			t.setMeans(e)
+		}
 	case descentStage:
 		t.descend(sum[:len(t.weights)])
 		t.tally(sum[len(t.weights):][:t.classes()])
@@ -140,41 +151,10 @@ func (t *training) Encode() ([]byte, error) {
 }
 
 // Finish implements phase.Finisher. Without means there is nothing to steer toward.
-func (t *training) Finish() (usable bool) { return int(t.step) > t.ends[deviationStage] }
-
-// updateMeans shrinks each class's mean toward the pooled one by a Wiener filter. The features' variances
-// between the classes also say how relevant they are to the classifier.
-func (t *training) updateMeans(e clipped.Means) {
-	pooled, pooledNoise := e.Mean(0, t.classes())
-	copy(t.pooled, pooled)
-	linalg.JamesStein(t.pooled, make([]float32, t.Dim), pooledNoise)
-	for k := range t.classes() {
-		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), 1e-3)
+func (t *training) Finish() (usable bool) {
+	usable = int(t.step) > t.ends[deviationStage]
+	if usable && t.stage() == meanStage {
+		t.setMeans(t.estimator())
 	}
-	linalg.Scale(t.shares, 1/linalg.Sum(t.shares))
-	between, noise := make([]float32, t.Dim), float32(0)
-	for k, share := range t.shares {
-		var mean []float32
-		mean, t.noise[k] = e.Mean(k, k+1)
-		kernel.Combine(t.mean(k), 1, mean, -1, pooled)
-		kernel.AddMultiplied(between, linalg.Scaled(share, t.mean(k)), t.mean(k))
-		noise += float32(share * (1 - share) * t.noise[k] * t.noise[k])
-	}
-	// A variance from few classes is uncertain, so its block's counts as so many more.
-	const priorClasses = 3
-	own := float32(t.classes()-1) / float32(t.classes()-1+priorClasses)
-	for _, b := range t.Blocks {
-		block := between[b.From:b.To]
-		mean := linalg.Sum(block) / float32(len(block))
-		for j, v := range block {
-			block[j] = max(float32(own*v)+float32((1-own)*mean)-noise, noise/20) + 1e-12
-			t.relevance[b.From+j] = linalg.Sqrt(linalg.Sqrt(block[j]) / b.Weight())
-		}
-	}
-	for k, share := range t.shares {
-		mean, variance := t.mean(k), float32((1-share)*t.noise[k]*t.noise[k]/4) // the pull of other classes does more harm to an image than noise
-		for j, v := range between {
-			mean[j] = t.pooled[j] + mean[j]*v/(v+variance)
-		}
-	}
+	return usable
 }

@@ -76,7 +76,7 @@ func (t *training) setPrior() (radius float32) {
 		t.features(features, e, images[i])
 		kernel.AddScaled(mean, 1.0/priorImages, features)
 	}
-	t.recentre(mean, 0)
+	t.recentre(t.structure.Symmetric(mean), 0)
 	for _, image := range images {
 		t.features(features, e, image)
 		kernel.MultiplySign(features, features, features)
@@ -89,35 +89,48 @@ func (t *training) setPrior() (radius float32) {
 // recentre moves the centre by what stands out of the noise in the mean features, and whitens the Gram
 // matrices by the new centre, as CoinPress does (Biswas et al. 2020). The gains must still be 1.
 func (t *training) recentre(mean []float32, noise float32) {
-	scratch := make([]float32, 2*moments.WhiteningSize)
+	symmetric := t.structure.Symmetric(mean)
 	for _, b := range t.Blocks {
-		centre, estimate, n := t.centre[b.From:b.To], mean[b.From:b.To], b.Side
-		kernel.AddScaled(estimate, 1, centre)
-		if n > 0 { // large eigenvalues of the difference are surer than the rest
-			linalg.Pack(centre, linalg.Shrink(linalg.Unpack(estimate, n), linalg.Unpack(centre, n), n, 1.1*noise), n)
+		if n, sure := b.Side, symmetric[b.From:b.To]; n > 0 { // large eigenvalues are surer than single values
+			linalg.Pack(sure, linalg.Shrink(linalg.Unpack(sure, n), make([]float32, n*n), n, 0.9*noise), n)
+			kernel.AddScaled(t.centre[b.From:b.To], 1, sure)
+			kernel.AddScaled(mean[b.From:b.To], -1, sure)
 		}
-		linalg.JamesStein(estimate, centre, noise)
-		if copy(centre, estimate); n == 0 {
+	}
+	t.structure.Denoise([][]float32{mean}, []float32{noise})
+	kernel.AddScaled(t.centre, 1, mean)
+
+	// A symmetric whitening keeps the statistics' structure.
+	symmetric, scratch := t.structure.Symmetric(t.centre), make([]float32, 2*moments.WhiteningSize)
+	for _, b := range t.Blocks {
+		if b.Kind != moments.Gram {
 			continue
 		}
-		gram, whitening := linalg.Unpack(centre, n), t.whitening[b.Level*moments.WhiteningSize:][:n*n]
-		moments.Congruence(gram, linalg.MapEigenvalues(whitening, n, func(v float32) float32 { return 1 / v }), scratch, n)
-		copy(whitening, linalg.MapEigenvalues(gram, n, func(v float32) float32 { return 1 / linalg.Sqrt(linalg.Abs(v)+ridge) }))
+		n, centre := b.Side, t.centre[b.From:b.To]
+		gram, even, whitening := linalg.Unpack(centre, n), linalg.Unpack(symmetric[b.From:b.To], n), t.whitening[b.Level*moments.WhiteningSize:][:n*n]
+		inverse := linalg.MapEigenvalues(whitening, n, func(v float32) float32 { return 1 / v })
+		moments.Congruence(gram, inverse, scratch, n)
+		moments.Congruence(even, inverse, scratch, n)
+		copy(whitening, linalg.MapEigenvalues(even, n, func(v float32) float32 { return 1 / linalg.Sqrt(linalg.Abs(v)+ridge) }))
 		moments.Congruence(gram, whitening, scratch, n)
-		linalg.Pack(centre, gram, n)
+		linalg.Pack(centre, linalg.MapEigenvalues(gram, n, func(v float32) float32 { return max(v, 0) }), n)
 	}
 }
 
-// setGains evens the statistics' deviations out, and returns the factor by which that stretches the features.
+// setGains evens the statistics' deviations out, and returns the factor by which the vectors of the means are longer than the statistics.
 func (t *training) setGains(deviations []float32, noise float32) (stretch float32) {
 	prior := linalg.Scaled(max(linalg.Sum(deviations)/linalg.Sum(t.deviations), 0.1), t.deviations)
 	linalg.JamesStein(deviations, prior, noise)
+	t.structure.Equalise(deviations)
 	before := linalg.Norm(deviations)
 	for _, b := range t.Blocks {
 		for j := b.From; j < b.To; j++ {
 			t.gains[j] = 1 / (max(deviations[j], 0)/b.Weight() + minDeviation)
 		}
 	}
+	// The noise in the means is least, summed over the statistics, when these are weighted by the roots of their gains.
+	kernel.InverseSqrt(t.emphasis, 1, t.gains, 0)
 	kernel.Multiply(deviations, deviations, t.gains)
+	kernel.Multiply(deviations, deviations, t.emphasis)
 	return linalg.Norm(deviations) / before
 }

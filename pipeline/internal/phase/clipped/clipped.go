@@ -15,9 +15,6 @@ import (
 const (
 	valueWeight, factorWeight, shareWeight = 0.92, 0.27, 0.14
 	unitWeight, logNormWeight              = 0.12, 0.2
-
-	// margin is the radius over the geometric mean of the units' norms.
-	margin = 1.1
 )
 
 // Dim is the number of coordinates of a sum.
@@ -28,6 +25,7 @@ func Dim(groups, width int) int { return groups*(width+2) + 2 }
 type Means struct {
 	Groups, Width int
 	Sigma         float32 // of the noise in a sum
+	Margin        float32 // the radius over the geometric mean of the units' norms
 	*Totals
 }
 
@@ -79,7 +77,7 @@ func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to in
 		row[m.Width], row[m.Width+1] = factorWeight*factor*share, shareWeight*share
 	}
 	end := Dim(m.Groups, m.Width)
-	dst[end-2], dst[end-1] = unitWeight, logNormWeight*min(kernel.Log(max(margin*ratio, 1/math.E)), 1)
+	dst[end-2], dst[end-1] = unitWeight, logNormWeight*min(kernel.Log(max(m.Margin*ratio, 1/math.E)), 1)
 	touch(end-2, end)
 }
 

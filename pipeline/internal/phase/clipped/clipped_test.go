@@ -9,10 +9,12 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
+const margin = 1.1
+
 const width = 16
 
 func newMeans(groups int, sigma, radius float32) Means {
-	return Means{groups, width, sigma, &Totals{Radius: radius, Rows: make([]float32, Dim(groups, width))}}
+	return Means{groups, width, sigma, margin, &Totals{Radius: radius, Rows: make([]float32, Dim(groups, width))}}
 }
 
 // vector is a unit's, which must be no longer than 1, and zero outside the blocks that it names.

@@ -92,7 +92,7 @@ func Filters(channels int) (weights, biases []float32) {
 		bandPass(colour, 4, 0.7, 0.7, edge)
 	}
 	// A tone is weights of the colours, and a bias.
-	table := [tones][]float32{{1, 0, 0, 0}, {0, 1, 0, 0}, {0, 0, 1, 0}, {1, 0, 0, 0.4}, {1, 0, 0, -0.3}, {0.3, 1.2, 0, -0.1}, {-0.3, 0, 1.5, -0.05}}
+	table := [tones][]float32{{1, 0, 0, 0}, {0, 1, 0, 0}, {0, 0, 1, 0}, {1, 0, 0, 0.1}, {0.3, 1.2, 0, -0.1}, {-0.3, 0, 1.5, -0.05}}
 	if channels == 1 {
 		for turn := 0; turn < 4; turn += 2 {
 			bandPass(colours[0], turn, 1.2, 1.2, func(p, q float32) float32 { return p * q })
@@ -100,7 +100,7 @@ func Filters(channels int) (weights, biases []float32) {
 		for turn := 0; turn < 8; turn += 2 {
 			bandPass(colours[0], turn, 0.8, 1.4, func(p, q float32) float32 { return q * line(p, q) })
 		}
-		table = [tones][]float32{{0.7, 0}, {0.7, 0}, {0.7, 0.85 * 0.7}, {0.7, 0.55 * 0.7}, {0.7, 0.25 * 0.7}, {0.7, -0.35 * 0.7}, {0.7, -0.7 * 0.7}}
+		table = [tones][]float32{{0.7, 0}, {0.7, 0}, {0.7, 0.85 * 0.7}, {0.7, 0.45 * 0.7}, {0.7, -0.35 * 0.7}, {0.7, -0.7 * 0.7}}
 	}
 	centre := make([]float32, side*side)
 	centre[len(centre)/2] = 1
@@ -110,11 +110,18 @@ func Filters(channels int) (weights, biases []float32) {
 	return weights, biases
 }
 
-// position returns the channels that say where a pixel lies. Both coordinates run from -1 to 1.
-func position(y, x float32) [positions + morePositions]float32 {
-	xx, yy := float32(x*x), float32(y*y)
-	return [...]float32{
-		0.5, y / 2, linalg.Exp(-1.5*(xx+yy)) - 0.5, linalg.Exp(-6*(xx+yy)) - 0.15,
-		x / 2, 0.75 * x * y, (xx - yy) / 2, linalg.Exp(-20 * (xx + yy)),
+// positionPlanes are the channels that say where a pixel lies. Those that every level has depend only on its distance from the middle.
+func positionPlanes(h, w int) []float32 {
+	planes := make([]float32, (positions+morePositions)*h*w)
+	for i := range h * w {
+		y, x := float32(2*(i/w)+1-h)/float32(h), float32(2*(i%w)+1-w)/float32(w)
+		xx, yy := float32(x*x), float32(y*y)
+		for c, v := range [...]float32{
+			0.5, linalg.Exp(-1.5*(xx+yy)) - 0.5, linalg.Exp(-6*(xx+yy)) - 0.15, linalg.Exp(-20 * (xx + yy)),
+			y / 2, x / 2, (xx - yy) / 2,
+		} {
+			planes[c*h*w+i] = v
+		}
 	}
+	return planes
 }

@@ -8,20 +8,24 @@ import (
 
 // The channels that describe a pixel of a level.
 const (
-	bands, tones = 16, 7 // the filters
+	bands, tones = 16, 6 // the filters
 	responses    = bands + tones
 	globals      = 4 // the image's means of its contrast and its first tones
-	positions    = 4
+	// The image's mean excess of vertical over horizontal magnitudes, and of one diagonal's over the other's. Their squares tell
+	// fibres that run one way in each image from those that wind.
+	anisotropies = 2
+	positions    = 3
 	// Levels that follow a finer one have these as well.
 	inherited, morePositions = 12, 4 // the finer level's first magnitudes, pooled
 
-	signedAt    = 0 // the band-pass responses over the root of their local contrast
-	magnitudeAt = signedAt + bands
-	contrastAt  = magnitudeAt + bands
-	toneAt      = contrastAt + 1 // an image's colours, and then absolute values
-	globalAt    = toneAt + tones
-	positionAt  = globalAt + globals
-	inheritedAt = positionAt + positions + morePositions
+	signedAt     = 0 // the band-pass responses over the root of their local contrast
+	magnitudeAt  = signedAt + bands
+	contrastAt   = magnitudeAt + bands
+	toneAt       = contrastAt + 1 // an image's colours, and then absolute values
+	globalAt     = toneAt + tones
+	anisotropyAt = globalAt + globals
+	positionAt   = anisotropyAt + anisotropies
+	inheritedAt  = positionAt + positions + morePositions
 
 	narrow, wide = positionAt + positions, inheritedAt + inherited
 )
@@ -46,13 +50,17 @@ type level struct {
 	at           int // of its values in the statistics
 
 	// The horizontal taps are unfolded into planes, which repeat the image's border.
-	source          []int32
-	unfolded        int // the stride of these planes
+	shifts          []int // where each plane holds its channel of the image
+	border          []tap // the other values
+	unfolded        int   // the stride of these planes
 	weights, biases []float32
 	backWeights     []float32
 	conv, back, mix *kernel.ConvSpec
 	gram            *kernel.SummedSpec
 }
+
+// A tap is a value of the unfolded planes, and its source in the image.
+type tap struct{ at, from int32 }
 
 func vectors(n int) int { return (n + kernel.Lanes - 1) / kernel.Lanes }
 
@@ -62,9 +70,13 @@ func newLevel(s device.Shape, channels int, weights, biases []float32) *level {
 	l.unfolded = l.padded + l.margin
 	l.stride = (l.unfolded/kernel.Lanes | 1) * kernel.Lanes // an odd number of cache lines spreads over the cache's sets
 	for plane := range s.C * side {
+		shift := side/2*s.W + side/2 - plane%side
+		l.shifts = append(l.shifts, plane*l.unfolded+shift)
 		for i := range l.unfolded {
 			y, x := min(max(i/s.W-side/2, 0), s.H-1), min(max(i%s.W+plane%side-side/2, 0), s.W-1)
-			l.source = append(l.source, int32(plane/side*area+y*s.W+x))
+			if y*s.W+x != i-shift {
+				l.border = append(l.border, tap{int32(plane*l.unfolded + i), int32(plane/side*area + y*s.W + x)})
+			}
 		}
 	}
 	var order, down, up []int32
@@ -107,15 +119,13 @@ type layer struct {
 func (l *level) newLayer() *layer {
 	floats := func(n int) []float32 { return make([]float32, n) }
 	a := &layer{
-		level: l, image: floats(l.Len()), dImage: floats(l.Len()), planes: floats(len(l.source)),
+		level: l, image: floats(l.Len()), dImage: floats(l.Len()), planes: floats(len(l.shifts) * l.unfolded),
 		responses: floats(responses * l.stride), features: floats(l.channels * l.stride), gradient: floats(l.margin + l.channels*l.stride),
 		root: floats(l.area), gain: floats(l.area), sum: floats(l.area), scratch: floats(max(l.gram.ScratchLen(), wide*wide)),
 	}
-	for i := range l.area {
-		p := position(float32(2*(i/l.W)+1-l.H)/float32(l.H), float32(2*(i%l.W)+1-l.W)/float32(l.W))
-		for c, v := range p[:min(len(p), l.channels-positionAt)] {
-			a.feature(positionAt + c)[i] = v
-		}
+	planes := positionPlanes(l.H, l.W)
+	for c := range min(l.channels, inheritedAt) - positionAt {
+		copy(a.feature(positionAt+c), planes[c*l.area:])
 	}
 	return a
 }
@@ -124,16 +134,24 @@ func (a *layer) response(c int) []float32 { return a.responses[c*a.stride:][:a.a
 func (a *layer) feature(c int) []float32  { return a.features[c*a.stride:][:a.area] }
 func (a *layer) dFeature(c int) []float32 { return a.gradient[a.margin+c*a.stride:][:a.area] }
 
-// addMean adds the mean of x to all of dst.
-func (a *layer) addMean(dst, x []float32) {
-	kernel.AddScaled(dst, 2*linalg.Sum(x)/float32(a.area), a.feature(positionAt)) // that channel is 1/2
+func (a *layer) mean(x []float32) float32 { return linalg.Sum(x) / float32(a.area) }
+
+// add adds a value to all of a channel.
+func (a *layer) add(dst []float32, value float32) {
+	kernel.AddScaled(dst, 2*value, a.feature(positionAt)) // that channel is 1/2
 }
+
+// anisotropy says to which of these an oriented band's magnitude adds, and with which sign.
+func anisotropy(band int) (index int, sign float32) { return band / 2 % 2, float32(1 - band/4*2) }
 
 // forward computes the features of the layer's image, but for the inherited ones.
 func (a *layer) forward() {
-	planes, image := a.planes[:len(a.source)], a.image
-	for i, from := range a.source {
-		planes[i] = image[from]
+	planes, image := a.planes, a.image
+	for p, at := range a.shifts {
+		copy(planes[at:], image[p*a.C/len(a.shifts)*a.area:][:a.area])
+	}
+	for _, t := range a.border {
+		planes[t.at] = image[t.from]
 	}
 	kernel.Conv(a.responses, planes, a.weights, a.biases, a.conv, false)
 	clear(a.sum)
@@ -156,16 +174,29 @@ func (a *layer) forward() {
 			kernel.MultiplySign(a.feature(toneAt+c), tone, tone)
 		}
 	}
+	var means [globals + anisotropies]float32
 	for c := range globals {
+		means[c] = a.mean(a.feature(contrastAt + c))
+	}
+	for c := range oriented {
+		i, sign := anisotropy(c)
+		means[globals+i] += float32(sign * a.mean(a.feature(magnitudeAt+c)))
+	}
+	for c, mean := range means {
 		clear(a.feature(globalAt + c))
-		a.addMean(a.feature(globalAt+c), a.feature(contrastAt+c))
+		a.add(a.feature(globalAt+c), mean)
 	}
 }
 
 // backward adds to dImage the gradient that follows from the features'.
 func (a *layer) backward() {
 	for c := range globals {
-		a.addMean(a.dFeature(contrastAt+c), a.dFeature(globalAt+c))
+		a.add(a.dFeature(contrastAt+c), a.mean(a.dFeature(globalAt+c)))
+	}
+	means := [anisotropies]float32{a.mean(a.dFeature(anisotropyAt)), a.mean(a.dFeature(anisotropyAt + 1))}
+	for c := range oriented {
+		i, sign := anisotropy(c)
+		a.add(a.dFeature(magnitudeAt+c), sign*means[i])
 	}
 	// sum becomes the factor by which each signed feature adds to its response's gradient through the contrast.
 	kernel.Combine(a.sum, -1, a.root, -flatness, a.gain)
@@ -191,10 +222,14 @@ func (a *layer) backward() {
 			kernel.MultiplySign(a.dFeature(bands+c), d, a.response(bands+c))
 		}
 	}
-	planes, dImage := a.planes[:len(a.source)], a.dImage
+	planes, dImage := a.planes, a.dImage
 	kernel.Conv(planes, a.gradient, a.backWeights, nil, a.back, false)
-	for i, to := range a.source {
-		dImage[to] += planes[i]
+	for _, t := range a.border {
+		dImage[t.from] += planes[t.at]
+		planes[t.at] = 0
+	}
+	for p, at := range a.shifts {
+		kernel.AddScaled(dImage[p*a.C/len(a.shifts)*a.area:][:a.area], 1, planes[at:][:a.area])
 	}
 }
 
@@ -207,15 +242,7 @@ var peaked = [...]int{signedAt + 9, signedAt + 10, signedAt + 11, toneAt, toneAt
 // extremes returns where in features the peaks are.
 func (a *layer) extremes() (at [peaks]int) {
 	for j, c := range peaked {
-		plane, low, high := a.feature(c), 0, 0
-		least, greatest := plane[0], plane[0]
-		for i, v := range plane {
-			if v < least {
-				low, least = i, v
-			} else if v > greatest {
-				high, greatest = i, v
-			}
-		}
+		low, high := kernel.ArgMinMax(a.feature(c))
 		at[2*j], at[2*j+1] = c*a.stride+low, c*a.stride+high
 	}
 	return at

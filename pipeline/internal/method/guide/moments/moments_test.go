@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -78,5 +79,25 @@ func BenchmarkStep(b *testing.B) {
 				e.Gradient(image, statistics)
 			}
 		})
+	}
+}
+
+func TestAMirroredImageHasReflectedStatistics(t *testing.T) {
+	for shape, n := range map[device.Shape]int{{C: 3, H: 32, W: 32}: 3, {C: 1, H: 28, W: 28}: 3, {C: 1, H: 6, W: 21}: 2} {
+		p, e := randomlyWhitened(shape, [2]int{shape.H / 2, shape.W / 2})
+		s := p.Structure()
+		whitening := s.Symmetric(normals(1, p.Dim, 0.3))
+		for _, b := range p.Blocks {
+			copy(e.whitening[b.Level*WhiteningSize:], linalg.Unpack(whitening[b.From:b.To], b.Side))
+		}
+		image, original, mirrored := normals(2, shape.Len(), 0.4), make([]float32, p.Dim), make([]float32, p.Dim)
+		e.Statistics(original, image)
+		for i, m := range mirrors[:n] {
+			e.Statistics(mirrored, m.planes(shrinkage.Identity(shape.C), shape.H, shape.W).Apply(image))
+			near := func(a, b float32) bool { return linalg.Abs(a-b) < 1e-3 }
+			if !slices.EqualFunc(mirrored, s.Reflections[i].Apply(original), near) || slices.EqualFunc(mirrored, original, near) {
+				t.Errorf("%v: reflection %d is not that of the image", shape, i)
+			}
+		}
 	}
 }

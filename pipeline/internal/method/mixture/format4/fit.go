@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -43,10 +44,12 @@ func (s spec) dim() int { return clipped.Dim(s.total(), max(s.Features, linalg.T
 
 const (
 	firstContrast, firstRadius = 0.3, 0.3 // guesses, for the first step
+	// margin is the clipping radius over a typical norm.
+	margin = 1.1
 	// inflation makes up for the variance that clipping and shrinkage lose.
-	inflation = 1.3
-	// band is how many features are shrunk together.
-	band = 32
+	inflation = 1.4
+	// splitFeatures are those along which a class is first divided.
+	splitFeatures = 32
 	// maxImages of a unit take part in a step.
 	maxImages = 64
 )
@@ -81,7 +84,7 @@ func (f *fit) stage() stage {
 }
 
 func (f *fit) estimator(k kind) clipped.Means {
-	m := clipped.Means{Groups: f.total(), Width: f.Features, Sigma: float32(phase.Sigma(f.mechanism)), Totals: &f.totals}
+	m := clipped.Means{Groups: f.total(), Width: f.Features, Sigma: float32(phase.Sigma(f.mechanism)), Margin: margin, Totals: &f.totals}
 	switch k {
 	case templateStage:
 		m.Groups = f.Classes
@@ -151,35 +154,30 @@ func (f *fit) Update(step int, sum []float32) error {
 	return nil
 }
 
-// updateMeans shrinks each group's mean toward its class's, that toward the mean of all, and that toward zero.
+// updateMeans denoises the mean of all images, and each group's difference from it.
 func (f *fit) updateMeans(e clipped.Means) {
-	perClass, stride := e.Groups/f.Classes, f.total()/e.Groups
-	estimates, noises := make([][]float32, e.Groups), make([]float32, e.Groups)
-	for g := range estimates {
-		estimates[g], noises[g] = e.Mean(g, g+1)
-		kernel.AddScaled(estimates[g], 1, f.mean(g*stride))
+	stride, pooled, precision := f.total()/e.Groups, make([]float32, f.Features), float32(0)
+	means, noises := make([][]float32, e.Groups), make([]float32, e.Groups)
+	for g := range means {
+		means[g], noises[g] = e.Mean(g, g+1)
+		kernel.AddScaled(means[g], 1, f.mean(g*stride))
+		weight := 1 / (noises[g] + 1e-12) // in proportion to its units
+		kernel.AddScaled(pooled, weight, means[g])
+		precision += weight
 	}
-	pooled := func(from, n int, prior []float32) []float32 {
-		mean, precision := make([]float32, f.Features), float32(0)
-		for g := from; g < from+n; g++ {
-			weight := 1 / (noises[g] + 1e-12) // in proportion to its units
-			kernel.AddScaled(mean, weight, estimates[g])
-			precision += weight
-		}
-		linalg.Scale(mean, 1/precision)
-		for from, to := 0, f.C+1; from < len(mean); from, to = to, min(to+band, len(mean)) {
-			linalg.JamesStein(mean[from:to], prior[from:to], linalg.Sqrt(float32(n))/precision)
-		}
-		return mean
+	linalg.Scale(pooled, 1/precision)
+	var bands shrinkage.Structure
+	for end := leading(f.C); end < f.Features; end *= 3 {
+		bands.Ends = append(bands.Ends, end)
 	}
-	ofAll := pooled(0, e.Groups, make([]float32, f.Features))
-	for class := range f.Classes {
-		ofClass := pooled(class*perClass, perClass, ofAll)
-		for k := class * f.Components; k < (class+1)*f.Components; k++ {
-			if copy(f.mean(k), ofClass); perClass > 1 {
-				copy(f.mean(k), pooled(k, 1, ofClass))
-			}
-		}
+	bands.Ends = append(bands.Ends, f.Features)
+	bands.Denoise([][]float32{pooled}, []float32{linalg.Sqrt(float32(e.Groups)) / precision})
+	for _, mean := range means {
+		kernel.AddScaled(mean, -1, pooled)
+	}
+	bands.Denoise(means, noises)
+	for k := range f.total() {
+		kernel.Combine(f.mean(k), 1, pooled, 1, means[k/stride])
 	}
 }
 
@@ -192,7 +190,7 @@ func (f *fit) updateTemplates() {
 
 // split moves a class's equal components slightly apart, so that k-means divides its images.
 func (f *fit) split() {
-	random, z := draws.New(draws.SeedKey(0, name)).Stream(0, 0, draws.Init), make([]float32, min(band, f.Varying))
+	random, z := draws.New(draws.SeedKey(0, name)).Stream(0, 0, draws.Init), make([]float32, min(splitFeatures, f.Varying))
 	for k := range f.total() {
 		random.Normals(z)
 		kernel.AddScaled(f.mean(k)[:len(z)], 1e-3, z)
@@ -210,7 +208,7 @@ func (f *fit) Encode() ([]byte, error) {
 	e, m, d := f.estimator(covarianceStage), newModel(f.spec), f.Varying
 	pooled := func(from, n int, prior []float32) []float32 {
 		moments, noise := e.Mean(from, from+n)
-		return linalg.Shrink(linalg.Unpack(moments, d), prior, d, noise)
+		return shrinkNested(linalg.Unpack(moments, d), prior, d, f.C+1, noise)
 	}
 	ofAll := pooled(0, f.total(), diagonal(e, d))
 	var wg sync.WaitGroup
@@ -231,6 +229,23 @@ func (f *fit) Encode() ([]byte, error) {
 	wg.Wait()
 	m.means = f.means
 	return m.Encode()
+}
+
+// shrinkNested shrinks ever larger leading blocks, each toward the result so far. The noise's eigenvalues grow with
+// a block's side, and in the whole matrix would hide how little a class varies in colour.
+func shrinkNested(estimate, prior []float32, d, first int, noise float32) []float32 {
+	prior = slices.Clone(prior)
+	for n := first; n < d; n *= 3 {
+		var block, priorBlock []float32
+		for i := range n {
+			block, priorBlock = append(block, estimate[i*d:][:n]...), append(priorBlock, prior[i*d:][:n]...)
+		}
+		block = linalg.Shrink(block, priorBlock, n, noise)
+		for i := range n {
+			copy(prior[i*d:], block[i*n:][:n])
+		}
+	}
+	return linalg.Shrink(estimate, prior, d, noise)
 }
 
 // diagonal is the pooled covariance without its correlations, which has far less noise.

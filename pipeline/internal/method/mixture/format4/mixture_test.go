@@ -152,3 +152,16 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestAClassOfOneColourDoesNotBorrowTheVarianceOfOthers(t *testing.T) {
+	const d, noise = 64, 0.1
+	prior := make([]float32, d*d)
+	for i := range d {
+		prior[i*d+i] = 1
+	}
+	estimate := slices.Clone(prior)
+	estimate[0] = 0
+	if nested, whole := shrinkNested(estimate, prior, d, 4, noise)[0], linalg.Shrink(estimate, prior, d, noise)[0]; nested > 0.1 || whole < 0.9 {
+		t.Errorf("a variance of 0 becomes %v, and %v if the matrix is shrunk whole", nested, whole)
+	}
+}

@@ -1,0 +1,73 @@
+package guide
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
+)
+
+// setMeans denoises the released means. Noise that is left in a class's mean shows in all its images, and a
+// classifier that learns from these takes it for a mark of the class.
+func (t *training) setMeans(e clipped.Means) {
+	pooled, pooledNoise := e.Mean(0, t.classes())
+	for k := range t.classes() {
+		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), 1e-3)
+	}
+	linalg.Scale(t.shares, 1/linalg.Sum(t.shares))
+	differences, noises := slices.Collect(slices.Chunk(t.means, t.Dim)), make([]float32, t.classes())
+	for k, difference := range differences {
+		var mean []float32
+		mean, noises[k] = e.Mean(k, k+1)
+		kernel.Combine(difference, 1, mean, -1, pooled)
+	}
+	t.denoiseUnbiased(differences, noises)
+	t.structure.Denoise([][]float32{pooled}, []float32{pooledNoise})
+
+	restore := make([]float32, t.Dim) // the inverse of the emphasis
+	kernel.Multiply(restore, t.gains, t.emphasis)
+	kernel.Multiply(t.pooled, pooled, restore)
+	clear(t.relevance)
+	for k, mean := range differences {
+		kernel.Multiply(mean, mean, restore)
+		kernel.AddMultiplied(t.relevance, linalg.Scaled(t.shares[k], mean), mean)
+		kernel.AddScaled(mean, 1, t.pooled)
+		t.noise[k] = noises[k] * linalg.Sum(restore) / float32(t.Dim)
+	}
+	t.setRelevance()
+}
+
+// setRelevance takes the features' variances between the classes. A variance from few classes is
+// uncertain, so its block's mean counts as priorClasses more.
+func (t *training) setRelevance() {
+	const priorClasses = 3
+	own := float32(t.classes()-1) / float32(t.classes()-1+priorClasses)
+	t.structure.Equalise(t.relevance)
+	for _, b := range t.Blocks {
+		block := t.relevance[b.From:b.To]
+		mean := linalg.Sum(block) / float32(len(block))
+		for j, v := range block {
+			block[j] = linalg.Sqrt(linalg.Sqrt(float32(own*v)+float32((1-own)*mean)+1e-12) / b.Weight())
+		}
+	}
+}
+
+// denoiseUnbiased stretches each denoised difference until its projection on the true one is as long as that.
+// Shrinkage alone would draw the classes together, which does more harm than noise.
+func (t *training) denoiseUnbiased(differences [][]float32, noises []float32) {
+	const maxStretch = 2
+	var pooled float32 // the variance of the pooled mean's noise
+	for k, noise := range noises {
+		pooled += float32(t.shares[k] * t.shares[k] * noise * noise)
+	}
+	signals := make([]float32, len(noises))
+	for k, d := range differences {
+		variance := float32((1-float32(2*t.shares[k]))*noises[k]*noises[k]) + pooled
+		signals[k] = linalg.Inner(d, d) - float32(float32(len(d))*variance)
+	}
+	t.structure.Denoise(differences, noises)
+	for k, d := range differences {
+		linalg.Scale(d, min(max(signals[k]/(linalg.Inner(d, d)+1e-20), 1), maxStretch))
+	}
+}
