@@ -105,12 +105,13 @@ class Guide:
         return self.logits(self.features(list(self.blocks(images))))
 
     @torch.enable_grad()
-    def gradient(self, cohort: Tensor, k: int) -> Tensor:
+    def gradient(self, cohort: Tensor, k: int, peaks: float) -> Tensor:
         """Points to where the cohort has the mean features of class k, and the classifier recognises each image."""
         t, s, cohort = self.tensors, self.steering, cohort.detach().requires_grad_()
         blocks = list(self.blocks(cohort))
         features = self.features(blocks)
-        metric = torch.cat([torch.full_like(values[0], 1 if kind == "gram" else s[kind]) for kind, _, values in blocks])
+        weights = {"gram": 1, "maps": s["maps"], "peaks": peaks}
+        metric = torch.cat([torch.full_like(values[0], weights[kind]) for kind, _, values in blocks])
         first = features.shape[1] - len(metric)
         d = ((t["means"][k] - features.detach().mean(0)) * F.pad(metric, (first, 0)) / t["gains"].square()).repeat(len(cohort), 1)
         if t["known"][k]:
@@ -123,17 +124,17 @@ class Guide:
                 part *= torch.where(outward & (level > self.thumbnail), s["grow"], s["fade"])
         return torch.autograd.grad(features, cohort, d)[0]
 
-    def descend(self, cohort: Tensor, k: int, steps: int, rate: float) -> Tensor:
+    def descend(self, cohort: Tensor, k: int, steps: int, rate: float, momentum: float, peaks: float) -> Tensor:
         """Follows the smoothed gradient, divided by its local running root mean square as in Adam."""
         s = self.steering
         rates, velocity, variance = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), torch.zeros_like(cohort[:, :1])
         for step in range(steps):
-            d = blur(self.gradient(cohort, k), s["blur"])
+            d = blur(self.gradient(cohort, k, peaks), s["blur"])
             luma = d.mean(1, keepdim=True)
             d = luma + s["chroma"] * blur(d - luma, s["chroma_blur"])
             d = F.normalize(d + s["coarse"] * blur(d, 2), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
             variance = variance.lerp(blur(d.square().mean(1, keepdim=True), 1), 1 / min(step + 1, s["memory"]))
-            velocity = s["momentum"] * velocity + d / (variance + s["epsilon"]).sqrt()
+            velocity = momentum * velocity + d / (variance + s["epsilon"]).sqrt()
             cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
         return cohort
 

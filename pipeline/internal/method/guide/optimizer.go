@@ -39,17 +39,20 @@ func (m *model) newOptimizer(shape device.Shape) *optimizer {
 		metric: floats(m.Dim), mismatch: floats(m.Dim), dFeatures: floats(m.Dim), input: floats(m.inputs()), ascent: floats(m.inputs()),
 		direction: floats(shape.Len()), blurred: floats(shape.Len()), luma: floats(area),
 	}
-	// Errors count without the gains, which suit the noise but stress what nobody sees.
-	weights := [...]float32{moments.Gram: 1, moments.Peaks: s.Peaks, moments.Maps: s.Maps}
-	for _, b := range m.Blocks {
-		for j := max(b.From, o.extractor.From); j < b.To; j++ {
-			o.metric[j] = weights[b.Kind] / (m.gains[j] * m.gains[j])
-		}
-	}
 	for range s.Cohort {
 		o.members = append(o.members, member{floats(m.Dim), floats(shape.Len()), floats(area)})
 	}
 	return o
+}
+
+// setMetric counts errors without the gains, which suit the noise but stress what nobody sees.
+func (o *optimizer) setMetric(p pass) {
+	weights := [...]float32{moments.Gram: 1, moments.Peaks: p.Peaks, moments.Maps: o.Maps}
+	for _, b := range o.Blocks {
+		for j := max(b.From, o.extractor.From); j < b.To; j++ {
+			o.metric[j] = weights[b.Kind] / (o.gains[j] * o.gains[j])
+		}
+	}
 }
 
 // steer moves a cohort toward its class, in place.
@@ -58,6 +61,7 @@ func (o *optimizer) steer(ctx context.Context, images [][]float32, class int, p 
 		clear(m.velocity)
 		clear(m.variance)
 	}
+	o.setMetric(p)
 	spreads := o.spreads(images)
 	for step := range p.Steps {
 		if err := ctx.Err(); err != nil {
@@ -71,7 +75,7 @@ func (o *optimizer) steer(ctx context.Context, images [][]float32, class int, p 
 		kernel.Multiply(o.mismatch, o.mismatch, o.metric)
 		for i, m := range o.members {
 			o.precondition(o.extractor.Gradient(images[i], o.descent(m.features, class)), m.variance, step)
-			kernel.Combine(m.velocity, o.Momentum, m.velocity, 1, o.direction)
+			kernel.Combine(m.velocity, p.Momentum, m.velocity, 1, o.direction)
 			kernel.AddScaled(images[i], p.Rate*(o.MinSpread+spreads[i])*float32(p.Steps-step)/float32(p.Steps), m.velocity)
 			if !kernel.Clamp(images[i], 1) {
 				return fmt.Errorf("the guide %w", diffusion.ErrNotNumbers)

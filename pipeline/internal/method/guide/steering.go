@@ -9,9 +9,8 @@ type steering struct {
 	Enlarge pass    `json:"enlarge"`
 	Grain   float32 `json:"grain"` // the noise from which an enlarged thumbnail grows its detail
 
-	// Maps and Peaks weigh their squared errors beside the Gram matrices'.
-	Maps  float32 `json:"maps"`
-	Peaks float32 `json:"peaks"`
+	// Maps weighs their squared errors beside the Gram matrices'.
+	Maps float32 `json:"maps"`
 	// A peak's gradient is multiplied by Grow where it strengthens a spot at a coarse level. Elsewhere it
 	// would leave specks, and is multiplied by Fade.
 	Grow float32 `json:"grow"`
@@ -27,17 +26,18 @@ type steering struct {
 	Chroma     float32 `json:"chroma"`
 	Coarse     float32 `json:"coarse"`
 	// As in Adam. The second moment is an average over about Memory steps.
-	Momentum float32 `json:"momentum"`
-	Memory   int     `json:"memory"`
-	Epsilon  float32 `json:"epsilon"`
+	Memory  int     `json:"memory"`
+	Epsilon float32 `json:"epsilon"`
 	// A rate is multiplied by MinSpread plus an image's deviation from its cohort: what all images share needs little change.
 	MinSpread float32 `json:"min_spread"`
 }
 
 // A pass is gradient descent whose rate falls to zero.
 type pass struct {
-	Steps int     `json:"steps"`
-	Rate  float32 `json:"rate"`
+	Steps    int     `json:"steps"`
+	Rate     float32 `json:"rate"`
+	Momentum float32 `json:"momentum"`
+	Peaks    float32 `json:"peaks"` // as Maps; one pixel says less about a large image
 }
 
 // steeringFor is for class means with so much noise in a feature. With more, it trusts the many fine
@@ -45,10 +45,13 @@ type pass struct {
 func steeringFor(noise float32) steering {
 	noise = min(noise, 2)
 	return steering{
-		Cohort: 16, Prepare: pass{12, 0.14}, Finish: pass{14, 0.06}, Enlarge: pass{20, 0.08}, Grain: 0.015,
-		Maps: 0.3, Peaks: 0.2, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
+		Prepare: pass{Steps: 12, Rate: 0.14, Momentum: 0.75, Peaks: 0.2},
+		Finish:  pass{Steps: 14, Rate: 0.06, Momentum: 0.75, Peaks: 0.2},
+		Enlarge: pass{Steps: 36, Rate: 0.06, Momentum: 0.87, Peaks: 0.02},
+
+		Cohort: 16, Grain: 0.015, Maps: 0.3, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
 		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25, Coarse: 1.5,
-		Momentum: 0.75, Memory: 5, Epsilon: 0.1, MinSpread: 0.1,
+		Memory: 5, Epsilon: 0.1, MinSpread: 0.1,
 	}
 }
 
