@@ -199,6 +199,9 @@ func TestOneImageDoesNotDecideTheDraft(t *testing.T) {
 		if got := spec.Data.Transform; !reflect.DeepEqual(got, tc.want) {
 			t.Errorf("%s: the transform is %+v, want %+v", name, got, tc.want)
 		}
+		if notes := strings.Join(without.notes, "\n"); strings.Contains(notes, "be stretched") != (name == "photographs") {
+			t.Errorf("%s: the notes are %s", name, notes)
+		}
 		for _, more := range []struct {
 			h, w int
 			rgb  bool

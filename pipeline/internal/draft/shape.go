@@ -149,7 +149,8 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 		images, example := 0, ""
 		for _, s := range d.found.Sizes {
 			from := [2]int{s.Height, s.Width}
-			if to := scaled(from, box); holds(from, to) {
+			h, w := dataset.Transform{Resize: box, KeepProportions: true, MaxStretch: maxStretch}.Scaled(s.Height, s.Width)
+			if to := [2]int{h, w}; holds(from, to) {
 				images += s.Images
 				example = cmp.Or(example, fmt.Sprintf("%dx%d is scaled to %dx%d", from[0], from[1], to[0], to[1]))
 			}
@@ -165,6 +166,8 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	}
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
 	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
+	note(func(from, to [2]int) bool { return to != scaled(from, box) },
+		fmt.Sprintf("be stretched by up to %d %%", maxStretch), "that avoids thin margins; where exact proportions matter, set data.transform.max_stretch to 0")
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
 		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too, unless you crop or tile yours to one shape")
 	if own := d.base.Traits.Image; onPixels && d.thumbnail == nil && side > max(maxPixelSize, own[1], own[2]) {
