@@ -46,7 +46,7 @@ func steeringFor(noise float32) steering {
 	noise = min(noise, 2)
 	return steering{
 		Prepare: pass{Steps: 12, Rate: 0.14, Momentum: 0.75, Peaks: 0.2},
-		Finish:  pass{Steps: 14, Rate: 0.06, Momentum: 0.75, Peaks: 0.2},
+		Finish:  pass{Steps: 24, Rate: 0.04, Momentum: 0.85, Peaks: 0.2},
 		Enlarge: pass{Steps: 36, Rate: 0.06, Momentum: 0.87, Peaks: 0.02},
 
 		Cohort: 16, Grain: 0.015, Maps: 0.3, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
