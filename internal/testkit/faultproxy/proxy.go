@@ -202,6 +202,7 @@ func (p *Proxy) copy(l *link, to, from net.Conn, up bool) {
 		pass := p.pass(l, n, up)
 		if pass > 0 {
 			if _, werr := to.Write(b[:pass]); werr != nil {
+				p.pass(l, 0, !up) // that side has closed, which is news for the other direction
 				l.reset()
 				return
 			}

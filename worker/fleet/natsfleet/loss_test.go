@@ -48,7 +48,7 @@ func TestAKilledWorker(t *testing.T) {
 // harms nothing when it is revived: it joins again.
 func TestAStoppedWorker(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, nil)
+	s := newSite(t, func(o *natsfleet.Options) { o.BeatLimit = 0 }) // the default
 	s.join("a", "b")
 	zombie := s.process("c")
 	next[fleet.Joined](s)

@@ -134,7 +134,7 @@ func TestAWrongSignatureOnAPrekeyIsRefused(t *testing.T) {
 // prekey serves once, also when it comes again.
 func TestAStepWaitsForFreshKeys(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, func(o *natsfleet.Options) { o.StallTimeout, o.BeatLimit = time.Second, time.Minute })
+	s := newSite(t, func(o *natsfleet.Options) { o.StallTimeout = time.Second })
 	a := s.act("a")
 	a.say(&wire.Ready{Speed: 1})
 	next[fleet.Joined](s)

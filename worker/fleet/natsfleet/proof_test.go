@@ -19,7 +19,7 @@ var imagesDigest = [32]byte{42}
 
 func newGuardedSite(t *testing.T, optional func() bool) *site {
 	return newSite(t, func(o *natsfleet.Options) {
-		o.Admission, o.BeatLimit = &natsfleet.Admission{Challenge: []byte("images"), Digest: imagesDigest, Optional: optional}, patience
+		o.Admission = &natsfleet.Admission{Challenge: []byte("images"), Digest: imagesDigest, Optional: optional}
 	})
 }
 

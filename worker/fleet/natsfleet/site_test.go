@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childFlag) != "" {
 		os.Exit(child())
 	}
-	testtier.Setup(12)
+	testtier.Setup(4) // more would starve each other past real deadlines under the race detector
 	goleak.VerifyTestMain(m)
 }
 
@@ -134,7 +134,7 @@ func newSite(t *testing.T, change func(*natsfleet.Options)) *site {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Shutdown)
-	o := natsfleet.Options{Server: server.Server, Run: [16]byte{1}, Kinds: []string{kind}, Job: []byte("toy job"), BeatEvery: 20 * time.Millisecond}
+	o := natsfleet.Options{Server: server.Server, Run: [16]byte{1}, Kinds: []string{kind}, Job: []byte("toy job"), BeatLimit: patience}
 	if change != nil {
 		change(&o)
 	}

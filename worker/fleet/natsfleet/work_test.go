@@ -17,6 +17,9 @@ import (
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
+// tooLarge is never touched, and so takes no memory. Under the race detector, allocating it would stall all tests.
+var tooLarge [wire.MaxPiece + 1]byte
+
 // Do answers with the piece and the parameters.
 func (t *toy) Do(ctx context.Context, body []byte) ([]byte, error) {
 	switch {
@@ -38,7 +41,7 @@ func (t *toy) Do(ctx context.Context, body []byte) ([]byte, error) {
 	case string(body) == "large":
 		return make([]byte, wire.MaxWork), nil
 	case string(body) == "too large":
-		return make([]byte, wire.MaxPiece+1), nil
+		return tooLarge[:], nil
 	}
 	return binary.LittleEndian.AppendUint32(bytes.Clone(body), t.offset), nil
 }
@@ -98,7 +101,7 @@ func TestWorkIsDoneByWhoeverIsThere(t *testing.T) {
 	if _, err := s.fleet.Work(t.Context(), "second", nil); err == nil {
 		t.Error("work of a phase that was not released was taken")
 	}
-	if _, err := s.fleet.Work(t.Context(), "first", make([]byte, wire.MaxPiece+1)); err == nil {
+	if _, err := s.fleet.Work(t.Context(), "first", tooLarge[:]); err == nil {
 		t.Error("work beyond the limit was taken")
 	}
 	s.start(1, assignment, deal(ids, "a", "b", "c")) // and steps go on
