@@ -36,6 +36,8 @@ var mayBeUnreached = map[string]string{
 	"LoadExample: return nil":                       "only pre-training has no class",
 	"measure: return make([]float32, g.features())": "returns a constant",
 	"rotation: return pose.Affine{}":                "returns a constant",
+
+	"planes: return shrinkage.Identity(len(channels) * h * w)": "depends on the public size of the images alone",
 }
 
 // Every statement that a phase's task can reach is run by the test of sensitivity, unless it only
