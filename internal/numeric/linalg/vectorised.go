@@ -2,6 +2,7 @@ package linalg
 
 import (
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
@@ -36,6 +37,27 @@ func Inner(a, b []float32) float32 {
 		A: origin, B: origin, DstO: origin, DstT: origin, Rows: 1, Cols: whole, APix: kernel.Lanes, BPix: kernel.Lanes,
 	}, false)
 	return Sum(lanes[:]) + Dot(a[whole*kernel.Lanes:], b[whole*kernel.Lanes:])
+}
+
+// MatVec returns the [Inner] of x with each row of a matrix. The length of x is a multiple of 16.
+func MatVec(matrix, x []float32) []float32 {
+	const block = 6 // rows whose chains overlap
+	var rows, sums [block]int32
+	for i := range rows {
+		rows[i], sums[i] = int32(i*len(x)), int32(i*kernel.Lanes)
+	}
+	var lanes [block * kernel.Lanes]float32
+	y := make([]float32, 0, len(matrix)/len(x))
+	for part := range slices.Chunk(matrix, block*len(x)) {
+		n := len(part) / len(x)
+		kernel.LaneProduct(lanes[:], x, part, &kernel.ProductSpec{
+			A: origin, B: rows[:n], DstO: origin, DstT: sums[:n], Rows: 1, Cols: len(x) / kernel.Lanes, APix: kernel.Lanes, BPix: kernel.Lanes,
+		}, false)
+		for _, at := range sums[:n] {
+			y = append(y, Sum(lanes[at:][:kernel.Lanes]))
+		}
+	}
+	return y
 }
 
 // Norm is the L2 norm, but at least 1e-10, so that it can divide.

@@ -36,6 +36,18 @@ func TestSumsAgainstFloat64(t *testing.T) {
 	}
 }
 
+func TestMatVecHasTheBitsOfInner(t *testing.T) {
+	for _, rows := range []int{1, 6, 13} {
+		matrix, x, want := normals(1, rows*48), normals(2, 48), []float32(nil)
+		for row := range slices.Chunk(matrix, len(x)) {
+			want = append(want, Inner(x, row))
+		}
+		if got := MatVec(matrix, x); !slices.Equal(got, want) {
+			t.Errorf("%v, want %v", got, want)
+		}
+	}
+}
+
 func TestPackingKeepsAnOuterProduct(t *testing.T) {
 	for _, n := range []int{1, 5, 19} {
 		x, outer := normals(1, n), []float32(nil)

@@ -123,10 +123,8 @@ const maxFlat = 1 << 16
 
 // run reports what flatArgs.found does.
 func (f *flat) run() bool {
-	for _, v := range [][]float32{f.x, f.y, f.z} {
-		if v != nil && len(v) != len(f.dst) {
-			panic(fmt.Sprintf("kernel: flat vectors of %d and %d elements", len(f.dst), len(v)))
-		}
+	if n := len(f.dst); f.x != nil && len(f.x) != n || f.y != nil && len(f.y) != n || f.z != nil && len(f.z) != n {
+		panic(fmt.Sprintf("kernel: flat vectors of %d, %d, %d and %d elements", n, len(f.x), len(f.y), len(f.z)))
 	}
 	if active == portable {
 		return f.portable()
@@ -139,14 +137,11 @@ func (f *flat) run() bool {
 		runFlat(f.op, &a)
 		found = found || a.found != 0
 	}
-	return f.tail(whole) || found
+	return whole < len(f.dst) && f.tail(whole) || found
 }
 
 // tail runs the kernel on copies of the elements from whole on, padded to 16.
 func (f *flat) tail(whole int) bool {
-	if whole == len(f.dst) {
-		return false
-	}
 	var dst, x, y, z [Lanes]float32
 	copy(dst[:], f.dst[whole:])
 	a := flatArgs{dst: &dst[0], x: &x[0], y: &y[0], z: &z[0], n: 1, s: f.s}

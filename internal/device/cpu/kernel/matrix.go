@@ -37,3 +37,36 @@ func addPanelProduct(dst, a, panels []float32, m, k, n int) {
 		dy: &panels[0], dyRun: 4 * square, dyGroup: 4 * k * Lanes,
 	}.multiply(m, n/Lanes)
 }
+
+// GramScratchLen is the length of the scratch of [Gram].
+const GramScratchLen = 2 * summedPixels * square
+
+// Gram sets dst [n][n] to the inner products of n rows of x, which are stride apart. n and their length are multiples of 16.
+// It sums in the order of [SummedGradient], but mirrors what it can.
+func Gram(dst, x, scratch []float32, n, length, stride int) {
+	checkLen("dst", len(dst), n*n)
+	checkLen("x", len(x), (n-1)*stride+length)
+	checkLen("scratch", len(scratch), GramScratchLen)
+	eachPart(length/Lanes, summedPixels, func(first, runs int) {
+		for row := 0; row < n; row += 2 * Lanes {
+			x, groups := x[row*stride+first*Lanes:], min(2, (n-row)/Lanes)
+			for g := range groups {
+				transposeArgs{
+					dst: &scratch[g*runs*square], dstRow: 4 * Lanes, dstStep: 4 * square, n: runs,
+					src: &x[g*Lanes*stride], srcRow: 4 * stride, srcStep: 4 * Lanes,
+				}.run()
+			}
+			summedArgs{
+				dst: &dst[row*n+row], dstRow: 4 * n, dstGroup: 4 * Lanes, accumulate: first > 0,
+				x: &x[0], xRow: 4 * stride, xRun: 4 * Lanes,
+				dy: &scratch[0], dyRun: 4 * square, dyGroup: 4 * runs * square, runs: runs,
+			}.multiply(n-row, groups)
+		}
+	})
+	for row := 2 * Lanes; row < n; row += Lanes {
+		transposeArgs{
+			dst: &dst[row], dstRow: 4 * n, dstStep: 4 * Lanes * n, n: row / Lanes,
+			src: &dst[row*n], srcRow: 4 * n, srcStep: 4 * Lanes,
+		}.run()
+	}
+}

@@ -122,9 +122,8 @@ func decode(content []byte) (m *model, _ error) {
 	return m, nil
 }
 
-func (m *model) classes() int               { return m.settings.Classes }
-func (m *model) mean(class int) []float32   { return m.means[class*m.Dim:][:m.Dim] }
-func (m *model) weight(class int) []float32 { return m.weights[class*m.inputs():][:m.inputs()] }
+func (m *model) classes() int             { return m.settings.Classes }
+func (m *model) mean(class int) []float32 { return m.means[class*m.Dim:][:m.Dim] }
 
 // inputs are the features and the bias, padded to whole vectors.
 func (m *model) inputs() int { return (m.Dim/kernel.Lanes + 1) * kernel.Lanes }
@@ -144,11 +143,7 @@ func (m *model) logits(x, features []float32) []float32 {
 	kernel.Multiply(input, input, m.relevance)
 	kernel.Combine(input, 1/linalg.Norm(input), input, 0, input)
 	x[m.Dim] = biasInput
-	logits := make([]float32, m.classes())
-	for k := range logits {
-		logits[k] = linalg.Inner(x, m.weight(k))
-	}
-	return logits
+	return linalg.MatVec(m.weights, x)
 }
 
 func argmax(x []float32) int { return max(slices.Index(x, slices.Max(x)), 0) }

@@ -73,8 +73,11 @@ func (o *optimizer) steer(ctx context.Context, images [][]float32, class int, p 
 			kernel.AddScaled(o.mismatch, -1/float32(len(images)), m.features)
 		}
 		kernel.Multiply(o.mismatch, o.mismatch, o.metric)
+		for _, m := range o.members { // in a loop of its own, the classifier's weights stay in the cache
+			copy(m.features, o.descent(m.features, class))
+		}
 		for i, m := range o.members {
-			o.precondition(o.extractor.Gradient(images[i], o.descent(m.features, class)), m.variance, step)
+			o.precondition(o.extractor.Gradient(images[i], m.features), m.variance, step)
 			kernel.Combine(m.velocity, p.Momentum, m.velocity, 1, o.direction)
 			kernel.AddScaled(images[i], p.Rate*(o.MinSpread+spreads[i])*float32(p.Steps-step)/float32(p.Steps), m.velocity)
 			if !kernel.Clamp(images[i], 1) {

@@ -56,7 +56,6 @@ type level struct {
 	weights, biases []float32
 	backWeights     []float32
 	conv, back, mix *kernel.ConvSpec
-	gram            *kernel.SummedSpec
 }
 
 // A tap is a value of the unfolded planes, and its source in the image.
@@ -97,7 +96,6 @@ func newLevel(s device.Shape, channels int, weights, biases []float32) *level {
 	l.conv = flat(kernel.ConvGeometry{Cin: s.C * side, Cout: responses, Taps: down, Cols: vectors(area), XChan: l.unfolded, DstChan: l.stride})
 	l.back = flat(kernel.ConvGeometry{Cin: responses, Cout: s.C * side, Taps: up, Cols: vectors(l.unfolded), XBase: l.margin, XChan: l.stride, DstChan: l.unfolded})
 	l.mix = flat(kernel.ConvGeometry{Cin: channels, Cout: channels, Taps: oneTap, Cols: vectors(area), XChan: l.stride, DstChan: l.stride})
-	l.gram = kernel.NewSummedSpec(kernel.SummedGeometry{Cin: channels, Cout: channels, Taps: oneTap, Rows: 1, Cols: vectors(area), XChan: l.stride, XPix: kernel.Lanes, DYChan: l.stride})
 	return l
 }
 
@@ -113,7 +111,6 @@ type layer struct {
 	responses, features []float32
 	gradient            []float32 // of the features, and in the end of the responses
 	root, gain, sum     []float32 // the contrast's root, its inverse, and room for sums over the bands
-	scratch             []float32
 }
 
 func (l *level) newLayer() *layer {
@@ -121,7 +118,7 @@ func (l *level) newLayer() *layer {
 	a := &layer{
 		level: l, image: floats(l.Len()), dImage: floats(l.Len()), planes: floats(len(l.shifts) * l.unfolded),
 		responses: floats(responses * l.stride), features: floats(l.channels * l.stride), gradient: floats(l.margin + l.channels*l.stride),
-		root: floats(l.area), gain: floats(l.area), sum: floats(l.area), scratch: floats(max(l.gram.ScratchLen(), wide*wide)),
+		root: floats(l.area), gain: floats(l.area), sum: floats(l.area),
 	}
 	planes := positionPlanes(l.H, l.W)
 	for c := range min(l.channels, inheritedAt) - positionAt {

@@ -108,8 +108,8 @@ type Extractor struct {
 	From      int // the first statistic that it computes
 	layers    []*layer
 	whitening []float32 // [level][WhiteningSize], of its own levels
-	matrix    [WhiteningSize]float32
-	scratch   [2 * WhiteningSize]float32
+	// As arrays within the struct, these would not be aligned to cache lines.
+	matrix, scratch []float32
 }
 
 // Extractor is for images or for thumbnails. It reads whitening, a symmetric matrix for each level, at every call.
@@ -119,6 +119,7 @@ func (p *Pyramid) Extractor(shape device.Shape, whitening []float32) *Extractor 
 		first = p.thumbnail
 	}
 	e := &Extractor{From: p.levels[first].at, whitening: whitening[first*WhiteningSize:]}
+	e.matrix, e.scratch = make([]float32, WhiteningSize), make([]float32, max(2*WhiteningSize, kernel.GramScratchLen))
 	for _, l := range p.levels[first:] {
 		e.layers = append(e.layers, l.newLayer())
 	}
@@ -163,10 +164,9 @@ func (e *Extractor) Statistics(statistics, image []float32) {
 	e.describe(image)
 	for i, a := range e.layers {
 		gram := e.matrix[:a.channels*a.channels]
-		clear(gram)
-		kernel.SummedGradient(gram, a.features, a.features, a.scratch, a.gram)
+		kernel.Gram(gram, a.features, e.scratch, a.channels, a.padded, a.stride)
 		kernel.Combine(gram, 1/float32(a.area), gram, 0, gram)
-		Congruence(gram, e.whitening[i*WhiteningSize:], e.scratch[:], a.channels)
+		Congruence(gram, e.whitening[i*WhiteningSize:], e.scratch, a.channels)
 		linalg.Pack(statistics[a.at:], gram, a.channels)
 		for j, at := range a.extremes() {
 			statistics[a.at+linalg.Triangle(a.channels)+j] = peakWeight * a.features[at]
@@ -190,9 +190,9 @@ func (e *Extractor) Gradient(image, d []float32) []float32 {
 			dGram[row*n+row] *= math.Sqrt2
 			packed = packed[n-row:]
 		}
-		Congruence(dGram, e.whitening[i*WhiteningSize:], e.scratch[:], n)
-		kernel.PackPointwise(a.scratch, dGram, n)
-		kernel.Conv(a.gradient[a.margin:], a.features, a.scratch, nil, a.mix, false)
+		Congruence(dGram, e.whitening[i*WhiteningSize:], e.scratch, n)
+		kernel.PackPointwise(e.scratch, dGram, n)
+		kernel.Conv(a.gradient[a.margin:], a.features, e.scratch, nil, a.mix, false)
 		for j, at := range a.extremes() {
 			a.gradient[a.margin+at] += float32(peakWeight * packed[j])
 		}
