@@ -172,6 +172,9 @@ type Evaluate struct {
 	Replicas int `yaml:"replicas"`
 	// Augment turns on random augmentation of the classifier's training images.
 	Augment bool `yaml:"augment"`
+	// AugmentSkip is the probability that an image is not augmented in an epoch. Augmentation blurs, so a classifier
+	// needs unchanged images to learn textures.
+	AugmentSkip float64 `yaml:"augment_skip"`
 	// HoldOut is the fraction of a classifier's training set that is kept for validation.
 	HoldOut float64 `yaml:"hold_out"`
 	// Choose selects the epoch with the best validation accuracy, or the last. Real test images never affect the choice.
@@ -411,6 +414,7 @@ func (e Evaluate) check(c *checker) {
 		"is 0: no image is kept apart to choose the best epoch by; give a share, or evaluate.choose: last")
 	c.within("evaluate.epochs", e.Epochs, 1, 10_000)
 	c.within("evaluate.replicas", e.Replicas, 1, 64)
+	c.decay("evaluate.augment_skip", e.AugmentSkip)
 	c.positive("evaluate.batch", e.Batch, maxImages)
 	c.rate("evaluate.learning_rate", e.LearningRate)
 }

@@ -54,7 +54,7 @@ func (t *trainer) round(ctx context.Context, order []int) error {
 	g.SetLimit(workers)
 	for k := range pieces {
 		g.Go(func() error {
-			p := piece{Spec: t.net.spec(), Start: t.State, Seed: t.c.Seed, Augment: t.c.Augment, Batch: t.c.Batch, Epoch: t.Step / t.perEpoch, Serial: replicas == 1}
+			p := piece{Spec: t.net.spec(), Start: t.State, Seed: t.c.Seed, Augment: t.c.Augment, AugmentSkip: t.c.AugmentSkip, Batch: t.c.Batch, Epoch: t.Step / t.perEpoch, Serial: replicas == 1}
 			first := k * replicas / pieces
 			for r := first; r < (k+1)*replicas/pieces; r++ {
 				p.Shards = append(p.Shards, t.shard(order, t.Step+r, t.Step+steps, replicas))

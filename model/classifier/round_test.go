@@ -62,3 +62,19 @@ func TestReplicasResumeToTheSameBitsInAnyPool(t *testing.T) {
 		t.Error("a checkpoint that is cut off was taken")
 	}
 }
+
+func TestWorkersSkipAugmentationWithItsProbability(t *testing.T) {
+	t.Parallel()
+	weights := func(a augment.Affine, skip float64) []float32 {
+		c := quick(1)
+		c.Epochs, c.Augment, c.AugmentSkip, c.Pool = 1, a, skip, &coldPool{size: 1, threads: 1}
+		return train(t, makeBars(40, 1, 8, 1), c).weights
+	}
+	plain, half := weights(augment.Affine{}, 0), weights(augment.Digits(), 0.5)
+	if !slices.Equal(weights(augment.Digits(), 1), plain) {
+		t.Error("at 1, some images are augmented")
+	}
+	if slices.Equal(half, plain) || slices.Equal(half, weights(augment.Digits(), 0)) {
+		t.Error("at 0.5, no image is augmented, or the key is ignored")
+	}
+}

@@ -36,6 +36,8 @@ type Config struct {
 	Batch   int
 	LR      float64        // of the CNN
 	Augment augment.Affine // the zero value: none
+	// AugmentSkip is the probability that an image is not augmented in an epoch.
+	AugmentSkip float64
 	// HoldOut is the share of the training images that is kept apart: the epoch
 	// whose weights classify most of them rightly is chosen, the later one of two
 	// equal ones.
@@ -72,6 +74,8 @@ func (c Config) validate(images Images) error {
 		return fmt.Errorf("classifier training needs 1 to 65535 epochs, batch, rate and threads above 0, but has %d, %d, %v and %d", c.Epochs, c.Batch, c.LR, c.Threads)
 	case !(c.HoldOut >= 0 && c.HoldOut < 1):
 		return fmt.Errorf("the held-out share of the training images must lie in [0, 1), but is %v", c.HoldOut)
+	case !(c.AugmentSkip >= 0 && c.AugmentSkip <= 1):
+		return fmt.Errorf("the probability of skipping augmentation must lie in [0, 1], but is %v", c.AugmentSkip)
 	}
 	for i := range images.Len() {
 		if l := images.Label(i); l < 0 || l >= c.Classes {

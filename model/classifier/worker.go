@@ -35,6 +35,7 @@ type piece struct {
 
 	Seed         uint64
 	Augment      augment.Affine
+	AugmentSkip  float64
 	Batch, Epoch int
 	Shards       []shard // each is trained on separately, from Start
 	Serial       bool    // no other worker has a part of this round
@@ -224,7 +225,11 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 		if p.Augment == (augment.Affine{}) {
 			return b.pixels
 		}
-		p.Augment.Apply(b.augmented, b.pixels, p.Shape, random.Open(&b.stream, uint64(d.IDs[i]), uint16(p.Epoch), draws.Augment))
+		stream := random.Open(&b.stream, uint64(d.IDs[i]), uint16(p.Epoch), draws.Augment)
+		if p.AugmentSkip > 0 && stream.Float64() < p.AugmentSkip { // no draw at 0, so stored runs keep their bits
+			return b.pixels
+		}
+		p.Augment.Apply(b.augmented, b.pixels, p.Shape, stream)
 		return b.augmented
 	}
 	idle := func(to device.Stream, lane int) error { return to.SetInput(weightInput, lane, []float32{0}) }

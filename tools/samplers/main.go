@@ -38,12 +38,11 @@ import (
 )
 
 var (
-	run       = flag.String("run", "", "the run's folder")
-	data      = flag.String("data", "", "the folder of its images, unless its config names it")
-	resnet    = flag.String("resnet", "", "the folder of a ResNet; without it there is no distance")
-	augmented = flag.Bool("augment", true, "augment the CNN's images, if the run did")
-	images    = flag.Int("images", 5000, "to draw for each setting")
-	test      = flag.Bool("test", false, "measure on the held-out images")
+	run    = flag.String("run", "", "the run's folder")
+	data   = flag.String("data", "", "the folder of its images, unless its config names it")
+	resnet = flag.String("resnet", "", "the folder of a ResNet; without it there is no distance")
+	images = flag.Int("images", 5000, "to draw for each setting")
+	test   = flag.Bool("test", false, "measure on the held-out images")
 )
 
 // A distance is that of so many images on each side, scaled to this size.
@@ -196,8 +195,10 @@ func (s *study) row(ctx context.Context, setting string) error {
 		return err
 	}
 	c := classifier.DefaultConfig(len(drawn.Classes()), runtime.NumCPU())
-	c.Epochs, c.Batch, c.LR = s.run.Evaluate.Epochs, s.run.Evaluate.Batch, s.run.Evaluate.LearningRate
-	if !*augmented || !s.run.Evaluate.Augment {
+	e := s.run.Evaluate
+	c.Epochs, c.Batch, c.LR, c.Seed, c.AugmentSkip = e.Epochs, e.Batch, e.LearningRate, s.run.Seed, e.AugmentSkip
+	c.HoldOut, c.Last, c.Replicas = e.HoldOut, e.Choose == config.ChooseLast, e.Replicas
+	if !e.Augment {
 		c.Augment = augment.Affine{}
 	}
 	trained, err := classifier.Train(ctx, choice.Current(), drawn, c)

@@ -21,7 +21,7 @@ func recommend(r *phase.Run, testUnits int, grouped bool) error {
 	}
 	s.Adapter = config.Adapter{Kind: "loda", Rank: 4, Alpha: 4, Targets: []string{"conv"}}
 	s.Finetune = config.Finetune{Copies: 1, Clip: 1e-3, Beta1: 0.8, TimePower: 1.25}
-	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8}
+	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8, Augment: true}
 	maxTime, err := diffusionTime(r, choose(r))
 	s.Score = score.Recommended(r, testUnits)
 
@@ -50,6 +50,7 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 	scale := math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1)
 	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
+	s.Evaluate.AugmentSkip = 0.5
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
 	return s.Mixture.Noise * maxContrast
 }
@@ -63,7 +64,6 @@ func withoutGuide(r *phase.Run) (maxNoise float64) {
 		s.Mixture.Noise /= 2
 	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 512, 100, 0.9
-	s.Evaluate.Augment = true
 	s.Sample = config.Sample{Images: 50_000, Sampler: "ddpm", Steps: 3}
 	return s.Mixture.Noise * maxSpread
 }

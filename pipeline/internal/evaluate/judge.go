@@ -32,7 +32,7 @@ func Config(r *phase.Run, threads int) classifier.Config {
 	}
 	c.Augment = augment.Affine{}
 	if e.Augment {
-		c.Augment = augment.Digits()
+		c.Augment, c.AugmentSkip = augment.Digits(), e.AugmentSkip
 	}
 	return c
 }
