@@ -50,7 +50,7 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 	scale := math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1)
 	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
-	s.Evaluate.AugmentSkip = 0.5
+	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
 	return s.Mixture.Noise * maxContrast
 }
