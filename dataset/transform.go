@@ -165,7 +165,8 @@ func axisTaps(in, out int) [][]tap {
 
 // areaTaps: in units of 1/out input pixels, output pixel o covers
 // [o·in, (o+1)·in) and input pixel i covers [i·out, (i+1)·out).
-func areaTaps(o, in, out int) (taps []tap) {
+func areaTaps(o, in, out int) []tap {
+	taps := make([]tap, 0, in/out+2)
 	for i := o * in / out; i < in && i*out < (o+1)*in; i++ {
 		overlap := min((o+1)*in, (i+1)*out) - max(o*in, i*out)
 		taps = append(taps, tap{i, int64(overlap)})

@@ -76,13 +76,13 @@ func (t *trainer) round(ctx context.Context, order []int) error {
 
 // shard gathers the batches of the steps from, from+stride, and so on below to.
 func (t *trainer) shard(order []int, from, to, stride int) shard {
-	d := shard{Pixels: make([]uint8, 0, min(ceilDiv(to-from, stride)*t.c.Batch, len(order))*t.net.shape.Len())}
+	d := shard{pixels: make([]uint8, 0, min(ceilDiv(to-from, stride)*t.c.Batch, len(order))*t.net.shape.Len())}
 	for step := from; step < to; step += stride {
 		d.Rates = append(d.Rates, t.rates[step])
 		first := step % t.perEpoch * t.c.Batch
 		for _, place := range order[first:min(first+t.c.Batch, len(order))] {
 			id := t.trained[place]
-			d.IDs, d.Pixels, d.Targets = append(d.IDs, id), append(d.Pixels, t.images.Image(id)...), append(d.Targets, t.target(id)...)
+			d.IDs, d.pixels, d.Targets = append(d.IDs, id), append(d.pixels, t.images.Image(id)...), append(d.Targets, t.target(id)...)
 		}
 	}
 	return d

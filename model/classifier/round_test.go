@@ -78,3 +78,19 @@ func TestWorkersSkipAugmentationWithItsProbability(t *testing.T) {
 		t.Error("at 0.5, no image is augmented, or the key is ignored")
 	}
 }
+
+func TestAWorkerRefusesATruncatedPiece(t *testing.T) {
+	c := DefaultConfig(4, 1)
+	trainer, err := newTrainer(cpu.New(), makeBars(100, 1, 8, 1), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := trainer.shard([]int{0, 1}, 0, 1, 1)
+	body := piece{Spec: trainer.net.spec(), Start: trainer.State, Batch: c.Batch, Shards: []shard{d, d}}.marshal()
+	worker := Worker{Device: cpu.New(), Threads: 1}
+	for _, missing := range []int{0, 1, len(d.pixels), 2*len(d.pixels) + 1} {
+		if _, err := worker.Do(t.Context(), body[:len(body)-missing]); (err != nil) != (missing > 0) {
+			t.Errorf("%d bytes are missing: %v", missing, err)
+		}
+	}
+}

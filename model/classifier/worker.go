@@ -48,8 +48,8 @@ type state struct{ Weights, Adam []byte }
 type shard struct {
 	Rates   []float32 // of each step
 	IDs     []int     // of each image; they key its augmentation
-	Pixels  []uint8
 	Targets []float32
+	pixels  []uint8
 }
 
 type result struct {
@@ -65,9 +65,30 @@ func encode(v any) []byte {
 
 func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
 
+// marshal puts the shards' pixels after the gob, which would copy them several times.
+func (p piece) marshal() []byte {
+	parts := [][]byte{encode(p)}
+	for _, d := range p.Shards {
+		parts = append(parts, d.pixels)
+	}
+	return bytes.Join(parts, nil)
+}
+
+// unmarshal leaves the pixels in body. The stepper checks their length.
+func (p *piece) unmarshal(body []byte) error {
+	rest := bytes.NewBuffer(body)
+	if err := gob.NewDecoder(rest).Decode(p); err != nil {
+		return err
+	}
+	for i, d := range p.Shards {
+		p.Shards[i].pixels = rest.Next(max(0, len(d.IDs)*p.Shape.Len()))
+	}
+	return nil
+}
+
 // do lets the pool carry the piece out.
 func (p piece) do(ctx context.Context, pool Pool) (r result, err error) {
-	answer, err := pool.Do(ctx, encode(p))
+	answer, err := pool.Do(ctx, p.marshal())
 	if err != nil {
 		return r, err
 	}
@@ -100,7 +121,7 @@ func (*Worker) Size() int { return 1 }
 // Do implements Pool.
 func (w *Worker) Do(ctx context.Context, body []byte) (_ []byte, err error) {
 	var p piece
-	if err := decode(body, &p); err != nil {
+	if err := p.unmarshal(body); err != nil {
 		return nil, fmt.Errorf("a piece of a classifier's training is damaged: %w", err)
 	}
 	if w.steppers == nil {
@@ -210,7 +231,7 @@ func trainingDraws(seed uint64) *draws.Draws { return draws.New(draws.SeedKey(se
 // train takes one step on the mean loss of each of a shard's batches.
 func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) (end state, err error) {
 	n, size := len(d.IDs), p.Shape.Len()
-	if p.Batch < 1 || len(d.Rates) != ceilDiv(n, p.Batch) || len(d.Pixels) != n*size || len(d.Targets) != n*p.Classes {
+	if p.Batch < 1 || len(d.Rates) != ceilDiv(n, p.Batch) || len(d.pixels) != n*size || len(d.Targets) != n*p.Classes {
 		return end, errors.New("a piece of a classifier's training is damaged: its sizes disagree")
 	}
 	if err := errors.Join(floatbits.Read(s.weights, p.Start.Weights), s.adam.UnmarshalState(p.Start.Adam)); err != nil {
@@ -221,7 +242,7 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 	}
 	random := trainingDraws(p.Seed)
 	input := func(b *scratch, i int) []float32 {
-		diffusion.Levels(b.pixels, d.Pixels[i*size:][:size])
+		diffusion.Levels(b.pixels, d.pixels[i*size:][:size])
 		if p.Augment == (augment.Affine{}) {
 			return b.pixels
 		}

@@ -101,9 +101,17 @@ func (c Codec) Unshuffle(dst, src []float32) {
 // Levels fills dst with the bytes of pixels mapped to [-1, 1].
 func Levels(dst []float32, pixels []uint8) {
 	for i, p := range pixels {
-		dst[i] = float32(p)/127.5 - 1
+		dst[i] = byteLevels[p]
 	}
 }
+
+// byteLevels saves a division for each pixel.
+var byteLevels = func() (levels [256]float32) {
+	for p := range levels {
+		levels[p] = float32(p)/127.5 - 1
+	}
+	return levels
+}()
 
 // Bytes fills dst with the nearest bytes of values in [-1, 1]; values beyond
 // are clamped.

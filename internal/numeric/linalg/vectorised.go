@@ -65,12 +65,13 @@ func Norm(x []float32) float32 { return Sqrt(Inner(x, x) + 1e-20) }
 
 // Pack is the inverse of Unpack.
 func Pack(packed, matrix []float32, n int) {
+	packed = packed[:Triangle(n)]
+	for i, at := 0, 0; i < n; i++ {
+		at += copy(packed[at:], matrix[i*n+i:(i+1)*n])
+	}
+	kernel.Combine(packed, math.Sqrt2, packed, 0, packed)
 	for i := range n {
-		row := matrix[i*n+i : (i+1)*n]
-		for j, v := range row {
-			packed[j] = math.Sqrt2 * v
-		}
-		packed[0], packed = row[0], packed[len(row):]
+		packed[0], packed = matrix[i*n+i], packed[n-i:]
 	}
 }
 

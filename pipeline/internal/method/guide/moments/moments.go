@@ -177,24 +177,32 @@ func (e *Extractor) Statistics(statistics, image []float32) {
 	}
 }
 
+// unpack is linalg.Unpack times √2·scale, vectorised for a side that is a multiple of 16.
+func (e *Extractor) unpack(packed []float32, n int, scale float32) []float32 {
+	m, upper := e.matrix[:n*n], e.scratch[:n*n]
+	clear(upper)
+	for i := range n {
+		packed = packed[copy(upper[i*n+i:(i+1)*n], packed):]
+	}
+	kernel.Transpose(m, upper, n, n)
+	kernel.Combine(m, scale, m, scale, upper)
+	for i := 0; i < n*n; i += n + 1 {
+		m[i] = scale * upper[i] * math.Sqrt2
+	}
+	return m
+}
+
 // Gradient returns that of an image for that of its statistics. The next call overwrites it.
 func (e *Extractor) Gradient(image, d []float32) []float32 {
 	e.describe(image) // cheaper than keeping a cohort's channels outside the cache
 	for i, a := range slices.Backward(e.layers) {
-		n, packed := a.channels, d[a.at:]
-		dGram, scale := e.matrix[:n*n], math.Sqrt2/float32(a.area)
-		for row := range n {
-			for j, v := range packed[:n-row] {
-				dGram[row*n+row+j], dGram[(row+j)*n+row] = scale*v, scale*v
-			}
-			dGram[row*n+row] *= math.Sqrt2
-			packed = packed[n-row:]
-		}
+		n := a.channels
+		dGram, dPeaks := e.unpack(d[a.at:], n, math.Sqrt2/float32(a.area)), d[a.at+linalg.Triangle(n):]
 		Congruence(dGram, e.whitening[i*WhiteningSize:], e.scratch, n)
 		kernel.PackPointwise(e.scratch, dGram, n)
 		kernel.Conv(a.gradient[a.margin:], a.features, e.scratch, nil, a.mix, false)
 		for j, at := range a.extremes() {
-			a.gradient[a.margin+at] += float32(peakWeight * packed[j])
+			a.gradient[a.margin+at] += float32(peakWeight * dPeaks[j])
 		}
 		for c, values := range a.mapped(d) {
 			kernel.AddScaled(a.dFeature(c), 1, a.maps.adjoint.Apply(a.sum, values))
