@@ -130,6 +130,7 @@ config.json of each), memory, and rows of
 	}
 	cmd.Flags().BoolVar(&breakdown, "breakdown", true, "measure where a step's time goes, in two steps more")
 	f.register(cmd, runtime.NumCPU(), 5, "work/network, such as finetune/unet32@28,")
+	cmd.Flag("threads").DefValue = "all cores" // the generated reference must not depend on the machine
 	return cmd
 }
 
