@@ -43,7 +43,7 @@ func TestABusThatEndsIsStartedAgain(t *testing.T) {
 				st := s.status()
 				return st.Job != nil && st.Job.Stage == "finetune" && st.Job.Done > 0
 			})
-			leader := nodes[s.status().Leader]
+			leader := nodes[s.leaderStatus().Leader]
 			before := leader.server()
 			before.Shutdown()
 			s.eventually("there is a bus again", func() bool { return leader.server() != before })

@@ -390,7 +390,7 @@ func TestAPretrainingGoesOnWithOtherWorkers(t *testing.T) {
 	}
 	s.eventually("some steps", func() bool { at := s.status().Job; return at != nil && at.Done > 2 })
 	gpu.stop()
-	if at := s.status().Job; at == nil || at.Done == at.Total {
+	if at := s.leaderStatus().Job; at == nil || at.Done == at.Total {
 		t.Fatalf("it is too late to go on: %+v", at)
 	}
 	s.worker("w2", "")

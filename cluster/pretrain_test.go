@@ -108,7 +108,7 @@ func TestAClusterPretrains(t *testing.T) {
 	if got, _ := os.ReadDir(filepath.Join(fetched, "share")); len(got) != len(want) || len(want) < 7 {
 		t.Errorf("%d files were fetched, and one process makes %d", len(got), len(want))
 	}
-	if st := s.status(); st.Job != nil && st.Job.Epsilon != 0 {
+	if st := s.leaderStatus(); st.Job != nil && st.Job.Epsilon != 0 {
 		t.Error("it spent something")
 	}
 

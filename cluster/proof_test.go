@@ -94,7 +94,7 @@ func TestAnOlderClusterTurnsTheProofOn(t *testing.T) {
 	if err := s.client.RequireProof(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if job, _ := s.askForJob("w2", nil); job != nil || slices.Contains(s.status().Notes, proofOptionalNote) {
+	if job, _ := s.askForJob("w2", nil); job != nil || slices.Contains(s.leaderStatus().Notes, proofOptionalNote) {
 		t.Error("the proof is still optional")
 	}
 	if job, _ := s.askForJob("w3", func([]byte, bool) ([][32]byte, error) {

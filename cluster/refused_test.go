@@ -347,7 +347,7 @@ func TestAnEmptyLedgerReplacesNoOther(t *testing.T) {
 	s.eventually("c1 leads again", func() bool { return s.status().Leader == "c1" })
 	second, _ = s.coordinator("c2", func(o *CoordinatorOptions) { *o = o2 })
 	s.eventually("c2 is refused", func() bool { return second.log.count("c2 has another ledger than this cluster") > 0 })
-	if n := len(s.status().Replicas); n != 1 {
+	if n := len(s.leaderStatus().Replicas); n != 1 {
 		t.Errorf("c1 has %d replicas", n)
 	}
 }

@@ -40,10 +40,8 @@ func TestJobsWaitForCoordinatorsThatKnowTheirKeys(t *testing.T) {
 	third, _ := s.coordinator("c3", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
 	const out = "coordinator c3 runs an early version of dploda, which does not know the key finetune.warmup of a run's config, and the cluster, which runs dploda v0.3.0, uses it: upgrade c3"
 	s.eventually("c3 hears why it stays out", func() bool { return strings.Contains(third.log.String(), out) })
-	if !strings.Contains(strings.Join(s.status().Notes, "\n"), out) {
-		t.Errorf("the status says %q", s.status().Notes)
-	}
-	if n := len(s.status().Replicas); n != 2 {
+	s.eventually("the status says it too", func() bool { return strings.Contains(strings.Join(s.status().Notes, "\n"), out) })
+	if n := len(s.leaderStatus().Replicas); n != 2 {
 		t.Errorf("%d replicas", n)
 	}
 }

@@ -47,7 +47,7 @@ func threeCoordinators(t *testing.T) (*testSite, map[string]*node) {
 func TestALeaderWhoseDiskHangsLetsAnotherLead(t *testing.T) {
 	t.Parallel()
 	s, nodes := threeCoordinators(t)
-	leader := s.status().Leader
+	leader := s.leaderStatus().Leader
 	s.eventually("another leader", func() bool {
 		h := &nodes[leader].health
 		h.mu.Lock()
@@ -65,7 +65,7 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 	testtier.Need(t, "waits out real time-outs")
 	t.Parallel()
 	s, nodes := threeCoordinators(t)
-	first := s.status()
+	first := s.leaderStatus()
 	leader := first.Leader
 	var followers []string
 	for _, c := range []string{"c1", "c2", "c3"} {
