@@ -34,7 +34,11 @@ func (k Kept) file(key cacheKey) cache.File {
 // eachImage reads the files of a listing on all cores, and yields each with each of its images.
 func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(datadir.File) []T) iter.Seq2[datadir.File, T] {
 	return func(yield func(datadir.File, T) bool) {
-		for i, images := range inOrder(len(l.Images), func(i int) []T { return read(l.Images[i]) }) {
+		depth := prefetch
+		if l.Volumes { // each gives many images
+			depth = decoders()
+		}
+		for i, images := range prefetched(len(l.Images), depth, func(i int) []T { return read(l.Images[i]) }) {
 			if progress != nil {
 				progress(i+1, len(l.Images))
 			}

@@ -27,7 +27,7 @@ func TestInOrder(t *testing.T) {
 					break
 				}
 			}
-			if next != min(n, wanted) || running.Load() != 0 || most.Load() > mostAhead {
+			if next != min(n, wanted) || running.Load() != 0 || most.Load() > maxDecoders {
 				t.Errorf("%d of %d: %d came, %d still run, %d ran at once", wanted, n, next, running.Load(), most.Load())
 			}
 		}

@@ -11,8 +11,8 @@ func rotate(x, y, cos, sin int32) (int32, int32) {
 	return both + (sin-cos)*y, both - (cos+sin)*x
 }
 
-// transformBlock writes the 8 x 8 bytes of a block of coefficients, row by row.
-func transformBlock(b *[64]int32, out []uint8, stride int) {
+// transformBlockPortable writes the 8 x 8 bytes of a block of coefficients, row by row.
+func transformBlockPortable(b *[64]int32, out []uint8, stride int) {
 	for i := 0; i < 64; i += 8 {
 		x := (*[8]int32)(b[i:])
 		if x[1]|x[2]|x[3]|x[4]|x[5]|x[6]|x[7] == 0 {

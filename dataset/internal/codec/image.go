@@ -9,6 +9,8 @@ import (
 	"image"
 	"image/color"
 	"io"
+	"io/fs"
+	"slices"
 	"strings"
 )
 
@@ -110,7 +112,14 @@ func Use[T any](file io.Reader, use func(Image) (T, error)) (none T, err error) 
 }
 
 func readFile(file io.Reader, m *lease) ([]byte, error) {
-	content, err := io.ReadAll(io.LimitReader(file, smallFile))
+	var head bytes.Buffer
+	if f, ok := file.(fs.File); ok { // one read and one allocation
+		if info, err := f.Stat(); err == nil {
+			head.Grow(int(min(max(info.Size(), 0), smallFile)) + bytes.MinRead)
+		}
+	}
+	_, err := head.ReadFrom(io.LimitReader(file, smallFile))
+	content := slices.Clip(head.Bytes())
 	if err == nil && len(content) == smallFile {
 		m.reserveFile()
 		content, err = io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(content), file), int64(m.maxBytes())+1))

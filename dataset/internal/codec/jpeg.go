@@ -263,18 +263,23 @@ func (d *jpegDecoder) block(r *bitReader, p *jpegPart, b *[64]int32) (last int, 
 	b[0] = p.last * quant[0]
 	table := d.ac[p.ac]
 	for k := 1; k < 64; k++ {
-		if r.n < mostBits {
-			r.fill()
-		}
-		if f := table.short[r.bits>>(64-shortBits)]; f != 0 { // code and value at once
-			k += int(f >> 4 & 15)
-			if k > 63 {
+		bits, n := r.bits, r.n // in registers
+		for ; k < 64 && n >= shortBits; k++ {
+			f := table.short[bits>>(64-shortBits)] // code and value at once
+			if f == 0 {
+				break
+			}
+			if k += int(f >> 4 & 15); k > 63 {
 				return 0, false
 			}
-			r.skip(uint(f & 15))
-			b[unzig[k]] = int32(f>>8) * quant[k]
-			last = k
-			continue
+			bits, n = bits<<(f&15), n-uint(f&15)
+			b[unzig[k&63]&63], last = f>>8*quant[k&63], k
+		}
+		if r.bits, r.n = bits, n; k == 64 {
+			break
+		}
+		if r.n < mostBits {
+			r.fill()
 		}
 		symbol, ok := table.next(r)
 		if !ok {
@@ -357,7 +362,7 @@ func (r *bitReader) fill() {
 }
 
 func (r *bitReader) skip(n uint) {
-	r.bits <<= n
+	r.bits <<= n & 63
 	r.n -= n
 }
 

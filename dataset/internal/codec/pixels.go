@@ -88,21 +88,22 @@ func (p *Image) takePlanes(pix []uint8, stride, size int) {
 func (p *Image) takeYCbCr(m *image.YCbCr) {
 	n := p.H * p.W
 	p.Pix = make([]uint8, 3*n)
-	across := 1
+	shift := 0 // from a pixel's column to its chroma's
 	switch m.SubsampleRatio {
 	case image.YCbCrSubsampleRatio422, image.YCbCrSubsampleRatio420:
-		across = 2
+		shift = 1
 	case image.YCbCrSubsampleRatio411, image.YCbCrSubsampleRatio410:
-		across = 4
+		shift = 2
 	}
 	for y := range p.H {
 		luma := m.Y[m.YOffset(m.Rect.Min.X, m.Rect.Min.Y+y):][:p.W]
 		chroma := m.COffset(m.Rect.Min.X, m.Rect.Min.Y+y)
 		red, green, blue := p.Pix[y*p.W:][:len(luma)], p.Pix[n+y*p.W:][:len(luma)], p.Pix[2*n+y*p.W:][:len(luma)]
-		for x := 0; x < len(luma); chroma++ {
+		x := leadingToRGB(red, green, blue, luma, m.Cb[chroma:], m.Cr[chroma:], shift)
+		for chroma += x >> shift; x < len(luma); chroma++ {
 			cb, cr := int32(m.Cb[chroma])-128, int32(m.Cr[chroma])-128
 			r, g, b := 91881*cr, -22554*cb-46802*cr, 116130*cb // in 65536ths (JFIF 1.02)
-			for end := min(x+across, len(luma)); x < end; x++ {
+			for end := min(x+1<<shift, len(luma)); x < end; x++ {
 				l := int32(luma[x]) * 0x10101
 				red[x], green[x], blue[x] = clip16(l+r), clip16(l+g), clip16(l+b)
 			}

@@ -9,6 +9,7 @@ import (
 	"io"
 	"iter"
 	"math/bits"
+	"sync"
 
 	"github.com/klauspost/compress/zlib"
 )
@@ -75,10 +76,12 @@ func plainPNG(content []byte, reserve func(w, h, perPixel int) error) (p Image, 
 		return p, false
 	}
 	source := bytes.NewReader(packed)
-	z, err := zlib.NewReader(source)
+	z, err := inflater(source)
 	if err != nil {
 		return p, false
 	}
+	defer inflaters.Put(z)
+	defer source.Reset(nil) // or the pool would keep the file
 	n := p.H * p.W
 	p.Pix = make([]uint8, p.C*n)
 	above, row := make([]byte, p.C*p.W), make([]byte, 1+p.C*p.W) // which begins with its filter
@@ -100,6 +103,16 @@ func plainPNG(content []byte, reserve func(w, h, perPixel int) error) (p Image, 
 	}
 	extra, err := z.Read(row[:1]) // at the end the reader compares the sum of all
 	return p, extra == 0 && err == io.EOF && source.Len() == 0
+}
+
+// inflaters are reused: one takes more memory than a small image.
+var inflaters sync.Pool
+
+func inflater(source io.Reader) (io.Reader, error) {
+	if z := inflaters.Get(); z != nil {
+		return z.(io.Reader), z.(zlib.Resetter).Reset(source, nil)
+	}
+	return zlib.NewReader(source)
 }
 
 // pngPixels are the header and the packed pixels of a file in which each chunk is sound, and none

@@ -1,0 +1,105 @@
+#include "textflag.h"
+
+// Y13 to Y15 and AX are the macros' scratch.
+
+#define BROADCAST(value, y) MOVL $value, AX; VMOVD AX, X15; VPBROADCASTD X15, y
+
+// LANES widens the eight bytes of a value.
+#define LANES(value, y) MOVQ $value, AX; VMOVQ AX, X15; VPMOVZXBD X15, y
+
+// a, b = a+b, a-b
+#define BUTTERFLY(a, b) VPSUBD b, a, Y15; VPADDD b, a, a; VMOVDQA Y15, b
+
+// x, y = rotate(x>>shift, y>>shift, cos, sin)
+#define ROTATE(x, y, shift, cos, sin) \
+	VPSRAD $shift, x, x; VPSRAD $shift, y, y; \
+	BROADCAST(sin, Y14); VPMULLD y, Y14, Y13; VPMULLD x, Y14, Y14; \
+	BROADCAST(cos, Y15); VPMULLD Y15, x, x; VPMULLD Y15, y, y; \
+	VPADDD Y13, x, x; VPSUBD Y14, y, y
+
+// TRANSPOSE takes any order of Y0 to Y7 as rows, and leaves the columns in Y0 to Y7.
+#define TRANSPOSE(a, b, c, d, e, f, g, h) \
+	VPUNPCKLDQ b, a, Y8; VPUNPCKHDQ b, a, Y9; VPUNPCKLDQ d, c, Y10; VPUNPCKHDQ d, c, Y11; \
+	VPUNPCKLDQ f, e, Y12; VPUNPCKHDQ f, e, Y13; VPUNPCKLDQ h, g, Y14; VPUNPCKHDQ h, g, Y15; \
+	VPUNPCKLQDQ Y10, Y8, Y4; VPUNPCKHQDQ Y10, Y8, Y5; VPUNPCKLQDQ Y11, Y9, Y6; VPUNPCKHQDQ Y11, Y9, Y7; \
+	VPUNPCKLQDQ Y14, Y12, Y8; VPUNPCKHQDQ Y14, Y12, Y9; VPUNPCKLQDQ Y15, Y13, Y10; VPUNPCKHQDQ Y15, Y13, Y11; \
+	VPERM2I128 $0x20, Y8, Y4, Y0; VPERM2I128 $0x20, Y9, Y5, Y1; VPERM2I128 $0x20, Y10, Y6, Y2; VPERM2I128 $0x20, Y11, Y7, Y3; \
+	VPERM2I128 $0x31, Y8, Y4, Y4; VPERM2I128 $0x31, Y9, Y5, Y5; VPERM2I128 $0x31, Y10, Y6, Y6; VPERM2I128 $0x31, Y11, Y7, Y7
+
+// FINISH is what both passes share. The samples end in Y0, Y4, Y2, Y6, Y7, Y3, Y5, Y1.
+#define FINISH(invSqrt2, shift) \
+	BUTTERFLY(Y4, Y2); BUTTERFLY(Y0, Y6); BUTTERFLY(Y1, Y7); \
+	BROADCAST(invSqrt2, Y15); VPMULLD Y15, Y3, Y3; VPMULLD Y15, Y5, Y5; \
+	BUTTERFLY(Y1, Y3); BUTTERFLY(Y7, Y5); \
+	ROTATE(Y7, Y1, shift, 3406, -2276); ROTATE(Y3, Y5, shift, 4017, -799); \
+	BUTTERFLY(Y0, Y1); BUTTERFLY(Y4, Y5); BUTTERFLY(Y2, Y3); BUTTERFLY(Y6, Y7)
+
+// STORE writes four rows at DI, as levelled(v>>18).
+#define STORE(a, b, c, d) \
+	VPSRAD $18, a, a; VPSRAD $18, b, b; VPSRAD $18, c, c; VPSRAD $18, d, d; \
+	VPACKSSDW b, a, a; VPACKSSDW d, c, c; VPACKSSWB c, a, a; VPXOR Y8, a, a; VPERMD a, Y9, Y15; \
+	VMOVQ X15, (DI); VMOVHPS X15, (DI)(DX*1); LEAQ (DI)(DX*2), DI; VEXTRACTI128 $1, Y15, X15; \
+	VMOVQ X15, (DI); VMOVHPS X15, (DI)(DX*1); LEAQ (DI)(DX*2), DI
+
+// UNINTERLEAVE undoes the order in which packing leaves the halves of four registers.
+#define UNINTERLEAVE 0x0703060205010400
+
+// The steps of transformBlockPortable, with a row and then a column in each lane.
+TEXT ·transformBlockAVX2(SB), NOSPLIT, $0-24
+	MOVQ b+0(FP), SI
+	MOVQ out+8(FP), DI
+	MOVQ stride+16(FP), DX
+	VMOVDQU (SI), Y0; VMOVDQU 32(SI), Y1; VMOVDQU 64(SI), Y2; VMOVDQU 96(SI), Y3
+	VMOVDQU 128(SI), Y4; VMOVDQU 160(SI), Y5; VMOVDQU 192(SI), Y6; VMOVDQU 224(SI), Y7
+
+	TRANSPOSE(Y0, Y1, Y2, Y3, Y4, Y5, Y6, Y7)
+	VPSLLD $17, Y0, Y0; VPSLLD $17, Y4, Y4; VPSLLD $7, Y1, Y1; VPSLLD $7, Y7, Y7
+	BUTTERFLY(Y0, Y4)
+	ROTATE(Y2, Y6, 0, 70936, -171254)
+	FINISH(181, 2)
+
+	TRANSPOSE(Y0, Y4, Y2, Y6, Y7, Y3, Y5, Y1)
+	BROADCAST(0x80000, Y15); VPADDD Y15, Y0, Y0
+	BUTTERFLY(Y0, Y4)
+	VPSRAD $2, Y0, Y0; VPSRAD $2, Y4, Y4; VPSRAD $13, Y3, Y3; VPSRAD $13, Y5, Y5
+	ROTATE(Y2, Y6, 13, 1108, -2676)
+	FINISH(11585, 14)
+
+	BROADCAST(0x80808080, Y8)
+	LANES(UNINTERLEAVE, Y9)
+	STORE(Y0, Y4, Y2, Y6)
+	STORE(Y7, Y3, Y5, Y1)
+	VZEROUPPER
+	RET
+
+// The steps of takeYCbCr, on eight pixels at a time.
+TEXT ·toRGBAVX2(SB), NOSPLIT, $0-64
+	MOVQ red+0(FP), R8
+	MOVQ green+8(FP), R9
+	MOVQ blue+16(FP), R10
+	MOVQ luma+24(FP), R11
+	MOVQ cb+32(FP), SI
+	MOVQ cr+40(FP), DI
+	MOVQ n+48(FP), BX
+	MOVQ shift+56(FP), CX
+	MOVQ $8, DX; SHRQ CX, DX
+	LANES(0x0706050403020100, Y5); VMOVQ CX, X15; VPSRLD X15, Y5, Y5 // each pixel's chroma
+	LANES(UNINTERLEAVE, Y6)
+	BROADCAST(128, Y7); BROADCAST(0x10101, Y8)
+	BROADCAST(91881, Y9); BROADCAST(22554, Y10); BROADCAST(46802, Y11); BROADCAST(116130, Y12)
+	XORQ AX, AX
+
+loop:
+	VPMOVZXBD (R11)(AX*1), Y3; VPMULLD Y8, Y3, Y3
+	VPMOVZXBD (SI), Y2; VPERMD Y2, Y5, Y2; VPSUBD Y7, Y2, Y2
+	VPMOVZXBD (DI), Y0; VPERMD Y0, Y5, Y0; VPSUBD Y7, Y0, Y0
+	VPMULLD Y10, Y2, Y1; VPMULLD Y11, Y0, Y4; VPADDD Y4, Y1, Y1; VPSUBD Y1, Y3, Y1; VPSRAD $16, Y1, Y1
+	VPMULLD Y9, Y0, Y0; VPADDD Y3, Y0, Y0; VPSRAD $16, Y0, Y0
+	VPMULLD Y12, Y2, Y2; VPADDD Y3, Y2, Y2; VPSRAD $16, Y2, Y2
+	VPACKSSDW Y1, Y0, Y0; VPACKSSDW Y2, Y2, Y2; VPACKUSWB Y2, Y0, Y0; VPERMD Y0, Y6, Y0
+	VMOVQ X0, (R8)(AX*1); VMOVHPS X0, (R9)(AX*1); VEXTRACTI128 $1, Y0, X0; VMOVQ X0, (R10)(AX*1)
+	ADDQ DX, SI; ADDQ DX, DI; ADDQ $8, AX
+	CMPQ AX, BX
+	JLT  loop
+	VZEROUPPER
+	RET
