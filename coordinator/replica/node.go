@@ -31,8 +31,6 @@ const (
 	// A leader whose log's disk has hung for so many times the heartbeat's is silent.
 	hungBeats = 10
 
-	// One voter needs nobody's answer: its timings only delay its start.
-	aloneTime = 10 * time.Millisecond
 	// How long a follower waits to hear that an entry is committed, when no other
 	// entry follows.
 	commitTime = 20 * time.Millisecond
@@ -95,10 +93,7 @@ func Open(o Options) (_ *Node, err error) {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	n := &Node{dir: o.Dir, id: o.ID, timings: o.Timings, leadership: make(chan Leadership, 1), stop: make(chan struct{})}
-	switch {
-	case o.Stream == nil:
-		n.timings = Timings{aloneTime, aloneTime}
-	case n.timings == Timings{}:
+	if n.timings == (Timings{}) {
 		n.timings = Timings{defaultHeartbeat, defaultLease}
 	}
 	if err := disk.MakePrivate(o.Dir); err != nil {
@@ -178,11 +173,25 @@ func (n *Node) start(o Options, snapshots raft.SnapshotStore, logger hclog.Logge
 		return err
 	}
 	n.raft, err = raft.NewRaft(conf, o.FSM, n.logs, n.terms, snapshots, n.transport)
-	if err == nil && n.contacts != nil {
-		n.contacts.raft.Store(n.raft)
-		n.running.Go(func() { n.contacts.run(n.stop) })
+	if err != nil {
+		return err
 	}
-	return err
+	if o.Stream == nil {
+		return n.campaignNow()
+	}
+	n.contacts.raft.Store(n.raft)
+	n.running.Go(func() { n.contacts.run(n.stop) })
+	return nil
+}
+
+// campaignNow spares the only voter its wait for a leader: raft checks the heartbeat timeout as soon
+// as it is shortened. Short timeouts throughout would wake the process at each lease.
+func (n *Node) campaignNow() error {
+	usual := n.raft.ReloadableConfig()
+	longer := usual
+	longer.HeartbeatTimeout++
+	longer.ElectionTimeout++
+	return errors.Join(n.raft.ReloadConfig(longer), n.raft.ReloadConfig(usual))
 }
 
 // rewriteTerm finds out whether the log's file can be written, without a change.

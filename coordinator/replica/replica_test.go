@@ -17,7 +17,7 @@ import (
 func TestAlone(t *testing.T) {
 	dir := t.TempDir()
 	open := func(w *words) *Node {
-		n, err := Open(Options{Dir: dir, ID: "coordinator-1", Bootstrap: true, FSM: w})
+		n, err := Open(Options{Dir: dir, ID: "coordinator-1", Bootstrap: true, FSM: w, Timings: Timings{time.Hour, time.Hour}}) // it waits for neither
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -42,8 +42,8 @@ type Options struct {
 	// Admission, if given, keeps Job and all work from workers until they prove that they hold the images.
 	Admission *Admission
 
-	BeatEvery time.Duration // between a worker's heartbeats; 0 means 100 ms
-	BeatLimit time.Duration // without a heartbeat a worker is lost; 0 means 2 s, for they come late on a busy machine
+	BeatEvery time.Duration // between a worker's heartbeats; 0 means 500 ms, for each wakes the coordinator
+	BeatLimit time.Duration // without a heartbeat a worker is lost; 0 means 2.5 s, for they come late on a busy machine
 	// StallTimeout: without progress of a transfer its receivers are lost, without fresh keys
 	// a step fails, and after twice as long an idle worker is given another one's piece of
 	// work, too; 0 means 30 s.
@@ -86,7 +86,7 @@ func (o Options) normalized() (Options, error) {
 		return o, fmt.Errorf("fleet: a job description of %d bytes, more than %d", len(o.Job), wire.MaxJob)
 	}
 	for d, value := range map[*time.Duration]time.Duration{
-		&o.BeatEvery: 100 * time.Millisecond, &o.BeatLimit: 2 * time.Second,
+		&o.BeatEvery: 500 * time.Millisecond, &o.BeatLimit: 2500 * time.Millisecond,
 		&o.StallTimeout: 30 * time.Second, &o.StepTimeout: time.Hour,
 	} {
 		if *d == 0 {

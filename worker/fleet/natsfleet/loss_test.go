@@ -55,7 +55,7 @@ func TestAStoppedWorker(t *testing.T) {
 	s.release("first", 77, 4, 100)
 	pause(t, zombie)
 	s.start(1, assignment, deal(ids, "a", "b", "c"))
-	if e := next[fleet.Lost](s); e.Worker != "c" || e.Cause != "no heartbeat for 2s" {
+	if e := next[fleet.Lost](s); e.Worker != "c" || e.Cause != "no heartbeat for 2.5s" {
 		t.Errorf("got %+v", e)
 	}
 	s.start(2, assignment, deal(ids, "a", "b"))

@@ -352,7 +352,7 @@ func (f *Fleet) hearDisconnect(d bus.Disconnect) {
 
 // tick watches every deadline.
 func (f *Fleet) tick() {
-	every := time.NewTicker(f.o.BeatEvery)
+	every := time.NewTicker(f.o.BeatEvery / 2)
 	defer every.Stop()
 	for {
 		select {
