@@ -1,12 +1,14 @@
 package phase
 
 import (
+	"crypto/sha256"
+
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// Estimator is a model that is fitted to released sums, and whose whole state goes to the workers.
+// Estimator is a model that is fitted to released sums.
 type Estimator interface {
 	Update(step int, sum []float32) error // in the units of the contributions
 	State() []byte
@@ -28,6 +30,11 @@ type Fit struct {
 	File      string
 	// Describe enters the saved file, of this SHA-256, in the recipe.
 	Describe func(recipe *results.Recipe, hash string)
+	// Broadcast is the part of the state that the workers need; nil: all of it.
+	Broadcast Fields
+
+	encoded     []byte
+	encodedFrom [sha256.Size]byte // the state's hash
 }
 
 // Apply implements coordinator.Learner.
@@ -46,7 +53,24 @@ func (f *Fit) Finish() (usable bool) {
 }
 
 // Parameters implements coordinator.Learner.
-func (f *Fit) Parameters() []byte { return f.State() }
+func (f *Fit) Parameters() []byte {
+	if f.Broadcast != nil {
+		return f.Broadcast.State()
+	}
+	return f.State()
+}
+
+// Encode caches the Estimator's, which may take seconds: the last checkpoint has the file that is saved.
+func (f *Fit) Encode() ([]byte, error) {
+	if hash := sha256.Sum256(f.State()); hash != f.encodedFrom {
+		content, err := f.Estimator.Encode()
+		if err != nil {
+			return nil, err
+		}
+		f.encoded, f.encodedFrom = content, hash
+	}
+	return f.encoded, nil
+}
 
 // MarshalState implements coordinator.Learner.
 func (f *Fit) MarshalState() ([]byte, error) { return f.State(), nil }

@@ -5,16 +5,27 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // Fields give an Estimator its State and SetState. Each is a []float32 or a pointer to a number of fixed size.
 type Fields []any
 
+func (f Fields) size() (n int) {
+	for _, field := range f {
+		n += binary.Size(field)
+	}
+	return n
+}
+
 // State implements Estimator.
-func (f Fields) State() (state []byte) {
+func (f Fields) State() []byte {
+	state := make([]byte, 0, f.size())
 	for _, field := range f {
 		var err error
-		if state, err = binary.Append(state, binary.LittleEndian, field); err != nil {
+		if values, ok := field.([]float32); ok { // several times as fast
+			state = floatbits.Append(state, values)
+		} else if state, err = binary.Append(state, binary.LittleEndian, field); err != nil {
 			panic(err) // a field of another type
 		}
 	}
@@ -23,11 +34,7 @@ func (f Fields) State() (state []byte) {
 
 // SetState implements Estimator.
 func (f Fields) SetState(state []byte) error {
-	size := 0
-	for _, field := range f {
-		size += binary.Size(field)
-	}
-	if len(state) != size {
+	if size := f.size(); len(state) != size {
 		return fmt.Errorf("the state has %d bytes, and this run's has %d", len(state), size)
 	}
 	for _, field := range f {

@@ -96,7 +96,8 @@ func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 }
 
 func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
-	return &phase.Fit{Estimator: p.newTraining(m), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	t := p.newTraining(m)
+	return &phase.Fit{Estimator: t, Broadcast: t.broadcast(), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
 	}}, nil
 }

@@ -95,6 +95,11 @@ func (t *training) estimator() clipped.Means {
 	return m
 }
 
+// broadcast is all of the state that contribute reads.
+func (t *training) broadcast() phase.Fields {
+	return phase.Fields{&t.step, &t.totals.Radius, t.whitening, t.centre, t.gains, t.emphasis, t.pooled, t.relevance, t.weights, t.shares}
+}
+
 // contribute writes a unit's part of the next sum. Goroutines may share a training for it.
 func (t *training) contribute(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	switch stage := t.stage(); stage {

@@ -98,6 +98,11 @@ func (f *fit) template(class int) []float32 {
 	return f.templates[class*pose.ThumbnailArea:][:pose.ThumbnailArea]
 }
 
+// broadcast is all of the state that contribute and features read.
+func (f *fit) broadcast() phase.Fields {
+	return phase.Fields{&f.step, &f.totals.Radius, f.templates, f.means}
+}
+
 // contribute writes a unit's part of the next sum. Goroutines may share a fit for it.
 func (f *fit) contribute(dst []float32, images []uint32, touch func(from, to int), observe func(image int) (features []float32, class int)) {
 	kind, residual := f.stage().kind, make([]float32, f.Features)

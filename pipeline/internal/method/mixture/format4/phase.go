@@ -73,7 +73,7 @@ func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error)
 		Mechanism: m, Units: w.Units, Threads: w.Threads,
 		SetState: func(state []byte) error {
 			defer cache.SetKey(f.templates)
-			return f.SetState(state)
+			return f.broadcast().SetState(state)
 		},
 		Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
 			f.contribute(dst, images, touch, observe)
@@ -82,7 +82,8 @@ func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error)
 }
 
 func (p *gaussians) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
-	return &phase.Fit{Estimator: newFit(p.spec, m), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	f := newFit(p.spec, m)
+	return &phase.Fit{Estimator: f, Broadcast: f.broadcast(), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }
