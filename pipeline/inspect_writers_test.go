@@ -100,7 +100,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	},
 	"image folder": func(t testing.TB, dir string) written {
 		path := filepath.Join(dir, "images")
-		must(t, images.WriteFolder(path, inspectedImages(t)))
+		must(t, images.WriteFolder(path, inspectedImages(t), images.Remote{}))
 		return written{path, "image-folder", "3 images of 5 x 4 pixels, grey, in 2 classes",
 			[]string{"class cat              1 image\n", "class dog              2 images"}, map[string]any{"width": 5.0, "height": 4.0}}
 	},
@@ -274,7 +274,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 	},
 	"share": func(t testing.TB, dir string) written {
 		put(t, dir, "README.txt", []byte("mine"), nil)
-		must(t, images.WriteFolder(filepath.Join(dir, "images"), inspectedImages(t)))
+		must(t, images.WriteFolder(filepath.Join(dir, "images"), inspectedImages(t), images.Remote{}))
 		writeAdapter(t, dir, false)
 		return written{dir, "folder", "a folder with 2 parts",
 			[]string{"README.txt             not known", "adapter.safetensors    an adapter (loda) of", "images                 3 images of 5 x 4"}, nil}

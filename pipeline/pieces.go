@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -10,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -105,9 +107,16 @@ func span(from, to int) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), uint64(to))
 }
 
+// pngPiece begins a piece for images.EncodeBatch. Workers up to 6cf3527 refuse it as an empty span.
+var pngPiece = span(0, 0)
+
 // Do implements worker.Doer: the pixels of the images of one or more spans and then their soft
 // labels, or nothing where the network's predictions are no numbers.
 func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
+	if pixels, ok := bytes.CutPrefix(body, pngPiece); ok && len(pixels) > 0 {
+		shape := t.compiled.Base.Codec().Image
+		return images.EncodeBatch(shape.C, shape.H, shape.W, pixels)
+	}
 	if len(body) == 0 || len(body)%16 != 0 {
 		return nil, fmt.Errorf("a part of a sampling is described in %d bytes", len(body))
 	}

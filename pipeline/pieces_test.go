@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,6 +76,21 @@ func TestImagesOfADivergedNetworkAreBlack(t *testing.T) {
 	must(t, task.SetParameters(parameters))
 	if part, err := task.Do(context.Background(), span(0, 3)); len(part) > 0 || err != nil {
 		t.Errorf("a network without numbers draws %d bytes, %v", len(part), err)
+	}
+}
+
+func TestAWorkerEncodesPNGFiles(t *testing.T) {
+	r := tinyRun(t)
+	parameters, err := encodeSampling(trained(t, r))
+	must(t, err)
+	task := &sampleTask{factory: tinyFactory(t, r)}
+	must(t, task.SetParameters(parameters))
+	piece := slices.Concat(pngPiece, make([]uint8, 3*r.Base.Codec().Size()))
+	if batch, err := task.Do(t.Context(), piece); err != nil || bytes.Count(batch, []byte("\x89PNG")) != 3 {
+		t.Errorf("three images give %q, %v", batch, err)
+	}
+	if _, err := task.Do(t.Context(), piece[:len(piece)-1]); err == nil {
+		t.Error("a truncated image was encoded")
 	}
 }
 

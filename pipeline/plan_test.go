@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/parts"
@@ -183,12 +184,12 @@ func TestImageBytesBoundsAnArchive(t *testing.T) {
 	noise, labels := make([]uint8, n*i[0]*i[1]*i[2]), make([]uint16, n)
 	_, err = rand.Read(noise)
 	must(t, err)
-	images, err := dataset.NewMemory(i[0], i[1], i[2], []string{strings.Repeat("é", 100)}, noise, labels)
+	set, err := dataset.NewMemory(i[0], i[1], i[2], []string{strings.Repeat("é", 100)}, noise, labels)
 	must(t, err)
 	f, err := rundir.New(filepath.Join(t.TempDir(), "run"))
 	must(t, err)
 	defer f.Close()
-	must(t, writeImages(f, images))
+	must(t, writeImages(f, set, images.Remote{}))
 	var archive bytes.Buffer
 	must(t, f.Archive(&archive, rundir.StageSample))
 	if each := archive.Len() / n; each > r.ImageBytes() {

@@ -3,7 +3,9 @@ package pipeline
 import (
 	"context"
 	"fmt"
+	"slices"
 	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -46,7 +48,7 @@ func (r *run) sampleStage(ctx context.Context, m *model) error {
 		return err
 	}
 	r.obs.Stage("write the images")
-	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len())}); err != nil {
+	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len())}, r.pngEncoders(ctx)); err != nil {
 		return err
 	}
 	if !r.resumed { // else its time is not that of all images
@@ -80,12 +82,28 @@ func (r *run) hasWorkers() bool {
 	return err == nil && len(workers.Workers()) > 0
 }
 
+// pngEncoders are the workers that have sampled, if there are several.
+func (r *run) pngEncoders(ctx context.Context) (none images.Remote) {
+	if r.workers == nil {
+		return none
+	}
+	workers, err := r.workers.Provide(crew.ThisTerm)
+	if err != nil || len(workers.Workers()) < 2 {
+		return none
+	}
+	return images.Remote{Workers: len(workers.Workers()), Encode: func(pixels []uint8) ([]byte, error) {
+		ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the files need no worker
+		defer cancel()
+		return workers.Work(ctx, phaseSample, slices.Concat(pngPiece, pixels))
+	}}
+}
+
 const samplesFile = "samples.npz"
 
-func writeImages(folder *rundir.Folder, synthetic images.Set) error {
+func writeImages(folder *rundir.Folder, synthetic images.Set, remote images.Remote) error {
 	var g errgroup.Group
 	g.Go(func() error { return images.WriteNPZ(folder.Share(samplesFile), synthetic) })
-	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic) })
+	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic, remote) })
 	return g.Wait()
 }
 

@@ -86,7 +86,7 @@ func (n *notes) Note(text string) { n.all = append(n.all, text) }
 // TestLeftOutImagesAreNamed: who pre-trains on public images is told which of them are not used.
 func TestLeftOutImagesAreNamed(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "images")
-	if err := errors.Join(images.WriteFolder(folder, tinyImages(t, 3, 1)), os.WriteFile(filepath.Join(folder, "a", "torn.png"), nil, 0o600)); err != nil {
+	if err := errors.Join(images.WriteFolder(folder, tinyImages(t, 3, 1), images.Remote{}), os.WriteFile(filepath.Join(folder, "a", "torn.png"), nil, 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	spec, err := config.ParsePretrain("tiny.yaml", []byte(strings.Replace(folderPretraining, "class_names: [a, b]", "unusable: leave_out", 1)), nil)

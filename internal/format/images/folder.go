@@ -31,12 +31,16 @@ type oneBuffer struct{ kept *png.EncoderBuffer }
 func (p *oneBuffer) Get() *png.EncoderBuffer  { return p.kept }
 func (p *oneBuffer) Put(b *png.EncoderBuffer) { p.kept = b }
 
+func newEncoder() png.Encoder {
+	return png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}
+}
+
 // CreateFolder begins a folder as torchvision's ImageFolder reads it: a folder
 // for each class, with PNG files numbered through all classes from 000000.
 // Until it is closed it lies beside its place, under a name that ends in
 // disk.PartialSuffix.
 func CreateFolder(path string, l Layout) (*Folder, error) {
-	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}}
+	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: newEncoder()}
 	if err := os.RemoveAll(f.partial()); err != nil { // of one that was killed
 		return nil, err
 	}
@@ -61,12 +65,15 @@ func (f *Folder) Add(image []uint8) error {
 	if err := f.encoder.Encode(&f.buffer, Image{C: l.C, H: l.H, W: l.W, Pix: image}.standard()); err != nil {
 		return f.failed(err)
 	}
-	file := filepath.Join(f.partial(), f.file(f.added))
-	f.added++
-	if err := os.WriteFile(file, f.buffer.Bytes(), 0o644); err != nil {
+	if err := f.write(f.added, f.buffer.Bytes()); err != nil {
 		return f.failed(err)
 	}
+	f.added++
 	return nil
+}
+
+func (f *Folder) write(i int, content []byte) error {
+	return os.WriteFile(filepath.Join(f.partial(), f.file(i)), content, 0o644)
 }
 
 // file is the path of image i in the folder.

@@ -288,10 +288,10 @@ func TestWriteFolder(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "images")
 	s := set{[]Image{scrambled(1, 3, 3), scrambled(1, 3, 3), scrambled(1, 3, 3)}, []int{1, 0, 1}, []string{"../up", "b c"}}
 	s.images[1].Pix[4]++
-	if err := WriteFolder(path, s); err != nil {
+	if err := WriteFolder(path, s, Remote{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteFolder(path, set{s.images[:2], s.labels, s.classes}); err != nil { // replaces the first
+	if err := WriteFolder(path, set{s.images[:2], s.labels, s.classes}, Remote{}); err != nil { // replaces the first
 		t.Fatal(err)
 	}
 	var files []string

@@ -49,7 +49,7 @@ func TestAFolderOutlivesAPowerFailure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteFolder(filepath.Join(mounted, "images"), d); err != nil {
+	if err := WriteFolder(filepath.Join(mounted, "images"), d, Remote{}); err != nil {
 		t.Fatal(err)
 	}
 	if err := disk.Write(filepath.Join(mounted, "done"), nil); err != nil {

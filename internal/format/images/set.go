@@ -71,15 +71,6 @@ func WriteNPZ(path string, s Set) error {
 	return writeAll(z, s)
 }
 
-// WriteFolder stores a set as CreateFolder's folder.
-func WriteFolder(path string, s Set) error {
-	f, err := CreateFolder(path, layoutOf(s))
-	if err != nil {
-		return err
-	}
-	return writeAll(f, s)
-}
-
 func writeAll(w Writer, s Set) error {
 	defer w.Abort()
 	for i := range s.Len() {
