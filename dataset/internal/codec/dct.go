@@ -1,5 +1,7 @@
 package codec
 
+import "encoding/binary"
+
 // The inverse cosine transform of JPEG's blocks, after Loeffler, Ligtenberg and Moschytz,
 // "Practical Fast 1-D DCT Algorithms with 11 Multiplications", ICASSP 1989, in 32-bit integers.
 // Images are known by their pixels, so its roundings are, for ever, those of Go 1.26's image/jpeg
@@ -59,9 +61,9 @@ func transformBlockPortable(b *[64]int32, out []uint8, stride int) {
 
 // fillBlock is transformBlock for a block whose only coefficient is its mean.
 func fillBlock(mean int32, out []uint8, stride int) {
-	v := levelled((mean<<17 + 1<<19) >> 20)
+	row := uint64(levelled((mean<<17+1<<19)>>20)) * 0x0101010101010101
 	for y := range 8 {
-		*(*[8]uint8)(out[y*stride:]) = [8]uint8{v, v, v, v, v, v, v, v}
+		binary.LittleEndian.PutUint64(out[y*stride:], row)
 	}
 }
 

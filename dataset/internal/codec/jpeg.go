@@ -340,7 +340,7 @@ func (r *bitReader) fill() {
 	if len(r.data) >= 8 {
 		next := binary.BigEndian.Uint64(r.data)
 		if next&(next&0x7f7f7f7f7f7f7f7f+0x0101010101010101)&0x8080808080808080 == 0 { // no byte is 0xff
-			r.bits |= next >> r.n // part of a byte comes again with the next fill
+			r.bits |= next >> (r.n & 63) // part of a byte comes again with the next fill
 			whole := (63 - r.n) / 8
 			r.data = r.data[whole:]
 			r.n += 8 * whole
@@ -368,13 +368,8 @@ func (r *bitReader) skip(n uint) {
 
 // signed reads a coefficient of size bits (T.81, F.2.2.1): the lower half of its values is negative.
 func (r *bitReader) signed(size uint) int32 {
-	if size == 0 {
-		return 0
-	}
-	v := int32(r.bits >> (64 - size))
-	if r.bits>>63 == 0 {
-		v += -1<<size + 1
-	}
+	v, positive := int32(r.bits>>1>>(^size&63)), int32(int64(r.bits)>>63)
+	v += (-1<<(size&31) + 1) &^ positive // no branch, for signs are random
 	r.skip(size)
 	return v
 }
