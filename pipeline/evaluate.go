@@ -60,7 +60,12 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 	var observing sync.Mutex
 	steps, results := make([]int, len(e.trainings)), make([]*evaluate.Result, len(e.trainings))
 	inputs := &evaluate.Inputs{Run: &r.Run, Sets: e.sets, Real: r.train, Test: r.test}
-	err := r.withFleet(ctx, phaseEvaluate, []byte(evaluate.NoSets), func(ctx context.Context, workers fleet.Fleet) error {
+	preloaded := evaluate.Preload(e.sets)
+	parameters, err := evaluate.EncodeSets(preloaded)
+	if err != nil {
+		return err
+	}
+	err = r.withFleet(ctx, phaseEvaluate, parameters, func(ctx context.Context, workers fleet.Fleet) error {
 		g, ctx := errgroup.WithContext(ctx)
 		for i, t := range e.trainings {
 			c := evaluate.Config(&r.Run, 1)
@@ -69,6 +74,9 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 				defer observing.Unlock()
 				progress.Done, steps[i] = progress.Done+step-steps[i], step
 				r.obs.Progress(progress)
+			}
+			if preloaded[t.Set] != nil || t.Set == evaluate.RealImages {
+				c.Preloaded = string(t.JSON())
 			}
 			g.Go(func() (err error) {
 				results[i], err = inputs.Resume(ctx, r.partial, t, c)

@@ -52,8 +52,7 @@ func (r *run) trainWhole(ctx context.Context, e *evaluation) ([]*evaluate.Result
 		g, ctx := errgroup.WithContext(ctx)
 		for i, t := range e.trainings {
 			g.Go(func() error {
-				body, _ := json.Marshal(t) // plain values: cannot fail
-				result, err := workers.Work(ctx, phaseEvaluate, body)
+				result, err := workers.Work(ctx, phaseEvaluate, t.JSON())
 				if err != nil {
 					return err
 				}

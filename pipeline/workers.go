@@ -134,7 +134,10 @@ func (r *run) withFleet(ctx context.Context, phase string, parameters []byte, wo
 	if err != nil {
 		return err
 	}
-	release := fleet.Release{Phase: phase, StateHash: sha256.Sum256(append([]byte(phase+"\n"), parameters...)), Parameters: parameters}
+	hash := sha256.New()
+	hash.Write([]byte(phase + "\n"))
+	hash.Write(parameters)
+	release := fleet.Release{Phase: phase, StateHash: [sha256.Size]byte(hash.Sum(nil)), Parameters: parameters}
 	for {
 		workers, err := started.Provide(crew.ThisTerm)
 		if err != nil {

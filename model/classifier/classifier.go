@@ -51,14 +51,15 @@ func (c *Classifier) Predict(ctx context.Context, images Images) ([]int, error) 
 		s := c.net.shape
 		return nil, fmt.Errorf("the classifier was trained on images of %dx%dx%d and cannot take %dx%dx%d", s.C, s.H, s.W, ch, h, w)
 	}
-	return c.predict(ctx, images.Len(), images.Image)
+	ids := make([]int, images.Len())
+	for i := range ids {
+		ids[i] = i
+	}
+	return c.predictSome(ctx, images, ids, "")
 }
 
-// predict returns the classes of n images.
+// predict returns the classes of n images, computed in this process.
 func (c *Classifier) predict(ctx context.Context, n int, image func(i int) []uint8) ([]int, error) {
-	if c.pool != nil {
-		return c.predictInPool(ctx, n, image)
-	}
 	predicted := make([]int, n)
 	load := func(s device.Stream, lane, i int) error {
 		values := make([]float32, c.net.shape.Len())

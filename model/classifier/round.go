@@ -49,18 +49,25 @@ func (t *trainer) round(ctx context.Context, order []int) error {
 	steps, replicas := t.nextRound()
 	workers, began := max(1, t.pool.Size()), time.Now()
 	pieces := min(replicas, max(workers, ceilDiv(steps*t.c.Batch*t.net.shape.Len(), pieceBytes)))
+	start, err := t.start(replicas)
+	if err != nil {
+		return err
+	}
 	states := make([]state, replicas)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(workers)
 	for k := range pieces {
 		g.Go(func() error {
-			p := piece{Spec: t.net.spec(), Start: t.State, Seed: t.c.Seed, Augment: t.c.Augment, AugmentSkip: t.c.AugmentSkip, Batch: t.c.Batch, Epoch: t.Step / t.perEpoch, Serial: replicas == 1}
+			p := piece{
+				Spec: t.net.spec(), Preloaded: t.c.Preloaded, Seed: t.c.Seed, Augment: t.c.Augment, AugmentSkip: t.c.AugmentSkip,
+				Batch: t.c.Batch, Epoch: t.Step / t.perEpoch, Replicated: replicas > 1, start: start,
+			}
 			first := k * replicas / pieces
 			for r := first; r < (k+1)*replicas/pieces; r++ {
 				p.Shards = append(p.Shards, t.shard(order, t.Step+r, t.Step+steps, replicas))
 			}
-			done, err := p.do(ctx, t.pool)
-			copy(states[first:], done.States)
+			done, err := p.do(ctx, t.pool, t.images)
+			copy(states[first:], done.states)
 			return err
 		})
 	}
@@ -74,30 +81,26 @@ func (t *trainer) round(ctx context.Context, order []int) error {
 	return nil
 }
 
-// shard gathers the batches of the steps from, from+stride, and so on below to.
-func (t *trainer) shard(order []int, from, to, stride int) shard {
-	d := shard{pixels: make([]uint8, 0, min(ceilDiv(to-from, stride)*t.c.Batch, len(order))*t.net.shape.Len())}
+// start is the state as a round of so many replicas takes it.
+func (t *trainer) start(replicas int) (state, error) {
+	if replicas == 1 {
+		return t.State, nil
+	}
+	weights, err := t.floats(t.State.Weights)
+	err = errors.Join(err, t.adam.UnmarshalState(t.State.Adam))
+	return state{floatbits.AppendBFloat16(nil, weights), t.adam.Compressed()}, err
+}
+
+// shard lists the batches of the steps from, from+stride, and so on below to.
+func (t *trainer) shard(order []int, from, to, stride int) (d shard) {
 	for step := from; step < to; step += stride {
 		d.Rates = append(d.Rates, t.rates[step])
 		first := step % t.perEpoch * t.c.Batch
 		for _, place := range order[first:min(first+t.c.Batch, len(order))] {
-			id := t.trained[place]
-			d.IDs, d.pixels, d.Targets = append(d.IDs, id), append(d.pixels, t.images.Image(id)...), append(d.Targets, t.target(id)...)
+			d.IDs = append(d.IDs, t.trained[place])
 		}
 	}
 	return d
-}
-
-// target is what the network is to say of an image.
-func (t *trainer) target(id int) []float32 {
-	if s, ok := t.images.(soft); ok {
-		if p := s.Probabilities(id); p != nil {
-			return p
-		}
-	}
-	p := make([]float32, t.c.Classes)
-	p[t.images.Label(id)] = 1
-	return p
 }
 
 // average moves the weights by the replicas' mean change, with Nesterov momentum, and averages
@@ -107,27 +110,23 @@ func (t *trainer) average(states []state) error {
 	if err != nil {
 		return err
 	}
-	change, own, moments := make([]float32, len(weights)), make([]float32, len(weights)), make([][]byte, len(states))
+	n, change, moments := float32(len(states)), make([]float32, len(weights)), make([][]byte, len(states))
 	for r, s := range states {
-		if err := floatbits.Read(own, s.Weights); err != nil {
+		if err := floatbits.AddBFloat16(change, 1/n, s.Weights); err != nil {
 			return err
-		}
-		for i, w := range own {
-			change[i] += w - weights[i]
 		}
 		moments[r] = s.Adam
 	}
 	if len(t.Velocity) != len(weights) {
 		t.Velocity = make([]float32, len(weights))
 	}
-	n := float32(len(states))
 	momentum := outerMomentum * (1 - 1/n)
-	for i, sum := range change {
-		t.Velocity[i] = float32(momentum*t.Velocity[i]) + sum/n
-		weights[i] += float32(momentum*t.Velocity[i]) + sum/n
+	for i, mean := range change {
+		t.Velocity[i] = float32(momentum*t.Velocity[i]) + mean
+		weights[i] += float32(momentum*t.Velocity[i]) + mean
 	}
 	t.State.Weights = floatbits.Append(nil, weights)
-	failed := t.adam.SetMean(moments)
+	failed := t.adam.SetMean(moments...)
 	t.State.Adam, err = t.adam.MarshalState()
 	return errors.Join(failed, err)
 }
@@ -137,8 +136,12 @@ func (t *trainer) floats(weights []byte) ([]float32, error) {
 	return values, floatbits.Read(values, weights)
 }
 
-// predictInPool is predict by the pool's workers.
-func (c *Classifier) predictInPool(ctx context.Context, n int, image func(i int) []uint8) ([]int, error) {
+// predictSome returns the classes of the images with these ids. preloaded is as in Config.
+func (c *Classifier) predictSome(ctx context.Context, images Images, ids []int, preloaded string) ([]int, error) {
+	n := len(ids)
+	if c.pool == nil {
+		return c.predict(ctx, n, func(i int) []uint8 { return images.Image(ids[i]) })
+	}
 	const mostImages = 512 // of a piece
 	workers, start, predicted := max(1, c.pool.Size()), state{Weights: floatbits.Append(nil, c.weights)}, make([]int, n)
 	each := max(1, min(ceilDiv(n, workers), mostImages, pieceBytes/c.net.shape.Len()))
@@ -146,15 +149,14 @@ func (c *Classifier) predictInPool(ctx context.Context, n int, image func(i int)
 	g.SetLimit(workers)
 	for first := 0; first < n; first += each {
 		g.Go(func() error {
-			p := piece{Spec: c.net.spec(), Start: start}
-			for i := first; i < min(first+each, n); i++ {
-				if err := ctx.Err(); err != nil {
-					return err
-				}
-				p.Classify = append(p.Classify, image(i)...)
+			if err := ctx.Err(); err != nil {
+				return err
 			}
-			done, err := p.do(ctx, c.pool)
-			copy(predicted[first:], done.Predicted)
+			p := piece{Spec: c.net.spec(), Shards: []shard{{IDs: ids[first:min(first+each, n)]}}, Preloaded: preloaded, Predict: true, start: start}
+			done, err := p.do(ctx, c.pool, images)
+			if err == nil {
+				copy(predicted[first:], done.Predicted)
+			}
 			return err
 		})
 	}

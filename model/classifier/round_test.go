@@ -2,6 +2,8 @@ package classifier
 
 import (
 	"context"
+	"errors"
+	"math"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -13,14 +15,17 @@ import (
 // coldPool gives each piece to a worker that has seen no other.
 type coldPool struct {
 	size, threads int
-	pieces        atomic.Int64
+	pieces, bytes atomic.Int64
+	images        Images // under any name
 }
 
 func (p *coldPool) Size() int { return p.size }
 
 func (p *coldPool) Do(ctx context.Context, piece []byte) ([]byte, error) {
 	p.pieces.Add(1)
-	return (&Worker{Device: cpu.New(), Threads: p.threads}).Do(ctx, piece)
+	p.bytes.Add(int64(len(piece)))
+	preloaded := func(string) (Images, error) { return p.images, nil }
+	return (&Worker{Device: cpu.New(), Threads: p.threads, Preloaded: preloaded}).Do(ctx, piece)
 }
 
 func TestReplicasResumeToTheSameBitsInAnyPool(t *testing.T) {
@@ -86,11 +91,71 @@ func TestAWorkerRefusesATruncatedPiece(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := trainer.shard([]int{0, 1}, 0, 1, 1)
-	body := piece{Spec: trainer.net.spec(), Start: trainer.State, Batch: c.Batch, Shards: []shard{d, d}}.marshal()
+	p := &piece{Spec: trainer.net.spec(), start: trainer.State, Batch: c.Batch, Shards: []shard{d, d}}
+	if err := p.load(trainer.images); err != nil {
+		t.Fatal(err)
+	}
+	body, d := marshal(p), p.Shards[0]
 	worker := Worker{Device: cpu.New(), Threads: 1}
 	for _, missing := range []int{0, 1, len(d.pixels), 2*len(d.pixels) + 1} {
 		if _, err := worker.Do(t.Context(), body[:len(body)-missing]); (err != nil) != (missing > 0) {
 			t.Errorf("%d bytes are missing: %v", missing, err)
 		}
+	}
+}
+
+func TestPreloadedImagesDoNotTravelAndChangeNoBit(t *testing.T) {
+	t.Parallel()
+	images, c := makeBars(40, 1, 16, 1), quick(1)
+	sent, preloaded := &coldPool{size: 2, threads: 1}, &coldPool{size: 2, threads: 1, images: images}
+	c.Epochs, c.Batch, c.HoldOut, c.Pool = 1, 10, 0.25, sent
+	want := train(t, images, c)
+	c.Pool, c.Preloaded = preloaded, "bars"
+	if !slices.Equal(train(t, images, c).weights, want.weights) {
+		t.Error("preloaded images train another classifier")
+	}
+	if saved := sent.bytes.Load() - preloaded.bytes.Load(); saved < 40*16*16 {
+		t.Errorf("only %d bytes are saved", saved)
+	}
+	preloaded.images = makeBars(8, 1, 16, 1)
+	if _, err := Train(t.Context(), nil, images, c); err == nil {
+		t.Error("workers that lack images trained")
+	}
+}
+
+// The changes here are far below the weights' resolution in bfloat16.
+func TestACompressedRoundKeepsSmallChanges(t *testing.T) {
+	t.Parallel()
+	c := quick(1)
+	c.LR, c.Batch = 1e-5, 10
+	var weights [3][]float32 // at the start, after an exact round and after a compressed one
+	for replicas := range weights {
+		tr, err := newTrainer(cpu.New(), makeBars(40, 1, 8, 1), c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		start, failed := tr.start(replicas)
+		p := piece{Spec: tr.net.spec(), start: start, Replicated: replicas != 1, Batch: c.Batch, Shards: []shard{tr.shard(tr.trained, 0, 4, 1)}}
+		done, err := p.do(t.Context(), tr.pool, tr.images)
+		if err := errors.Join(failed, err); err != nil {
+			t.Fatal(err)
+		}
+		switch replicas {
+		case 1:
+			tr.State = done.states[0]
+		case 2:
+			failed = tr.average(done.states)
+		}
+		if weights[replicas], err = tr.floats(tr.State.Weights); err != nil || failed != nil {
+			t.Fatal(err, failed)
+		}
+	}
+	var change, deviation float64
+	for i, exact := range weights[1] {
+		change += math.Abs(float64(exact - weights[0][i]))
+		deviation += math.Abs(float64(exact - weights[2][i]))
+	}
+	if !(deviation < change/10) {
+		t.Errorf("the compressed round deviates by %g from a change of %g", deviation, change)
 	}
 }

@@ -56,6 +56,9 @@ type Config struct {
 	Replicas int
 	// Pool, if not nil, does the computing, also for the trained Classifier, and Train needs no device.
 	Pool Pool
+	// Preloaded, if not empty, is the name under which all of the Pool's workers have the images.
+	// Otherwise each batch is sent to them. The result is the same.
+	Preloaded string
 	// Checkpoint, if not nil, is given the training's progress about every CheckpointEvery. With
 	// that as Resume, a training of the same images and settings goes on to the same bits.
 	Checkpoint      func(progress []byte) error
@@ -239,7 +242,7 @@ func (t *trainer) heldOutRight(ctx context.Context) (right int, err error) {
 	if err := t.classifier.set(weights); err != nil {
 		return 0, err
 	}
-	predicted, err := t.classifier.predict(ctx, len(t.heldOut), func(i int) []uint8 { return t.images.Image(t.heldOut[i]) })
+	predicted, err := t.classifier.predictSome(ctx, t.images, t.heldOut, t.c.Preloaded)
 	if err != nil {
 		return 0, err
 	}

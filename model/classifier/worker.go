@@ -1,9 +1,7 @@
 package classifier
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 
@@ -18,92 +16,14 @@ import (
 	"github.com/dploda/dploda/model/draws"
 )
 
-// A Pool passes pieces of work to Workers, which may be on other machines.
-type Pool interface {
-	// Size is how many pieces it can work on at once.
-	Size() int
-	// Do returns the result of Worker.Do. It is called from several goroutines.
-	Do(ctx context.Context, piece []byte) ([]byte, error)
-}
-
-// piece holds all that a worker needs, so any worker can take any piece.
-type piece struct {
-	Spec
-	Start state
-	// Classify are the pixels of images to predict. Without them the piece is one of training.
-	Classify []uint8
-
-	Seed         uint64
-	Augment      augment.Affine
-	AugmentSkip  float64
-	Batch, Epoch int
-	Shards       []shard // each is trained on separately, from Start
-	Serial       bool    // no other worker has a part of this round
-}
-
-// state is a network's weights, as little-endian bits, and its optimizer's state.
-type state struct{ Weights, Adam []byte }
-
-// shard is consecutive batches of one replica.
-type shard struct {
-	Rates   []float32 // of each step
-	IDs     []int     // of each image; they key its augmentation
-	Targets []float32
-	pixels  []uint8
-}
-
-type result struct {
-	States    []state // after each shard
-	Predicted []int
-}
-
-func encode(v any) []byte {
-	var b bytes.Buffer
-	_ = gob.NewEncoder(&b).Encode(v) // plain values into memory: cannot fail
-	return b.Bytes()
-}
-
-func decode(b []byte, v any) error { return gob.NewDecoder(bytes.NewReader(b)).Decode(v) }
-
-// marshal puts the shards' pixels after the gob, which would copy them several times.
-func (p piece) marshal() []byte {
-	parts := [][]byte{encode(p)}
-	for _, d := range p.Shards {
-		parts = append(parts, d.pixels)
-	}
-	return bytes.Join(parts, nil)
-}
-
-// unmarshal leaves the pixels in body. The stepper checks their length.
-func (p *piece) unmarshal(body []byte) error {
-	rest := bytes.NewBuffer(body)
-	if err := gob.NewDecoder(rest).Decode(p); err != nil {
-		return err
-	}
-	for i, d := range p.Shards {
-		p.Shards[i].pixels = rest.Next(max(0, len(d.IDs)*p.Shape.Len()))
-	}
-	return nil
-}
-
-// do lets the pool carry the piece out.
-func (p piece) do(ctx context.Context, pool Pool) (r result, err error) {
-	answer, err := pool.Do(ctx, p.marshal())
-	if err != nil {
-		return r, err
-	}
-	if decode(answer, &r) != nil || len(r.States) != len(p.Shards) || len(r.Predicted)*p.Shape.Len() != len(p.Classify) {
-		return r, errors.New("a worker's part of a classifier is damaged")
-	}
-	return r, nil
-}
-
 // A Worker is a Pool of one. It keeps compiled networks between pieces, and takes one call at a time.
 type Worker struct {
 	Device  device.Device
 	Threads int
 	// SerialThreads, if more, are used for a piece that the pool's other workers wait for.
 	SerialThreads int
+	// Preloaded returns the images that Config.Preloaded names.
+	Preloaded func(name string) (Images, error)
 
 	stepped     func() // if not nil, it is called after each step, from several goroutines
 	steppers    map[stepperKey]*stepper
@@ -119,21 +39,40 @@ type stepperKey struct {
 func (*Worker) Size() int { return 1 }
 
 // Do implements Pool.
-func (w *Worker) Do(ctx context.Context, body []byte) (_ []byte, err error) {
-	var p piece
-	if err := p.unmarshal(body); err != nil {
-		return nil, fmt.Errorf("a piece of a classifier's training is damaged: %w", err)
+func (w *Worker) Do(ctx context.Context, body []byte) ([]byte, error) {
+	p, err := w.open(body)
+	if err != nil {
+		return nil, err
 	}
 	if w.steppers == nil {
 		w.steppers, w.classifiers = map[stepperKey]*stepper{}, map[Spec]*Classifier{}
 	}
 	var r result
-	if len(p.Classify) > 0 {
-		r.Predicted, err = w.predict(ctx, &p)
+	if p.Predict {
+		r.Predicted, err = w.predict(ctx, p)
 	} else {
-		r.States, err = w.train(ctx, &p)
+		r.states, err = w.train(ctx, p)
 	}
-	return encode(r), err
+	return marshal(&r), err
+}
+
+// open decodes a piece and loads the images that it only names.
+func (w *Worker) open(body []byte) (*piece, error) {
+	p := new(piece)
+	if unmarshal(body, p) != nil || len(p.Shards) == 0 || Check(p.Network, p.Shape, p.Classes) != nil {
+		return nil, errors.New("a piece of a classifier's training is damaged")
+	}
+	if p.Preloaded == "" {
+		return p, nil
+	}
+	if w.Preloaded == nil {
+		return nil, fmt.Errorf("this worker has no images %q", p.Preloaded)
+	}
+	images, err := w.Preloaded(p.Preloaded)
+	if err != nil {
+		return nil, err
+	}
+	return p, p.load(images)
 }
 
 func (w *Worker) predict(ctx context.Context, p *piece) ([]int, error) {
@@ -148,17 +87,17 @@ func (w *Worker) predict(ctx context.Context, p *piece) ([]int, error) {
 		}
 		w.classifiers[p.Spec] = c
 	}
-	weights, size := make([]float32, c.Parameters()), p.Shape.Len()
-	if err := errors.Join(floatbits.Read(weights, p.Start.Weights), c.set(weights)); err != nil {
+	weights, pixels, size := make([]float32, c.Parameters()), p.Shards[0].pixels, p.Shape.Len()
+	if err := errors.Join(floatbits.Read(weights, p.start.Weights), c.set(weights)); err != nil {
 		return nil, err
 	}
-	return c.predict(ctx, len(p.Classify)/size, func(i int) []uint8 { return p.Classify[i*size:][:size] })
+	return c.predict(ctx, len(pixels)/size, func(i int) []uint8 { return pixels[i*size:][:size] })
 }
 
 // train gives each shard threads of its own, which scales better than sharing a small batch.
 func (w *Worker) train(ctx context.Context, p *piece) ([]state, error) {
 	threads := w.Threads
-	if p.Serial {
+	if !p.Replicated {
 		threads = max(threads, w.SerialThreads)
 	}
 	steppers := make([]*stepper, min(len(p.Shards), w.Device.Streams(threads)))
@@ -234,7 +173,7 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 	if p.Batch < 1 || len(d.Rates) != ceilDiv(n, p.Batch) || len(d.pixels) != n*size || len(d.Targets) != n*p.Classes {
 		return end, errors.New("a piece of a classifier's training is damaged: its sizes disagree")
 	}
-	if err := errors.Join(floatbits.Read(s.weights, p.Start.Weights), s.adam.UnmarshalState(p.Start.Adam)); err != nil {
+	if err := s.begin(p); err != nil {
 		return end, err
 	}
 	for len(s.scratch) < min(n, p.Batch) {
@@ -276,6 +215,22 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 		if stepped != nil {
 			stepped()
 		}
+	}
+	return s.end(p)
+}
+
+func (s *stepper) begin(p *piece) error {
+	if p.Replicated {
+		clear(s.weights)
+		return errors.Join(floatbits.AddBFloat16(s.weights, 1, p.start.Weights), s.adam.SetMean(p.start.Adam))
+	}
+	return errors.Join(floatbits.Read(s.weights, p.start.Weights), s.adam.UnmarshalState(p.start.Adam))
+}
+
+func (s *stepper) end(p *piece) (end state, err error) {
+	if p.Replicated {
+		err = floatbits.AddBFloat16(s.weights, -1, p.start.Weights)
+		return state{floatbits.AppendBFloat16(nil, s.weights), s.adam.Compressed()}, err
 	}
 	end.Weights = floatbits.Append(nil, s.weights)
 	end.Adam, err = s.adam.MarshalState()

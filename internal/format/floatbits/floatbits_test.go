@@ -1,6 +1,7 @@
 package floatbits
 
 import (
+	"cmp"
 	"math"
 	"testing"
 )
@@ -19,5 +20,24 @@ func TestRoundTripKeepsEveryBit(t *testing.T) {
 	}
 	if Read(back, data[:len(data)-1]) == nil || Read(back[1:], data) == nil {
 		t.Error("data of another length were taken")
+	}
+}
+
+func TestBFloat16RoundsToTheNearestAndKeepsNaN(t *testing.T) {
+	inf := float32(math.Inf(1))
+	for _, c := range [][2]float32{
+		{-1.5, -1.5}, {257, 256}, {259, 260}, {257.01, 258}, {0x1p-100, 0x1p-100}, {-inf, -inf}, {math.MaxFloat32, inf},
+		{math.Float32frombits(0xffffffff), inf - inf}, {math.Float32frombits(0x7f800001), inf - inf},
+	} {
+		sum := []float32{0, 1}
+		if err := AddBFloat16(sum, 2, AppendBFloat16(nil, []float32{c[0], 3})); err != nil {
+			t.Fatal(err)
+		}
+		if cmp.Compare(sum[0], 2*c[1]) != 0 || sum[1] != 7 {
+			t.Errorf("%v gives %v, want [%v 7]", c[0], sum, 2*c[1])
+		}
+	}
+	if AddBFloat16(make([]float32, 2), 1, make([]byte, 3)) == nil {
+		t.Error("three bytes were taken for two values")
 	}
 }

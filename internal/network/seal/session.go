@@ -53,7 +53,7 @@ func (c *Channel) Seal(m wire.Message) ([]byte, error) {
 	}
 	c.count++ // 2⁶⁴ messages take longer than any session
 	nonce, count := c.position(c.count)
-	return wire.Encode(&wire.Sealed{Count: c.count, Body: c.aead.Seal(nil, nonce, b, count)})
+	return wire.Encode(&wire.Sealed{Count: c.count, Body: c.aead.Seal(b[:0], nonce, b, count)})
 }
 
 // Open opens, in place, a message newer than all before it. The error tells

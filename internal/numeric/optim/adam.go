@@ -1,9 +1,13 @@
 package optim
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
+	"math"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/format/floatbits"
 )
 
 // AdamConfig holds the settings of Adam (Kingma and Ba 2015).
@@ -97,16 +101,27 @@ func (a *Adam) UnmarshalState(state []byte) error {
 	return nil
 }
 
-// SetMean sets the moments to the mean of those in the states, and the number of steps to the last one's.
-func (a *Adam) SetMean(states [][]byte) error {
-	m, v, share := make([]float32, len(a.m)), make([]float32, len(a.v)), 1/float32(len(states))
-	for _, state := range states {
-		if err := a.UnmarshalState(state); err != nil {
+// Compressed is the state with the moments as bfloat16.
+func (a *Adam) Compressed() []byte {
+	b := make([]byte, 0, 16+4*len(a.m))
+	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(a.power1))
+	b = binary.LittleEndian.AppendUint64(b, math.Float64bits(a.power2))
+	return floatbits.AppendBFloat16(floatbits.AppendBFloat16(b, a.m), a.v)
+}
+
+// SetMean sets the moments to the mean of those in Compressed states, and the number of steps to the last one's.
+func (a *Adam) SetMean(states ...[]byte) error {
+	clear(a.m)
+	clear(a.v)
+	size, share := 2*len(a.m), 1/float32(len(states))
+	for _, b := range states {
+		if len(b) != 16+2*size {
+			return fmt.Errorf("the optimizer's compressed state has %d bytes, not %d", len(b), 16+2*size)
+		}
+		a.power1, a.power2 = math.Float64frombits(binary.LittleEndian.Uint64(b)), math.Float64frombits(binary.LittleEndian.Uint64(b[8:]))
+		if err := errors.Join(floatbits.AddBFloat16(a.m, share, b[16:][:size]), floatbits.AddBFloat16(a.v, share, b[16+size:])); err != nil {
 			return err
 		}
-		kernel.AddScaled(m, share, a.m)
-		kernel.AddScaled(v, share, a.v)
 	}
-	a.m, a.v = m, v
 	return nil
 }

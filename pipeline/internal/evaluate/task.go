@@ -4,6 +4,7 @@ package evaluate
 
 import (
 	"context"
+	"encoding/json"
 	"runtime"
 
 	"github.com/dploda/dploda/dataset"
@@ -35,10 +36,23 @@ func (t *Task) Drop() { t.pool, t.sets, t.test = nil, nil, nil }
 // Do implements worker.Doer.
 func (t *Task) Do(ctx context.Context, body []byte) ([]byte, error) {
 	if t.pool == nil {
-		t.pool = &classifier.Worker{Device: t.Worker.Device, Threads: t.Worker.Threads, SerialThreads: runtime.NumCPU()}
+		t.pool = &classifier.Worker{Device: t.Worker.Device, Threads: t.Worker.Threads, SerialThreads: runtime.NumCPU(), Preloaded: t.preloaded}
 	}
 	if isWholeTraining(body) {
 		return t.trainWhole(ctx, body)
 	}
 	return t.pool.Do(ctx, body)
+}
+
+func (t *Task) inputs() *Inputs {
+	return &Inputs{Run: t.Run, Sets: t.sets, Real: t.Worker.Data, Test: t.test}
+}
+
+// preloaded returns the images of the Training with this JSON.
+func (t *Task) preloaded(name string) (classifier.Images, error) {
+	var what Training
+	if err := json.Unmarshal([]byte(name), &what); err != nil {
+		return nil, err
+	}
+	return t.inputs().images(what)
 }

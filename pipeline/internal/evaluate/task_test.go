@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"testing"
@@ -63,5 +64,19 @@ func TestAFinishedTrainingIsNotRepeated(t *testing.T) {
 	}
 	if !reflect.DeepEqual(got[0], got[1]) {
 		t.Error("the stored result differs")
+	}
+}
+
+func TestPreloadTakesTheLargestSetsThatFitTogether(t *testing.T) {
+	mebibyte, err := dataset.NewMemory(1, 1024, 1024, []string{"a"}, make([]uint8, 1<<20), []uint16{0})
+	if err != nil {
+		t.Fatal(err)
+	}
+	sets := map[string]dataset.Dataset{}
+	for name, n := range map[string]int{"a": 65, "b": 10, "c": 60, "d": 4} {
+		sets[name] = Subset{mebibyte, make([]int, n)}
+	}
+	if got := slices.Sorted(maps.Keys(Preload(sets))); !slices.Equal(got, []string{"c", "d"}) {
+		t.Errorf("%q are preloaded", got)
 	}
 }

@@ -44,6 +44,12 @@ type Training struct {
 	Keep    bool   `json:"keep,omitempty"` // the result has the classifier's file
 }
 
+// JSON names the training, and its images, to a worker.
+func (t Training) JSON() []byte {
+	b, _ := json.Marshal(t) // plain values: cannot fail
+	return b
+}
+
 // Result is what comes of a training.
 type Result struct {
 	Report   *results.Classifier `json:"report,omitempty"`
