@@ -324,7 +324,7 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 	p, err = s.Transform.apply(p)
 	d.C, d.H, d.W = p.C, p.H, p.W
 	if max(p.H, p.W) <= maxSide { // others are refused for their size, and would fill the memory until then
-		d.Pix = p.Pix
+		d.Pix = bytes.Clone(p.Pix) // they may be the decoder's
 	}
 	return d, err
 }

@@ -111,16 +111,17 @@ func TestGreyAndRGB(t *testing.T) {
 }
 
 func TestSumRowsCarriesIntoNoNeighbour(t *testing.T) {
-	const w = 19
-	plane, sums := make([]uint8, 2*w), make([]int64, w)
-	for i := range plane {
-		plane[i] = uint8(255 - i%w*i)
-	}
-	for _, weight := range []int64{1, 1<<24 - 4, 1 << 25} {
-		sumRows(sums, plane, []tap{{0, weight}, {1, 3}})
-		for x, got := range sums {
-			if want := weight*int64(plane[x]) + 3*int64(plane[w+x]); got != want {
-				t.Errorf("weight %d, column %d: %d, want %d", weight, x, got, want)
+	for w := 1; w < 50; w++ { // narrow rows take the portable code
+		plane, sums := make([]uint8, 3*w), make([]int64, w)
+		for i := range plane {
+			plane[i] = uint8(255 - i%w*i)
+		}
+		for _, weight := range []int64{1, 1<<24 - 4, 1 << 25} {
+			sumRows(sums, plane, []tap{{1, weight}, {2, 3}})
+			for x, got := range sums {
+				if want := weight*int64(plane[w+x]) + 3*int64(plane[2*w+x]); got != want {
+					t.Errorf("weight %d, column %d of %d: %d, want %d", weight, x, w, got, want)
+				}
 			}
 		}
 	}

@@ -48,6 +48,7 @@ type lease struct {
 	file   bool
 	bytes  int64
 	volume bool // the file may be one
+	arena  *arena
 }
 
 func (m *lease) maxBytes() int {

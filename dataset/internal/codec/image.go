@@ -87,13 +87,21 @@ func refusedEarlier() (Image, error) {
 // Decode reads an image file of untrusted bytes, whatever its name ends with.
 // Its errors go on a sentence that begins with the file's name.
 func Decode(file io.Reader) (Image, error) {
-	return Use(file, func(p Image) (Image, error) { return p, nil })
+	return useIn(nil, file, func(p Image) (Image, error) { return p, nil })
 }
 
 // Use returns what use makes of a decoded file. Until then the image counts against the process's
-// memory budget, so use must not decode another file.
-func Use[T any](file io.Reader, use func(Image) (T, error)) (none T, err error) {
-	var m lease
+// memory budget, so use must not decode another file. Afterwards the image's memory is reused, so use
+// must copy what it keeps.
+func Use[T any](file io.Reader, use func(Image) (T, error)) (T, error) {
+	a := arenas.Get().(*arena)
+	defer arenas.Put(a)
+	defer a.reset()
+	return useIn(a, file, use)
+}
+
+func useIn[T any](a *arena, file io.Reader, use func(Image) (T, error)) (none T, err error) {
+	m := lease{arena: a}
 	defer m.release()
 	content, err := readFile(file, &m)
 	if err != nil {
@@ -112,10 +120,10 @@ func Use[T any](file io.Reader, use func(Image) (T, error)) (none T, err error) 
 }
 
 func readFile(file io.Reader, m *lease) ([]byte, error) {
-	var head bytes.Buffer
+	head := new(bytes.Buffer)
 	if f, ok := file.(fs.File); ok { // one read and one allocation
 		if info, err := f.Stat(); err == nil {
-			head.Grow(int(min(max(info.Size(), 0), smallFile)) + bytes.MinRead)
+			head = bytes.NewBuffer(m.arena.alloc(int(min(max(info.Size(), 0), smallFile)) + bytes.MinRead)[:0])
 		}
 	}
 	_, err := head.ReadFrom(io.LimitReader(file, smallFile))

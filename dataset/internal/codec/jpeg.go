@@ -8,13 +8,13 @@ import (
 // plainJPEG decodes the JPEG files that cameras and most programs write, grey or YCbCr, baseline
 // and in one scan (ITU-T T.81), faster than image/jpeg does and to the same pixels: images are
 // known by them. Whatever is unusual or wrong with a file it leaves to that package.
-func plainJPEG(content []byte) (image.Image, bool) {
+func plainJPEG(content []byte, a *arena) (image.Image, bool) {
 	d := jpegDecoder{kind: jpegBaseline}
 	at, ok := d.header(content)
 	if !ok || checkSize(d.w, d.h) != nil {
 		return nil, false
 	}
-	m, _ := d.newImage()
+	m, _ := d.newImage(a)
 	across, down := d.units()
 	return m, d.scan(content[at:], across, down)
 }
@@ -26,14 +26,16 @@ func (d *jpegDecoder) units() (across, down int) {
 }
 
 // newImage makes an image of whole units, in which the components' pix lie.
-func (d *jpegDecoder) newImage() (image.Image, bool) {
-	luma, visible := d.part[0], image.Rect(0, 0, d.w, d.h)
+func (d *jpegDecoder) newImage(a *arena) (image.Image, bool) {
+	luma, visible := &d.part[0], image.Rect(0, 0, d.w, d.h)
 	across, down := d.units()
-	whole := image.Rect(0, 0, 8*luma.h*across, 8*luma.v*down)
+	for i := range d.part {
+		p := &d.part[i]
+		p.stride = 8 * p.h * across
+		p.pix = a.alloc(p.stride * 8 * p.v * down)
+	}
 	if len(d.part) == 1 {
-		grey := image.NewGray(whole)
-		d.part[0].pix, d.part[0].stride = grey.Pix, grey.Stride
-		return grey.SubImage(visible), true
+		return &image.Gray{Pix: luma.pix, Stride: luma.stride, Rect: visible}, true
 	}
 	cb, cr := &d.part[1], &d.part[2]
 	ratio, ok := map[[2]int]image.YCbCrSubsampleRatio{
@@ -43,10 +45,7 @@ func (d *jpegDecoder) newImage() (image.Image, bool) {
 	if !ok || luma.h%cb.h != 0 || luma.v%cb.v != 0 || cb.h != cr.h || cb.v != cr.v {
 		return nil, false
 	}
-	colours := image.NewYCbCr(whole, ratio)
-	d.part[0].pix, d.part[0].stride = colours.Y, colours.YStride
-	cb.pix, cb.stride, cr.pix, cr.stride = colours.Cb, colours.CStride, colours.Cr, colours.CStride
-	return colours.SubImage(visible), true
+	return &image.YCbCr{Y: luma.pix, Cb: cb.pix, Cr: cr.pix, YStride: luma.stride, CStride: cb.stride, SubsampleRatio: ratio, Rect: visible}, true
 }
 
 // Markers (table B.1). The first four begin a frame of that kind.
@@ -181,7 +180,7 @@ func (d *jpegDecoder) huffman(s []byte) bool {
 		if n == 0 || n > 256 || len(s) < 17+n || s[0]&0xec != 0 || d.kind == jpegBaseline && s[0]&2 != 0 {
 			return false
 		}
-		t := newHuffmanTable([16]byte(s[1:17]), s[17:17+n], s[0]&0x10 != 0)
+		t := huffmanTableOf(s[:17+n])
 		if t == nil {
 			return false
 		}
@@ -323,134 +322,3 @@ var unzig = func() (order [64]uint8) {
 	}
 	return order
 }()
-
-// bitReader reads the bits of a scan, the highest first.
-type bitReader struct {
-	data  []byte
-	bits  uint64 // those to come, from the top
-	n     uint   // how many of them there are
-	empty uint   // how many of them lie behind the end of the data, and are 0
-}
-
-// mostBits are those of the longest code and the largest coefficient behind it.
-const mostBits = 16 + 16
-
-// fill makes at least 56 bits ready.
-func (r *bitReader) fill() {
-	if len(r.data) >= 8 {
-		next := binary.BigEndian.Uint64(r.data)
-		if next&(next&0x7f7f7f7f7f7f7f7f+0x0101010101010101)&0x8080808080808080 == 0 { // no byte is 0xff
-			r.bits |= next >> (r.n & 63) // part of a byte comes again with the next fill
-			whole := (63 - r.n) / 8
-			r.data = r.data[whole:]
-			r.n += 8 * whole
-			return
-		}
-	}
-	for ; r.n <= 56; r.n += 8 {
-		switch {
-		case len(r.data) >= 1 && r.data[0] != 0xff:
-			r.bits |= uint64(r.data[0]) << (56 - r.n)
-			r.data = r.data[1:]
-		case len(r.data) >= 2 && r.data[1] == 0: // a 0 follows each 0xff that is no marker
-			r.bits |= 0xff << (56 - r.n)
-			r.data = r.data[2:]
-		default:
-			r.empty += 8
-		}
-	}
-}
-
-func (r *bitReader) skip(n uint) {
-	r.bits <<= n & 63
-	r.n -= n
-}
-
-// signed reads a coefficient of size bits (T.81, F.2.2.1): the lower half of its values is negative.
-func (r *bitReader) signed(size uint) int32 {
-	v, positive := int32(r.bits>>1>>(^size&63)), int32(int64(r.bits)>>63)
-	v += (-1<<(size&31) + 1) &^ positive // no branch, for signs are random
-	r.skip(size)
-	return v
-}
-
-// restart passes the marker that must come now, after at most 7 bits that fill the last byte.
-func (r *bitReader) restart(marker byte) bool {
-	if r.n <= 56 {
-		r.fill()
-	}
-	if r.n < r.empty || r.n-r.empty > 7 || len(r.data) < 2 || r.data[0] != 0xff || r.data[1] != marker {
-		return false
-	}
-	*r = bitReader{data: r.data[2:]}
-	return true
-}
-
-// shortBits is how many bits are looked up at once.
-const shortBits = 10
-
-type huffmanTable struct {
-	// code is, for the next bits, a code's length and symbol: 16 times it + the length, or 0
-	// where the code is longer.
-	code [1 << shortBits]uint16
-	// short is, for the next bits, a whole AC coefficient where they hold one: 256 times its
-	// value, 16 times the run of zeros before it and the length of all; else 0.
-	short [1 << shortBits]int32
-	// longest are the largest codes of each length with what follows them, left-aligned in 16
-	// bits, +1; first is the index of a length's first symbol less its first code.
-	longest [17]int
-	first   [17]int
-	symbols []byte
-}
-
-// newHuffmanTable makes the codes of T.81, annex C, or nil where there are too many.
-func newHuffmanTable(counts [16]byte, symbols []byte, ac bool) *huffmanTable {
-	t := &huffmanTable{symbols: symbols}
-	code, index := 0, 0
-	for length := 1; length <= 16; length++ {
-		t.first[length] = index - code
-		for range counts[length-1] {
-			if code >= 1<<length {
-				return nil
-			}
-			if length <= shortBits {
-				from := code << (shortBits - length)
-				for i := range 1 << (shortBits - length) {
-					t.code[from+i] = uint16(symbols[index])<<4 | uint16(length)
-				}
-			}
-			code++
-			index++
-		}
-		t.longest[length] = code << (16 - length)
-		code <<= 1
-	}
-	if !ac {
-		return t
-	}
-	for bits, c := range t.code {
-		length, run, size := uint(c&15), int32(c>>8), uint(c>>4&15)
-		if c == 0 || size == 0 || length+size > shortBits {
-			continue
-		}
-		rest := bitReader{bits: uint64(bits) << (64 - shortBits + length), n: size}
-		t.short[bits] = rest.signed(size)<<8 | run<<4 | int32(length+size)
-	}
-	return t
-}
-
-// next reads a symbol; 16 bits must be ready.
-func (t *huffmanTable) next(r *bitReader) (symbol byte, ok bool) {
-	if c := t.code[r.bits>>(64-shortBits)]; c != 0 {
-		r.skip(uint(c & 15))
-		return byte(c >> 4), true
-	}
-	bits := int(r.bits >> 48)
-	for length := shortBits + 1; length <= 16; length++ {
-		if bits < t.longest[length] {
-			r.skip(uint(length))
-			return t.symbols[t.first[length]+bits>>(16-length)], true
-		}
-	}
-	return 0, false
-}

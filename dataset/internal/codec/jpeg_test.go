@@ -44,7 +44,7 @@ func TestPlainJPEG(t *testing.T) {
 					if err := jpeg.Encode(&b, m, &jpeg.Options{Quality: quality}); err != nil {
 						t.Fatal(err)
 					}
-					if got, ok := plainJPEG(b.Bytes()); !ok || !sameAsImageJPEG(t, b.Bytes(), got) {
+					if got, ok := plainJPEG(b.Bytes(), nil); !ok || !sameAsImageJPEG(t, b.Bytes(), got) {
 						t.Fatalf("%T of %d x %d, quality %d: other samples (%v)", m, w, h, quality, ok)
 					}
 				}
@@ -66,7 +66,7 @@ func FuzzPlainJPEG(f *testing.F) {
 		if c, err := jpeg.DecodeConfig(bytes.NewReader(content)); err != nil || c.Width*c.Height > 1<<20 {
 			return
 		}
-		if got, ok := plainJPEG(content); ok && !sameAsImageJPEG(t, content, got) {
+		if got, ok := plainJPEG(content, nil); ok && !sameAsImageJPEG(t, content, got) {
 			t.Fatal("other samples")
 		}
 	})

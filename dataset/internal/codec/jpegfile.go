@@ -84,14 +84,14 @@ func decodeJPEG(content []byte, m *lease) (Image, error) {
 		if err != nil {
 			return Image{}, err
 		}
-		return s.oriented(decoded), nil
+		return s.oriented(decoded, m.arena), nil
 	}
 	var p Image
 	var err error
-	if decoded, ok := plainJPEG(content); ok {
-		p = s.oriented(decoded)
+	if decoded, ok := plainJPEG(content, m.arena); ok {
+		p = s.oriented(decoded, m.arena)
 	} else if decoded, ok := l.restartedScans(content); ok {
-		p = s.oriented(decoded)
+		p = s.oriented(decoded, m.arena)
 		p.Earlier = byLibrary
 	} else {
 		p, err = byLibrary()
@@ -125,8 +125,12 @@ func (l jpegLayout) restartedScans(content []byte) (image.Image, bool) {
 	return nil, false
 }
 
-func (s jpegFacts) oriented(decoded image.Image) Image {
-	p := fromImage(decoded)
+func (s jpegFacts) oriented(decoded image.Image, a *arena) (p Image) {
+	if colours, ok := decoded.(*image.YCbCr); ok {
+		p = fromYCbCr(colours, a)
+	} else {
+		p = fromImage(decoded)
+	}
 	p.FirstRelease = s.components < 4
 	if s.filled {
 		return p.unrotated(s.orientation)

@@ -21,7 +21,7 @@ func fromImage(m image.Image) Image {
 		p.C, p.Levels = 1, PlainLevels
 		p.takePlanes(m.Pix, m.Stride, 2)
 	case *image.YCbCr:
-		p.takeYCbCr(m)
+		return fromYCbCr(m, nil)
 	case *image.NRGBA:
 		p.takePlanes(m.Pix, m.Stride, 4)
 	case *image.NRGBA64:
@@ -83,11 +83,11 @@ func (p *Image) takePlanes(pix []uint8, stride, size int) {
 	}
 }
 
-// takeYCbCr makes RGB of a JPEG file's colours: bit for bit what color.YCbCrToRGB does, but the
+// fromYCbCr makes RGB of a JPEG file's colours: bit for bit what color.YCbCrToRGB does, but the
 // share of a chroma sample is taken once for all pixels of a row that it stands for.
-func (p *Image) takeYCbCr(m *image.YCbCr) {
-	n := p.H * p.W
-	p.Pix = make([]uint8, 3*n)
+func fromYCbCr(m *image.YCbCr, a *arena) Image {
+	n := m.Rect.Dy() * m.Rect.Dx()
+	p := Image{C: 3, H: m.Rect.Dy(), W: m.Rect.Dx(), Pix: a.alloc(3 * n)}
 	shift := 0 // from a pixel's column to its chroma's
 	switch m.SubsampleRatio {
 	case image.YCbCrSubsampleRatio422, image.YCbCrSubsampleRatio420:
@@ -109,6 +109,7 @@ func (p *Image) takeYCbCr(m *image.YCbCr) {
 			}
 		}
 	}
+	return p
 }
 
 // clip16 is the byte of a number with 16 binary places.

@@ -18,7 +18,7 @@ func decodePNG(content []byte, mem *lease) (Image, error) {
 	if animated(content) {
 		return Image{}, errAnimated
 	}
-	p, ok := plainPNG(content, mem.reserve)
+	p, ok := plainPNG(content, mem)
 	if !ok {
 		m, err := library{png.DecodeConfig, png.Decode, 8 * deflateRatio}.read(content, mem)
 		if err != nil {
@@ -66,13 +66,13 @@ func pngChunks(content []byte) iter.Seq2[string, []byte] {
 
 // plainPNG decodes grey and RGB files of 8 bits, not interlaced, faster than image/png does.
 // Whatever is unusual or wrong with a file it leaves to that package.
-func plainPNG(content []byte, reserve func(w, h, perPixel int) error) (p Image, ok bool) {
+func plainPNG(content []byte, mem *lease) (p Image, ok bool) {
 	header, packed := pngPixels(content)
 	if len(header) != 13 || [5]byte(header[8:]) != [5]byte{8, header[9]} || header[9] != 0 && header[9] != 2 {
 		return p, false
 	}
 	p = Image{C: 1 + int(header[9]), H: int(binary.BigEndian.Uint32(header[4:])), W: int(binary.BigEndian.Uint32(header))}
-	if checkSize(p.W, p.H) != nil || len(packed) < p.C*p.H*p.W/deflateRatio || reserve(p.W, p.H, p.C) != nil {
+	if checkSize(p.W, p.H) != nil || len(packed) < p.C*p.H*p.W/deflateRatio || mem.reserve(p.W, p.H, p.C) != nil {
 		return p, false
 	}
 	source := bytes.NewReader(packed)
@@ -83,7 +83,7 @@ func plainPNG(content []byte, reserve func(w, h, perPixel int) error) (p Image, 
 	defer inflaters.Put(z)
 	defer source.Reset(nil) // or the pool would keep the file
 	n := p.H * p.W
-	p.Pix = make([]uint8, p.C*n)
+	p.Pix = mem.arena.alloc(p.C * n)
 	above, row := make([]byte, p.C*p.W), make([]byte, 1+p.C*p.W) // which begins with its filter
 	for y := range p.H {
 		if _, err := io.ReadFull(z, row); err != nil || row[0] > 4 {
@@ -135,6 +135,8 @@ func pngPixels(content []byte) (header, packed []byte) {
 			return nil, nil
 		case kind == "IDAT" && !ended:
 			parts = append(parts, data)
+		case kind == "IEND" && len(data) == 0 && len(parts) == 1:
+			return header, parts[0]
 		case kind == "IEND" && len(data) == 0:
 			return header, bytes.Join(parts, nil)
 		case kind == "tRNS" || kind[0] < 'a': // transparent, or a chunk that must be understood

@@ -10,7 +10,11 @@ import (
 	"github.com/dploda/dploda/dataset/internal/testfiles"
 )
 
-func unlimited(w, h, perPixel int) error { return nil }
+func byPlainPNG(content []byte) (Image, bool) {
+	var m lease
+	defer m.release()
+	return plainPNG(content, &m)
+}
 
 // asImagePNG is what image/png makes of a file.
 func asImagePNG(file []byte) (Image, error) {
@@ -33,7 +37,7 @@ func TestPlainPNG(t *testing.T) {
 				if err := encoder.Encode(&b, m); err != nil {
 					t.Fatal(err)
 				}
-				p, ok := plainPNG(b.Bytes(), unlimited)
+				p, ok := byPlainPNG(b.Bytes())
 				want, err := asImagePNG(b.Bytes())
 				if !ok || err != nil || p.C != want.C || p.H != want.H || p.W != want.W || !bytes.Equal(p.Pix, want.Pix) {
 					t.Fatalf("%T of %d x %d: %v, %v", m, w, h, ok, err)
@@ -64,7 +68,7 @@ func FuzzPlainPNG(f *testing.F) {
 		if len(content) < 8 || formatOf(content) == nil || formatOf(content).Name != "a PNG file" {
 			return
 		}
-		p, ok := plainPNG(content, unlimited)
+		p, ok := byPlainPNG(content)
 		if !ok {
 			return
 		}

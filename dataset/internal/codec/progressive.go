@@ -212,7 +212,7 @@ func (d *scansDecoder) image() (image.Image, bool) {
 	if d.isRGB() {
 		return nil, false
 	}
-	m, ok := d.newImage()
+	m, ok := d.newImage(nil)
 	for i, p := range d.part {
 		for j := 0; ok && j < len(d.blocks[i]); j++ {
 			b := d.dequantized(i, j)

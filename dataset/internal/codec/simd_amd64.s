@@ -72,7 +72,7 @@ TEXT ·transformBlockAVX2(SB), NOSPLIT, $0-24
 	VZEROUPPER
 	RET
 
-// The steps of takeYCbCr, on eight pixels at a time.
+// The steps of fromYCbCr, on eight pixels at a time.
 TEXT ·toRGBAVX2(SB), NOSPLIT, $0-64
 	MOVQ red+0(FP), R8
 	MOVQ green+8(FP), R9

@@ -2,6 +2,7 @@
 package datadir
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -197,7 +198,10 @@ func MayBeImage(at string) bool {
 }
 
 // MayBePlainImage is MayBeImage without gzipped volumes.
-func MayBePlainImage(at string) bool { return !besideImages.MatchString(at) }
+func MayBePlainImage(at string) bool {
+	// The ending decides where there is one, and is matched much faster than a path.
+	return !besideImages.MatchString(cmp.Or(path.Ext(at), at))
+}
 
 // IsBoilerplate reports whether a file is called like one that holds neither an image nor labels.
 func IsBoilerplate(at string) bool { return !MayBeImage(at) && boilerplate.MatchString(path.Base(at)) }
