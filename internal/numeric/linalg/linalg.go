@@ -99,35 +99,43 @@ func Unpack(packed []float32, n int) []float32 {
 // Eigen returns the eigenvalues of a symmetric matrix, the largest first, and its eigenvectors as
 // rows, by the cyclic Jacobi method (Golub and Van Loan, Matrix Computations, section 8.5).
 func Eigen(matrix []float32, n int) (values, vectors []float32) {
-	a, v, spare := slices.Clone(matrix), make([]float32, n*n), make([]float32, n)
+	// A row holds the matrix's and an eigenvector, which rotate alike. It is an odd number of cache
+	// lines long, so that a column's elements do not evict each other.
+	stride := ((2*n+kernel.Lanes-1)/kernel.Lanes | 1) * kernel.Lanes
+	a, spare := make([]float32, n*stride), make([]float32, stride)
+	row := func(i int) []float32 { return a[i*stride:][:stride] }
+	mirror := func(j int) {
+		for i, v := range row(j)[:n] {
+			a[i*stride+j] = v
+		}
+	}
 	for i := range n {
-		v[i*n+i] = 1
+		copy(row(i), matrix[i*n:][:n])
+		row(i)[n+i] = 1
 	}
-	rotate := func(rows []float32, p, q int, c, s float32) {
-		x, y := rows[p*n:][:n], rows[q*n:][:n]
-		kernel.Combine(spare, c, x, -s, y)
-		kernel.Combine(y, s, x, c, y)
-		copy(x, spare)
-	}
-	negligible := 1e-6 * Sqrt(Dot(a, a)) / float32(n)
+	negligible := 1e-6 * Sqrt(Dot(matrix, matrix)) / float32(n)
 	for sweep, rotated := 0, true; rotated && sweep < 30; sweep++ {
 		rotated = false
 		for p := range n {
+			x, changed := row(p), false
 			for q := p + 1; q < n; q++ {
-				pp, qq, pq := a[p*n+p], a[q*n+q], a[p*n+q]
+				y := row(q)
+				pp, qq, pq := x[p], y[q], x[q]
 				if !(Abs(pq) > negligible) {
 					continue
 				}
-				rotated = true
+				rotated, changed = true, true
 				tau := float64(qq-pp) / float64(2*pq)
 				t := math.Copysign(1/(math.Abs(tau)+math.Sqrt(1+float64(tau*tau))), tau)
 				c := 1 / math.Sqrt(1+float64(t*t))
-				rotate(a, p, q, float32(c), float32(t*c))
-				rotate(v, p, q, float32(c), float32(t*c))
-				a[p*n+p], a[q*n+q], a[p*n+q], a[q*n+p] = pp-float32(float32(t)*pq), qq+float32(float32(t)*pq), 0, 0
-				for i := range n {
-					a[i*n+p], a[i*n+q] = a[p*n+i], a[q*n+i]
-				}
+				kernel.Combine(spare, float32(c), x, -float32(t*c), y)
+				kernel.Combine(y, float32(t*c), x, float32(c), y)
+				copy(x, spare)
+				x[p], y[q], x[q], y[p] = pp-float32(float32(t)*pq), qq+float32(float32(t)*pq), 0, 0
+				mirror(q)
+			}
+			if changed { // until now, each rotation overwrote what it made of column p
+				mirror(p)
 			}
 		}
 	}
@@ -135,9 +143,9 @@ func Eigen(matrix []float32, n int) (values, vectors []float32) {
 	for i := range order {
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(a[j*n+j], a[i*n+i]) })
+	slices.SortStableFunc(order, func(i, j int) int { return cmp.Compare(row(j)[j], row(i)[i]) })
 	for _, i := range order {
-		values, vectors = append(values, a[i*n+i]), append(vectors, v[i*n:][:n]...)
+		values, vectors = append(values, row(i)[i]), append(vectors, row(i)[n:2*n]...)
 	}
 	return values, vectors
 }
