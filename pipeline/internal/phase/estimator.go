@@ -30,8 +30,8 @@ type Fit struct {
 	File      string
 	// Describe enters the saved file, of this SHA-256, in the recipe.
 	Describe func(recipe *results.Recipe, hash string)
-	// Broadcast is the part of the state that the workers need; nil: all of it.
-	Broadcast Fields
+	// Broadcast returns the part of the state that the workers need next; nil: all of it.
+	Broadcast func() Fields
 
 	encoded     []byte
 	encodedFrom [sha256.Size]byte // the state's hash
@@ -55,7 +55,7 @@ func (f *Fit) Finish() (usable bool) {
 // Parameters implements coordinator.Learner.
 func (f *Fit) Parameters() []byte {
 	if f.Broadcast != nil {
-		return f.Broadcast.State()
+		return f.Broadcast().State()
 	}
 	return f.State()
 }

@@ -63,7 +63,7 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 
 func (p *direct) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	t := directTraining{p.newTraining(m), p.run.Classes, c.TestMode}
-	return &phase.Fit{Estimator: t, Broadcast: t.broadcast(), Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, nil
+	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, nil
 }
 
 func (p *direct) Forecast() phase.Forecast { return p.cost() }

@@ -97,7 +97,7 @@ func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 
 func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	t := p.newTraining(m)
-	return &phase.Fit{Estimator: t, Broadcast: t.broadcast(), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
 	}}, nil
 }

@@ -72,7 +72,7 @@ func newTask(t *training, w *phase.Worker) phase.CachedTask {
 		Mechanism: t.mechanism, Units: w.Units, Threads: w.Threads,
 		SetState: func(state []byte) error {
 			defer cache.SetKey(t.whitening, t.centre, t.gains)
-			return t.broadcast().SetState(state)
+			return t.receive(state)
 		},
 		Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
 			r := readers.Get().(*reader)

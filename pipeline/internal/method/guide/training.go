@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"encoding/binary"
 	"hash/crc32"
 	"slices"
 
@@ -95,9 +96,21 @@ func (t *training) estimator() clipped.Means {
 	return m
 }
 
-// broadcast is all of the state that contribute reads.
+// broadcast is all of the state that contribute reads in the next step.
 func (t *training) broadcast() phase.Fields {
-	return phase.Fields{&t.step, &t.totals.Radius, t.whitening, t.centre, t.gains, t.emphasis, t.pooled, t.relevance, t.weights, t.shares}
+	fields := phase.Fields{&t.step, &t.totals.Radius, t.whitening, t.centre, t.gains, t.emphasis, t.pooled}
+	if t.stage() == descentStage {
+		fields = append(fields, t.relevance, t.weights, t.shares)
+	}
+	return fields
+}
+
+// receive takes a broadcast, whose step decides what follows it.
+func (t *training) receive(state []byte) error {
+	if _, err := binary.Decode(state, binary.LittleEndian, &t.step); err != nil {
+		return err
+	}
+	return t.broadcast().SetState(state)
 }
 
 // contribute writes a unit's part of the next sum. Goroutines may share a training for it.

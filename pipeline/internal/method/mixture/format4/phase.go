@@ -83,7 +83,7 @@ func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error)
 
 func (p *gaussians) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
-	return &phase.Fit{Estimator: f, Broadcast: f.broadcast(), Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }
