@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/ringallreduce"
 )
@@ -178,15 +179,13 @@ func (s *session) takeJob(j *wire.Job) {
 
 func (s *session) startBeating(everyMillis uint32) {
 	s.beats.Go(func() {
-		tick := time.NewTicker(time.Duration(everyMillis) * time.Millisecond)
-		defer tick.Stop()
 		for n := uint64(1); ; n++ {
 			b, err := s.keys.Beat.Seal(&wire.Heartbeat{Count: n})
 			if err != nil || s.beat.Publish(s.subjects.Beat(s.name, s.id), b) != nil {
 				return // serve sees the connection close
 			}
 			select {
-			case <-tick.C:
+			case <-clock.Aligned(time.Duration(everyMillis) * time.Millisecond):
 			case <-s.beat.Closed():
 				return
 			}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 // Servers of a cluster tell each other that they are there, by the way that
@@ -42,14 +44,12 @@ func (p *pulses) beat(conn *Conn, name string) error {
 		return err
 	}
 	p.beating.Go(func() {
-		every := time.NewTicker(pulseEvery)
-		defer every.Stop()
 		for {
 			_ = conn.Publish(pulse, []byte(name)) // a closed connection is a server that ends
 			select {
 			case <-conn.Closed():
 				return
-			case <-every.C:
+			case <-clock.Aligned(pulseEvery):
 			}
 		}
 	})

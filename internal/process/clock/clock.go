@@ -15,3 +15,10 @@ func Sleep(ctx context.Context, d time.Duration) error {
 		return nil
 	}
 }
+
+// Aligned fires when the wall clock is next a multiple of period. Periodic messages of several
+// processes then coalesce, and wake their receiver once.
+func Aligned(period time.Duration) <-chan time.Time {
+	now := time.Now()
+	return time.After(period - now.Sub(now.Truncate(period)))
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/seal"
+	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker/fleet"
 )
@@ -352,13 +353,11 @@ func (f *Fleet) hearDisconnect(d bus.Disconnect) {
 
 // tick watches every deadline.
 func (f *Fleet) tick() {
-	every := time.NewTicker(f.o.BeatEvery / 2)
-	defer every.Stop()
 	for {
 		select {
 		case <-f.stop:
 			return
-		case <-every.C:
+		case <-clock.Aligned(f.o.BeatEvery / 2):
 			f.mu.Lock()
 			f.watchMembers(time.Now())
 			f.watchStep(time.Now())
