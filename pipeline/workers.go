@@ -105,7 +105,7 @@ func (r *run) job() ([]byte, error) {
 func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
 	return worker.Run(ctx, worker.Options{
 		Connection: worker.InProcess(c.Server.Server, credentials), Kind: r.dev.Kind(), Logger: r.log, Sound: choice.For(r.dev.Kind()).Check,
-		NewTasks: func([]byte) (map[string]worker.Task, error) { return r.tasks() },
+		NewTasks: func([]byte) (map[string]worker.Task, error) { return r.tasks() }, Homogeneous: true,
 	})
 }
 
@@ -124,7 +124,10 @@ func ServeWorker(ctx context.Context, credentials io.Reader) error {
 	if err != nil {
 		return err
 	}
-	return worker.Run(ctx, worker.Options{Connection: worker.Dial(c), Kind: choice.Current().Kind(), NewTasks: (&WorkerTasks{Process: ctx}).New, Sound: choice.Process().Check})
+	return worker.Run(ctx, worker.Options{
+		Connection: worker.Dial(c), Kind: choice.Current().Kind(), Sound: choice.Process().Check,
+		NewTasks: (&WorkerTasks{Process: ctx}).New, Homogeneous: true,
+	})
 }
 
 // withFleet gives a phase's parameters to the workers, and calls work. If other workers take over

@@ -32,9 +32,7 @@ func (s *session) prepare() *item {
 			if err := s.restock(); err != nil {
 				return err
 			}
-			if s.announced = s.fastest(); s.announced == 0 {
-				s.announced = s.o.Speed
-			}
+			s.announced = s.initialSpeed()
 			return s.send(&wire.Ready{Speed: s.announced})
 		},
 	}

@@ -1,6 +1,9 @@
 package worker
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // A Measurer is a Task that knows how fast this worker computes its steps.
 type Measurer interface {
@@ -22,24 +25,29 @@ func (r *receiver) measured(phase string) float64 {
 	return 0
 }
 
-// fastest is that of the tasks which know theirs before any step; they do not
-// differ much.
-func (r *receiver) fastest() float64 {
-	speed := 0.0
-	for phase := range r.tasks {
-		speed = max(speed, r.measured(phase))
+// initialSpeed is that of the tasks which know theirs before any step; they do not differ much.
+func (s *session) initialSpeed() float64 {
+	if s.o.Homogeneous {
+		return s.o.Speed
 	}
-	return speed
+	speed := 0.0
+	for phase := range s.tasks {
+		speed = max(speed, s.measured(phase))
+	}
+	return cmp.Or(speed, s.o.Speed)
 }
 
 // news is the speed to announce after a release of the phase, 0 if there is
 // nothing new.
-func (r *receiver) news(phase string) float64 {
-	now := r.measured(phase)
-	if now == 0 || now < r.announced*announcedChange && now > r.announced/announcedChange {
+func (s *session) news(phase string) float64 {
+	now := s.measured(phase)
+	if s.o.Homogeneous {
+		now = cmp.Or(now, s.o.Speed)
+	}
+	if now == 0 || now < s.announced*announcedChange && now > s.announced/announcedChange {
 		return 0
 	}
-	r.announced = now
+	s.announced = now
 	return now
 }
 

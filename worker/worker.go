@@ -58,6 +58,10 @@ type Options struct {
 	Speed      float64 // examples per second, where no task measures it; 0 means 1
 	Version    string  // of the program, for people
 
+	// Homogeneous says that all workers have the same processors. They then announce Speed in the phases
+	// that measure none, instead of one timing that mostly tells who else was starting up.
+	Homogeneous bool
+
 	// RingListen is HOST:PORT where a ring's neighbours connect straight to this
 	// worker, on a cluster whose coordinators choose that; empty listens nowhere.
 	// They are told of RingAdvertise instead, if it is not empty.

@@ -136,10 +136,12 @@ func (f *Fleet) acknowledged(m *member, a *wire.Ack) {
 		return
 	}
 	f.leaveTransfer(m)
+	if a.Speed > 0 {
+		m.speed = a.Speed
+	}
 	if !m.joined {
 		f.join(m)
 	} else if a.Speed > 0 {
-		m.speed = a.Speed
 		f.events.put(fleet.Speed{Worker: m.name, Speed: a.Speed})
 	}
 	f.carryOut(f.works.queue.Ready(m.name))

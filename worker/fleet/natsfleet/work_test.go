@@ -240,3 +240,32 @@ func TestSpeedsAreAnnounced(t *testing.T) {
 	}
 	s.quiet(50 * time.Millisecond)
 }
+
+func TestHomogeneousWorkersAreEqualWhereNoSpeedIsMeasured(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, nil)
+	join := func(name string, speed float64) float64 {
+		o := s.options(worker.InProcess(s.server.Server, s.credentials(name)))
+		o.Homogeneous, o.Speed, o.NewTasks = true, 1, func([]byte) (map[string]worker.Task, error) {
+			return map[string]worker.Task{"timed": &fast{speeds: []float64{speed, speed}}, "untimed": &toy{}}, nil
+		}
+		s.run(o)
+		return next[fleet.Joined](s).Speed
+	}
+	if got := join("a", 30); got != 1 {
+		t.Errorf("joined before any phase with %v", got)
+	}
+	s.release("timed", 1, 4, 10)
+	if e := next[fleet.Speed](s); e.Speed != 30 {
+		t.Errorf("in a timed phase: %+v", e)
+	}
+	if got := join("b", 12); got != 12 {
+		t.Errorf("joined during a timed phase with %v", got)
+	}
+	s.release("untimed", 2, 4, 10)
+	for range 2 {
+		if e := next[fleet.Speed](s); e.Speed != 1 {
+			t.Errorf("in an untimed phase: %+v", e)
+		}
+	}
+}
