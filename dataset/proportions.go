@@ -25,6 +25,9 @@ func (t Transform) Scaled(height, width int) (h, w int) {
 // extend centres an image in h x w pixels, one side of which it fills already. The margins get the median
 // colours of its edges. Black bars would be a photograph's strongest edges, and repeated pixels would smear an object.
 func extend(p codec.Image, h, w int) codec.Image {
+	if p.H == h && p.W == w {
+		return p
+	}
 	top, left := (h-p.H)/2, (w-p.W)/2
 	out := move(p, h, w, top, left)
 	for plane := range slices.Chunk(out.Pix, h*w) {

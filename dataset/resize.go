@@ -2,39 +2,61 @@ package dataset
 
 import (
 	"encoding/binary"
+	"slices"
+	"sync"
 
 	"github.com/dploda/dploda/dataset/internal/codec"
 )
 
 // resize weights the rows that an output row covers, then of their sums the columns that each
-// output pixel covers. All of it is exact, but for the last division.
+// output pixel covers. All of it is exact, but for the last division. The image is grey or RGB.
 func resize(p codec.Image, h, w int) codec.Image {
-	rows, columns := axisTaps(p.H, h), axisTaps(p.W, w)
+	buf := resizeBuffers.Get().(*resizeBuffer)
+	defer resizeBuffers.Put(buf)
+	rows, columns := buf.rows.set(p.H, h), buf.columns.set(p.W, w)
 	out := codec.Image{C: p.C, H: h, W: w, Pix: make([]uint8, p.C*h*w)}
-	sums := make([]int64, p.W)
-	for ch := range p.C {
-		plane := p.Pix[ch*p.H*p.W:]
-		for y, row := range rows {
-			height := sumRows(sums, plane, row)
-			for x, column := range columns {
-				var sum, width int64
-				for _, k := range column {
-					width += k.weight
-					sum += k.weight * sums[k.index]
-				}
-				out.Pix[(ch*h+y)*w+x] = uint8((2*sum + height*width) / (2 * height * width))
+	buf.sums = slices.Grow(buf.sums[:0], p.C*p.W)[:p.C*p.W]
+	defer clear(buf.sums)
+	sums := func(ch int) []int64 { return buf.sums[ch%p.C*p.W:][:p.W] }
+	red, green, blue := sums(0), sums(1), sums(2) // in one pass, whose short loops cost more than its arithmetic
+	for y, row := range rows {
+		var height int64
+		for ch := range p.C {
+			height = sumRows(sums(ch), p.Pix[ch*p.H*p.W:], row)
+		}
+		for x, column := range columns {
+			var r, g, b, width int64
+			for _, k := range column {
+				r, g, b, width = r+k.weight*red[k.index], g+k.weight*green[k.index], b+k.weight*blue[k.index], width+k.weight
+			}
+			at, area := y*w+x, height*width
+			if out.Pix[at] = rounded(r, area); p.C == 3 {
+				out.Pix[at+h*w], out.Pix[at+2*h*w] = rounded(g, area), rounded(b, area)
 			}
 		}
 	}
 	return out
 }
 
+func rounded(sum, weight int64) uint8 { return uint8(uint64(2*sum+weight) / uint64(2*weight)) }
+
+// A resizeBuffer is reused, since it is larger than a small image.
+type resizeBuffer struct {
+	rows, columns axis
+	sums          []int64
+}
+
+var resizeBuffers = sync.Pool{New: func() any { return new(resizeBuffer) }}
+
 // sumRows sets sums to the weighted sum of a plane's rows, and returns the sum of the weights.
 func sumRows(sums []int64, plane []uint8, rows []tap) (total int64) {
 	for _, r := range rows {
 		total += r.weight
 	}
-	x, w := sumLeadingColumns(sums, plane, rows), len(sums)
+	if sumRowsSIMD(sums, plane, rows) {
+		return total
+	}
+	x, w := 0, len(sums)
 	// Eight columns at a time, two in each word, unless a sum could exceed 32 bits.
 	for ; x+8 <= w && total < 1<<24; x += 8 {
 		const pair = 0xff<<32 | 0xff
@@ -67,18 +89,25 @@ type tap struct {
 	weight int64
 }
 
-// axisTaps are the taps of each of out pixels over in pixels.
-func axisTaps(in, out int) [][]tap {
-	taps, free := make([][]tap, out), make([]tap, 0, in+2*out)
-	for o := range taps {
+// axis is the memory of one direction's taps.
+type axis struct {
+	pixels [][]tap
+	taps   []tap
+}
+
+// set returns the taps of each of out pixels over in pixels.
+func (a *axis) set(in, out int) [][]tap {
+	a.pixels, a.taps = a.pixels[:0], slices.Grow(a.taps[:0], in+2*out)
+	for o := range out {
+		first := len(a.taps)
 		if out <= in {
-			taps[o] = appendAreaTaps(free, o, in, out)
+			a.taps = appendAreaTaps(a.taps, o, in, out)
 		} else {
-			taps[o] = appendLinearTaps(free, o, in, out)
+			a.taps = appendLinearTaps(a.taps, o, in, out)
 		}
-		free = taps[o][len(taps[o]):]
+		a.pixels = append(a.pixels, a.taps[first:])
 	}
-	return taps
+	return a.pixels
 }
 
 // appendAreaTaps: in units of 1/out input pixels, output pixel o covers

@@ -2,15 +2,15 @@ package dataset
 
 import "golang.org/x/sys/cpu"
 
-// sumLeadingColumns does the work of sumRows on the first n columns. The rows ascend, and their weights
-// have 32 bits.
-func sumLeadingColumns(sums []int64, plane []uint8, rows []tap) (n int) {
-	if n = len(sums); n < 16 || !cpu.X86.HasAVX2 {
-		return 0
+// sumRowsSIMD does the work of sumRows where it can. The rows ascend, and their weights have 32 bits.
+func sumRowsSIMD(sums []int64, plane []uint8, rows []tap) (done bool) {
+	w := len(sums)
+	if w < 16 || !cpu.X86.HasAVX2 {
+		return false
 	}
-	_ = plane[rows[0].index*n:][(rows[len(rows)-1].index-rows[0].index+1)*n-1] // the assembly checks no bounds
+	_, _ = plane[rows[0].index*w], plane[rows[len(rows)-1].index*w+w-1] // the assembly checks no bounds
 	sumRowsAVX2(sums, &plane[0], rows)
-	return n
+	return true
 }
 
 //go:noescape

@@ -2,4 +2,4 @@
 
 package dataset
 
-func sumLeadingColumns([]int64, []uint8, []tap) (n int) { return 0 }
+func sumRowsSIMD([]int64, []uint8, []tap) (done bool) { return false }

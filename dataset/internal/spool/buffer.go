@@ -3,6 +3,7 @@ package spool
 import (
 	"fmt"
 	"io"
+	"slices"
 )
 
 const (
@@ -23,6 +24,9 @@ type Buffer struct {
 
 // Write never fails.
 func (b *Buffer) Write(p []byte) (int, error) {
+	if n := len(b.tail); n+len(p) > cap(b.tail) && n < HeapLimit { // append alone would copy five times the size
+		b.tail = slices.Grow(b.tail, min(n, HeapLimit-n)+len(p))
+	}
 	b.tail = append(b.tail, p...)
 	if len(b.tail) > HeapLimit || b.file != nil && len(b.tail) >= chunk {
 		b.spill()
