@@ -105,8 +105,8 @@ type drawing struct {
 const (
 	// mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
 	mostPartImages = 256
-	// partsEach is how many parts each worker draws at least, so that all end at about the same time.
-	partsEach = 8
+	// partsEach is into how many parts a worker's share of the missing images is cut.
+	partsEach = 4
 )
 
 func (d *drawing) cutter() *parts.Cutter {

@@ -119,3 +119,16 @@ func TestPartsGrowWhileTheyAreQuick(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkersFinishWithinACohortOfEachOther(t *testing.T) {
+	c, drawn := inCohorts(t, 2).Cutter(16, 1, 1000), make([]int, 8)
+	for c.More() {
+		part := c.Next(4 * len(drawn))
+		c.Took(part, time.Second)
+		drawn[0] += part.To - part.From // the first to be idle
+		slices.Sort(drawn)
+	}
+	if drawn[0] == 0 || slices.Max(drawn) > drawn[0]+1 {
+		t.Errorf("the workers drew %v cohorts", drawn)
+	}
+}
