@@ -19,6 +19,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net"
+	"slices"
 	"strconv"
 )
 
@@ -140,8 +141,14 @@ func blank(k kind) Message {
 
 // Encode returns m's one encoding, or an error that names the field which is
 // beyond its limit.
-func Encode(m Message) ([]byte, error) {
-	w := &writer{b: make([]byte, 0, 256)}
+func Encode(m Message) ([]byte, error) { return new(Encoder).Encode(m) }
+
+// An Encoder reuses its buffer, so an encoding is valid until the next one.
+type Encoder struct{ buffer []byte }
+
+// Encode is like the function Encode.
+func (e *Encoder) Encode(m Message) ([]byte, error) {
+	w := &writer{b: slices.Grow(e.buffer[:0], 256)}
 	w.uint32(magic)
 	w.uint16(Oldest)
 	w.uint8(uint8(m.kind()))
@@ -154,6 +161,7 @@ func Encode(m Message) ([]byte, error) {
 	if w.err != nil {
 		return nil, w.err
 	}
+	e.buffer = w.b
 	return w.b, nil
 }
 

@@ -46,14 +46,20 @@ type Channel struct {
 }
 
 // Seal encodes and seals m.
-func (c *Channel) Seal(m wire.Message) ([]byte, error) {
-	b, err := wire.Encode(m)
+func (c *Channel) Seal(m wire.Message) ([]byte, error) { return c.SealIn(new(Buffers), m) }
+
+// Buffers spare a sender of large messages their allocation.
+type Buffers struct{ inner, outer wire.Encoder }
+
+// SealIn is Seal whose result is valid until the buffers are used again.
+func (c *Channel) SealIn(buffers *Buffers, m wire.Message) ([]byte, error) {
+	b, err := buffers.inner.Encode(m)
 	if err != nil {
 		return nil, err
 	}
 	c.count++ // 2⁶⁴ messages take longer than any session
 	nonce, count := c.position(c.count)
-	return wire.Encode(&wire.Sealed{Count: c.count, Body: c.aead.Seal(b[:0], nonce, b, count)})
+	return buffers.outer.Encode(&wire.Sealed{Count: c.count, Body: c.aead.Seal(b[:0], nonce, b, count)})
 }
 
 // Open opens, in place, a message newer than all before it. The error tells

@@ -133,6 +133,10 @@ type Fleet struct {
 	sequence   uint64             // of the newest release
 	beat       time.Time          // of the ticker
 	works      works
+
+	// These are reused for every message: Publish copies it.
+	sealing seal.Buffers
+	encoder wire.Encoder
 }
 
 var _ fleet.Changing = (*Fleet)(nil)

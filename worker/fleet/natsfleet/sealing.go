@@ -154,7 +154,7 @@ func (s *step) wipe() {
 
 // tell sends a message to one session.
 func (f *Fleet) tell(m *member, msg wire.Message) {
-	b, err := m.keys.Down.Seal(msg)
+	b, err := m.keys.Down.SealIn(&f.sealing, msg)
 	f.send(f.subjects.Down(m.name, m.session), b, err)
 }
 
@@ -175,7 +175,7 @@ func (f *Fleet) publishSigned(subject string, at seal.Place, m wire.Message) {
 
 // publish sends a message that needs no secrecy and is signed by itself.
 func (f *Fleet) publish(subject string, m *wire.Part) {
-	b, err := wire.Encode(m)
+	b, err := f.encoder.Encode(m)
 	f.send(subject, b, err)
 }
 
