@@ -110,7 +110,7 @@ func start(folder, processors string, workers int) (time.Duration, error) {
 	return time.Since(began), err
 }
 
-// child is the coordinator or a worker. It leaves its profile and its processor time.
+// child is the coordinator or a worker. It leaves its processor time and, as the only process, its profile.
 func child() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -119,15 +119,17 @@ func child() error {
 	if flag.Arg(0) == "worker" {
 		name, work = fmt.Sprint("worker-", os.Getpid()), func() error { return pipeline.ServeWorker(ctx, os.Stdin) }
 	}
-	profile, err := os.Create(filepath.Join(folder, name+".pprof"))
-	if err != nil {
-		return err
+	if *workers == 1 { // with more, the profiler's own wake-ups would count as the coordinator's work
+		profile, err := os.Create(filepath.Join(folder, name+".pprof"))
+		if err != nil {
+			return err
+		}
+		defer profile.Close()
+		if err := pprof.StartCPUProfile(profile); err != nil {
+			return err
+		}
+		defer pprof.StopCPUProfile()
 	}
-	defer profile.Close()
-	if err := pprof.StartCPUProfile(profile); err != nil {
-		return err
-	}
-	defer pprof.StopCPUProfile()
 	failed := work()
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
