@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dploda/dploda/internal/wire"
@@ -112,7 +113,11 @@ func (f *Fleet) answered(m *member, r *wire.Result) {
 		return
 	}
 	if p := f.works.pieces[r.ID]; p != nil && f.works.queue.Holds(m.name, r.ID) {
-		m.result = append(m.result, r.Body...) // a copy: it points into the message
+		if m.result == nil {
+			m.result = slices.Clip(r.Body) // the message is ours
+		} else {
+			m.result = append(m.result, r.Body...)
+		}
 		if len(m.result) > wire.MaxPiece {
 			r.Failed, r.Reason = true, "its result is too large"
 		}
