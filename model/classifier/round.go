@@ -15,13 +15,16 @@ const (
 	// leastSteps is the shortest training that uses replicas. A shorter one would lose accuracy.
 	leastSteps = 3000
 	// warmUpSteps are taken by one replica: early gradients agree, so averaging them gains nothing.
-	warmUpSteps = 512
+	// The learning rate rises during them, without which the rounds that follow lose points of accuracy.
+	warmUpSteps = 128
 	// localSteps is the most that a replica takes between two averages.
 	localSteps = 32
 	// shardBytes bounds the pixels of a replica's round, unless one batch has more.
 	shardBytes = 8 << 20
 	// outerMomentum, times 1 - 1/replicas, makes up for the fewer steps that follow one another.
 	outerMomentum = 0.7
+	// rateGain, times 1 - 1/replicas, raises the learning rate, as one does for a larger batch.
+	rateGain = 0.6
 )
 
 const (
@@ -31,11 +34,15 @@ const (
 	pieceBytes = 32 << 20
 )
 
+func (t *trainer) replicated() bool {
+	return t.c.Replicas > 1 && t.c.Network == CNN && t.c.Epochs*t.perEpoch >= leastSteps
+}
+
 // nextRound returns the size of the next round, which never crosses the end of an epoch.
 func (t *trainer) nextRound() (steps, replicas int) {
 	left, fit := t.perEpoch-t.Step%t.perEpoch, max(1, shardBytes/(t.c.Batch*t.net.shape.Len()))
 	switch {
-	case t.c.Replicas < 2 || t.c.Network != CNN || len(t.rates) < leastSteps:
+	case !t.replicated():
 		return min(left, fit, t.serialSteps), 1
 	case t.Step < warmUpSteps:
 		return min(left, fit, t.serialSteps, warmUpSteps-t.Step), 1
@@ -93,8 +100,9 @@ func (t *trainer) start(replicas int) (state, error) {
 
 // shard lists the batches of the steps from, from+stride, and so on below to.
 func (t *trainer) shard(order []int, from, to, stride int) (d shard) {
+	gain := 1 + rateGain*float32(stride-1)/float32(stride)
 	for step := from; step < to; step += stride {
-		d.Rates = append(d.Rates, t.rates[step])
+		d.Rates = append(d.Rates, gain*t.rates[step])
 		first := step % t.perEpoch * t.c.Batch
 		for _, place := range order[first:min(first+t.c.Batch, len(order))] {
 			d.IDs = append(d.IDs, t.trained[place])

@@ -159,3 +159,22 @@ func TestACompressedRoundKeepsSmallChanges(t *testing.T) {
 		t.Errorf("the compressed round deviates by %g from a change of %g", deviation, change)
 	}
 }
+
+// Trainings without replicas are in stored runs, and keep their rates.
+func TestOnlyReplicasChangeTheLearningRate(t *testing.T) {
+	for replicas, want := range map[int][2]float64{1: {1, 1}, 8: {1.0 / warmUpSteps, 1.525}} {
+		c := quick(1)
+		c.Epochs, c.Batch, c.Replicas = leastSteps, 1, replicas
+		tr, err := newTrainer(cpu.New(), makeBars(40, 1, 8, 1), c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, step := range []int{0, 4 * tr.perEpoch} {
+			tr.Step = step
+			_, stride := tr.nextRound()
+			if got := float64(tr.shard(tr.trained, step, step+1, stride).Rates[0]) / c.LR; math.Abs(got/want[i]-1) > 1e-3 {
+				t.Errorf("%d replicas, step %d: %v times the rate, want %v", replicas, step, got, want[i])
+			}
+		}
+	}
+}

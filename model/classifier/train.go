@@ -175,6 +175,8 @@ func newTrainer(dev device.Device, images Images, c Config) (*trainer, error) {
 	rates := optim.Schedule{Shape: optim.Cosine, Peak: c.LR, Steps: c.Epochs * t.perEpoch}
 	if c.Network == WRN {
 		rates.Peak, rates.WarmUp = wrnRate, rates.Steps/wrnWarmUp
+	} else if t.replicated() {
+		rates.WarmUp = warmUpSteps
 	}
 	if t.rates, err = rates.Table(); err != nil {
 		return nil, err
