@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/process/clock"
 )
 
 const (
@@ -172,10 +173,6 @@ func connect(url, name string, key nkeys.KeyPair, more ...nats.Option) (*Conn, e
 	if err != nil {
 		return nil, err
 	}
-	every, pings := pingInterval, maxPings
-	if _, own, _ := splitName(name); strings.HasPrefix(own, Watched) {
-		every, pings = watchedInterval, watchedPings
-	}
 	c := &Conn{closed: make(chan struct{})}
 	n, err := nats.Connect(url, append([]nats.Option{
 		nats.Name(name),
@@ -183,8 +180,8 @@ func connect(url, name string, key nkeys.KeyPair, more ...nats.Option) (*Conn, e
 		nats.Timeout(dialTimeout),
 		nats.NoReconnect(),
 		nats.ReconnectBufSize(-1),
-		nats.PingInterval(every),
-		nats.MaxPingsOutstanding(pings),
+		nats.PingInterval(pingInterval),
+		nats.MaxPingsOutstanding(maxPings),
 		nats.ErrorHandler(func(n *nats.Conn, _ *nats.Subscription, err error) { c.fail(n, err) }),
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { c.note(err) }),
 		nats.ClosedHandler(func(*nats.Conn) { close(c.closed) }),
@@ -196,7 +193,31 @@ func connect(url, name string, key nkeys.KeyPair, more ...nats.Option) (*Conn, e
 		return nil, unreachable{fmt.Errorf("the message bus at %s cannot be reached: %w", where(url), err)}
 	}
 	c.Conn = n
+	if _, own, _ := splitName(name); strings.HasPrefix(own, Watched) {
+		go c.keepAlive()
+	}
 	return c, nil
+}
+
+// keepAlive pings until the connection closes, and closes it once a pong is overdue. The client's own
+// pings cannot be aligned with the heartbeats, and each would wake the server once more.
+func (c *Conn) keepAlive() {
+	pong := make(chan error, 1)
+	for waited := 0; ; {
+		select {
+		case <-c.closed:
+			return
+		case <-pong:
+			waited = 0
+		case <-clock.Aligned(watchedInterval):
+			if waited++; waited == 1 {
+				go func() { pong <- c.FlushTimeout(noDeadline) }() // closing ends it
+			} else if waited > watchedPings {
+				c.fail(c.Conn, nats.ErrStaleConnection)
+				return
+			}
+		}
+	}
 }
 
 // unreachable is a server that did not answer as one.
