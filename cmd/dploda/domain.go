@@ -140,6 +140,11 @@ func newDomainRegister() *cobra.Command {
 			}
 			return f.showSiteDomains(cmd, facts, facts.Text())
 		},
+		PostRun: func(cmd *cobra.Command, args []string) {
+			if warning := f.aboutOtherDomains(cmd, args[0]); warning != "" {
+				f.note(cmd, warning)
+			}
+		},
 	}
 	f.registerBoth(cmd)
 	cmd.Flags().Float64Var(&spec.Epsilon, "epsilon", 0, "ε of all runs together")
