@@ -197,6 +197,12 @@ func (l *OpList) OpFLOPs(op Op) int64 {
 		if o.W != NoParam {
 			return l.convolutionFLOPs(o.X, o.DY, o.Kernel, o.Conv)
 		}
+	case *Dense:
+		return 2 * int64(o.Tokens) * int64(l.params[o.W].Len())
+	case *SelfAttention:
+		return 4 * int64(o.Tokens) * int64(l.Shapes[o.Y].C)
+	case *SelfAttentionBackward:
+		return 8 * int64(o.Tokens) * int64(l.Shapes[o.Y].C)
 	case *Attention:
 		return 2 * l.attentionFLOPs(o.Q)
 	case *AttentionBackward:

@@ -66,6 +66,7 @@ func Cases() []Case {
 	cases = append(cases, convolutions()...)
 	cases = append(cases, elementwise()...)
 	cases = append(cases, attentions()...)
+	cases = append(cases, tokenCases()...)
 	cases = append(cases, losses()...)
 	return append(cases, networks()...)
 }

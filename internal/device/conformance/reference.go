@@ -9,6 +9,7 @@ import (
 // Net is what a test network is made of. [device.Builder] records it, reference
 // computes it.
 type Net interface {
+	tokenNet
 	Param(name string, trainable bool, dims ...int) device.ParamID
 	Input(name string, s device.Shape) device.Value
 	Index(name string, n int) device.Index

@@ -175,6 +175,9 @@ func (c *compiler) add(s step) {
 func (c *compiler) origin(i int) int { return c.list.origins[c.list.Ops[i]] }
 
 func (c *compiler) step(op device.Op) step {
+	if s := c.tokenStep(op); s != nil {
+		return s
+	}
 	switch o := op.(type) {
 	case *device.Convolution:
 		return c.convolution(o)

@@ -18,6 +18,7 @@ type packing struct {
 	pairs             bool             // see [kernel.PackPairs]
 	tiled             kernel.TiledConv // with a Tiling, the parameter is a part of its weights
 	part              kernel.TiledPart
+	dense             kernel.Dense // unless zero, the parameter is its weights
 }
 
 func (p *packing) len() int {
@@ -102,6 +103,8 @@ func (w *weightStore) pack(p device.ParamID, values []float32) {
 		switch {
 		case u.tiled.Tiling != nil:
 			u.tiled.Pack(dst, values, u.part)
+		case u.dense.In > 0:
+			u.dense.Pack(dst, values, u.transposed)
 		case u.winograd:
 			kernel.PackWinograd(dst, values, u.cout, u.cin, u.transposed, u.flipped)
 		case u.pairs:

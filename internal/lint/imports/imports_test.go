@@ -73,6 +73,7 @@ var layers = map[string][]string{
 	"internal/numeric/dct":       {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise":  {"internal/numeric/dct", "internal/device", "model", "worker/task"},
 	"model":                      {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
+	"internal/vit":               {"model/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
 	"model/pretrained": {"model", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},
 

@@ -54,7 +54,7 @@ func toInt16(dst, src *float32, n, stride int) {
 	*offset(dst, n/2*stride) = norm / int16Norm
 }
 
-// int16ProductPortable is the product of summedArgs, without accumulate, for quantized rows of x and
+// int16ProductPortable is the product of summedArgs for quantized rows of x and
 // lanes of dy. Runs and tail count pairs.
 func int16ProductPortable(rows, groups int, a *summedArgs) {
 	pairs := a.runs*Lanes + a.tail
@@ -72,7 +72,11 @@ func int16ProductPortable(rows, groups int, a *summedArgs) {
 			}
 			dst := pixel(a.dst, (row*a.dstRow+group*a.dstGroup)/4)
 			for l, step := range pixel(dy, pairs*Lanes) {
-				dst[l] = float32(sums[l]) * *offset(x, pairs) * step
+				sum := float32(float32(sums[l]) * *offset(x, pairs) * step)
+				if a.accumulate {
+					sum += dst[l]
+				}
+				dst[l] = sum
 			}
 		}
 	}

@@ -183,6 +183,12 @@ func tanhBackwardAVX512(a *planeArgs)
 func tanhBackwardAddAVX512(a *planeArgs)
 
 //go:noescape
+func geluAVX512(a *planeArgs)
+
+//go:noescape
+func geluBackwardAVX512(a *planeArgs)
+
+//go:noescape
 func affineAVX512(a *planeArgs)
 
 //go:noescape
@@ -597,6 +603,10 @@ func planeAVX512(op planeOp, a *planeArgs) {
 		tanhBackwardAVX512(a)
 	case opTanhBackwardAdd:
 		tanhBackwardAddAVX512(a)
+	case opGELU:
+		geluAVX512(a)
+	case opGELUBackward:
+		geluBackwardAVX512(a)
 	case opAffine:
 		affineAVX512(a)
 	case opAffineSiLU:
@@ -943,6 +953,12 @@ func tanhBackwardAVX2(a *planeArgs)
 func tanhBackwardAddAVX2(a *planeArgs)
 
 //go:noescape
+func geluAVX2(a *planeArgs)
+
+//go:noescape
+func geluBackwardAVX2(a *planeArgs)
+
+//go:noescape
 func affineAVX2(a *planeArgs)
 
 //go:noescape
@@ -1287,6 +1303,10 @@ func planeAVX2(op planeOp, a *planeArgs) {
 		tanhBackwardAVX2(a)
 	case opTanhBackwardAdd:
 		tanhBackwardAddAVX2(a)
+	case opGELU:
+		geluAVX2(a)
+	case opGELUBackward:
+		geluBackwardAVX2(a)
 	case opAffine:
 		affineAVX2(a)
 	case opAffineSiLU:

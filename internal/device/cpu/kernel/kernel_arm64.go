@@ -165,6 +165,12 @@ func tanhBackwardNEON(a *planeArgs)
 func tanhBackwardAddNEON(a *planeArgs)
 
 //go:noescape
+func geluNEON(a *planeArgs)
+
+//go:noescape
+func geluBackwardNEON(a *planeArgs)
+
+//go:noescape
 func affineNEON(a *planeArgs)
 
 //go:noescape
@@ -504,6 +510,10 @@ func planeNEON(op planeOp, a *planeArgs) {
 		tanhBackwardNEON(a)
 	case opTanhBackwardAdd:
 		tanhBackwardAddNEON(a)
+	case opGELU:
+		geluNEON(a)
+	case opGELUBackward:
+		geluBackwardNEON(a)
 	case opAffine:
 		affineNEON(a)
 	case opNormBackward:

@@ -25,6 +25,8 @@ const (
 	opTanh                               // d = tanh x
 	opTanhBackward                       // d = y·(1 - x²)
 	opTanhBackwardAdd                    // d = d + y·(1 - x²)
+	opGELU                               // d = x·Φ(x)
+	opGELUBackward                       // d = y·gelu'(x)
 	opScaledDifference                   // d = (x - y)·v0
 	opScaledDifferenceAdd                // d = fma(x - y, v0, d)
 	opAffine                             // d = fma(x - v0, v1, v2); fetches y into the caches

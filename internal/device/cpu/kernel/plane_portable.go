@@ -93,6 +93,10 @@ func element(op planeOp, d, x, y float32, v *[4]*[Lanes]float32, l int) float32 
 		return float32(y * tanhSlope(x))
 	case opTanhBackwardAdd:
 		return d + float32(y*tanhSlope(x))
+	case opGELU:
+		return gelu(x)
+	case opGELUBackward:
+		return float32(y * geluSlope(x))
 	case opScaledDifference:
 		return float32(float32(x-y) * v[0][l])
 	case opScaledDifferenceAdd:

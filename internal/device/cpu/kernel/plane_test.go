@@ -58,6 +58,8 @@ var planeCases = []planeCase{
 	{name: "tanh", run: func(e Extent, o operands) { Tanh(e, o.dst.view(), o.x.view()) }},
 	{name: "tanh backward", run: func(e Extent, o operands) { TanhBackward(e, o.dst.view(), o.y.view(), o.x.view(), false) }},
 	{name: "tanh backward add", run: func(e Extent, o operands) { TanhBackward(e, o.dst.view(), o.y.view(), o.x.view(), true) }},
+	{name: "gelu", run: func(e Extent, o operands) { GELU(e, o.dst.view(), o.x.view()) }},
+	{name: "gelu backward", run: func(e Extent, o operands) { GELUBackward(e, o.dst.view(), o.y.view(), o.x.view()) }},
 	{name: "scaled difference", run: func(e Extent, o operands) {
 		ScaledDifference(e, o.dst.view(), o.x.view(), o.y.view(), o.v, false)
 	}},

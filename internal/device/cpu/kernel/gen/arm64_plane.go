@@ -123,6 +123,7 @@ func (t *arm64) planes() {
 	t.siluPlanes()
 	t.siluBase2Planes()
 	t.tanhPlanes()
+	t.geluPlanes()
 	t.normPlanes()
 	t.reductions()
 	t.quads()

@@ -98,6 +98,7 @@ func (t *target) planes() {
 	t.siluPlanes()
 	t.siluBase2Planes()
 	t.tanhPlanes()
+	t.geluPlanes()
 	t.normPlanes()
 	t.reductions()
 	t.quads()

@@ -124,18 +124,17 @@ func (t *target) summedProduct(family string, rows, groups int) {
 				t.p("VMULPS %s, %[2]s, %[2]s", part(j, 0, "DX", "R10"), acc(i, j))
 			}
 		}
-	} else {
-		t.p("CMPB summedArgs_accumulate(DI), $0")
-		t.p("JEQ store")
-		t.p("MOVQ R9, AX")
-		for i := range rows {
-			for j := range n {
-				t.p("VADDPS %s, %[2]s, %[2]s", part(j, 0, "AX", "R11"), acc(i, j))
-			}
-			t.p("ADDQ summedArgs_dstRow(DI), AX")
-		}
-		t.label("store")
 	}
+	t.p("CMPB summedArgs_accumulate(DI), $0")
+	t.p("JEQ store")
+	t.p("MOVQ R9, AX")
+	for i := range rows {
+		for j := range n {
+			t.p("VADDPS %s, %[2]s, %[2]s", part(j, 0, "AX", "R11"), acc(i, j))
+		}
+		t.p("ADDQ summedArgs_dstRow(DI), AX")
+	}
+	t.label("store")
 	for i := range rows {
 		for j := range n {
 			t.p("VMOVUPS %s, %s", acc(i, j), part(j, 0, "R9", "R11"))

@@ -1,0 +1,120 @@
+package cpu
+
+import (
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
+
+// A sequence is a vector, so it lies as [token][feature][16].
+
+// tokenStep returns nil for an op that it does not know.
+func (c *compiler) tokenStep(op device.Op) step {
+	switch o := op.(type) {
+	case *device.Patches:
+		y, x := c.layout(o.Y), c.layout(o.X)
+		return func(s *stream) {
+			clear(y.buffer(s))
+			eachPatch(s, y, x, o.Size, o.Skip, func(e kernel.Extent, token, pixels kernel.View) { kernel.Copy(e, token, pixels) })
+		}
+	case *device.PatchesBackward:
+		dx, dy := c.layout(o.DX), c.layout(o.DY)
+		return func(s *stream) {
+			eachPatch(s, dy, dx, o.Size, o.Skip, func(e kernel.Extent, token, pixels kernel.View) { kernel.Copy(e, pixels, token) })
+		}
+	case *device.Dense:
+		return c.dense(o)
+	case *device.LayerNorm:
+		y, x, stats := c.layout(o.Y), c.layout(o.X), c.layout(o.Stats)
+		n := kernel.LayerNorm{Tokens: o.Tokens, Width: x.C / o.Tokens, Eps: o.Eps}
+		return func(s *stream) { n.Forward(y.buffer(s), x.buffer(s), stats.buffer(s)) }
+	case *device.LayerNormBackward:
+		dx, dy, x, stats := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.layout(o.Stats)
+		n := kernel.LayerNorm{Tokens: o.Tokens, Width: x.C / o.Tokens}
+		return func(s *stream) { n.Backward(dx.buffer(s), dy.buffer(s), x.buffer(s), stats.buffer(s), o.Accumulate) }
+	case *device.GELU:
+		y, x := c.layout(o.Y), c.layout(o.X)
+		return func(s *stream) { kernel.GELU(x.extent(), y.view(s), x.view(s)) }
+	case *device.GELUBackward:
+		dx, dy, x := c.layout(o.DX), c.layout(o.DY), c.layout(o.X)
+		return func(s *stream) { kernel.GELUBackward(x.extent(), dx.view(s), dy.view(s), x.view(s)) }
+	case *device.Multiply:
+		return c.multiply(o)
+	case *device.SelfAttention:
+		y, x, a := c.layout(o.Y), c.layout(o.X), c.selfAttention(o.Y, o.Tokens, o.Heads)
+		return func(s *stream) { a.Forward(y.buffer(s), x.buffer(s), s.scratch, s.share) }
+	case *device.SelfAttentionBackward:
+		dx, dy, x, a := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.selfAttention(o.Y, o.Tokens, o.Heads)
+		return func(s *stream) { a.Backward(dx.buffer(s), dy.buffer(s), x.buffer(s), s.scratch, s.share) }
+	case *device.MixTokens:
+		return c.mixTokens(o)
+	}
+	return nil
+}
+
+func (c *compiler) multiply(o *device.Multiply) step {
+	z, x, y := c.layout(o.Z), c.layout(o.X), c.layout(o.Y)
+	if z.size == z.Len()*lanes && x.size == z.size && y.size == z.size { // no halos, no gaps
+		return func(s *stream) { kernel.Multiply(z.buffer(s), x.buffer(s), y.buffer(s)) }
+	}
+	return func(s *stream) {
+		for i := range z.C * z.H {
+			row := func(l *layout) []float32 { return l.interior(s)[i/l.H*l.plane+i%l.H*l.row:][:l.W*lanes] }
+			kernel.Multiply(row(z), row(x), row(y))
+		}
+	}
+}
+
+// eachPatch visits the patches of an image with their tokens.
+func eachPatch(s *stream, tokens, image *layout, size, skip int, f func(e kernel.Extent, token, pixels kernel.View)) {
+	width := device.PatchWidth(image.C, size) * lanes
+	rest := tokens.buffer(s)[skip*width:]
+	for y := 0; y < image.H; y += size {
+		for x := 0; x < image.W; x += size {
+			token := kernel.View{Data: rest, Chan: size * size * lanes, Row: size * lanes}
+			f(kernel.Extent{C: image.C, H: size, W: size}, token, image.viewFrom(s, y, x))
+			rest = rest[width:]
+		}
+	}
+}
+
+func (c *compiler) dense(o *device.Dense) step {
+	y, x := c.layout(o.Y), c.layout(o.X)
+	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16}
+	w, bias, addend := c.store.reserve(packing{param: o.W, dense: d, transposed: o.Transposed}, d.PackedLen()), c.raw(o.Bias), &layout{}
+	if o.Addend != device.NoValue {
+		addend = c.layout(o.Addend)
+	}
+	c.scratch = max(c.scratch, d.ScratchLen())
+	return func(s *stream) {
+		d.Run(kernel.DenseResult{Y: y.buffer(s), Bias: bias.of(s), Addend: addend.buffer(s)}, x.buffer(s), w.of(s), s.scratch, s.share)
+	}
+}
+
+func (c *compiler) selfAttention(y device.Value, tokens, heads int) *kernel.SelfAttention {
+	width := c.layout(y).C / tokens / heads
+	a := kernel.NewSelfAttention(tokens, heads, width, attentionScale(width))
+	c.scratch = max(c.scratch, a.ScratchLen())
+	return a
+}
+
+func (c *compiler) mixTokens(o *device.MixTokens) step {
+	y, x, w := c.layout(o.Y), c.layout(o.X), c.raw(o.W)
+	rows, tokens, token := y.C/o.Width, x.C/o.Width, kernel.Extent{C: o.Width, H: 1, W: 1}
+	rowStep, tokenStep := tokens, 1
+	if o.Transposed {
+		rowStep, tokenStep = 1, rows
+	}
+	return func(s *stream) {
+		for r := range rows {
+			sum := y.slice(s, r*o.Width)
+			if !o.Accumulate {
+				kernel.Fill(token, sum, 0)
+			}
+			for t := range tokens {
+				if weight := w.of(s)[r*rowStep+t*tokenStep]; weight != 0 {
+					kernel.Axpy(token, sum, weight, x.slice(s, t*o.Width))
+				}
+			}
+		}
+	}
+}

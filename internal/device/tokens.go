@@ -1,0 +1,278 @@
+package device
+
+import "slices"
+
+// The ops of a frozen transformer. A sequence of tokens is a vector in PyTorch's order,
+// [token][feature], and a token's width is a multiple of TokenAlignment.
+
+// TokenAlignment divides the width of every token.
+const TokenAlignment = 16
+
+// PatchWidth is the width of the token of a square patch: its values, and zeros up to the alignment.
+func PatchWidth(channels, size int) int {
+	return (channels*size*size + TokenAlignment - 1) / TokenAlignment * TokenAlignment
+}
+
+// Patches sets Y to Skip tokens of zeros and then one for each square of Size pixels of X, row by
+// row, in the order [channel][row][column].
+type Patches struct {
+	Y, X       Value
+	Size, Skip int
+}
+
+// PatchesBackward puts the tokens of DY back into the image DX.
+type PatchesBackward struct {
+	DX, DY     Value
+	Size, Skip int
+}
+
+// Dense is Y = X·Wᵀ + Bias + Addend for each token, or with W for Wᵀ if Transposed. Bias and
+// Addend may be absent, and Addend may be Y.
+type Dense struct {
+	Y, X, Addend Value
+	W, Bias      ParamID
+	Tokens       int
+	Transposed   bool
+}
+
+// LayerNorm sets Y, and Stats (2·Tokens numbers) for its backward op.
+type LayerNorm struct {
+	Y, Stats, X Value
+	Tokens      int
+	Eps         float32
+}
+
+// LayerNormBackward sets DX, or adds to it.
+type LayerNormBackward struct {
+	DX, DY, X, Stats Value
+	Tokens           int
+	Accumulate       bool
+}
+
+// GELU is Y = X·Φ(X).
+type GELU struct{ Y, X Value }
+
+// GELUBackward is DX = DY·gelu'(X).
+type GELUBackward struct{ DX, DY, X Value }
+
+// Multiply is Z = X·Y, element by element.
+type Multiply struct{ Z, X, Y Value }
+
+// SelfAttention sets Y from the tokens of X, which hold a query, a key and a value each. Stats has
+// a number for each head and token, which a device may leave for the backward op.
+type SelfAttention struct {
+	Y, Stats, X   Value
+	Tokens, Heads int
+}
+
+// SelfAttentionBackward sets DX. Dots is scratch of the shape of Stats.
+type SelfAttentionBackward struct {
+	DX, Dots, DY, Y, Stats, X Value
+	Tokens, Heads             int
+}
+
+// MixTokens is Y (+)= W·X, or Wᵀ·X if Transposed, where the rows of X are its tokens. A token of
+// weight 0 is not read.
+type MixTokens struct {
+	Y, X                   Value
+	W                      ParamID
+	Width                  int
+	Transposed, Accumulate bool
+}
+
+// Patches cuts an image into tokens of [PatchWidth], after skip tokens of zeros.
+func (b *Builder) Patches(x Value, size, skip int) Value {
+	s := b.Shape(x)
+	if size < 1 || skip < 0 || s.H%size != 0 || s.W%size != 0 {
+		b.fail("cannot cut %v into patches of %d pixels after %d tokens", s, size, skip)
+		return x
+	}
+	y := b.value(Shape{(skip + s.H/size*(s.W/size)) * PatchWidth(s.C, size), 1, 1})
+	return b.record(y, &Patches{Y: y, X: x, Size: size, Skip: skip})
+}
+
+// Dense multiplies every token of x by the frozen w [out, in], and adds the frozen bias [out] and
+// the sequence addend, which may be [NoParam] and [NoValue].
+func (b *Builder) Dense(x Value, w, bias ParamID, addend Value) Value {
+	d := b.dims(w, 2)
+	b.checkVector("bias", bias, d[0])
+	b.checkFrozen(w, bias)
+	tokens := b.tokens(x, d[1])
+	y := b.value(Shape{tokens * d[0], 1, 1})
+	b.tokens(y, d[0])
+	if addend != NoValue {
+		b.checkSame("add", y, addend)
+	}
+	return b.record(y, &Dense{Y: y, X: x, Addend: addend, W: w, Bias: bias, Tokens: tokens})
+}
+
+// LayerNorm gives every token of x mean 0 and variance 1 (Ba et al. 2016, arXiv 1607.06450). It has
+// no parameters: those of a frozen network fold into the layer that follows.
+func (b *Builder) LayerNorm(x Value, width int, eps float32) Value {
+	tokens := b.tokens(x, width)
+	y, stats := b.value(b.Shape(x)), b.value(Shape{2 * tokens, 1, 1})
+	return b.record(y, &LayerNorm{Y: y, Stats: stats, X: x, Tokens: tokens, Eps: eps})
+}
+
+// GELU is x·Φ(x) with the normal distribution's Φ (Hendrycks, Gimpel 2016, arXiv 1606.08415).
+func (b *Builder) GELU(x Value) Value {
+	y := b.value(b.Shape(x))
+	return b.record(y, &GELU{Y: y, X: x})
+}
+
+// Multiply is x·y element by element, of equal shapes.
+func (b *Builder) Multiply(x, y Value) Value {
+	b.checkSame("multiply", x, y)
+	z := b.value(b.Shape(x))
+	return b.record(z, &Multiply{Z: z, X: x, Y: y})
+}
+
+// MaxHeadWidth is the most features of a head of [Builder.SelfAttention].
+const MaxHeadWidth = 64
+
+// SelfAttention is [Builder.Attention] over tokens. Each token of x is a query, a key and a value of
+// so many features, one after another.
+func (b *Builder) SelfAttention(x Value, width, heads int) Value {
+	tokens := b.tokens(x, 3*width)
+	if heads < 1 || width%(heads*TokenAlignment) != 0 || width/heads > MaxHeadWidth {
+		b.fail("%d features are not %d heads of a multiple of %d up to %d", width, heads, TokenAlignment, MaxHeadWidth)
+		return x
+	}
+	y, stats := b.value(Shape{tokens * width, 1, 1}), b.value(Shape{heads * tokens, 1, 1})
+	return b.record(y, &SelfAttention{Y: y, Stats: stats, X: x, Tokens: tokens, Heads: heads})
+}
+
+// MixTokens makes a token of each row of the frozen w [rows, tokens]: the sum of the tokens of x with
+// these weights.
+func (b *Builder) MixTokens(x Value, w ParamID) Value {
+	d := b.dims(w, 2)
+	b.checkFrozen(w)
+	width := b.Shape(x).C / max(1, d[1])
+	if b.tokens(x, width) != d[1] {
+		b.fail("%q weighs %d tokens, which %v has not", b.name(w), d[1], b.Shape(x))
+	}
+	y := b.value(Shape{d[0] * width, 1, 1})
+	return b.record(y, &MixTokens{Y: y, X: x, W: w, Width: width})
+}
+
+// tokens counts those of a sequence, 1 on misuse.
+func (b *Builder) tokens(x Value, width int) int {
+	s := b.Shape(x)
+	if width < 1 || width%TokenAlignment != 0 || s.H*s.W != 1 || s.C%width != 0 {
+		b.fail("%v is no sequence of tokens of %d features, a multiple of %d", s, width, TokenAlignment)
+		return 1
+	}
+	return s.C / width
+}
+
+func (b *Builder) checkFrozen(params ...ParamID) {
+	if b.err == nil && slices.ContainsFunc(params, func(p ParamID) bool { return p != NoParam && b.params[p].Trainable }) {
+		b.fail("the layer of %q works on tokens, and must be frozen", b.name(params[0]))
+	}
+}
+
+func (o *Patches) Reads() []Value                { return []Value{o.X} }
+func (o *Patches) Writes() []Value               { return []Value{o.Y} }
+func (o *PatchesBackward) Reads() []Value        { return []Value{o.DY} }
+func (o *PatchesBackward) Writes() []Value       { return []Value{o.DX} }
+func (o *Dense) Writes() []Value                 { return []Value{o.Y} }
+func (o *LayerNorm) Reads() []Value              { return []Value{o.X} }
+func (o *LayerNorm) Writes() []Value             { return []Value{o.Y, o.Stats} }
+func (o *LayerNormBackward) Reads() []Value      { return []Value{o.DY, o.X, o.Stats} }
+func (o *LayerNormBackward) Writes() []Value     { return []Value{o.DX} }
+func (o *GELU) Reads() []Value                   { return []Value{o.X} }
+func (o *GELU) Writes() []Value                  { return []Value{o.Y} }
+func (o *GELUBackward) Reads() []Value           { return []Value{o.DY, o.X} }
+func (o *GELUBackward) Writes() []Value          { return []Value{o.DX} }
+func (o *Multiply) Reads() []Value               { return []Value{o.X, o.Y} }
+func (o *Multiply) Writes() []Value              { return []Value{o.Z} }
+func (o *SelfAttention) Reads() []Value          { return []Value{o.X} }
+func (o *SelfAttention) Writes() []Value         { return []Value{o.Y, o.Stats} }
+func (o *SelfAttentionBackward) Reads() []Value  { return []Value{o.DY, o.Y, o.Stats, o.X} }
+func (o *SelfAttentionBackward) Writes() []Value { return []Value{o.DX, o.Dots} }
+func (o *MixTokens) Reads() []Value              { return []Value{o.X} }
+func (o *MixTokens) Writes() []Value             { return []Value{o.Y} }
+
+func (o *Dense) Reads() []Value {
+	if o.Addend == NoValue {
+		return []Value{o.X}
+	}
+	return []Value{o.X, o.Addend}
+}
+
+// setting is contribute for an op that cannot add: it emits the op that sets a buffer of its own.
+func (r *reverse) setting(v Value, op func(dv Value) Op) {
+	if r.wanted[v] {
+		dv := r.scratch(r.shape(v))
+		r.emit(op(dv))
+		r.pass(v, dv)
+	}
+}
+
+func (o *Patches) result() Value     { return o.Y }
+func (o *Patches) params() []ParamID { return nil }
+
+func (o *Patches) backward(r *reverse) {
+	r.setting(o.X, func(dx Value) Op { return &PatchesBackward{DX: dx, DY: r.gradient(o.Y), Size: o.Size, Skip: o.Skip} })
+}
+
+func (o *Dense) result() Value     { return o.Y }
+func (o *Dense) params() []ParamID { return nil }
+
+func (o *Dense) backward(r *reverse) {
+	dy := r.gradient(o.Y)
+	if dx, add := r.contribute(o.X); dx != NoValue {
+		back := &Dense{Y: dx, X: dy, Addend: NoValue, W: o.W, Bias: NoParam, Tokens: o.Tokens, Transposed: true}
+		if add {
+			back.Addend = dx
+		}
+		r.emit(back)
+	}
+	if o.Addend != NoValue {
+		r.pass(o.Addend, dy)
+	}
+}
+
+func (o *LayerNorm) result() Value     { return o.Y }
+func (o *LayerNorm) params() []ParamID { return nil }
+
+func (o *LayerNorm) backward(r *reverse) {
+	if dx, add := r.contribute(o.X); dx != NoValue {
+		r.emit(&LayerNormBackward{DX: dx, DY: r.gradient(o.Y), X: o.X, Stats: o.Stats, Tokens: o.Tokens, Accumulate: add})
+	}
+}
+
+func (o *GELU) result() Value     { return o.Y }
+func (o *GELU) params() []ParamID { return nil }
+
+func (o *GELU) backward(r *reverse) {
+	r.setting(o.X, func(dx Value) Op { return &GELUBackward{DX: dx, DY: r.gradient(o.Y), X: o.X} })
+}
+
+func (o *Multiply) result() Value     { return o.Z }
+func (o *Multiply) params() []ParamID { return nil }
+
+func (o *Multiply) backward(r *reverse) {
+	r.setting(o.X, func(dx Value) Op { return &Multiply{Z: dx, X: r.gradient(o.Z), Y: o.Y} })
+	r.setting(o.Y, func(dy Value) Op { return &Multiply{Z: dy, X: r.gradient(o.Z), Y: o.X} })
+}
+
+func (o *SelfAttention) result() Value     { return o.Y }
+func (o *SelfAttention) params() []ParamID { return nil }
+
+func (o *SelfAttention) backward(r *reverse) {
+	r.setting(o.X, func(dx Value) Op {
+		return &SelfAttentionBackward{
+			DX: dx, Dots: r.scratch(r.shape(o.Stats)), DY: r.gradient(o.Y), Y: o.Y, Stats: o.Stats, X: o.X, Tokens: o.Tokens, Heads: o.Heads,
+		}
+	})
+}
+
+func (o *MixTokens) result() Value     { return o.Y }
+func (o *MixTokens) params() []ParamID { return nil }
+
+func (o *MixTokens) backward(r *reverse) {
+	if dx, add := r.contribute(o.X); dx != NoValue {
+		r.emit(&MixTokens{Y: dx, X: r.gradient(o.Y), W: o.W, Width: o.Width, Transposed: true, Accumulate: add})
+	}
+}
