@@ -82,9 +82,7 @@ func (b *Builder) reversed(mode GradMode, loss Value, input NamedValue) (*OpList
 	}
 	l := b.list(mode)
 	forward := needed(b.ops, append(b.outputValues(), loss))
-	// To the reverse list a detached value is like an input: no op makes it.
-	attached := slices.DeleteFunc(slices.Clone(forward), func(op forwardOp) bool { return slices.Contains(b.detached, op.result()) })
-	r, err := differentiate(attached, l.Shapes, b.params, loss, input.Value)
+	r, err := differentiate(b.attached(forward), l.Shapes, b.params, loss, NoValue, input.Value)
 	if err != nil {
 		return nil, err
 	}
@@ -94,6 +92,11 @@ func (b *Builder) reversed(mode GradMode, loss Value, input NamedValue) (*OpList
 	}
 	l.fuse()
 	return l, l.check()
+}
+
+// attached leaves out the ops that make detached values. To a reverse list, these are like inputs.
+func (b *Builder) attached(ops []forwardOp) []forwardOp {
+	return slices.DeleteFunc(slices.Clone(ops), func(op forwardOp) bool { return slices.Contains(b.detached, op.result()) })
 }
 
 func (b *Builder) list(mode GradMode) *OpList {
@@ -138,10 +141,13 @@ func needed(ops []forwardOp, roots []Value) []forwardOp {
 	return out
 }
 
-func plain(ops []forwardOp) []Op {
-	out := make([]Op, len(ops))
-	for i, op := range ops {
-		out[i] = op
+func plain(ops []forwardOp) (out []Op) {
+	for _, op := range ops {
+		if p, ok := op.(*pullback); ok {
+			out = append(out, p.ops...)
+		} else {
+			out = append(out, op)
+		}
 	}
 	return out
 }

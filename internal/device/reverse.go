@@ -20,8 +20,9 @@ type reverse struct {
 }
 
 // differentiate derives the reverse list of loss from forward, whose values have the given
-// shapes: by the trainable parameters, and by an input unless that is NoValue.
-func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss, input Value) (*reverse, error) {
+// shapes: by the trainable parameters, and by an input unless that is NoValue. seed is the
+// gradient of loss, or NoValue for 1.
+func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss, seed, input Value) (*reverse, error) {
 	r := &reverse{shapes: shapes, params: params, owners: map[Value]int{}, grad: make([]Value, len(shapes))}
 	for i := range r.grad {
 		r.grad[i] = NoValue
@@ -30,8 +31,11 @@ func differentiate(forward []forwardOp, shapes []Shape, params []Param, loss, in
 	if !r.wanted[loss] {
 		return nil, errors.New("device: the loss depends on no trainable parameter, nor on an input whose gradient is asked for")
 	}
-	seed, _ := r.contribute(loss)
-	r.emit(&Fill{Y: seed, S: 1})
+	if seed == NoValue {
+		seed = r.scratch(r.shape(loss))
+		r.emit(&Fill{Y: seed, S: 1})
+	}
+	r.grad[loss], r.owners[seed] = seed, 1
 	for i := len(forward) - 1; i >= 0; i-- {
 		op := forward[i]
 		if g := r.grad[op.result()]; g != NoValue {

@@ -49,6 +49,7 @@ func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
 		n := newLayout(s, halos[v])
 		c.layouts = append(c.layouts, &n)
 	}
+	c.layOutByExample(l)
 	c.chooseAttentions()
 	if err := c.checkSizes(); err != nil {
 		return nil, err
@@ -177,6 +178,9 @@ func (c *compiler) origin(i int) int { return c.list.origins[c.list.Ops[i]] }
 func (c *compiler) step(op device.Op) step {
 	if s := c.tokenStep(op); s != nil {
 		return s
+	}
+	if steers(op) {
+		return c.steering(op)
 	}
 	switch o := op.(type) {
 	case *device.Convolution:

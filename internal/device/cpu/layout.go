@@ -22,6 +22,7 @@ type layout struct {
 	halo
 	offset, size     int
 	base, plane, row int
+	example          int // if not 0, the value lies as [16][C][H][W] instead, with this stride
 }
 
 func newLayout(s device.Shape, h halo) layout {
@@ -95,6 +96,10 @@ func (l *layout) clearHalo(s *stream) {
 
 // load sets one lane from data in the order [C][H][W].
 func (l *layout) load(s *stream, lane int, data []float32) {
+	if l.example > 0 {
+		copy(l.read(s, lane), data)
+		return
+	}
 	buf, i := l.buffer(s), 0
 	for c := range l.C {
 		for y := range l.H {
@@ -109,6 +114,10 @@ func (l *layout) load(s *stream, lane int, data []float32) {
 
 // store copies one lane to dst in the order [C][H][W].
 func (l *layout) store(s *stream, lane int, dst []float32) {
+	if l.example > 0 {
+		copy(dst, l.read(s, lane))
+		return
+	}
 	buf, i := l.buffer(s), 0
 	for c := range l.C {
 		for y := range l.H {

@@ -19,6 +19,7 @@ type stream struct {
 	threads    func() int // that an op may use
 	team       *team
 	share      kernel.Share // of an op, in the copies of a stream that these work with
+	kept       map[any]any  // see perStream
 	profile    *profile     // nil unless someone asked
 }
 

@@ -57,7 +57,7 @@ var layers = map[string][]string{
 	"dp/release": {"dp"}, // all of it, for programs that have no coordinator
 
 	// Devices execute op lists; they know no model and no DP.
-	"internal/device":        {},
+	"internal/device":        {"internal/numeric/linalg", "internal/numeric/logistic", "internal/numeric/shrinkage", "model/fmath"},
 	"internal/numeric/optim": {"internal/device/cpu/kernel", "internal/format/floatbits"}, // the steps are kernels on flat vectors
 
 	// Benchmarks measure devices, and works that others describe to them.
@@ -69,6 +69,7 @@ var layers = map[string][]string{
 	"dataset/drawn":              {"dataset", "model/fmath"},
 	"internal/numeric/resample":  {"internal/device"},
 	"internal/numeric/linalg":    {"internal/device/cpu/kernel", "model/fmath"},
+	"internal/numeric/logistic":  {"internal/device/cpu/kernel", "internal/numeric/linalg"},
 	"internal/numeric/shrinkage": {"internal/device/cpu/kernel", "internal/numeric/linalg"},
 	"internal/numeric/dct":       {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise":  {"internal/numeric/dct", "internal/device", "model", "worker/task"},

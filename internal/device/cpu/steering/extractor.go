@@ -1,0 +1,119 @@
+// Package steering is the processor's arithmetic for the ops that steer images. It takes one example at a
+// time, and all results have the same bits on every machine. Each type serves one goroutine.
+package steering
+
+import (
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
+
+func floats(n int) []float32 { return make([]float32, n) }
+
+// An Extractor computes texture statistics and their gradient.
+type Extractor struct {
+	layers []*layer
+	// As arrays within the struct, these would not be aligned to cache lines.
+	matrix, scratch []float32
+}
+
+// NewExtractor is for images of the pyramid's first level.
+func NewExtractor(p *texture.Pyramid) *Extractor {
+	e := &Extractor{matrix: floats(texture.WhiteningSize), scratch: floats(max(2*texture.WhiteningSize, kernel.GramScratchLen))}
+	for i := range p.Levels {
+		e.layers = append(e.layers, newLevel(p, i).newLayer())
+	}
+	return e
+}
+
+// mapped yields the channels that have maps, each with its part of the statistics.
+func (l *level) mapped(statistics []float32) iter.Seq2[int, []float32] {
+	return func(yield func(int, []float32) bool) {
+		size := l.Grid[0] * l.Grid[1]
+		for i := range l.Maps() {
+			if !yield(texture.MapChannel(i), statistics[l.MapsAt()+i*size:][:size]) {
+				return
+			}
+		}
+	}
+}
+
+// describe computes the channels of every level.
+func (e *Extractor) describe(image []float32) {
+	copy(e.layers[0].image, image)
+	for i, a := range e.layers {
+		if i > 0 {
+			a.reduce.Apply(a.image, e.layers[i-1].image)
+		}
+		a.forward()
+		for c := range a.Channels - texture.InheritedAt {
+			pooled := a.pool.Apply(a.feature(texture.InheritedAt+c), e.layers[i-1].feature(texture.MagnitudeAt+c))
+			kernel.Combine(pooled, texture.InheritedGain, pooled, 0, pooled)
+		}
+	}
+}
+
+// Statistics writes those of an image from -1 to 1.
+func (e *Extractor) Statistics(statistics, image, whitening []float32) {
+	e.describe(image)
+	for i, a := range e.layers {
+		gram := e.matrix[:a.Channels*a.Channels]
+		kernel.Gram(gram, a.features, e.scratch, a.Channels, a.padded, a.stride)
+		kernel.Combine(gram, 1/float32(a.area), gram, 0, gram)
+		linalg.Congruence(gram, whitening[i*texture.WhiteningSize:], e.scratch, a.Channels)
+		linalg.Pack(statistics[a.At:], gram, a.Channels)
+		for j, at := range a.extremes() {
+			statistics[a.PeaksAt()+j] = texture.PeakWeight * a.features[at]
+		}
+		for c, values := range a.mapped(statistics) {
+			a.maps.Apply(values, a.feature(c))
+		}
+	}
+}
+
+// unpack is linalg.Unpack times √2·scale, vectorised for a side that is a multiple of 16.
+func (e *Extractor) unpack(packed []float32, n int, scale float32) []float32 {
+	m, upper := e.matrix[:n*n], e.scratch[:n*n]
+	clear(upper)
+	for i := range n {
+		packed = packed[copy(upper[i*n+i:(i+1)*n], packed):]
+	}
+	kernel.Transpose(m, upper, n, n)
+	kernel.Combine(m, scale, m, scale, upper)
+	for i := 0; i < n*n; i += n + 1 {
+		m[i] = scale * upper[i] * math.Sqrt2
+	}
+	return m
+}
+
+// Gradient returns that of an image for that of its statistics. The next call overwrites it.
+func (e *Extractor) Gradient(image, d, whitening []float32) []float32 {
+	e.describe(image) // cheaper than keeping a cohort's channels outside the cache
+	for i, a := range slices.Backward(e.layers) {
+		n := a.Channels
+		dGram, dPeaks := e.unpack(d[a.At:], n, math.Sqrt2/float32(a.area)), d[a.PeaksAt():]
+		linalg.Congruence(dGram, whitening[i*texture.WhiteningSize:], e.scratch, n)
+		kernel.PackPointwise(e.scratch, dGram, n)
+		kernel.Conv(a.gradient[a.margin:], a.features, e.scratch, nil, a.mix, false)
+		for j, at := range a.extremes() {
+			a.gradient[a.margin+at] += float32(texture.PeakWeight * dPeaks[j])
+		}
+		for c, values := range a.mapped(d) {
+			kernel.AddScaled(a.dFeature(c), 1, a.maps.Adjoint.Apply(a.sum, values))
+		}
+		clear(a.dImage)
+		if i+1 < len(e.layers) {
+			coarser := e.layers[i+1]
+			coarser.reduce.Adjoint.Apply(a.dImage, coarser.dImage)
+			for c := range coarser.Channels - texture.InheritedAt {
+				kernel.AddScaled(a.dFeature(texture.MagnitudeAt+c), texture.InheritedGain, coarser.pool.Adjoint.Apply(a.sum, coarser.dFeature(texture.InheritedAt+c)))
+			}
+		}
+		a.backward()
+	}
+	return e.layers[0].dImage
+}

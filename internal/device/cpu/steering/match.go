@@ -1,0 +1,80 @@
+package steering
+
+import (
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/logistic"
+)
+
+// Targets are the values of a [device.Matching]'s parameters.
+type Targets struct {
+	logistic.Classifier
+	Centre, Gains, Metric, Means, Known []float32
+}
+
+// A Matcher computes a [device.Match].
+type Matcher struct {
+	op                                 *device.Matching
+	targets                            Targets
+	features                           [][]float32 // of each member
+	mismatch, direction, input, ascent []float32
+}
+
+// NewMatcher reads the targets at every call.
+func NewMatcher(op *device.Matching, t Targets) *Matcher {
+	dim := len(t.Centre)
+	m := &Matcher{op: op, targets: t, mismatch: floats(dim), direction: floats(dim), input: floats(logistic.Inputs(dim)), ascent: floats(logistic.Inputs(dim))}
+	for range op.Cohort {
+		m.features = append(m.features, floats(dim))
+	}
+	return m
+}
+
+// Set takes a member's statistics.
+func (m *Matcher) Set(member int, statistics []float32) {
+	t, features := m.targets, m.features[member]
+	first := len(features) - len(statistics)
+	copy(features[:first], t.Pooled)
+	own := features[first:]
+	copy(own, statistics)
+	kernel.AddScaled(own, -1, t.Centre[first:])
+	kernel.Multiply(own, own, t.Gains[first:])
+}
+
+// Match calls out with the last n values of each member's direction, which the next call overwrites.
+func (m *Matcher) Match(class, n int, out func(member int, direction []float32)) {
+	t, dim := m.targets, len(m.mismatch)
+	copy(m.mismatch, t.Means[class*dim:])
+	for _, features := range m.features {
+		kernel.AddScaled(m.mismatch, -1/float32(len(m.features)), features)
+	}
+	kernel.Multiply(m.mismatch, m.mismatch, t.Metric)
+	for member, features := range m.features {
+		copy(m.direction, m.mismatch)
+		if t.Known[class] != 0 {
+			m.addAscent(features, class)
+		}
+		kernel.Multiply(m.direction, m.direction, t.Gains)
+		own := m.direction[dim-n:]
+		for _, s := range m.op.Skews {
+			if own[s.At] > 0 {
+				own[s.At] *= s.Up
+			} else {
+				own[s.At] *= s.Down
+			}
+		}
+		out(member, own)
+	}
+}
+
+// addAscent adds the classifier's part to the direction.
+func (m *Matcher) addAscent(features []float32, class int) {
+	t, ascent := m.targets, m.ascent[:len(features)]
+	r := logistic.Residual(linalg.Scaled(1/m.op.Temperature, t.Logits(m.input, features)), class)
+	clear(m.ascent)
+	kernel.AddRows(m.ascent, r, t.Weights)
+	kernel.AddScaled(ascent, -linalg.Inner(ascent, m.input), m.input[:len(features)]) // the input's norm is fixed
+	kernel.Multiply(ascent, ascent, t.Relevance)
+	kernel.AddScaled(m.direction, min(m.op.Classifier*r[class], 1)*linalg.Norm(m.direction)/linalg.Norm(ascent), ascent)
+}
