@@ -97,17 +97,18 @@ func (n *node) sweepBases(ctx context.Context) error {
 	defer cancel()
 	pieces, wanted := map[[32]byte]bool{}, map[bases.Hash]bool{}
 	for _, j := range n.site.Jobs().Jobs {
-		hash, named := baseOf(j)
-		if !named || j.State == jobs.Completed || wanted[hash] {
-			continue
-		}
-		m, err := n.manifest(ctx, hash)
-		if err != nil {
-			return fmt.Errorf("base %s of job %s: %w", hash.Name(), j.Job.Short(), err)
-		}
-		wanted[hash], pieces[hash] = true, true
-		for _, h := range m.Pieces() {
-			pieces[h] = true
+		for _, hash := range basesOf(j) {
+			if j.State == jobs.Completed || wanted[hash] {
+				continue
+			}
+			m, err := n.manifest(ctx, hash)
+			if err != nil {
+				return fmt.Errorf("base %s of job %s: %w", hash.Name(), j.Job.Short(), err)
+			}
+			wanted[hash], pieces[hash] = true, true
+			for _, h := range m.Pieces() {
+				pieces[h] = true
+			}
 		}
 	}
 	return errors.Join(
@@ -115,25 +116,23 @@ func (n *node) sweepBases(ctx context.Context) error {
 		n.baseCache().Keep(func(base bases.Hash) bool { return wanted[base] }))
 }
 
-// baseOf is the base that a job names by its hash: a pre-training, the one that it
-// begins from.
-func baseOf(j jobs.Job) (hash bases.Hash, named bool) {
-	var name string
+// basesOf are the models that a job names by their hashes: a run's base and encoder, or the base
+// that a pre-training begins from.
+func basesOf(j jobs.Job) (hashes []bases.Hash) {
+	var names []string
 	if j.Kind == jobs.Pretrain {
-		spec, err := config.ParsePretrain("job "+j.Name, []byte(j.Config), nil)
-		if err != nil {
-			return hash, false
+		if spec, err := config.ParsePretrain("job "+j.Name, []byte(j.Config), nil); err == nil {
+			names = []string{spec.Start}
 		}
-		name = spec.Start
-	} else {
-		spec, err := config.ParseRun("job "+j.Name, []byte(j.Config), nil)
-		if err != nil {
-			return hash, false
-		}
-		name = spec.Base
+	} else if spec, err := config.ParseRun("job "+j.Name, []byte(j.Config), nil); err == nil {
+		names = []string{spec.Base, spec.Encoder()}
 	}
-	hash, named, err := bases.ParseName(name)
-	return hash, named && err == nil
+	for _, name := range names {
+		if hash, named, err := bases.ParseName(name); named && err == nil {
+			hashes = append(hashes, hash)
+		}
+	}
+	return hashes
 }
 
 // DefaultBaseLimit is how many bytes of bases a worker keeps besides the one that

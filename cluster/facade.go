@@ -16,7 +16,6 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/network/certs"
@@ -61,10 +60,9 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 // allKnow refuses a job whose config or base a coordinator could not read, if it came to lead.
 func (n *node) allKnow(ctx context.Context, job jobs.Submit) error {
 	needs, err := needsOf(job)
-	if hash, named := baseOf(jobs.Job{Submit: job}); named && err == nil {
-		var m bases.Manifest
-		m, err = n.manifest(ctx, hash)
-		needs = append(needs, fileNeeds(m.Later())...)
+	for _, hash := range basesOf(jobs.Job{Submit: job}) {
+		m, lacking := n.manifest(ctx, hash)
+		needs, err = append(needs, fileNeeds(m.Later())...), cmp.Or(err, lacking)
 	}
 	for _, what := range needs {
 		err = cmp.Or(err, n.site.Need(what))

@@ -243,6 +243,9 @@ func (n *node) do(ctx context.Context, j jobs.Job) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	if spec.EncoderFolder, err = n.base(ctx, spec.Encoder()); err != nil {
+		return "", err
+	}
 	images, err := n.o.Data.Locate(spec.Data, spec.Privacy.Domain, j.Data)
 	if err != nil {
 		return "", err

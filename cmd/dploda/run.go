@@ -157,6 +157,9 @@ was stopped.`,
 			if err := f.downloadForRun(cmd, &base, &spec.Evaluate); err != nil {
 				return err
 			}
+			if err := f.downloadGuide(cmd, spec); err != nil {
+				return err
+			}
 			return f.run(cmd, spec, pipeline.RunOptions{Data: data, Base: base})
 		},
 	}

@@ -20,6 +20,7 @@ func sharedFlags(cmd *cobra.Command, files *sampling.SharedFiles) {
 	flags := cmd.Flags()
 	flags.StringVar(&files.Run, "run", "", "a run's folder, or its share/ wherever it was copied")
 	flags.StringVar(&files.Base, "base", "", "the base that the run was built on: a folder, builtin:NAME or hf:OWNER/NAME (default: the run's, or a shipped one)")
+	flags.StringVar(&files.Encoder, "encoder", "", "the guide's encoder, if the run has one: a folder or hf:OWNER/NAME (default: the run's)")
 	flags.StringVar(&files.Adapter, "adapter", "", "without --run: the run's adapter.safetensors")
 	flags.StringVar(&files.Prototypes, "prototypes", "", "without --run: the run's prototypes.safetensors, if it does not lie beside the adapter")
 }
@@ -30,6 +31,12 @@ type summarized interface{ Summary() string }
 // fromModel writes into the folder out what work makes of a fine-tuned model, and prints its report.
 func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out string, work func(watch.Observer) (summarized, error)) error {
 	if _, err := o.download(cmd, &files.Base, hub.Base); err != nil {
+		return err
+	}
+	if files.Encoder == "" {
+		files.Encoder = sampling.FindEncoder(*files)
+	}
+	if _, err := o.download(cmd, &files.Encoder, hub.Transformer); err != nil {
 		return err
 	}
 	var report summarized

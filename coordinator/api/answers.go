@@ -14,12 +14,14 @@ import (
 
 func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any, error) {
 	e := jobs.Submit{Job: q.Job, Name: q.Name, Kind: q.Kind, Data: q.Data, TestSeed: q.TestSeed, By: who.Name, Time: h.Now().Unix()}
-	base, err := resolve(&e, q.Config)
+	models, err := resolve(&e, q.Config)
 	if err != nil {
 		return nil, statusError{http.StatusBadRequest, err}
 	}
-	if err := h.checkBase(r.Context(), e, base); err != nil {
-		return nil, err
+	for _, name := range models {
+		if err := h.checkBase(r.Context(), e, name); err != nil {
+			return nil, err
+		}
 	}
 	h.submitting.Lock()
 	defer h.submitting.Unlock()
@@ -53,41 +55,41 @@ func (q SubmitRequest) Check() error {
 	return err
 }
 
-// resolve checks the config, fills in what it says and returns the name of the base that
-// a run adapts or a pre-training begins from; "" for one that begins from none.
-func resolve(e *jobs.Submit, text string) (base string, err error) {
+// resolve checks the config, fills in what it says and returns the names of the public models that
+// the job needs; "" stands for none.
+func resolve(e *jobs.Submit, text string) (models []string, err error) {
 	var hash, name string
 	if len(text) > jobs.MaxConfig { // a resolved config is no shorter, but for comments
-		return "", fmt.Errorf("the config has %d bytes, %d are allowed", len(text), jobs.MaxConfig)
+		return nil, fmt.Errorf("the config has %d bytes, %d are allowed", len(text), jobs.MaxConfig)
 	}
 	switch e.Kind {
 	case jobs.Run:
 		spec, err := config.ParseRun(configName, []byte(text), nil)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		if e.TestSeed != nil && !spec.Data.Public {
-			return "", fmt.Errorf("a test seed makes the noise predictable, so it needs data.public: true, which says that the images are no secret")
+			return nil, fmt.Errorf("a test seed makes the noise predictable, so it needs data.public: true, which says that the images are no secret")
 		}
-		e.Public, e.Config, hash, name, base = spec.Data.Public, string(spec.Resolved()), spec.Hash(), spec.Name, spec.Base
+		e.Public, e.Config, hash, name, models = spec.Data.Public, string(spec.Resolved()), spec.Hash(), spec.Name, []string{spec.Base, spec.Encoder()}
 	case jobs.Pretrain:
 		// Parsing refuses images that are not declared public, and the state machine
 		// does.
 		spec, err := config.ParsePretrain(configName, []byte(text), nil)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		if spec.Grids > maxGrids {
-			return "", fmt.Errorf("a cluster keeps %d pictures of a pre-training on the way, and grids asks for %d", maxGrids, spec.Grids)
+			return nil, fmt.Errorf("a cluster keeps %d pictures of a pre-training on the way, and grids asks for %d", maxGrids, spec.Grids)
 		}
-		e.Public, e.Config, hash, name, base = spec.Data.Public, string(spec.Resolved()), spec.Hash(), spec.Name, spec.Start
+		e.Public, e.Config, hash, name, models = spec.Data.Public, string(spec.Resolved()), spec.Hash(), spec.Name, []string{spec.Start}
 	default:
-		return "", fmt.Errorf("a job of the kind %q: it is %q or %q", e.Kind, jobs.Run, jobs.Pretrain)
+		return nil, fmt.Errorf("a job of the kind %q: it is %q or %q", e.Kind, jobs.Run, jobs.Pretrain)
 	}
 	if e.Name == "" {
 		e.Name = name
 	}
-	return base, e.ConfigHash.UnmarshalText([]byte(hash))
+	return models, e.ConfigHash.UnmarshalText([]byte(hash))
 }
 
 // propose tells entries that nobody could accept from those that this state refuses.

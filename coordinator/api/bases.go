@@ -71,7 +71,7 @@ func (h *handler) piece(r *http.Request, _ certs.Peer) (any, error) {
 // makes a quorum keep it until the job names it.
 func (h *handler) checkBase(ctx context.Context, e jobs.Submit, name string) error {
 	if name == "" {
-		return nil // a pre-training that begins from none
+		return nil // a pre-training that begins from none, or a run without an encoder
 	}
 	hash, named, err := bases.ParseName(name)
 	begun := e.Kind == jobs.Run && h.Cluster.Began(e.Job, e.ConfigHash)

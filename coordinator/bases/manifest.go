@@ -26,6 +26,12 @@ const (
 	MaxManifest = 512 << 10
 )
 
+// The weights of a base, and those of the guide's encoder, which travels as a base does. A manifest needs one of them.
+const (
+	networkFile     = "diffusion_pytorch_model.safetensors"
+	transformerFile = "model.safetensors"
+)
+
 // files are those that a base may have, and the most bytes of each. No other name
 // is ever read, sent or written.
 var files = []struct {
@@ -34,9 +40,11 @@ var files = []struct {
 	required bool
 }{
 	{"config.json", maxSmall, true},
-	{"diffusion_pytorch_model.safetensors", MaxSize, true},
+	{networkFile, MaxSize, false},
 	{"dploda.json", maxSmall, false},
 	{"encoder.safetensors", 256 << 20, false},
+	{transformerFile, MaxSize, false},
+	{"preprocessor_config.json", maxSmall, false},
 	{"public.safetensors", 512 << 20, false},
 	{"scheduler_config.json", maxSmall, false},
 	{"vae/config.json", maxSmall, false},
@@ -44,7 +52,7 @@ var files = []struct {
 }
 
 // LaterFiles are those that the first release did not know, and refuses.
-var LaterFiles = []string{"encoder.safetensors", "public.safetensors", "vae/config.json", "vae/diffusion_pytorch_model.safetensors"}
+var LaterFiles = []string{"encoder.safetensors", transformerFile, "preprocessor_config.json", "public.safetensors", "vae/config.json", "vae/diffusion_pytorch_model.safetensors"}
 
 // Later are those of the LaterFiles that the base has.
 func (m Manifest) Later() (names []string) {
@@ -200,6 +208,9 @@ func (m Manifest) check() error {
 		if files[at].required {
 			return fmt.Errorf("%s is missing", files[at].name)
 		}
+	}
+	if !slices.ContainsFunc(m.Files, func(f File) bool { return f.Name == networkFile || f.Name == transformerFile }) {
+		return fmt.Errorf("%s is missing", networkFile)
 	}
 	return nil
 }

@@ -6,6 +6,8 @@ type Guide struct {
 	Share float64 `yaml:"share"`
 	// Steps is the number of noised sums. A little over half of them give the statistics, and the others train the classifier.
 	Steps int `yaml:"steps"`
+	// Encoder is a pre-trained DINOv2 whose features steer too: hf:OWNER/NAME or a folder. It must not have seen the private images.
+	Encoder string `yaml:"encoder,omitempty"`
 }
 
 // DefaultGuide is the section before its keys are read, if there is one.

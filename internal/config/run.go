@@ -37,6 +37,8 @@ type RunSpec struct {
 	CheckpointEvery int `yaml:"checkpoint_every"`
 
 	Overrides []Override `yaml:"-"` // the keys that the file does not decide
+	// EncoderFolder is where this machine has an encoder that the file names otherwise: on the hub, or by a hash.
+	EncoderFolder string `yaml:"-"`
 }
 
 // Privacy is the budget of the run.

@@ -17,6 +17,12 @@ import (
 	"github.com/dploda/dploda/model/encoder"
 )
 
+// The encoder that is known to work: its pinned name on the hub, and its Hash.
+const (
+	Default     = "hf:facebook/dinov2-small@ed25f3a31f01632728cabb09d1542f84ab7b0056#sha256=ae1e99fcefd534ed"
+	DefaultHash = "ae1e99fcefd534ed978cdeb8326f08030c96e28b7a81ffcbc98a857c84d14be1"
+)
+
 // colours are the channels that the weights take.
 const colours = 3
 

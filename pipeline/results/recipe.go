@@ -25,6 +25,7 @@ type Recipe struct {
 	TimeRange   [2]int        `json:"time_range"`
 	Prototypes  string        `json:"prototypes_sha256,omitempty"`  // of prototypes.safetensors
 	Autoencoder string        `json:"autoencoder_sha256,omitempty"` // of the base; the adapter itself names its network
+	Encoder     string        `json:"encoder_sha256,omitempty"`     // of the guide's
 	Teacher     *Teaching     `json:"teacher,omitempty"`
 	Mixture     *Starts       `json:"mixture,omitempty"`
 	Image       []int         `json:"image,omitempty"`     // the config's key

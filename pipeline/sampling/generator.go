@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -38,13 +39,14 @@ type Generator struct {
 	Threads  int
 	Device   device.Device
 
-	links map[string]sampler.Link // that have no field above, by their files
+	links   map[string]sampler.Link // that have no field above, by their files
+	encoder *vit.Model
 }
 
 // internal is the generator as its fields are now.
 func (g *Generator) internal() *sampler.Generator {
 	s := &sampler.Generator{
-		Base: g.Base, Adapter: g.Adapter, Times: g.Times, Classes: g.Classes, Turn: g.Turn,
+		Base: g.Base, Adapter: g.Adapter, Encoder: g.encoder, Times: g.Times, Classes: g.Classes, Turn: g.Turn,
 		Settings: g.Settings, Key: g.Key, Threads: g.Threads, Device: g.Device,
 	}
 	for _, f := range runplan.Formats() {

@@ -23,7 +23,7 @@ func Open(files SharedFiles) (*Generator, error) {
 	}
 	g := &Generator{
 		Base: m.base, Adapter: m.adapter, Times: m.Times(), Classes: m.Classes, Turn: slices.Collect(UpTo(len(m.Classes))),
-		Settings: m.Sample, Key: key, Threads: runtime.NumCPU(), Device: deviceFor(m.adapter),
+		Settings: m.Sample, Key: key, Threads: runtime.NumCPU(), Device: deviceFor(m.adapter), encoder: m.linked.Encoder,
 	}
 	return g, g.Attach(m.Recipe, m.files)
 }

@@ -29,6 +29,7 @@ type SharedFiles struct {
 	Base       string // as in a config; "" finds it by its hash: see findBase
 	Adapter    string
 	Prototypes string
+	Encoder    string // the folder of the guide's; "" finds it by its hash: see FindEncoder
 }
 
 // sharedModel is a fine-tuned model as whoever has the shared files knows it.
@@ -91,6 +92,9 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	}
 	m.files[AdapterFile] = content
 	m.linked = &sampler.Generator{Base: m.base, Times: m.Times(), Classes: m.Classes}
+	if m.linked.Encoder, err = files.openEncoder(m.Encoder); err != nil {
+		return nil, err
+	}
 	if err := m.linked.Attach(runplan.Formats(), m.Recipe, m.files); err != nil {
 		return nil, fmt.Errorf("%s: %w", m.share, err)
 	}

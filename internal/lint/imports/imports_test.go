@@ -76,7 +76,7 @@ var layers = map[string][]string{
 	"model":                      {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
 	"internal/vit":               {"model/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
-	"model/pretrained": {"model", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},
+	"model/pretrained": {"model", "internal/vit", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},
 
 	// Transport knows no gradient, no DP, no model.
 	"internal/network/bus":  {"internal/wire", "internal/network/certs"},

@@ -36,6 +36,8 @@ var (
 	}
 	// Autoencoder is one of diffusers, in a repository of its own.
 	Autoencoder = Kind{required: [][]string{variants(weightsFile), {configFile}}, optional: []string{"README.md"}}
+	// Transformer is a vision transformer of transformers, with the statistics of its pixels.
+	Transformer = Kind{required: [][]string{variants("model.safetensors"), {configFile}}, decisive: []string{"preprocessor_config.json"}}
 	// Encoder is a ResNet of timm. Its card names its licence.
 	Encoder = Kind{required: [][]string{variants("model.safetensors"), {configFile}}, optional: []string{"README.md"}}
 )

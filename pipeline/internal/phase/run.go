@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/worker"
@@ -21,6 +22,7 @@ import (
 type Run struct {
 	Spec       *config.RunSpec
 	Base       *pretrained.Base
+	Encoder    *vit.Model // the guide's, if it has one
 	Classes    []string
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -59,9 +60,18 @@ func Load(spec *config.RunSpec, source string) (*Plan, error) {
 	return New(spec, base)
 }
 
-// New asks each method for its phase.
+// New is Load with the base at hand.
 func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
-	r := &Plan{Run: phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data)}}
+	encoder, err := loadEncoder(spec)
+	if err != nil {
+		return nil, err
+	}
+	return newPlan(spec, base, encoder)
+}
+
+// newPlan asks each method for its phase.
+func newPlan(spec *config.RunSpec, base *pretrained.Base, encoder *vit.Model) (*Plan, error) {
+	r := &Plan{Run: phase.Run{Spec: spec, Base: base, Encoder: encoder, Classes: inputs.ClassNames(spec.Data)}}
 	if len(r.Classes) == 0 {
 		return nil, errors.New("data.class_names must list the classes of the images")
 	}
@@ -87,7 +97,7 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 func (r *Plan) AtEpsilon(epsilon float64) (*Plan, error) {
 	spec := *r.Spec
 	spec.Privacy.Epsilon = epsilon
-	own, err := New(&spec, r.Base) // a phase may take a share of ε
+	own, err := newPlan(&spec, r.Base, r.Encoder) // a phase may take a share of ε
 	if err != nil {
 		return nil, err
 	}

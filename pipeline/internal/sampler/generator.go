@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -25,6 +26,7 @@ import (
 type Generator struct {
 	Base    *pretrained.Base
 	Adapter *adapter.Adapter // nil: the base under its own public classes
+	Encoder *vit.Model       // the guide's, if it has one
 	Chain   []Link
 	Times   diffusion.Range // where the adapters are on
 	Classes []string

@@ -1,0 +1,42 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/coordinator/bases"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/model/pretrained"
+)
+
+// downloadGuide notes where this machine has the guide's encoder, after downloading one of the hub.
+func (o output) downloadGuide(cmd *cobra.Command, spec *config.RunSpec) error {
+	if spec.Encoder() == "" {
+		return nil
+	}
+	spec.EncoderFolder = disk.Find(spec.Encoder(), spec.Data.Beside)
+	_, err := o.download(cmd, &spec.EncoderFolder, hub.Transformer)
+	return err
+}
+
+// openGuide returns the encoder that a cluster must be given, or nil.
+func (o output) openGuide(cmd *cobra.Command, spec *config.RunSpec) (*bases.Source, error) {
+	if err := o.downloadGuide(cmd, spec); err != nil {
+		return nil, err
+	}
+	return pretrained.OpenTransformer(spec.EncoderFolder)
+}
+
+// upload gives a cluster a public model, if there is one.
+func upload(cmd *cobra.Command, c *api.Client, what string, model *bases.Source) error {
+	if model == nil {
+		return nil
+	}
+	return c.Upload(cmd.Context(), model, func(bytes int64) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "uploading the %s, which is public in the cluster: %.1f MB as %s\n", what, float64(bytes)/1e6, model.Hash().Name())
+	})
+}
