@@ -88,7 +88,8 @@ type Data struct {
 	// UnitFolder makes one unit of the images in folders of the same name: 1 means an image's own folder, 2 the one above
 	// it, and so on.
 	UnitFolder int `yaml:"unit_folder,omitempty"`
-	// UnitTag makes one unit of the DICOM files that share this tag, which must be PatientID.
+	// UnitTag makes one unit of the DICOM files that share this tag: PatientID, StudyInstanceUID, SeriesInstanceUID or
+	// SOPInstanceUID.
 	UnitTag string `yaml:"unit_tag,omitempty"`
 	// UnitPattern says where a file's name holds its unit, with * for anything: UNIT_slice* reads
 	// patient001 from patient001_slice003.png.
@@ -173,6 +174,8 @@ type Transform struct {
 	KeepProportions bool `yaml:"keep_proportions,omitempty"`
 	// MaxStretch exempts an image from KeepProportions if stretching one side by at most so many percent fills the margins.
 	MaxStretch int `yaml:"max_stretch,omitempty"`
+	// Fill makes Resize keep the largest central part of an image that has its proportions, so that there are no margins.
+	Fill bool `yaml:"fill,omitempty"`
 }
 
 // The values of data.unusable, data.corrupt and data.links.
@@ -326,7 +329,8 @@ func (d *Data) checkLayout(c *checker) {
 		c.require("data.table.separator", d.Table.NoHeader && len(s) == 1 && strings.Contains(",;|\t ", s), `is for a table with no_header: true, and one of ",", ";", "|", "\t" and " "`)
 	}
 	if d.UnitTag != "" {
-		c.require("data.unit_tag", files && d.UnitTag == "PatientID", "must be PatientID, for DICOM files of kind folder")
+		c.require("data.unit_tag", files, "is for DICOM files of kind folder")
+		c.oneOf("data.unit_tag", d.UnitTag, "PatientID", "StudyInstanceUID", "SeriesInstanceUID", "SOPInstanceUID")
 		c.require("data.unit_tag", d.Units == "" && d.UnitColumn == "" && d.UnitFolder == 0, "takes the place of data.units, data.unit_column and data.unit_folder: give one of them")
 	}
 	const alone = "takes the place of the other keys that declare units: give one of them"
@@ -367,7 +371,7 @@ func (d *Data) checkLayout(c *checker) {
 const maxSide = 512
 
 func (t Transform) none() bool {
-	return !t.Upright && !t.KeepProportions && t.MaxStretch == 0 && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
+	return !t.Upright && !t.KeepProportions && !t.Fill && t.MaxStretch == 0 && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
 }
 
 func (t Transform) check(c *checker) {
@@ -382,6 +386,8 @@ func (t Transform) check(c *checker) {
 		c.oneOf("data.transform.channels", t.Channels, "grey", "rgb")
 	}
 	c.require("data.transform.keep_proportions", !t.KeepProportions || t.Resize != nil, "needs data.transform.resize")
+	c.require("data.transform.fill", !t.Fill || t.Resize != nil, "needs data.transform.resize")
+	c.require("data.transform.fill", !t.Fill || !t.KeepProportions, "takes the place of data.transform.keep_proportions: give one of them")
 	c.require("data.transform.max_stretch", t.MaxStretch == 0 || t.KeepProportions, "needs data.transform.keep_proportions")
 	c.require("data.transform.max_stretch", 0 <= t.MaxStretch && t.MaxStretch <= 100, "must be a percentage from 0 to 100")
 	var before []int // the size so far, if a step fixes it

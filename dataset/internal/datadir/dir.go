@@ -194,7 +194,7 @@ func (t Dir) ImagesAmong(all []File) []File {
 
 // MayBeImage judges by the name alone.
 func MayBeImage(at string) bool {
-	return MayBePlainImage(at) || strings.HasSuffix(strings.ToLower(at), ".nii.gz")
+	return MayBePlainImage(at) || strings.HasSuffix(strings.ToLower(at), ".nii.gz") || strings.HasSuffix(strings.ToLower(at), ".img.gz")
 }
 
 // MayBePlainImage is MayBeImage without gzipped volumes.
@@ -209,7 +209,7 @@ func IsBoilerplate(at string) bool { return !MayBeImage(at) && boilerplate.Match
 var boilerplate = regexp.MustCompile(`(?i)^(readme|licen[cs]e|copying|citation|changelog|requirements|dataset_infos?\.json|.*submission)`)
 
 // besideImages are the endings of what lies beside images in collections.
-var besideImages = regexp.MustCompile(`(?i)(\.(txt|md|rst|pdf|docx?|html?|csv|tsv|xlsx?|ods|jsonl?|xml|ya?ml|toml|ini|cfg|log|py|ipynb|m|r|sh|bat|names|data|mat|npz|npy|pkl|pth?|h5|hdf5|arrow|tfrecords?|pickle|joblib|onnx|db|sqlite|lnk|url|md5|sha\d*|zip|tar|tgz|gz|7z|rar|parquet|lst)|(^|/)(readme|licen[cs]e|copying|citation|makefile|changelog)[^/.]*)$`)
+var besideImages = regexp.MustCompile(`(?i)(\.(txt|md|rst|pdf|docx?|html?|csv|tsv|xlsx?|ods|jsonl?|xml|ya?ml|toml|ini|cfg|log|py|ipynb|m|r|sh|bat|names|data|mat|npz|npy|pkl|pth?|h5|hdf5|arrow|tfrecords?|pickle|joblib|onnx|db|sqlite|lnk|url|md5|sha\d*|zip|tar|tgz|gz|7z|rar|parquet|lst|hdr)|(^|/)(readme|licen[cs]e|copying|citation|makefile|changelog)[^/.]*)$`)
 
 // NotRegular is said of pipes and devices.
 const NotRegular = "is not a regular file"

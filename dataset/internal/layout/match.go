@@ -246,7 +246,7 @@ func Stem(at string) string {
 	}) {
 		return at
 	}
-	return strings.TrimSuffix(at[:len(at)-len(ending)], ".nii")
+	return strings.TrimSuffix(strings.TrimSuffix(at[:len(at)-len(ending)], ".nii"), ".img")
 }
 
 // throughHeldOut says whether folders lead to a held-out part. One called dev is rather a

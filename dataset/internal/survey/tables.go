@@ -227,7 +227,7 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 	return f, nil
 }
 
-var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[bgp]m|nii(\.gz)?)$`)
+var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[bgp]m|(nii|img)(\.gz)?)$`)
 
 // findTestTables declares the tables that are called after held-out images and name some in the
 // training folder.

@@ -126,7 +126,7 @@ func (d *draft) ask() error {
 // those that any collection has.
 func (d *draft) namesToIgnore() (names []string) {
 	for _, name := range d.found.Ignore {
-		rest := strings.ToLower(name)
+		rest := strings.TrimSuffix(strings.ToLower(name), "*")
 		for _, class := range d.found.Classes {
 			rest = strings.ReplaceAll(rest, strings.ToLower(class), "")
 		}
