@@ -18,6 +18,7 @@ func (r *RunSpec) Resolved() []byte { return marshal(r.text(sameRun)) }
 func (r *RunSpec) Shareable() []byte {
 	part := *r
 	part.Privacy.Domain, part.Evaluate.Features = "", ""
+	part.hideEncoderFolder()
 	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "mixture", "guide", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
 	if r.Direct != nil {
 		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
@@ -45,6 +46,7 @@ func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
 		r.Base, r.Data.Folder, r.Data.Units, r.Evaluate.Features = "", "", "", ""
+		r.NameEncoder(elsewhere)
 		return r
 	}))
 }
@@ -55,7 +57,7 @@ func (p *PretrainSpec) Hash() string {
 	text := p.text(func(p PretrainSpec) PretrainSpec {
 		p.Start, p.Knowledge = "", nil
 		if p.Autoencoder != nil && p.Autoencoder.From != "" {
-			p.Autoencoder = &Autoencoder{From: "elsewhere"}
+			p.Autoencoder = &Autoencoder{From: elsewhere}
 		}
 		return p
 	})

@@ -249,7 +249,7 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 		threads = runtime.NumCPU()
 	}
 	g := &sampler.Generator{
-		Base: m.base, Adapter: m.adapter, Chain: m.linked.Chain, Times: m.Times(), Classes: m.Classes,
+		Base: m.base, Adapter: m.adapter, Encoder: m.linked.Encoder, Chain: m.linked.Chain, Times: m.Times(), Classes: m.Classes,
 		Settings: s.Sample, Key: key, Threads: threads, Device: dev,
 	}
 	for _, name := range s.Turn {
