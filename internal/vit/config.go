@@ -44,11 +44,16 @@ type preprocessor struct {
 	Std       []float32 `json:"image_std"`
 }
 
-func readConfig(folder string) (config, error) {
-	c := config{ // with transformers' defaults, and ImageNet's statistics
+// defaultConfig has transformers' defaults, and ImageNet's statistics.
+func defaultConfig() config {
+	return config{
 		Layers: 12, Heads: 12, Eps: 1e-6, Activation: "gelu", QKVBias: true,
 		pixels: preprocessor{true, []float32{0.485, 0.456, 0.406}, []float32{0.229, 0.224, 0.225}},
 	}
+}
+
+func readConfig(folder string) (config, error) {
+	c := defaultConfig()
 	path := filepath.Join(folder, ConfigFile)
 	if err := readJSON(path, &c); errors.Is(err, fs.ErrNotExist) {
 		return c, fmt.Errorf("%w; an encoder is a DINOv2's folder as the hub has it, with %s and %s, or a name such as hf:facebook/dinov2-small", err, ConfigFile, WeightsFile)

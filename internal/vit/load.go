@@ -102,17 +102,26 @@ func Load(folder string) (*Model, error) {
 	if err != nil {
 		return nil, err
 	}
+	m, err := newModel(c, all)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	m.Hash, err = encoder.WeightsHash(folder)
+	return m, err
+}
+
+// newModel takes the tensors over.
+func newModel(c config, tensors []safetensors.Tensor) (*Model, error) {
 	w := weights{}
-	for _, t := range all {
+	for _, t := range tensors {
 		w[strings.TrimPrefix(t.Name, c.Type+".")] = t
 	}
 	m := &Model{config: c, Layers: c.Layers}
 	if err := m.measure(w); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, err
 	}
 	m.fold(w)
-	m.Hash, err = encoder.WeightsHash(folder)
-	return m, err
+	return m, nil
 }
 
 // weights are a file's tensors by their names.

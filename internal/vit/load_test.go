@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +20,7 @@ import (
 func TestHashIsThatOfTheFile(t *testing.T) {
 	folder := vittest.Write(t, 1)
 	want := fmt.Sprintf("%x", sha256.Sum256(must(os.ReadFile(filepath.Join(folder, vit.WeightsFile)))(t)))
-	if m := must(vit.Load(folder))(t); m.Hash != want || m.Hash == must(vit.Load(vittest.Write(t, 2)))(t).Hash {
+	if m := must(vit.Load(folder))(t); m.Hash != want || !reflect.DeepEqual(m, vit.Random(1)) || m.Hash == must(vit.Load(vittest.Write(t, 2)))(t).Hash {
 		t.Errorf("the hash is %s, want %s and another for other weights", m.Hash, want)
 	}
 }
