@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
@@ -67,7 +68,10 @@ func (r *run) sameImages() (same bool) {
 
 // sameBase holds the base against the one that the run began with.
 func (r *run) sameBase() error {
-	began := r.identity.Base
+	began, ok := strings.CutSuffix(r.identity.Base, r.EncoderHash())
+	if !ok {
+		return fmt.Errorf("encoder %s is not what it was when this run began; restore it, or begin a new run with another --out", r.Spec.Encoder())
+	}
 	if began == "" || began == wholeBase(r.Base) {
 		return nil
 	}
@@ -125,7 +129,7 @@ func (r *run) makeIdentity() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base), Kinds: kinds, Contributions: task.Version, Headroom: r.clusterUpgraded()}
+	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base) + r.EncoderHash(), Kinds: kinds, Contributions: task.Version, Headroom: r.clusterUpgraded()}
 	rand.Read(id.DataKey)
 	rand.Read(id.RunID[:])
 	if r.opts.TestSeed != nil {
