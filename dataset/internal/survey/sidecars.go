@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
@@ -29,6 +30,9 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 		}
 	}
 	found := map[string]bool{}
+	for _, pattern := range maskFilesOf(all) {
+		found[pattern] = true
+	}
 	for stem := range stems {
 		if m := maskFile.FindStringSubmatch(stem); m != nil && stems[m[1]] {
 			found["*"+layout.Literal(m[2])+"*"] = true
@@ -59,10 +63,41 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 	return slices.Sorted(maps.Keys(found)), doubtful
 }
 
+// maskFilesOf are patterns for masks that lie in one folder with their images, where both are called
+// after the case, as CASE_seg beside CASE or CASE_t1, or where the mask is called nothing else.
+func maskFilesOf(all []datadir.File) []string {
+	cases := map[string]bool{} // each folder of images, and each beginning of an image's path up to a separator
+	masks := map[[2]string]bool{}
+	for _, f := range all {
+		folder, name := path.Split(f.Path)
+		stem := layout.Stem(name)
+		if m := maskFile.FindStringSubmatch(stem); m != nil && datadir.MayBeImage(name) {
+			masks[[2]string{folder + m[1], "*" + layout.Literal(m[2]) + "*"}] = true
+		} else if m := onlyMask.FindStringSubmatch(name); m != nil && datadir.MayBeImage(name) {
+			masks[[2]string{folder, layout.Literal(m[1]) + "*"}] = true
+		} else if datadir.MayBeImage(name) {
+			cases[folder] = true
+			for i, r := range stem + "." {
+				if strings.ContainsRune("-_ .", r) {
+					cases[folder+stem[:i]] = true
+				}
+			}
+		}
+	}
+	found := map[string]bool{}
+	for mask := range masks {
+		if cases[mask[0]] {
+			found[mask[1]] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
 const maskWords = `masks|ground[-_ ]?truths?|gt|segmentations?|annotations?|overlays|labels`
 
 var (
 	maskFile   = regexp.MustCompile(`(?i)^(.+?)([-_ .](?:mask|segmentation|seg|gt|ground_?truth|annotation|overlay|trimap|label)s?)(?:[-_ ]?\d+)?$`)
+	onlyMask   = regexp.MustCompile(`(?i)^((?:mask|segmentation|seg|gt|ground_?truth|label)s?\.|segmentation[-_])`)
 	maskFolder = regexp.MustCompile(`(?i)^(.*[^a-z])?(mask|label|seg|` + maskWords + `)$`)
 	onlyMasks  = regexp.MustCompile(`(?i)^((train|training|test|val|validation|binary|seg|segmentation)[-_ .]*)?(` + maskWords + `)$`)
 )
