@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"iter"
-	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/cache"
 	"github.com/dploda/dploda/dataset/internal/codec"
@@ -118,8 +117,7 @@ type imageCache struct {
 }
 
 func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
-	settings := fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.earlier, split})
-	key := cacheKey(strings.Replace(settings, ", MaxStretch:0}", "}", 1)) // stored caches were keyed without that field
+	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.earlier, split}))
 	return &imageCache{source: s, key: key, mark: keyMark(s.Kept.Key), before: s.Kept.file(key).OpenImages(), entries: make([]cache.Entry, 0, len(l.Images))}
 }
 

@@ -9,7 +9,7 @@ import (
 // Scaled is the size to which Resize scales an image, before any padding.
 func (t Transform) Scaled(height, width int) (h, w int) {
 	h, w = t.Resize[0], t.Resize[1]
-	if !t.KeepProportions {
+	if !t.KeepProportions || t.Fill {
 		return h, w
 	}
 	if a, b := height*w, width*h; 100*max(a, b) <= (100+t.MaxStretch)*min(a, b) {

@@ -36,6 +36,8 @@ type Transform struct {
 	Pad [2]int
 	// MaxStretch exempts an image from KeepProportions if stretching one side by at most so many percent fills the margins.
 	MaxStretch int
+	// Fill makes Resize keep the largest central part of an image that has its proportions, so that there are no margins.
+	Fill bool
 }
 
 // The values of Transform.Channels.
@@ -77,6 +79,9 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 		p = toRGB(p)
 	}
 	if h, w := t.Resize[0], t.Resize[1]; h > 0 && (h != p.H || w != p.W) {
+		if kh, kw := t.Kept(p.H, p.W); kh != p.H || kw != p.W {
+			p = centre(p, kh, kw)
+		}
 		ih, iw := t.Scaled(p.H, p.W)
 		p = extend(resize(p, ih, iw), h, w)
 	}
@@ -84,7 +89,7 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 		if h > p.H || w > p.W {
 			return p, fmt.Errorf("has %d x %d pixels, too few for the crop to %d x %d: give data.transform a resize, or a smaller crop", p.W, p.H, w, h)
 		}
-		p = move(p, h, w, -((p.H - h) / 2), -((p.W - w) / 2))
+		p = centre(p, h, w)
 	}
 	if h, w := t.Pad[0], t.Pad[1]; h > 0 {
 		if h < p.H || w < p.W {
@@ -93,6 +98,11 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 		p = move(p, h, w, (h-p.H)/2, (w-p.W)/2)
 	}
 	return p, nil
+}
+
+// centre crops an image to its central h x w pixels.
+func centre(p codec.Image, h, w int) codec.Image {
+	return move(p, h, w, -((p.H - h) / 2), -((p.W - w) / 2))
 }
 
 // move puts a picture's corner at row top and column left of h x w black

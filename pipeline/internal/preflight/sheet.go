@@ -2,7 +2,9 @@ package preflight
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/images"
 )
 
@@ -10,27 +12,51 @@ const sheetColumns, maxSheetRows = 12, 200
 
 // ContactSheet shows a row of images for each class, spread evenly over the class.
 func (d Data) ContactSheet() images.Grid {
-	classes := d.Images.Classes()
-	members := make([][]int, min(len(classes), maxSheetRows))
-	for i := range d.Images.Len() {
-		if label := d.Images.Label(i); label < len(members) {
-			members[label] = append(members[label], i)
-		}
-	}
-	c, h, w := d.Images.Shape()
-	panel := images.Panel{Title: fmt.Sprintf("as the run sees them, %dx%d", h, w), Rows: make([][]images.Image, len(members))}
-	if len(members) < len(classes) {
-		panel.Title += fmt.Sprintf("; the first %d of %d classes", len(members), len(classes))
-	}
-	for label, all := range members {
-		n := min(len(all), sheetColumns)
-		for k := range n {
-			panel.Rows[label] = append(panel.Rows[label], images.Image{C: c, H: h, W: w, Pix: d.Images.Image(all[k*len(all)/n])})
-		}
+	classes, rows := d.Images.Classes(), d.sheetRows()
+	_, h, w := d.Images.Shape()
+	panel := d.panel(fmt.Sprintf("as the run sees them, %dx%d", h, w), rows, d.Images.Image)
+	if len(rows) < len(classes) {
+		panel.Title += fmt.Sprintf("; the first %d of %d classes", len(rows), len(classes))
 	}
 	title := "PRIVATE: real images, do not share"
 	if d.Config.Public {
 		title = "real images"
 	}
-	return images.Grid{Title: title, RowLabels: classes[:len(members)], Panels: []images.Panel{panel}, Scale: 2}
+	return images.Grid{Title: title, RowLabels: classes[:len(rows)], Panels: []images.Panel{panel}, Scale: 2}
+}
+
+// FillPanel shows what data.transform.fill cuts off the contact sheet's images, which must come from files.
+func (d Data) FillPanel() (images.Panel, error) {
+	rows := d.sheetRows()
+	previews, err := d.Images.(*dataset.Opened).PreviewFill(slices.Concat(rows...))
+	return d.panel("whole; --fill cuts off the dimmed parts", rows, func(i int) []uint8 { return previews[i] }), err
+}
+
+// sheetRows are the indices of the images that are shown of each class.
+func (d Data) sheetRows() [][]int {
+	members := make([][]int, min(len(d.Images.Classes()), maxSheetRows))
+	for i := range d.Images.Len() {
+		if label := d.Images.Label(i); label < len(members) {
+			members[label] = append(members[label], i)
+		}
+	}
+	rows := make([][]int, len(members))
+	for label, all := range members {
+		n := min(len(all), sheetColumns)
+		for k := range n {
+			rows[label] = append(rows[label], all[k*len(all)/n])
+		}
+	}
+	return rows
+}
+
+func (d Data) panel(title string, rows [][]int, pixels func(image int) []uint8) images.Panel {
+	c, h, w := d.Images.Shape()
+	panel := images.Panel{Title: title, Rows: make([][]images.Image, len(rows))}
+	for label, row := range rows {
+		for _, i := range row {
+			panel.Rows[label] = append(panel.Rows[label], images.Image{C: c, H: h, W: w, Pix: pixels(i)})
+		}
+	}
+	return panel
 }
