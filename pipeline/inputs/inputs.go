@@ -83,7 +83,7 @@ func Source(d config.Data, folder string) dataset.Source {
 }
 
 func transform(t config.Transform) dataset.Transform {
-	out := dataset.Transform{Upright: t.Upright, Background: t.Background, Channels: t.Channels, KeepProportions: t.KeepProportions, MaxStretch: t.MaxStretch}
+	out := dataset.Transform{Upright: t.Upright, Background: t.Background, Channels: t.Channels, KeepProportions: t.KeepProportions, MaxStretch: t.MaxStretch, Fill: t.Fill}
 	if t.Window == config.WindowDICOM || t.Window == config.WindowMinMax {
 		out.Window.Own = string(t.Window)
 	} else if low, high, ok := t.Window.Percentiles(); ok {

@@ -120,6 +120,8 @@ func propose(t datadir.Dir, known layout.Layout, units Units) (*Proposal, error)
 		if len(doubtful) > 0 && p.Layout.Table.File == "" && p.Layout.Paths == "" {
 			p.ask("%s may hold masks, or a class: say --ignore %s (data.ignore) for masks, or --paths 'CLASS/*' if each folder is a class", layout.Joined(layout.Quoted(doubtful)), terminal.Quote(doubtful[0]))
 		}
+	} else if !strings.Contains(path.Base(known.Paths), "CLASS") { // else "mask" may be a class
+		p.Layout.Ignore = slices.Concat(known.Ignore, maskFilesOf(unignored(t, slices.Clone(all))))
 	}
 	t.Ignore = p.Layout.Ignore
 	if p.Layout.Split.Train == "" {

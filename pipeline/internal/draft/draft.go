@@ -50,6 +50,7 @@ type Options struct {
 	// zero are read off the images.
 	Channels, Window, Background string
 	Resize                       [2]int
+	Fill                         bool   // data.transform.fill
 	SkipChecks                   string // data.skip_checks, separated by commas
 	ScoreOn                      string // "test" or "held-out"; "": the folder's test images if they are enough
 	ContactSheet                 string // the PNG file to write with some of the transformed images; "": none
