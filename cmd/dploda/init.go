@@ -63,7 +63,11 @@ real images as the run will see them: look at it, and do not share it.`,
 			if err := writeNew(out, withSchema(out, draft.Content), force); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", draft.Owner(), draft.Next(out))
+			next := draft.Next(out)
+			if warning := new(siteFlags).aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !o.Public {
+				next += "\n" + warning + "\n"
+			}
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", draft.Owner(), next)
 			return err
 		},
 	}
@@ -80,7 +84,7 @@ real images as the run will see them: look at it, and do not share it.`,
 	o.Known = new(inspect.Known)
 	layoutFlags(flags, o.Known)
 	flags.IntVar(&o.UnitFolder, "unit-folder", 0, "folders that are persons or objects, whose images belong together: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
-	flags.StringVar(&o.UnitTag, "unit-tag", "", "PatientID: the DICOM files of one patient belong together (data.unit_tag)")
+	flags.StringVar(&o.UnitTag, "unit-tag", "", "the DICOM tag whose value is the unit: PatientID, StudyInstanceUID, SeriesInstanceUID or SOPInstanceUID (data.unit_tag)")
 	flags.StringVar(&o.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
 	flags.StringVar(&o.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	flags.StringVar(&o.Units, "units", "", "a table that gives each image its unit, such as its patient (data.units)")
@@ -94,6 +98,7 @@ real images as the run will see them: look at it, and do not share it.`,
 		}
 		return nil
 	})
+	flags.BoolVar(&o.Fill, "fill", false, "fill the frame with each image and crop its centre, in the place of margins (data.transform.fill)")
 	flags.StringVar(&o.ScoreOn, "score-on", "", "declare which private images the score reads: test, the folder's test images, or held-out (default: test, if there are enough)")
 	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")

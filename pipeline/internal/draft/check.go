@@ -53,19 +53,28 @@ func (d *draft) open(c config.Data) (data preflight.Data, err error) {
 	return data, err
 }
 
-// writeSheet returns the note that says where the contact sheet is, if one is wanted.
-func (d *draft) writeSheet(data preflight.Data) ([]string, error) {
+// writeSheet returns the notes that say what the contact sheet shows and, if one is wanted, where it is.
+func (d *draft) writeSheet(data preflight.Data) (notes []string, _ error) {
+	shows, fill := "real images of each class as the run will see them", d.aboutFill()
+	if fill != "" {
+		notes, shows = []string{fill}, shows+", and what --fill cuts off"
+	}
 	if d.ContactSheet == "" {
-		return nil, nil
+		return notes, nil
 	}
 	path := d.ContactSheet
 	if folder, name := filepath.Split(path); liesIn(folder, d.found.Folder) {
 		path = folder + "." + name // a run would take it for data, but skips hidden files
 	}
-	if err := data.ContactSheet().WritePrivate(path); err != nil {
-		return nil, err
+	sheet := data.ContactSheet()
+	if fill != "" {
+		cuts, err := data.FillPanel()
+		if err != nil {
+			return nil, err
+		}
+		sheet.Panels = append(sheet.Panels, cuts)
 	}
-	return []string{fmt.Sprintf("Look at the contact sheet %s: it shows real images of each class as the run will see them.", terminal.Quote(path))}, nil
+	return append(notes, fmt.Sprintf("Look at the contact sheet %s: it shows %s.", terminal.Quote(path), shows)), sheet.WritePrivate(path)
 }
 
 // liesIn reports whether the folder inner is outer or below it.

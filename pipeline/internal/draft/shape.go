@@ -41,7 +41,9 @@ func (d *draft) fitImages() error {
 		d.transform.Channels = map[int]string{1: dataset.Grey, 3: dataset.RGB}[c]
 	}
 	if files || box != sizeOf(first) {
-		d.transform.Resize, d.transform.KeepProportions, d.transform.MaxStretch = box[:], true, maxStretch
+		if d.transform.Resize, d.transform.Fill = box[:], d.Fill; !d.Fill {
+			d.transform.KeepProportions, d.transform.MaxStretch = true, maxStretch
+		}
 	}
 	if d.base.Resizable() { // no more padding than the network needs
 		for i, side := range box {
@@ -117,6 +119,9 @@ func (d *draft) chooseBox(canvas [2]int) [2]int {
 	if d.Resize != [2]int{} {
 		return d.Resize
 	}
+	if d.Fill {
+		return canvas
+	}
 	boxOf := func(t dataset.Traits) [2]int {
 		if dh, dw := canvas[0]-t.Height, canvas[1]-t.Width; min(dh, dw) >= 0 && max(dh, dw) <= maxPadding {
 			return sizeOf(t)
@@ -134,6 +139,11 @@ func (d *draft) chooseBox(canvas [2]int) [2]int {
 	return canvas
 }
 
+// scaling is how the config brings images into a box.
+func (d *draft) scaling(box [2]int) dataset.Transform {
+	return dataset.Transform{Resize: box, KeepProportions: !d.Fill, MaxStretch: maxStretch, Fill: d.Fill}
+}
+
 func sizeOf(t dataset.Traits) [2]int { return [2]int{t.Height, t.Width} }
 
 // scaled is an image's size once it is fitted into a box.
@@ -149,7 +159,7 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 		images, example := 0, ""
 		for _, s := range d.found.Sizes {
 			from := [2]int{s.Height, s.Width}
-			h, w := dataset.Transform{Resize: box, KeepProportions: true, MaxStretch: maxStretch}.Scaled(s.Height, s.Width)
+			h, w := d.scaling(box).Scaled(s.Height, s.Width)
 			if to := [2]int{h, w}; holds(from, to) {
 				images += s.Images
 				example = cmp.Or(example, fmt.Sprintf("%dx%d is scaled to %dx%d", from[0], from[1], to[0], to[1]))
@@ -166,10 +176,10 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	}
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
 	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
-	note(func(from, to [2]int) bool { return to != scaled(from, box) },
+	note(func(from, to [2]int) bool { return !d.Fill && to != scaled(from, box) },
 		fmt.Sprintf("be stretched by up to %d %%", maxStretch), "that avoids thin margins; where exact proportions matter, set data.transform.max_stretch to 0")
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
-		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too, unless you crop or tile yours to one shape")
+		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too")
 	if own := d.base.Traits.Image; onPixels && d.thumbnail == nil && side > max(maxPixelSize, own[1], own[2]) {
 		notes = append(notes, fmt.Sprintf("WARNING: the base %s was trained on %dx%d pixels. Beyond %d a run is slow and its images are poor: take a smaller size, or a latent base (docs/latents.md)",
 			d.base.Source, own[1], own[2], maxPixelSize))
