@@ -208,11 +208,14 @@ type Workers struct {
 	// Threads is the number of threads of each worker. With 0, workers on one machine divide its cores, and a cluster's
 	// workers use all of theirs.
 	Threads int `yaml:"threads"`
-	// Kinds lists the kinds of device that may compute, as 'dploda status' shows them. By default it is the kind of the
-	// workers that are present when the run begins.
+	// Kinds lists the kinds of device that may compute, as 'dploda status' shows them. By default all workers of a
+	// cluster take part, whatever their kind.
 	Kinds []string `yaml:"kinds,omitempty"`
 	// Speeds gives the relative speed of one worker for each entry of Kinds.
 	Speeds []float64 `yaml:"speeds,omitempty"`
+	// SingleKind keeps a cluster's job on the kind of device that it begins on, so that its bytes do not depend on the
+	// workers. Those of other kinds stay idle, and the job waits if it has none of its own.
+	SingleKind bool `yaml:"single_kind,omitempty"`
 	// MicroBatch is the number of examples that a device computes at once. With 0 the device chooses.
 	MicroBatch int `yaml:"micro_batch"`
 }
@@ -432,6 +435,7 @@ func (w Workers) check(c *checker) {
 	}
 	c.require("workers.kinds", len(w.Kinds) <= 4, "can be 4 at most, not %d", len(w.Kinds))
 	several := len(w.Kinds) > 1
+	c.require("workers.single_kind", !several || !w.SingleKind, "cannot hold with %d workers.kinds", len(w.Kinds))
 	c.require("workers.speeds", several || len(w.Speeds) == 0, "is for several workers.kinds")
 	c.require("workers.speeds", !several || len(w.Speeds) == len(w.Kinds),
 		"must say how fast one worker of each of the %d workers.kinds is, for example [50, 1] for one fifty times as fast as the other", len(w.Kinds))
