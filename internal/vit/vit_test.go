@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -127,9 +128,9 @@ func TestEqualsTransformers(t *testing.T) {
 	compareOnProcessor(t, filepath.Join("testdata", "giant"))
 }
 
-// published downloads facebook/dinov2-small, and has transformers compute with it.
-func published(t *testing.T) (python, folder string) {
-	python, folder = os.Getenv("DPLODA_PYTHON"), t.TempDir()
+// TestPublishedModels downloads facebook/dinov2-small, and has transformers compute with it.
+func TestPublishedModels(t *testing.T) {
+	python, folder := os.Getenv("DPLODA_PYTHON"), t.TempDir()
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with transformers and torch, and a way to the hub, to run this test")
 	}
@@ -137,11 +138,9 @@ func published(t *testing.T) (python, folder string) {
 	if output, err := exec.Command(python, script, "--published", "facebook/dinov2-small", folder).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
-	return python, folder
-}
-
-func TestPublishedModels(t *testing.T) {
-	_, folder := published(t)
+	if m := must(vit.Load(folder))(t); m.Hash != vit.DefaultHash || !strings.HasSuffix(vit.Default, "#sha256="+m.Hash[:16]) {
+		t.Errorf("%s is not pinned to the hash %s", vit.Default, m.Hash)
+	}
 	compareOnProcessor(t, folder)
 }
 
