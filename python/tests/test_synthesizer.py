@@ -80,9 +80,69 @@ class Runs(Case):
             self.synthesizer().fit(255 - IMAGES, labels, groups=PATIENTS)
         with self.assertRaisesRegex(ValueError, "differs from then: epsilon"):
             self.synthesizer(epsilon=1).sample(4)
+        with self.assertRaisesRegex(ValueError, "differs from then: data"):
+            self.synthesizer().fit(IMAGES, labels, groups=np.roll(PATIENTS, 1))
+        with self.assertRaisesRegex(dploda.Error, "pass domain='cells'"):
+            self.synthesizer("renamed").fit(IMAGES ^ 1, labels, groups=PATIENTS)
         self.assertEqual(self.ledger(), spent)
         with self.assertRaisesRegex(dploda.Error, "cells"):
-            self.synthesizer("renamed").fit(IMAGES, labels, groups=PATIENTS)
+            self.synthesizer("renamed", domain="renamed").fit(IMAGES, labels, groups=PATIENTS)
+
+        (self.work / "state").rename(self.work / "moved")
+        moved = dploda.Synthesizer("cells", state=self.work / "moved", **QUICK).fit(IMAGES[::-1], labels[::-1], groups=PATIENTS[::-1])
+        np.testing.assert_array_equal(moved.sample(4)[0], x)
+        self.assertEqual(moved.budget().runs, 1)
+
+    def test_a_colleague_samples_from_a_saved_folder(self) -> None:
+        synth = self.synthesizer().fit(IMAGES, LABELS)
+        (self.work / "empty").mkdir()
+        with self.assertRaisesRegex(FileExistsError, "other files"):
+            synth.save(self.work)
+        synth.save(self.work / "empty")
+        own = synth.sample(3)[0]
+        shutil.rmtree(self.work / "state")
+        share = dploda.Share(self.work / "empty")
+        x, names = share.sample(3)
+        np.testing.assert_array_equal(x, own)
+        self.assertEqual(names.tolist(), NAMES)
+        self.assertFalse(np.array_equal(share.sample(3, fresh=True)[0], share.sample(3, fresh=True)[0]))
+        self.assertNotIn("fresh=True", self.stderr.getvalue())
+        self.assertEqual(share.sample(1, classes=NAMES[2:])[1].tolist(), NAMES[2:])
+        self.assertIn("fresh=True", self.stderr.getvalue())
+
+    @needs("PIL")
+    def test_a_preview_spends_nothing_and_names_nobody(self) -> None:
+        paths = [Path(path).rename(Path(path).with_name(f"secret_patient{i // 6}_{i}.png")) for i, path in enumerate(self.files())]
+        shutil.copyfile(paths[0], paths[3])
+        synth = self.synthesizer(class_names=list("abc"))
+        for images, labels in (paths, LABELS), (self.work / "files", None):
+            preview = synth.preview(images, labels, contact_sheet=labels is None)
+            self.assertEqual((preview.class_names, preview.unit, preview.plan.steps), (("a", "b", "c"), "image", 2))
+            self.assertRegex(str(preview.warnings), "file names suggest people.*more than once")
+            self.assertEqual("<img" in preview._repr_html_(), labels is None)
+            self.assertNotRegex(repr(preview) + self.stderr.getvalue(), r"secret|\b120\b")
+        self.assertFalse((self.work / "state/ledger").exists())
+
+    def test_a_refusal_names_its_cause(self) -> None:
+        for changes, images, labels, cause in ({"nominal_size": 5000}, IMAGES, LABELS, "far fewer"), ({}, IMAGES, LABELS % 2, "no image"), ({}, IMAGES // 32, LABELS, "blank"):
+            with self.assertRaisesRegex(dploda.Error, cause) as refusal:
+                self.synthesizer(**changes).fit(images, labels)
+            self.assertNotIn("120", str(refusal.exception))
+
+    def test_no_keyword_is_dropped(self) -> None:
+        cases: list[tuple[dict[str, Any], dict[str, Any]]] = [
+            ({}, {"epsilon": 1}), ({}, {"delta": 1e-9}), ({}, {"nominal_size": 60}), ({}, {"name": "other"}), ({}, {"state": "here"}), ({}, {"out": "here"}),
+            ({}, {"base": "builtin:general"}), ({}, {"size": [16, 32]}), ({}, {"unit_pattern": "UNIT.*"}), ({}, {"groups": PATIENTS, "units": "units.csv"}),
+            ({"privacy__epsilon": 9}, {}), ({"data__class_names": NAMES[::-1]}, {}), ({"data__unit_array": None}, {"groups": PATIENTS}),
+            ({"data__transform__channels": "rgb"}, {"channels": "grey"}), ({"data__folder": "there"}, {}), ({"gide": None}, {}),
+            ({"finetune__batch": 4}, {}), ({"domain": "a", "privacy__domain": "b"}, {}), ({"identity": "ana"}, {}),
+        ]
+        for changes, options in cases:
+            with self.subTest(changes=changes, options=list(options)), self.assertRaises(TypeError):
+                self.synthesizer(**changes).fit(IMAGES, LABELS, **options)
+        with mock.patch.dict(os.environ, DPLODA_PRIVACY_EPSILON="9"), self.assertRaisesRegex(ValueError, "DPLODA_PRIVACY_EPSILON"):
+            self.synthesizer().fit(IMAGES, LABELS)
+        self.assertFalse((self.work / "state/ledger").exists())
 
     def test_a_stopped_run_raises_and_resumes(self) -> None:
         synth = self.synthesizer(finetune__steps=20, domain_epsilon=20)
@@ -105,7 +165,9 @@ class Runs(Case):
             synth.sample(1)
         with self.assertRaises(dploda.Error):
             synth.fit(255 - IMAGES, LABELS)
-        self.assertEqual(synth.fit(IMAGES, LABELS).sample(3)[1].tolist(), [0, 1, 2])
+        with self.assertRaisesRegex(dploda.Error, "epsilon"):
+            self.synthesizer(finetune__steps=20, epsilon=1).fit(IMAGES, LABELS)
+        self.assertEqual(synth.fit(IMAGES[::-1], LABELS[::-1]).sample(3)[1].tolist(), [0, 1, 2])
         self.assertEqual(synth.budget().runs, 1)
 
     def test_a_misspelt_key_is_refused(self) -> None:
@@ -137,6 +199,7 @@ class Runs(Case):
                 dploda.command("init", self.work / "files", "--paths=*/CLASS", "--nominal-size=100", "--out", self.work / "run.yaml", show_private=show)
             for text in str(in_run.exception), str(in_init.exception), self.stderr.getvalue():
                 self.assertEqual("secret" in text, show, text)
+            self.assertTrue(show or "damaged" in str(in_run.exception), in_run.exception)
 
     @needs("PIL")
     @unittest.skipIf(sys.platform == "win32", "clusters need Unix")
@@ -160,12 +223,16 @@ class Runs(Case):
         self.assertEqual(len(synth.fit(self.work / "files").sample(2)[0]), 2)
         self.assertTrue(synth.share.verify()["verified"] and (synth.share.folder / "README.md").exists())
         self.assertEqual(synth.budget().runs, 1)
+        first, second = sorted((self.work / "files/a").iterdir())[:2]  # noise, so all have the same size
+        first.write_bytes(second.read_bytes())
+        with self.assertRaisesRegex(ValueError, "differs from then: data"):
+            synth.fit(self.work / "files")
 
 
 class Containers(Case):
     def staged(self, data: Any, labels: Any = None, names: Any = NAMES, groups: Any = None) -> str:
         folder = Path(tempfile.mkdtemp(dir=self.work))
-        staging.stage(Examples(data, labels, groups, None, names), NAMES, folder)
+        staging.stage(Examples(data, labels, groups, None, names), NAMES, folder, None)
         return staging.digest(folder, contents=True)
 
     def test_labels_in_any_form(self) -> None:
@@ -189,6 +256,21 @@ class Containers(Case):
         for images in pictures, IMAGES[:, None] / np.float32(255):
             self.synthesizer(show_private=True).plan(list(zip(images, LABELS, strict=True)))
         self.assertEqual(self.stderr.getvalue().count("120 images in 3 classes"), 2)
+
+    def test_the_program_reads_arrays_as_they_were_meant(self) -> None:
+        """Equal contact sheets show that the run would see equal pixels."""
+        synth, wide = self.synthesizer(base="builtin:general"), IMAGES.astype(np.int16)
+        colour = np.stack([IMAGES, 255 - IMAGES, IMAGES // 2], axis=-1)
+
+        def sheet(images: Any, **options: Any) -> bytes | None:
+            return synth.preview(images, LABELS, contact_sheet=True, size=28, **options).contact_sheet
+
+        grey, rgb = sheet(IMAGES), sheet(colour)
+        self.assertNotEqual(grey, rgb)
+        self.assertEqual(sheet(IMAGES / 127.5 - 1), grey)
+        self.assertEqual(sheet(4 * wide - 1000, window=(-1000, 20)), grey)
+        self.assertEqual(sheet(16 * colour.astype(">u2"), window="0..4080"), rgb)
+        self.assertEqual(sheet(np.concatenate([colour, np.full_like(colour[..., :1], 255)], axis=-1).transpose(0, 3, 1, 2) / 255), rgb)
 
     @needs("torch")
     def test_torch(self) -> None:

@@ -2,11 +2,12 @@
 
 from dploda import program
 from dploda.program import Error, Interrupted, command
-from dploda.results import Budget, Plan, Score
-from dploda.share import Dataset, Samples, Share, run
+from dploda.results import Budget, Plan, Preview, Score
+from dploda.sampler import Samples
+from dploda.share import Dataset, Share, run
 from dploda.synthesizer import Synthesizer
 
-__all__ = ["Budget", "Dataset", "Error", "Interrupted", "Plan", "Samples", "Score", "Share", "Synthesizer", "command", "run"]
+__all__ = ["Budget", "Dataset", "Error", "Interrupted", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer", "command", "run"]
 
 __version__: str
 

@@ -16,6 +16,8 @@ def from_keywords(keywords: Mapping[str, Any]) -> Config:
     for key, value in plain(keywords).items():
         for part in reversed(key.replace("__", ".").split(".")):
             value = {part: value}
+        if merge(config, value) != merge(value, config):
+            raise TypeError(f"{key}= contradicts another keyword: give each config key once")
         config = merge(config, value)
     return config
 

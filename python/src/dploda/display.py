@@ -1,23 +1,39 @@
-"""How a finished run looks in a notebook. Only files of share/ are read."""
+"""How a preview and a finished run look in a notebook. Of a run, only files of share/ are read."""
 
 import base64
 import html
 import json
+from collections.abc import Iterable
 from decimal import ROUND_CEILING, Decimal
 from pathlib import Path
 from typing import Any
 
-from dploda.results import Score
+from dploda.results import Preview, Score
 
 
 def share_html(folder: Path) -> str:
     report, picture = folder / "report.json", folder / "samples.png"
     rows = report_rows(json.loads(report.read_bytes())) if report.exists() else {}
+    return table(rows.items()) + (png(picture.read_bytes(), "samples of each class") if picture.exists() else "")
+
+
+def preview_html(preview: Preview) -> str:
+    plan = preview.plan
+    unit = "one image: a person with several is protected less" if preview.unit == "image" else "one group, with all its images"
+    rows = [("would spend", f"ε {plan.epsilon:g} at δ {plan.delta:g}, of the data domain {preview.domain}"), ("protects", unit),
+            ("classes", ", ".join(preview.class_names)), ("forecast", plan.problem or plan.advice), *(("warning", text) for text in preview.warnings)]
+    if preview.contact_sheet is None:
+        return table([*rows, ("real images", "contact_sheet=True shows some of each class")])
+    return table([*rows, ("real images", "PRIVATE: clear this output before the notebook is shared")]) + png(preview.contact_sheet, "real images of each class")
+
+
+def table(rows: Iterable[tuple[str, str]]) -> str:
     left = 'style="text-align: left"'
-    text = "<table>" + "".join(f"<tr><th {left}>{key}</th><td {left}>{html.escape(value)}</td></tr>" for key, value in rows.items()) + "</table>"
-    if picture.exists():
-        text += f'<img alt="samples of each class" style="max-width: 100%" src="data:image/png;base64,{base64.b64encode(picture.read_bytes()).decode()}">'
-    return text
+    return "<table>" + "".join(f"<tr><th {left}>{key}</th><td {left}>{html.escape(value)}</td></tr>" for key, value in rows) + "</table>"
+
+
+def png(content: bytes, description: str) -> str:
+    return f'<img alt="{description}" style="max-width: 100%" src="data:image/png;base64,{base64.b64encode(content).decode()}">'
 
 
 def report_rows(report: dict[str, Any]) -> dict[str, str]:

@@ -3,64 +3,98 @@
 Errors quote no label, group, path or count, because a notebook saves them.
 """
 
+import hashlib
 import numbers
+import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-import numpy as np
+from dploda import people, pixels
+from dploda.classes import Classes
+from dploda.origins import Origins
+from dploda.pairing import per_image, refuse_other_orders, scalar
 
 IMAGE_COLUMNS = ("image", "img", "path", "image_path", "file", "filename", "file_name", "filepath", "pixel_values")
 LABEL_COLUMNS = ("label", "labels", "class", "target")
 
+RANDOM = ("an item of the data set differs when it is read twice, so an interrupted run could not resume: "
+          "remove its random transforms (the run does its own augmentation)")
+
 
 class Examples:
-    """Yields (image, class index, group) from arrays, a DataFrame, or a torch or Hugging Face data set."""
+    """The images, classes and groups of arrays, a DataFrame, or a torch or Hugging Face data set.
+
+    The constructor reads every item once, and images() a second time.
+    """
 
     def __init__(self, data: Any, labels: Any, groups: Any, image_column: str | None, class_names: Sequence[Any]) -> None:
         if isinstance(data, Mapping) or not (hasattr(data, "__len__") and hasattr(data, "__getitem__")):
             raise TypeError(f'a {type(data).__name__} is no sequence of images: pass one split, as data["train"], or a loader\'s .dataset')
         if len(data) == 0:
             raise ValueError("there are no images")
-        self.image_column = image_column
-        self.labels = per_image(labels, "labels", len(data))
-        self.groups = per_image(groups, "groups", len(data))
-        self.indices = {name: i for i, name in enumerate(class_names)}
-        self.numbers_are_indices = all(isinstance(name, str) for name in class_names)
-        own = own_class_names(data, labels)
-        # A data set may number its classes in another order than class_names does.
-        self.numbered = own if set(own) & set(class_names) else list(class_names)
-        self.labels_are_names = False  # known after iterating
+        refuse_other_orders(labels, groups, data)
         self.rows = rows_of(data)
+        self.digests: list[bytes] = []  # of items that are computed on access
+        self.extents: list[pixels.Extent] = []  # of the images that are arrays
+        first = as_row(self.rows[0])
+        self.image_column = find_column(first, image_column, "image_column", IMAGE_COLUMNS)
+        label_column = find_column(first, labels, "labels", LABEL_COLUMNS) if isinstance(labels, str | None) else None
+        group_column = find_column(first, groups, "groups") if isinstance(groups, str) else None
+        own_column = label_column or next((name for name in LABEL_COLUMNS if name in first), None)
+        self.kept = list(dict.fromkeys(name for name in (own_column, group_column, *filter(people.is_person, first)) if name))
+        columns, paths = self.read()
+
+        classes = Classes(class_names)
+        given = columns[label_column] if label_column else per_image(classes.from_one_hot_frame(labels), "labels", data, paths)
+        origins = Origins(own_column, not all(isinstance(label, str) for label in given)).of(data, columns.get(own_column or ""))
+        self.classes = classes.indices(given, classes.named_by(labels, given) or origins, separate=label_column is None)
+        self.labels_are_names = classes.are_names(given) and len(getattr(labels, "columns", ())) < 2
+        self.groups: list[str] | None = None
+        if groups is not None:
+            self.groups = [group_name(group) for group in (columns[group_column] if group_column else per_image(groups, "groups", data, paths))]
+        files = [path or origin.path for path, origin in zip(paths, origins, strict=True)]
+        self.remarks = people.remarks(columns | people.index_columns(data), files, self.units(), len(class_names))
+        if groups is None and 2 in first:
+            self.remarks.append("the items have more than an image and a label, and the rest is not used: if it says whose each image is, pass it as groups=")
 
     def __len__(self) -> int:
         return len(self.rows)
 
-    def __iter__(self) -> Iterator[tuple[Any, int, str | None]]:
-        for i in range(len(self)):
-            row = self.rows[i]
-            if isinstance(row, tuple):
-                row = dict(zip(("image", "label"), row, strict=False))
-            elif not isinstance(row, Mapping):
-                row = {"image": row}
-            image = row[find_column(row, self.image_column, "image_column", IMAGE_COLUMNS)]
-            label = self.labels[i] if isinstance(self.labels, list) else row[find_column(row, self.labels, "labels", LABEL_COLUMNS)]
-            group = None
-            if self.groups is not None:
-                group = group_name(self.groups[i] if isinstance(self.groups, list) else row[find_column(row, self.groups, "groups")])
-            yield image, self.class_index(scalar(label)), group
+    def units(self) -> Sequence[Any]:
+        return self.groups or range(len(self))
 
-    def class_index(self, label: Any) -> int:
-        if isinstance(label, list):
-            if sorted(label) != [0] * (len(self.numbered) - 1) + [1]:
-                raise ValueError("each image needs exactly one class: a name, an index into class_names, or a one-hot row")
-            label = self.numbered[label.index(1)]
-        elif self.numbers_are_indices and isinstance(label, int | float):
-            label = self.numbered[int(label)] if label in range(len(self.numbered)) else None
+    def read(self) -> tuple[dict[str, list[Any]], list[str | None]]:
+        """Returns the kept columns, and the images' paths where they have some."""
+        columns: dict[str, list[Any]] = {name: [] for name in self.kept}
+        paths = []
+        for i in range(len(self)):
+            row = as_row(self.rows[i])
+            image = row[self.image_column]
+            if not (isinstance(self.rows, list | tuple) or hasattr(self.rows, "dtype")):
+                self.digests.append(self.digest(row))
+            if not pixels.is_file(image):
+                self.extents.append(pixels.Extent.of(image))
+            for name, values in columns.items():
+                values.append(scalar(row.get(name)))
+            paths.append(path_of(image))
+        if 0 < len(self.extents) < len(self):
+            raise ValueError("some images are arrays, and others paths or PIL images: make them alike")
+        return columns, paths
+
+    def images(self) -> Iterator[Any]:
+        for i in range(len(self)):
+            row = as_row(self.rows[i])
+            if self.digests and self.digest(row) != self.digests[i]:
+                raise ValueError(RANDOM)
+            yield row[self.image_column]
+
+    def digest(self, row: Mapping[Any, Any]) -> bytes:
+        image = row[self.image_column]
+        if hasattr(image, "getexif"):
+            content = repr((image.size, image.mode)).encode() + image.tobytes()
         else:
-            self.labels_are_names = True
-        if label not in self.indices:
-            raise ValueError("a label is missing, or is neither one of class_names nor an index into them: declare its class, or drop those images")
-        return self.indices[label]
+            content = ascii(image).encode() if pixels.is_file(image) else pixels.as_array(image).tobytes()
+        return hashlib.sha256(content + ascii([scalar(row.get(name)) for name in self.kept]).encode()).digest()
 
 
 def rows_of(data: Any) -> Any:
@@ -78,15 +112,12 @@ def rows_of(data: Any) -> Any:
     return data
 
 
-def own_class_names(data: Any, labels: Any) -> list[str]:
-    """The names that a data set gives its own label numbers, if those are used."""
-    if hasattr(data, "cast_column") and isinstance(labels, str | None):
-        return list(getattr(data.features[find_column(data.features, labels, "labels", LABEL_COLUMNS)], "names", []))
-    if labels is not None or hasattr(data, "iloc"):
-        return []
-    while hasattr(data, "dataset") and not hasattr(data, "classes"):  # torch's Subset
-        data = data.dataset
-    return list(getattr(data, "classes", []))
+def as_row(item: Any) -> Mapping[Any, Any]:
+    if hasattr(item, "_asdict") and any(name in IMAGE_COLUMNS for name in item._fields):
+        return dict(item._asdict())
+    if isinstance(item, tuple):
+        return dict(zip(("image", "label", *range(2, len(item))), item, strict=False))
+    return item if isinstance(item, Mapping) else {"image": item}
 
 
 def find_column(row: Mapping[str, Any], name: str | None, keyword: str, usual: Iterable[str] = ()) -> str:
@@ -96,30 +127,12 @@ def find_column(row: Mapping[str, Any], name: str | None, keyword: str, usual: I
     return found[0]
 
 
-def per_image(values: Any, keyword: str, images: int) -> list[Any] | str | None:
-    if values is None or isinstance(values, str):
-        return values
-    if len(values) != images:
-        raise ValueError(f"{keyword} and images differ in length")
-    return list(values.to_numpy() if hasattr(values, "iloc") else values)
-
-
-def scalar(value: Any) -> Any:
-    """Unwraps numpy and torch values, and rows of one element."""
-    value = value.tolist() if hasattr(value, "tolist") else value
-    value = value[0] if isinstance(value, list) and len(value) == 1 else value
-    return value.decode(errors="backslashreplace") if isinstance(value, bytes) else value
+def path_of(image: Any) -> str | None:
+    path = image.get("path") if isinstance(image, Mapping) else getattr(image, "filename", image)
+    return os.fsdecode(path) or None if isinstance(path, str | os.PathLike) else None
 
 
 def group_name(value: Any) -> str:
-    value = scalar(value)
     if not isinstance(value, str | numbers.Real) or value != value or value == "":
         raise ValueError("a group is missing, or is neither a string nor a number: every image needs one")
     return str(value)
-
-
-def as_array(image: Any) -> "np.ndarray[Any, Any]":
-    array = np.asarray(image.detach().cpu() if hasattr(image, "detach") else image)
-    if array.dtype.kind not in "buif" or array.ndim not in (2, 3):
-        raise ValueError("images must all be paths or PIL images, or all be arrays of numbers with a height, a width and optionally channels")
-    return array

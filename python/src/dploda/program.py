@@ -12,14 +12,18 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Any, NoReturn
 
+from dploda import findings
+
 PROGRAM = Path(__file__).with_name("bin") / ("dploda.exe" if sys.platform == "win32" else "dploda")
 
 StrPath = str | os.PathLike[str]
 
 PRIVATE_MARK = "for the owner's eyes only: "
-WITHHELD = "dploda: the reason may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
+WITHHELD = "dploda: the whole message may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
 # Errors in the command line, which are reported before any image is read.
 USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |.* exists already; choose another)")
+# A run's refusal whose cause is only in the owner's notes.
+SAVED_CAUSE = re.compile(r"cannot be used as they are\nThe details, for the owner of the images, are in (.+)")
 
 
 class Error(RuntimeError):
@@ -34,6 +38,13 @@ class Error(RuntimeError):
 
 class Interrupted(Error):
     """A signal stopped the program before it had finished. The same call resumes."""
+
+
+class Refused(Error, ValueError):
+    """The package refused a call before anything was spent, as the program does in like cases."""
+
+    def __init__(self, message: str) -> None:
+        super().__init__(message, 1, "")
 
 
 class ErrorOutput:
@@ -62,6 +73,13 @@ class ErrorOutput:
             self.last.append(line)
         self.echo(line)
 
+    def message(self) -> str:
+        """The end of the output, after the causes of a private error in words that name nobody."""
+        end, private = "".join(self.last).strip(), self.withheld if self.in_private_error else []
+        if (saved := SAVED_CAUSE.search(end)) and os.path.isfile(saved[1]):
+            private = Path(saved[1]).read_text(encoding="utf-8", errors="replace").rpartition(PRIVATE_MARK)[2].splitlines()
+        return "\n".join([*findings.retell(private), end])
+
 
 def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False) -> str:
     """Runs the program, calls echo with each line of its standard error, and returns its standard output."""
@@ -85,7 +103,7 @@ def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show
         stdout = output.read().decode(errors="replace")
     if process.returncode != 0 or errors.stopped:
         kind = Interrupted if errors.stopped or process.returncode < 0 else Error
-        raise kind("".join(errors.last).strip() or f"dploda ended with {process.returncode}", process.returncode, stdout, "".join(errors.withheld))
+        raise kind(errors.message() or f"dploda ended with {process.returncode}", process.returncode, stdout, "".join(errors.withheld))
     return stdout
 
 

@@ -3,7 +3,17 @@
 import json
 import sys
 import warnings
+from collections.abc import Sequence
+from contextlib import closing
 from typing import Any
+
+from dploda.program import StrPath, execute
+
+
+def call(args: Sequence[StrPath], bars: bool, show_private: bool = False) -> str:
+    """Runs `dploda ARGS --json` with its progress shown, and returns its standard output."""
+    with closing(Progress(bars)) as progress:
+        return execute([*args, "--json"], progress.show, show_private)
 
 
 class Progress:

@@ -30,6 +30,23 @@ class Plan:
 
 
 @dataclass(frozen=True)
+class Preview:
+    """How fit would read the images. Only the contact sheet shows or names any of them."""
+
+    class_names: tuple[str, ...]
+    unit: str  # what is protected: "image" or "group"
+    domain: str
+    warnings: tuple[str, ...]
+    plan: Plan
+    contact_sheet: bytes | None = field(repr=False)  # a PNG file of real images, if it was asked for
+
+    def _repr_html_(self) -> str:
+        from dploda.display import preview_html  # which imports this module
+
+        return preview_html(self)
+
+
+@dataclass(frozen=True)
 class Budget:
     """A data domain's privacy budget, as the ledger has it."""
 

@@ -1,7 +1,7 @@
 """A run's share/ folder: synthetic images, the report and the privacy statement."""
 
 import json
-from dataclasses import dataclass
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, Literal
 
@@ -11,16 +11,9 @@ from numpy.typing import NDArray
 from dploda.display import share_html
 from dploda.program import StrPath, command
 from dploda.results import Score
+from dploda.sampler import Proportions, Sampler, Samples
 
-
-@dataclass(frozen=True)
-class Samples:
-    """The arrays of samples.npz."""
-
-    images: NDArray[np.uint8]  # [n, height, width, channels]
-    labels: NDArray[np.int64]  # [n], the class that an image was made for
-    class_names: list[str] | None  # None in files of the first release
-    probabilities: NDArray[np.float32] | None  # [n, classes], a teacher's soft labels
+HUB_BASE = ".dploda-base"  # the name of a run's published base, of which share/ holds only the hash
 
 
 class Dataset:
@@ -53,15 +46,26 @@ class Share:
     """
 
     def __init__(self, folder: StrPath, ledger: StrPath | None = None) -> None:
-        self.folder = Path(folder).absolute()
-        self.ledger = None if ledger is None else Path(ledger).absolute()
+        self.folder = Path(folder).expanduser().absolute()
+        self.ledger = None if ledger is None else Path(ledger).expanduser().absolute()
+        self._sampler = Sampler(self.folder)
         if not self.folder.is_dir():
             raise FileNotFoundError(f"there is no folder {self.folder}")
 
     def samples(self) -> Samples:
-        with np.load(self.folder / "samples.npz") as arrays:
-            names = arrays["class_names"].tolist() if "class_names" in arrays else None
-            return Samples(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
+        """The images that the folder holds."""
+        return Samples.read(self.folder)
+
+    def sample(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
+               counts: Mapping[Any, int] | None = None, **options: Any) -> tuple[NDArray[np.uint8], NDArray[np.str_]]:
+        """Draws images from the folder's model, and returns them with their classes' names. It needs no ledger.
+
+        Equal arguments give equal images: pass fresh=True for new ones at each call. See Synthesizer.sample.
+        """
+        if (self.folder / HUB_BASE).exists():
+            options = {"base": (self.folder / HUB_BASE).read_text(encoding="utf-8")} | options
+        samples = self._sampler.draw(n, fresh, seed, proportions, counts, options)
+        return samples.images, np.array(samples.class_names)[samples.labels]
 
     def dataset(self, labels: Literal["hard", "soft"] = "hard") -> Dataset:
         return Dataset(self.samples(), labels)
@@ -91,5 +95,5 @@ def run(config: StrPath, out: StrPath, *flags: StrPath | float, show_private: bo
 
     Raises Interrupted if a signal stops the run.
     """
-    command("run", config, "--out", out, *flags, show_private=show_private)
+    command("run", Path(config).expanduser(), "--out", Path(out).expanduser(), *flags, show_private=show_private)
     return Share(Path(out, "share"), ledger=Path(out, "private", "ledger.export"))

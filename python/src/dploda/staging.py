@@ -1,9 +1,8 @@
-"""Writes examples into a folder that the program reads. The program checks and converts the pixels."""
+"""Writes examples into a folder that the program reads."""
 
 import csv
 import hashlib
 import io
-import itertools
 import os
 import shutil
 from collections.abc import Iterable, Mapping
@@ -12,63 +11,56 @@ from typing import Any
 
 import numpy as np
 
-from dploda.examples import Examples, as_array
-
-Rows = Iterable[tuple[Any, int, str | None]]
-
-
-def stage(examples: Examples, class_names: list[str], folder: Path) -> dict[str, Any]:
-    """Fills an empty folder, and returns the options with which `dploda init` reads it."""
-    rest = iter(examples)
-    first = next(rest)
-    rows, grouped = itertools.chain([first], rest), first[2] is not None
-    if is_file(first[0]):
-        write_files(rows, class_names, grouped, folder)
-        return {"table": "labels.csv", "image": "image", "label": "label", "follow_links": True, "unit_column": "unit" if grouped else None}
-    write_arrays(rows, len(examples), as_array(first[0]), folder)
-    return {"unit_array": "groups" if grouped else None}
+from dploda import pixels
+from dploda.examples import Examples
 
 
-def is_file(image: Any) -> bool:
-    return isinstance(image, str | os.PathLike | Mapping) or hasattr(image, "getexif")
+def stage(examples: Examples, class_names: list[str], folder: Path, window: str | None) -> tuple[dict[str, Any], list[str]]:
+    """Fills an empty folder. Returns the options with which `dploda init` reads it, and remarks for the owner."""
+    images: Iterable[Any] = examples.images()
+    options, remarks = {}, examples.remarks
+    if examples.extents:
+        convert = pixels.Conversion(examples.extents, examples.units(), window)
+        images, remarks = map(convert, images), remarks + convert.remarks
+        options = {"window": convert.window} if convert.window else {}
+        if convert.stackable:
+            write_arrays(images, examples, folder)
+            return options | {"unit_array": "groups" if examples.groups else None}, remarks
+    write_files(images, examples, class_names, folder)
+    return options | {"table": "labels.csv", "image": "image", "label": "label", "follow_links": True, "unit_column": "unit" if examples.groups else None}, remarks
 
 
-def write_arrays(rows: Rows, count: int, like: "np.ndarray[Any, Any]", folder: Path) -> None:
-    labels, groups = [], []
+def write_arrays(images: Iterable[Any], examples: Examples, folder: Path) -> None:
     with open(folder / "images.npy", "wb") as file:  # one image at a time, as all may not fit into memory
-        np.lib.format.write_array_header_1_0(file, {"descr": like.dtype.str, "fortran_order": False, "shape": (count, *like.shape)})
-        for image, label, group in rows:
-            array = as_array(image)
-            if (array.shape, array.dtype) != (like.shape, like.dtype):
-                raise ValueError("the arrays differ in shape or type: make them alike, or pass PIL images or paths, which may differ")
-            file.write(array.tobytes())
-            labels.append(label)
-            groups.append(group)
-    np.save(folder / "labels.npy", np.array(labels, dtype=np.int64))
-    if groups[0] is not None:
-        np.save(folder / "groups.npy", np.array(groups))
+        np.lib.format.write_array_header_1_0(file, {"descr": "|u1", "fortran_order": False, "shape": (len(examples), *examples.extents[0].shape)})
+        for image in images:
+            file.write(image.tobytes())
+    np.save(folder / "labels.npy", np.array(examples.classes, dtype=np.int64))
+    if examples.groups:
+        np.save(folder / "groups.npy", np.array(examples.groups))
 
 
-def write_files(rows: Rows, class_names: list[str], grouped: bool, folder: Path) -> None:
+def write_files(images: Iterable[Any], examples: Examples, class_names: list[str], folder: Path) -> None:
     """Names each file by its position, so that the program's messages point to the caller's rows."""
-    columns = 3 if grouped else 2
+    columns = 3 if examples.groups else 2
     with open(folder / "labels.csv", "w", encoding="utf-8", newline="") as file:
         table = csv.writer(file, quoting=csv.QUOTE_ALL)
         table.writerow(["image", "label", "unit"][:columns])
-        for i, (image, label, group) in enumerate(rows):
-            table.writerow([write_file(image, folder / f"{i:08d}").name, class_names[label], group][:columns])
+        for i, (image, label, unit) in enumerate(zip(images, examples.classes, examples.units(), strict=True)):
+            table.writerow([write_file(image, folder / f"{i:08d}").name, class_names[label], unit][:columns])
 
 
 def write_file(image: Any, stem: Path) -> Path:
-    if not is_file(image):
-        raise ValueError("an image is missing, or is an array among paths or PIL images")
+    if isinstance(image, np.ndarray):
+        (path := stem.with_suffix(".tiff")).write_bytes(pixels.tiff(image))
+        return path
     if isinstance(image, str | os.PathLike):
         return link(Path(image), stem)
     if not isinstance(image, Mapping):
         if image.mode in ("1", "L", "LA", "P", "RGB", "RGBA", "I;16"):
             image.save(path := stem.with_suffix(".png"), compress_level=1, exif=image.getexif())
         else:
-            (image if image.mode[0] in "IF" else image.convert("RGB")).save(path := stem.with_suffix(".tiff"))
+            (image if image.mode[0] == "I" else image.convert("RGB")).save(path := stem.with_suffix(".tiff"))
         return path
     # An undecoded image of Hugging Face datasets. Its path may lead into an archive.
     from datasets.utils.file_utils import xopen

@@ -4,25 +4,27 @@ import dataclasses
 import json
 import os
 import re
+import secrets
 import shutil
 import sys
-import tempfile
 from collections.abc import Iterable, Mapping
-from contextlib import closing
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
 
-from dploda import config, staging
-from dploda.cluster import run_job
+from dploda import cluster as jobs
+from dploda import config, findings, keywords, staging
 from dploda.examples import Examples
-from dploda.program import Error, StrPath, command, execute, flags, query
-from dploda.progress import Progress
-from dploda.results import Budget, Plan, Score
-from dploda.share import Share
+from dploda.program import Error, Refused, StrPath, command, flags, query
+from dploda.progress import call
+from dploda.results import Budget, Plan, Preview, Score
+from dploda.sampler import Proportions, Sampler
+from dploda.share import HUB_BASE, Share
 from dploda.workspace import Workspace
+
+OTHER_IMAGES = "are not those that this run began with"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,7 +33,7 @@ class Input:
 
     folder: Path
     options: dict[str, Any]  # of `dploda init`
-    digest: str
+    remarks: list[str] = dataclasses.field(default_factory=list)  # for the owner; they name nobody
     labels_are_names: bool = False
 
 
@@ -45,7 +47,8 @@ class Synthesizer:
         epsilon, delta: what the run may spend. delta defaults to well below 1 / nominal_size.
         nominal_size: about how many images there are or, with groups, how many groups. It becomes public.
         class_names: all classes. They become public.
-        domain: the data domain that the run is charged to. The first fit registers it.
+        domain: the data domain that the run is charged to. The first fit registers it; beside another
+            private domain, only if it is named here.
         domain_epsilon: the budget of all runs of that domain. By default this run takes all of it.
         state: the state folder, which holds the ledger and this synthesizer's files.
         cluster, identity: a coordinator's HOST:PORT, and the folder of the operator's certificate.
@@ -62,10 +65,13 @@ class Synthesizer:
             raise ValueError("a name has up to 48 letters, digits, dots, dashes and underscores, and begins with a letter or digit")
         if isinstance(class_names, str | set | frozenset | Mapping):
             raise TypeError("class_names must be a list, in the order of the labels")
+        if identity is not None and cluster is None:
+            raise TypeError("identity= is for a cluster: pass cluster= too")
         self.name = name
         self.class_names: list[Any] = config.plain(list(class_names))
-        self._keys = config.from_keywords(keys | ({"privacy.domain": domain} if domain else {}))
-        self.domain: str = self._keys.get("privacy", {}).get("domain", name)
+        self._keys = config.from_keywords(keys | ({} if domain is None else {"privacy.domain": domain}))
+        self._domain_is_named = "domain" in (self._keys.get("privacy") or {})
+        self.domain: str = self._keys["privacy"]["domain"] if self._domain_is_named else name
         self._declared = config.plain({"epsilon": epsilon, "delta": delta, "nominal_size": nominal_size, "class": [str(c) for c in self.class_names]})
         self._domain_epsilon = domain_epsilon
         self._on_cluster = cluster is not None
@@ -74,8 +80,9 @@ class Synthesizer:
         if not (state := state or query("version")["state_folder"]):
             raise ValueError("this user has no home folder: pass state=, a folder for the ledger")
         self._state = Path(state).expanduser().absolute()
-        self._site = flags({"cluster": cluster, "identity": identity} if self._on_cluster else {"state": self._state})
+        self._site = flags({"cluster": cluster, "identity": identity and Path(identity).expanduser()} if self._on_cluster else {"state": self._state})
         self._workspace = Workspace(self._state, name)
+        self._sampler = Sampler(self._workspace.run, progress)
         self._spec: config.Config | None = None  # for the images that were last passed
 
     def fit(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None, **options: Any) -> "Synthesizer":
@@ -84,7 +91,8 @@ class Synthesizer:
         Args:
             images: an array, a list of arrays, PIL images or paths, a DataFrame of paths, a torch or
                 Hugging Face data set, or the path of a folder.
-            labels: for each image a class name or an index into class_names, or the name of a column.
+            labels: for each image a class name or an index into class_names, or the name of a column. A Series is
+                aligned by its index, and a dict by its keys.
             groups: for each image its unit of privacy, such as its patient, or the name of a column.
             image_column: the column of the images, unless it has a usual name.
             **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1.
@@ -94,35 +102,58 @@ class Synthesizer:
         workspace = self._workspace
         with workspace.open():
             data = self._stage(images, labels, groups, image_column, options)
-            request = self._settings() | {"data": data.digest, "options": data.options, "cluster": self._on_cluster}
-            workspace.refuse_changes(request)
-            self._spec = spec = self._configure(data)
+            request = self._settings() | {"options": data.options, "cluster": self._on_cluster}
+            if self._on_cluster:  # elsewhere the program compares the images
+                request["data"] = staging.digest(data.folder, contents=True)
+            if self._begun():
+                if self._on_cluster and workspace.recorded().get("data") == staging.digest(data.folder, contents=False):
+                    del request["data"]  # earlier releases recorded only names and sizes
+                workspace.refuse_changes(request)
+                spec = self._stored_config()
+            else:
+                spec, remarks = self._configure(data, "fit")
+                self._tell(remarks, "fit")
+                found = Path(config.read(workspace.folder / "fit.yaml")["data"]["folder"])  # may lie within the given one
+                config.write(workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder)})
+            self._spec = spec
             config.write(workspace.config, spec)
-            self._register()
-            workspace.record(request | {"labels_are_names": data.labels_are_names})
+            self._register(spec)
             if not self._on_cluster:
-                folder = None if workspace.finished() else data.folder
-                self._call("run", workspace.config, *flags({"out": workspace.run, "data": folder, "page": "off"}), *self._site)
+                self._run(spec, data.folder / workspace.recorded().get("within", ""))
             elif not workspace.finished():
-                run_job(workspace, spec, self._site, self._call)
+                jobs.run_job(workspace, spec, self._site, self._call)
         return self
 
-    def sample(self, n: int | None = None, *, seed: int | None = None, proportions: Literal["balanced", "released"] | None = None,
+    def sample(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
                counts: Mapping[Any, int] | None = None, **options: Any) -> tuple[NDArray[np.uint8], NDArray[Any]]:
         """Returns synthetic images [n, height, width, channels] and their labels, at no cost in privacy.
 
-        The labels are names if fit got names, and else indices into class_names. Classes are balanced
-        unless proportions or counts say otherwise. Equal arguments give equal images, and another
-        seed gives others. options are flags of `dploda sample`.
+        Equal arguments give equal images: pass fresh=True for new ones at each call, or a seed for others
+        that can be repeated. The labels are names if fit got names, and else indices into class_names.
+        Classes are balanced unless proportions or counts say otherwise. options are flags of `dploda sample`.
         """
         self._require_fitted()
-        pairs = ['"' + f"{name}={count}".replace('"', '""') + '"' for name, count in ({} if counts is None else counts).items()]  # fields of CSV
-        options = {"n": n, "seed": seed, "proportions": proportions, "counts": pairs, "base": self._keys.get("base") if self._on_cluster else None} | options
-        with tempfile.TemporaryDirectory(prefix="sample-", dir=self._workspace.folder) as out:
-            self._call("sample", "--run", self._workspace.run, "--out", out, "--format", "npz", *flags(options))
-            samples = Share(out).samples()
+        base = self._local_base() or (config.read(self._workspace.config).get("base") if self._on_cluster else None)
+        samples = self._sampler.draw(n, fresh, seed, proportions, counts, {"base": base} | options)
         named = self._workspace.recorded()["labels_are_names"]
         return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
+
+    def preview(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
+                contact_sheet: bool = False, **options: Any) -> Preview:
+        """Shows how fit would read the same arguments: classes, unit, warnings and forecast. It spends nothing.
+
+        contact_sheet adds real images of each class as the run will see them, which a notebook then saves.
+        """
+        with self._workspace.open():
+            spec, warnings = self._configure(self._stage(images, labels, groups, image_column, options), "plan")
+            self._tell([], "plan")
+            self._spec, plan = spec, self._forecast(spec, measure=False)
+            sheet = (self._workspace.folder / "plan.private.png").read_bytes() if contact_sheet else None
+        if contact_sheet and keywords.lookup(self._keys, "data.transform") is not keywords.ABSENT:
+            warnings.append("the contact sheet does not show the effect of the config keys in data.transform")
+        if not spec["data"].get("public") and (refusal := self._second_budget()):
+            warnings.append(refusal)
+        return Preview(tuple(spec["data"]["class_names"]), plan.unit, self.domain, tuple(warnings), plan, sheet)
 
     def plan(self, images: Any = None, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
              measure: bool = False, **options: Any) -> Plan:
@@ -133,15 +164,14 @@ class Synthesizer:
         """
         with self._workspace.open():
             if images is not None:
-                self._spec = self._configure(self._stage(images, labels, groups, image_column, options))
-            elif options and self._spec:
-                raise TypeError("pass the images again together with these options")
-            spec = self._spec or self._configure(self._stage_placeholders(options), private=False)
-            config.write(path := self._workspace.folder / "plan.yaml", spec)
-            forecast = json.loads(self._call("plan", path, *flags({"epsilon": spec["privacy"]["epsilon"], "measure": measure, "state": self._state})))
+                self._spec, remarks = self._configure(self._stage(images, labels, groups, image_column, options), "plan")
+                self._tell(remarks, "plan")
+            elif (options and self._spec) or any(given is not None for given in (labels, groups, image_column)):
+                raise TypeError("pass the images together with these arguments")
+            plan = self._forecast(self._spec or self._configure(self._stage_placeholders(options), "plan")[0], measure)
         if self._spec is None:
-            forecast["notes"].append("this plan assumes colour images of 32x32 pixels without groups: pass your images for an exact one")
-        return Plan.from_json(forecast)
+            plan.details["notes"].append("this plan assumes colour images of 32x32 pixels without groups: pass your images for an exact one")
+        return Plan.from_json(plan.details)
 
     def budget(self) -> Budget:
         """What the data domain has spent and has left."""
@@ -162,10 +192,15 @@ class Synthesizer:
         return Share(self._workspace.share, ledger)
 
     def save(self, folder: StrPath) -> Share:
-        """Copies share/ to a new folder, to hand it on."""
-        share, statement = self.share, Path(folder, "privacy.json")
-        saved_before = statement.exists() and Share(folder).statement() == share.statement()
-        return Share(shutil.copytree(share.folder, folder, dirs_exist_ok=saved_before), share.ledger)
+        """Copies share/ to a new or empty folder, to hand it on. Share(folder).sample(n) draws from it anywhere."""
+        share, folder = self.share, Path(folder).expanduser()
+        saved_before = (folder / "privacy.json").exists() and Share(folder).statement() == share.statement()
+        if folder.exists() and any(folder.iterdir()) and not saved_before:
+            raise FileExistsError(f"{folder} holds other files, which would be handed on too: choose a new or empty folder")
+        shutil.copytree(share.folder, folder, dirs_exist_ok=True)
+        if (base := config.read(self._workspace.config).get("base", "")).startswith("hf:"):
+            (folder / HUB_BASE).write_text(base, encoding="utf-8")
+        return Share(folder, share.ledger)
 
     def __repr__(self) -> str:
         return f"<Synthesizer {self.name!r}, ε {self._declared['epsilon']}, {'fitted' if self._workspace.finished() else 'not fitted'}>"
@@ -177,56 +212,117 @@ class Synthesizer:
         return {**self._declared, "config keys": self._keys | {"workers": None}}
 
     def _require_fitted(self) -> None:
+        if not self._workspace.folder.exists():
+            raise RuntimeError(f"{self.name!r} is not fitted in the state folder {self._state}. A pickle holds no model: "
+                               "hand one on with save(folder), and open it with dploda.Share(folder)")
         if not self._workspace.finished():
             raise RuntimeError(f"{self.name!r} is not fitted, or its run has not finished: call fit")
         self._workspace.refuse_changes(self._settings())
 
     def _call(self, *args: StrPath) -> str:
-        with closing(Progress(self._progress)) as progress:
-            return execute([*args, "--json"], progress.show, self._show_private)
+        return call(args, self._progress, self._show_private)
+
+    def _begun(self) -> bool:
+        workspace = self._workspace
+        return workspace.request.exists() and (workspace.finished() or workspace.begun() or (self._on_cluster and jobs.has_begun(workspace, self._site)))
+
+    def _local_base(self) -> str | None:
+        base = os.path.expanduser(self._keys.get("base") or "")
+        return os.path.abspath(base) if os.path.isdir(base) else None
 
     def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any]) -> Input:
-        options = config.plain(options)
+        options = keywords.as_flags(options, reserved=("name", "state", "force"))
         if isinstance(images, str | os.PathLike):
-            if labels is not None or groups is not None:
-                raise TypeError("a folder takes its labels and groups from options, such as table=, label=, unit_column= or unit_folder=")
-            folder = Path(images).expanduser().resolve(strict=True)
-            return Input(folder, options, staging.digest(folder, contents=False))
+            if labels is not None or groups is not None or image_column is not None:
+                raise TypeError("a folder takes its labels and groups from options, such as table=, image=, label=, unit_column= or unit_folder=")
+            return Input(Path(images).expanduser().resolve(strict=True), options)
+        keywords.refuse_for_folders(self._keys, options, has_groups=groups is not None)
         examples, folder = Examples(images, labels, groups, image_column, self.class_names), self._workspace.input
-        options = staging.stage(examples, self._declared["class"], folder) | options
-        return Input(folder, options, staging.digest(folder, contents=True), examples.labels_are_names)
+        window = options.get("window") or keywords.lookup(self._keys, "data.transform.window")
+        own, remarks = staging.stage(examples, self._declared["class"], folder, window if isinstance(window, str) else None)
+        return Input(folder, own | {name: value for name, value in options.items() if value is not None or name not in own}, remarks, examples.labels_are_names)
 
     def _stage_placeholders(self, options: dict[str, Any]) -> Input:
-        labels = self.class_names * 32
+        labels = self._declared["class"] * 32
         images = np.random.default_rng(0).integers(0, 256, (len(labels), 32, 32, 3), dtype=np.uint8)
-        return self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | options)
+        window = {"window": options.pop("window")} if "window" in options else {}
+        data = self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | options)
+        return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
-    def _configure(self, data: Input, private: bool = True) -> config.Config:
-        """Returns the run's config. A draft is kept, because a later `dploda init` may choose other settings."""
-        args = [str(data.folder), *flags({"name": self.name, "base": self._keys.get("base")} | data.options | self._declared)]
-        draft = self._workspace.drafts / f"{config.fingerprint([args, data.digest])}.yaml"
-        findings = draft.with_suffix(".private.txt")
-        if not findings.exists():
-            findings.write_text(command("init", *args, "--out", draft, "--force", show_private=self._show_private), encoding="utf-8")
-        if private:
-            print(findings.read_text(encoding="utf-8") if self._show_private else f"what dploda found in the images, for their owner: {findings}", file=sys.stderr)
+    def _configure(self, data: Input, draft_name: str) -> tuple[config.Config, list[str]]:
+        """Returns a new run's config, and remarks that name nobody. The name of the draft is printed, so it is no hash of the data."""
+        keywords.refuse_conflicts(self._declared, self.domain, self._keys, data.options)
+        if not self._on_cluster and keywords.lookup(self._keys, "data.folder") is not keywords.ABSENT:
+            raise TypeError("data.folder is for a cluster: pass the folder in the place of the images")
+        draft = self._workspace.folder / f"{draft_name}.yaml"
+        base = self._local_base() or self._keys.get("base")
+        args = flags(data.options | {"name": self.name, "base": base or data.options.get("base")} | self._declared)
+        found = command("init", data.folder, *args, "--out", draft, "--force", show_private=self._show_private)
+        draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
+        keywords.refuse_unknown(self._keys, json.loads(draft.with_name(".dploda-run.schema.json").read_bytes()))
         drafted = config.read(draft)
-        pinned = {"base": drafted["base"]} if self._keys.get("base") else {}
-        return config.without_none(config.merge(drafted, self._keys | pinned))
+        spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
+        has_units = any(key.startswith("unit") for key in spec.get("data", {}))
+        return spec, data.remarks + findings.of_init(found, has_units)
 
-    def _registered(self) -> Budget | None:
+    def _tell(self, remarks: list[str], draft_name: str) -> None:
+        found = self._workspace.folder / f"{draft_name}.private.txt"
+        whole = found.read_text(encoding="utf-8") if self._show_private else f"what dploda found in the images, for their owner: {found}"
+        print(*(f"note: {remark}" for remark in remarks), whole, sep="\n", file=sys.stderr)
+
+    def _stored_config(self) -> config.Config:
+        """A run goes on with the config that it began with, because a later `dploda init` may choose other settings."""
+        free = {"workers": self._keys.get("workers"), "base": None if self._on_cluster else self._local_base()}
+        return config.without_none(config.merge(json.loads(self._workspace.config.read_bytes()), {key: value for key, value in free.items() if value}))
+
+    def _forecast(self, spec: config.Config, measure: bool) -> Plan:
+        config.write(path := self._workspace.folder / "forecast.yaml", spec)
+        return Plan.from_json(json.loads(self._call("plan", path, *flags({"epsilon": spec["privacy"]["epsilon"], "measure": measure, "state": self._state}))))
+
+    def _run(self, spec: config.Config, folder: Path) -> None:
+        """Carries out, resumes or confirms the run. The program compares pixels, labels and units with its own, in any order."""
+        args = [*flags({"out": self._workspace.run, "data": folder, "page": "off"}), *self._site]
         try:
-            return Budget.from_json(query("domain", "show", self.domain, *self._site))
+            if self._workspace.finished():
+                # Of a complete run it reads the images only if the config names another place than it did. --data overrides that place.
+                config.write(path := self._workspace.folder / "confirm.yaml", config.merge(spec, {"data": {"folder": secrets.token_hex()}}))
+                query("run", path, *args)
+            else:
+                self._call("run", self._workspace.config, *args)
         except Error as error:
-            if re.search("is not registered|there is no ledger", str(error)):
-                return None
+            if OTHER_IMAGES in str(error):
+                raise self._workspace.changed("data (pixels, labels or groups)") from None
             raise
 
-    def _register(self) -> None:
+    def _domains(self) -> list[dict[str, Any]]:
+        try:
+            return list(query("domain", "show", *self._site))
+        except Error as error:
+            if "there is no ledger" in str(error):
+                return []
+            raise
+
+    def _registered(self) -> Budget | None:
+        return next((Budget.from_json(domain) for domain in self._domains() if domain["domain"] == self.domain), None)
+
+    def _second_budget(self) -> str | None:
+        """Why fit may not register the data domain; None if it may, or need not."""
+        private = [domain["domain"] for domain in self._domains() if not domain["public"]]
+        if self._domain_is_named or not private or self.domain in private:
+            return None
+        return (f"{self.name!r} would open a new budget beside the data domain {', '.join(map(repr, private))}, and the ledger recognises images "
+                f"by equal pixels alone. For the same people's images, pass domain={private[-1]!r}"
+                f"{' or whichever is theirs' if len(private) > 1 else ''}. Only for other people's, pass domain={self.name!r}")
+
+    def _register(self, spec: config.Config) -> None:
+        if spec["data"].get("public"):  # such a run gets a domain of its own
+            return
         known = self._registered()
         if known is None:
+            if refusal := self._second_budget():
+                raise Refused(refusal)
             run = query("run", self._workspace.config, "--dry-run", "--state", self._state)
-            terms = {"epsilon": self._domain_epsilon or run["epsilon_budget"], "delta": run["delta"], "unit": run["unit"], "adjacency": run["adjacency"]}
-            query("domain", "register", self.domain, *flags(terms), *self._site)
+            epsilon = run["epsilon_budget"] if self._domain_epsilon is None else self._domain_epsilon
+            query("domain", "register", self.domain, *flags({"epsilon": epsilon, "delta": run["delta"], "unit": run["unit"], "adjacency": run["adjacency"]}), *self._site)
         elif self._domain_epsilon not in (None, known.epsilon):
             raise ValueError(f"the data domain {self.domain!r} has a budget of ε {known.epsilon:g}, which only `dploda domain revise` changes: leave domain_epsilon out")

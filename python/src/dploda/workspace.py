@@ -7,16 +7,15 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from dploda import config
+from dploda.program import Refused
 
 
 class Workspace:
     def __init__(self, state: Path, name: str) -> None:
         self.folder = state / "synthesizers" / name
         self.input = self.folder / "input"  # the caller's images, while a call needs them
-        self.drafts = self.folder / "drafts"  # what `dploda init` wrote
         self.config = self.folder / "run.yaml"
-        self.request = self.folder / "request.json"  # the arguments of the last fit
+        self.request = self.folder / "request.json"  # the arguments of the fit that began the run
         self.run = self.folder / "run"
         self.share = self.run / "share"
 
@@ -25,7 +24,7 @@ class Workspace:
         """Locks the workspace, and provides an empty input folder that is deleted afterwards."""
         from filelock import FileLock, Timeout
 
-        for folder in self.folder.parents[1], self.folder.parent, self.folder, self.drafts:
+        for folder in self.folder.parents[1], self.folder.parent, self.folder:
             folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         try:
             lock = FileLock(self.folder / "lock").acquire(timeout=0)
@@ -43,15 +42,28 @@ class Workspace:
     def finished(self) -> bool:
         return (self.share / "report.json").exists()
 
+    def begun(self) -> bool:
+        """Whether the ledger of this machine may know the run."""
+        return (self.run / "private" / "identity.json").exists()
+
     def recorded(self) -> dict[str, Any]:
         return dict(json.loads(self.request.read_bytes()))
 
-    def record(self, request: dict[str, Any]) -> None:
-        if not self.finished():
-            config.write(self.request, request)
-
     def refuse_changes(self, request: dict[str, Any]) -> None:
-        """Keeps a finished run from passing for the result of other arguments. The program guards an unfinished one."""
-        if self.finished() and (changed := [key for key, value in request.items() if self.recorded().get(key) != value]):
-            raise ValueError(f"{self.folder.name!r} is fitted already, and this differs from then: {', '.join(changed)}. Nothing was spent. "
-                             "With the earlier settings, sample() needs no fit. To spend more, choose a new name and the same domain=")
+        """Keeps a run from passing for the result of other arguments."""
+        then = comparable(self.recorded())
+        if changed := [key for key, value in comparable(then | request).items() if then.get(key) != value]:
+            raise self.changed(", ".join(changed))
+
+    def changed(self, what: str) -> Refused:
+        state = "is fitted already" if self.finished() else "has begun its run"
+        return Refused(f"{self.folder.name!r} {state}, and this differs from then: {what}. Nothing was spent. "
+                       "Restore what was given then; after a finished run, sample() needs no fit. To spend more, choose a new name and the same domain=")
+
+
+def comparable(request: dict[str, Any]) -> dict[str, Any]:
+    """Leaves out where a local base lies. The program compares its hash."""
+    keys = request["config keys"]
+    if request["cluster"] or str(keys.get("base") or "builtin:").startswith(("builtin:", "hf:")):
+        return request
+    return request | {"config keys": keys | {"base": "a folder"}}

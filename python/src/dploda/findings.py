@@ -1,0 +1,79 @@
+"""Retells what the program says of private images without file names, values or counts.
+
+Only the sentences in this file are ever returned, so an unknown message cannot leak.
+"""
+
+import re
+
+from dploda.people import COUNT_PEOPLE, IN_NAMES, LESS_THAN_EPSILON
+
+ABOUT_PEOPLE = {
+    "file names suggest": f"{IN_NAMES}. unit_pattern= makes part of the name the unit, as \"UNIT_slice*\" does; then let nominal_size count people",
+    "several images have the same value": f"a column of the table seems to name people with several images each: {LESS_THAN_EPSILON}. Pass it as unit_column=, {COUNT_PEOPLE}",
+    "the array .* is not used": f"an array seems to say whose each image is: {LESS_THAN_EPSILON}. Pass it as unit_array=, {COUNT_PEOPLE}",
+    "PatientID of an earlier one": f"DICOM files share a PatientID: {LESS_THAN_EPSILON}. Pass unit_tag=\"PatientID\", {COUNT_PEOPLE}",
+}
+
+SENTENCES = {
+    "to an earlier one of the same class": "some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample",
+    "augmented copy": "some files are called like augmented copies of others: ε holds for each copy on its own. Remove the copies",
+    "under different labels": "some images are there more than once, pixel for pixel, under different labels: correct the labels",
+    "like an earlier one but for": "some units' names differ only in capitals, spaces, punctuation or zeros, and count as two: spell each person one way",
+    "far fewer (image|unit)s": "there are far fewer units than nominal_size declares, so the noise would drown them: it counts images or, with groups, groups",
+    "far more (image|group|unit)s|so many more": "there are far more units than nominal_size declares: declare about how many there are",
+    "are declared: ε stays right": "nominal_size is off by more than a factor of two: ε stays right, but steps, noise and advice are for the declared number",
+    "has no image[,:] so": "a class has no image: correct the labels, or take it out of class_names",
+    "fewer than (five|5) ": "a class has fewer than five units, and a finished run proves that it is not empty: join it with another class, or leave it out",
+    "the smallest class.*WARNING": "the smallest class has too few units for this ε, and the noise will hide most of what sets it apart",
+    "hold a single unit": "most classes hold a single unit, so their names would publish who the units are: take classes and groups from different columns",
+    "may be people|called like persons": "the classes seem to be people, and their names would be published: say with paths= which folders are the classes",
+    "are blank as the run": "the images, or those of a class, are blank as the run would see them: check their range of values, window= and background=",
+    "hardly more than one shade, such": "some images have hardly more than one shade: check their range of values and window=",
+    "lose much detail": "the images will lose much detail when they are scaled down: crop them, or pass a larger size=",
+    "will be enlarged": "the images will be enlarged, which adds time and noise but no detail: pass a smaller size=",
+    "will be (padded|stretched)": "the images will be padded or stretched to one shape: resize= declares another",
+    "colours are lost": "the base is for grey images, so colours are lost",
+    "Beyond \\d+ a run is slow": "the size is too large for the base, so the run will be slow and its images poor",
+    "files? cannot be used|no image that can be|is truncated|is damaged|such files|no images of a known kind":
+        "there are files that are damaged, or no images in a format that is read: remove them, or pass data__unusable=\"leave_out\"",
+    "bits a channel|need a window": "images with more than 8 bits a channel need a window: pass window=, such as \"0..4095\" or \"0.5%..99.5%\"",
+    "Hounsfield": "CT values in Hounsfield units need a window for the tissue: pass window=, such as \"-160..240\"",
+    "data.transform.window must": "window= takes two whole numbers such as \"0..4095\", two percentiles such as \"0.5%..99.5%\", \"minmax\" or \"dicom\"",
+    "transparent pixels": "there are transparent pixels: pass background=\"white\" or \"black\"",
+    "whether the synthetic images are in colour": "a few units would decide whether the images are in colour: pass channels=\"grey\" or \"rgb\"",
+    "the size of the synthetic images": "a few units would decide the size of the images: pass resize=\"HEIGHTxWIDTH\"",
+    "data.slices|--slices": "there are volumes or stacks: slices= says how many slices of each are read",
+    "is no class of data.class_names|labels beyond": "a folder or a label is not in class_names: declare it, or leave it out with ignore=",
+    "no folder for each class|folders within folders|folder within a class": "the folders do not show which images have which class: pass paths=, such as \"CLASS/*/*\", or table=",
+    "no such table|has no column": "the table, or a column of it, is not there: check table=, image=, label= and unit_column=",
+    "masks": "masks may lie among the images: leave them out with ignore=",
+    "^ *not used: ": "some files in the folder are not used",
+    "would count twice": "a file is there twice through a link, so it would count twice: remove the link",
+    "do not match data.unit_pattern": "some file names do not match unit_pattern=, which must cover the extension too",
+    "has floats that|numbers outside 0 to 255|nothing but 0 and 1": "the range of the array's values is unclear: save uint8, or pass the array itself with window=",
+    "has the shape|dimensions; images": "an array does not have the shape of images [n, height, width, channels], or of one label for each",
+    "different lengths": "the arrays of images and labels differ in length",
+    "is no base|there is no base|not a base": "the base cannot be loaded: check base=",
+}
+
+# The flags of init, by which a message that is not in the table still shows what it is about.
+FLAG = re.compile(r"--(archives|background|base|channels|follow-links|hours|ignore|image|label|paths|resize|score-on|sheet|size|skip-checks|"
+                  r"slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
+
+
+def retell(lines: list[str], has_units: bool = False) -> list[str]:
+    """has_units leaves out the advice to declare some."""
+    table = ABOUT_PEOPLE | SENTENCES
+    told = []
+    for line in lines:
+        found = [sentence for pattern, sentence in table.items() if re.search(pattern, line)]
+        if not found and (flags := dict.fromkeys(FLAG.findall(line))):
+            found = ["dploda advises " + " or ".join(flag.replace("-", "_") + "=" for flag in flags) + " for these images"]
+        told += [sentence for sentence in found if not (has_units and sentence in ABOUT_PEOPLE.values())]
+    return list(dict.fromkeys(told))
+
+
+def of_init(output: str, has_units: bool) -> list[str]:
+    """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
+    lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
+    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the contact sheet)", line)], has_units)

@@ -1,0 +1,66 @@
+"""`dploda sample`, with its images as arrays."""
+
+import secrets
+import sys
+import tempfile
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any, Literal
+
+import numpy as np
+from numpy.typing import NDArray
+
+from dploda import keywords
+from dploda.program import flags
+from dploda.progress import call
+
+Proportions = Literal["balanced", "released"]
+
+
+@dataclass(frozen=True)
+class Samples:
+    """The arrays of samples.npz."""
+
+    images: NDArray[np.uint8]  # [n, height, width, channels]
+    labels: NDArray[np.int64]  # [n], the class that an image was made for
+    class_names: list[str] | None  # None in files of the first release
+    probabilities: NDArray[np.float32] | None  # [n, classes], a teacher's soft labels
+
+    @classmethod
+    def read(cls, folder: Path) -> "Samples":
+        with np.load(folder / "samples.npz") as arrays:
+            names = arrays["class_names"].tolist() if "class_names" in arrays else None
+            return cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
+
+
+class Sampler:
+    """Draws from a run's folder or its share/, and says so when it repeats images."""
+
+    def __init__(self, run: Path, progress: bool = True) -> None:
+        self.run = run
+        self.progress = progress
+        self.drew_without_seed = False
+
+    def draw(self, n: int | None, fresh: bool, seed: int | None, proportions: Proportions | None,
+             counts: Mapping[Any, int] | None, options: Mapping[str, Any]) -> Samples:
+        options = keywords.as_flags(options, reserved=("run", "format"))
+        if fresh and seed is not None:
+            raise TypeError("fresh=True chooses a seed at random: leave seed= out")
+        if counts is not None and len(counts) == 0:
+            raise ValueError("counts= names no class")
+        if seed is None and not fresh:
+            if self.drew_without_seed:
+                print("sample() repeats the images of its earlier call: pass fresh=True for new ones, which costs no privacy", file=sys.stderr)
+            self.drew_without_seed = True
+        pairs = [csv_field(f"{name}={count}") for name, count in ({} if counts is None else counts).items()]
+        if isinstance(options.get("classes"), list):
+            options["classes"] = [csv_field(str(name)) for name in options["classes"]]
+        options |= {"n": n, "seed": secrets.randbits(63) if fresh else seed, "proportions": proportions, "counts": pairs}
+        with tempfile.TemporaryDirectory(prefix="dploda-sample-") as out:
+            call(["sample", "--run", self.run, "--out", out, "--format", "npz", *flags(options)], self.progress)
+            return Samples.read(Path(out))
+
+
+def csv_field(text: str) -> str:
+    return '"' + text.replace('"', '""') + '"'
