@@ -3,6 +3,7 @@
 import contextlib
 import importlib.util
 import io
+import json
 import os
 import shutil
 import subprocess
@@ -20,6 +21,7 @@ import numpy as np
 from dploda import staging
 from dploda.examples import Examples
 from dploda.progress import Progress
+from dploda.workspace import Workspace
 
 NAMES = ["train", "++", '>=65, "é"']
 LABELS = np.arange(120) % 3
@@ -92,6 +94,8 @@ class Runs(Case):
         moved = dploda.Synthesizer("cells", state=self.work / "moved", **QUICK).fit(IMAGES[::-1], labels[::-1], groups=PATIENTS[::-1])
         np.testing.assert_array_equal(moved.sample(4)[0], x)
         self.assertEqual(moved.budget().runs, 1)
+        renamed = dploda.Synthesizer("renamed", state=self.work / "moved", domain="cells", **QUICK)  # its refusals have left it free
+        self.assertEqual(renamed.fit(IMAGES, labels, groups=PATIENTS).budget().runs, 2)
 
     def test_a_colleague_samples_from_a_saved_folder(self) -> None:
         synth = self.synthesizer().fit(IMAGES, LABELS)
@@ -100,6 +104,9 @@ class Runs(Case):
             synth.save(self.work)
         synth.save(self.work / "empty")
         own = synth.sample(3)[0]
+        with mock.patch.object(Workspace, "stored_config", return_value={"base": "hf:a/b"}), mock.patch("dploda.sampler.call", side_effect=EOFError) as call:
+            self.assertRaises(EOFError, synth.save(self.work / "on a published base").sample)
+        self.assertIn("--base=hf:a/b", call.call_args.args[0])
         shutil.rmtree(self.work / "state")
         share = dploda.Share(self.work / "empty")
         x, names = share.sample(3)
@@ -167,6 +174,8 @@ class Runs(Case):
             synth.fit(255 - IMAGES, LABELS)
         with self.assertRaisesRegex(dploda.Error, "epsilon"):
             self.synthesizer(finetune__steps=20, epsilon=1).fit(IMAGES, LABELS)
+        request = self.work / "state/synthesizers/cells/request.json"  # as an earlier release left it after that refusal
+        request.write_text(json.dumps({key: 1 if key == "epsilon" else value for key, value in json.loads(request.read_text()).items() if key != "within"}))
         self.assertEqual(synth.fit(IMAGES[::-1], LABELS[::-1]).sample(3)[1].tolist(), [0, 1, 2])
         self.assertEqual(synth.budget().runs, 1)
 

@@ -48,6 +48,7 @@ SENTENCES = {
     "no such table|has no column": "the table, or a column of it, is not there: check table=, image=, label= and unit_column=",
     "masks": "masks may lie among the images: leave them out with ignore=",
     "^ *not used: ": "some files in the folder are not used",
+    "manifest .* is out of date": "the folder's images, labels or units are not those that the run began with: restore them",
     "would count twice": "a file is there twice through a link, so it would count twice: remove the link",
     "do not match data.unit_pattern": "some file names do not match unit_pattern=, which must cover the extension too",
     "has floats that|numbers outside 0 to 255|nothing but 0 and 1": "the range of the array's values is unclear: save uint8, or pass the array itself with window=",
@@ -57,7 +58,7 @@ SENTENCES = {
 }
 
 # The flags of init, by which a message that is not in the table still shows what it is about.
-FLAG = re.compile(r"--(archives|background|base|channels|follow-links|hours|ignore|image|label|paths|resize|score-on|sheet|size|skip-checks|"
+FLAG = re.compile(r"--(archives|background|base|channels|fill|follow-links|hours|ignore|image|label|paths|resize|score-on|sheet|size|skip-checks|"
                   r"slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
 
 
@@ -76,4 +77,4 @@ def retell(lines: list[str], has_units: bool = False) -> list[str]:
 def of_init(output: str, has_units: bool) -> list[str]:
     """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
     lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
-    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the contact sheet)", line)], has_units)
+    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the )", line)], has_units)

@@ -105,16 +105,7 @@ class Synthesizer:
             request = self._settings() | {"options": data.options, "cluster": self._on_cluster}
             if self._on_cluster:  # elsewhere the program compares the images
                 request["data"] = staging.digest(data.folder, contents=True)
-            if self._begun():
-                if self._on_cluster and workspace.recorded().get("data") == staging.digest(data.folder, contents=False):
-                    del request["data"]  # earlier releases recorded only names and sizes
-                workspace.refuse_changes(request)
-                spec = self._stored_config()
-            else:
-                spec, remarks = self._configure(data, "fit")
-                self._tell(remarks, "fit")
-                found = Path(config.read(workspace.folder / "fit.yaml")["data"]["folder"])  # may lie within the given one
-                config.write(workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder)})
+            spec = self._resume(data, request) if self._begun() else self._begin(data, request)
             self._spec = spec
             config.write(workspace.config, spec)
             self._register(spec)
@@ -133,7 +124,7 @@ class Synthesizer:
         Classes are balanced unless proportions or counts say otherwise. options are flags of `dploda sample`.
         """
         self._require_fitted()
-        base = self._local_base() or (config.read(self._workspace.config).get("base") if self._on_cluster else None)
+        base = self._local_base() or (self._workspace.stored_config().get("base") if self._on_cluster else None)
         samples = self._sampler.draw(n, fresh, seed, proportions, counts, {"base": base} | options)
         named = self._workspace.recorded()["labels_are_names"]
         return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
@@ -198,7 +189,7 @@ class Synthesizer:
         if folder.exists() and any(folder.iterdir()) and not saved_before:
             raise FileExistsError(f"{folder} holds other files, which would be handed on too: choose a new or empty folder")
         shutil.copytree(share.folder, folder, dirs_exist_ok=True)
-        if (base := config.read(self._workspace.config).get("base", "")).startswith("hf:"):
+        if (base := self._workspace.stored_config().get("base", "")).startswith("hf:"):
             (folder / HUB_BASE).write_text(base, encoding="utf-8")
         return Share(folder, share.ledger)
 
@@ -224,7 +215,11 @@ class Synthesizer:
 
     def _begun(self) -> bool:
         workspace = self._workspace
-        return workspace.request.exists() and (workspace.finished() or workspace.begun() or (self._on_cluster and jobs.has_begun(workspace, self._site)))
+        if not (workspace.request.exists() and workspace.config.exists()):
+            return False
+        if workspace.finished() or workspace.begun():
+            return True
+        return self._on_cluster and jobs.job_name(workspace, workspace.stored_config()) in jobs.begun_jobs(workspace, self._site)
 
     def _local_base(self) -> str | None:
         base = os.path.expanduser(self._keys.get("base") or "")
@@ -270,10 +265,29 @@ class Synthesizer:
         whole = found.read_text(encoding="utf-8") if self._show_private else f"what dploda found in the images, for their owner: {found}"
         print(*(f"note: {remark}" for remark in remarks), whole, sep="\n", file=sys.stderr)
 
-    def _stored_config(self) -> config.Config:
+    def _begin(self, data: Input, request: dict[str, Any]) -> config.Config:
+        spec, remarks = self._configure(data, "fit")
+        self._tell(remarks, "fit")
+        found = config.read(self._workspace.folder / "fit.yaml")["data"]["folder"]  # may lie within the given one
+        config.write(self._workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder)})
+        return spec
+
+    def _resume(self, data: Input, request: dict[str, Any]) -> config.Config:
         """A run goes on with the config that it began with, because a later `dploda init` may choose other settings."""
+        workspace = self._workspace
+        if "within" not in workspace.recorded():  # by an earlier release
+            if self._on_cluster and workspace.recorded()["data"] == staging.digest(data.folder, contents=False):
+                del request["data"]
+            elif not (self._on_cluster or workspace.finished()) and workspace.changes(request):
+                # It also recorded fits that were then refused. The run's own config is right, and the program holds these keys against it.
+                keywords.refuse_conflicts(self._declared, self.domain, self._keys, data.options)
+                stated = config.from_keywords({key: self._declared[name] for name, key in keywords.DECLARED.items() if self._declared[name] is not None})
+                keys = {key: value for key, value in self._keys.items() if key != "base"}
+                config.write(workspace.request, request | {"labels_are_names": data.labels_are_names})
+                return config.without_none(config.merge(config.merge(config.read(workspace.run / "config.yaml"), stated), keys))
+        workspace.refuse_changes(request)
         free = {"workers": self._keys.get("workers"), "base": None if self._on_cluster else self._local_base()}
-        return config.without_none(config.merge(json.loads(self._workspace.config.read_bytes()), {key: value for key, value in free.items() if value}))
+        return config.without_none(config.merge(workspace.stored_config(), {key: value for key, value in free.items() if value}))
 
     def _forecast(self, spec: config.Config, measure: bool) -> Plan:
         config.write(path := self._workspace.folder / "forecast.yaml", spec)

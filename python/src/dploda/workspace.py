@@ -46,13 +46,19 @@ class Workspace:
         """Whether the ledger of this machine may know the run."""
         return (self.run / "private" / "identity.json").exists()
 
+    def stored_config(self) -> dict[str, Any]:
+        return dict(json.loads(self.config.read_bytes()))
+
     def recorded(self) -> dict[str, Any]:
         return dict(json.loads(self.request.read_bytes()))
 
+    def changes(self, request: dict[str, Any]) -> list[str]:
+        then = comparable(self.recorded())
+        return [key for key, value in comparable(then | request).items() if then.get(key) != value]
+
     def refuse_changes(self, request: dict[str, Any]) -> None:
         """Keeps a run from passing for the result of other arguments."""
-        then = comparable(self.recorded())
-        if changed := [key for key, value in comparable(then | request).items() if then.get(key) != value]:
+        if changed := self.changes(request):
             raise self.changed(", ".join(changed))
 
     def changed(self, what: str) -> Refused:
