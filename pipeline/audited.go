@@ -16,7 +16,7 @@ import (
 // Attacks are what `dploda audit` attacks: every mechanism of every registered phase, through a
 // run's own task and learner, on images drawn as the demo's.
 func Attacks() (attacks []audit.Attack, _ error) {
-	for _, method := range runplan.Methods {
+	for _, method := range auditedMethods() {
 		r, err := auditedRun(method, 1000, 2)
 		if err != nil {
 			return nil, err
@@ -31,6 +31,14 @@ func Attacks() (attacks []audit.Attack, _ error) {
 		}
 	}
 	return attacks, nil
+}
+
+// auditedMethods are the registered ones, each followed by its variants.
+func auditedMethods() (methods []phase.Method) {
+	for _, m := range runplan.Methods {
+		methods = append(append(methods, m), m.Variants...)
+	}
+	return methods
 }
 
 // auditedRun has the method's phase last.

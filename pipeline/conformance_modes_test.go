@@ -128,6 +128,9 @@ func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 	full := testtier.Full(t)
 	eachMethod(t, func(t *testing.T, s *specimen) {
 		t.Run("audit", func(t *testing.T) { test(t, s) })
+		for _, v := range s.method.Variants {
+			t.Run(v.Attack.Name, func(t *testing.T) { test(t, newSpecimen(t, v)) })
+		}
 		if !full && s.name != "mixture" {
 			return
 		}

@@ -26,18 +26,18 @@ var privatePackages = []string{"./internal/method/...", "./internal/phase", "./i
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
-	"accumulate: clear(sum)":                        "wipes after an error",
-	"Start: a.KeepClasses(p.run.Base.Base)":         "copies public weights",
-	"contribute: t.scale[lane] = 0":                 "zeroes an example whose loss is not a number",
-	"Get: return compute()":                         "needs a full cache, as in phase.TestACacheChangesNoFeatures",
+	"accumulate: clear(sum)":                "wipes after an error",
+	"Start: a.KeepClasses(p.run.Base.Base)": "copies public weights",
+	"contribute: t.scale[lane] = 0":         "zeroes an example whose loss is not a number",
+	"Accumulate: clear(sum)":                "wipes after an error",
+	"prefetch: continue":                    "leaves an unknown unit to an error",
+	"encode: g.err = fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", e.Hash)": "makes an error",
 	"addClipped: return":                            "drops a vector that is not a number",
 	"State: panic(err) // a field of another type":  "depends on types alone",
 	"stretch: return":                               "leaves a zero vector",
 	"LoadExample: return nil":                       "only pre-training has no class",
 	"measure: return make([]float32, g.features())": "returns a constant",
 	"rotation: return pose.Affine{}":                "returns a constant",
-
-	"planes: return shrinkage.Identity(len(channels) * h * w)": "depends on the public size of the images alone",
 }
 
 // Every statement that a phase's task can reach is run by the test of sensitivity, unless it only

@@ -268,14 +268,20 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 			}
 			fmt.Fprintf(&got, "%s, version %d: %.8x\n", kind, task.Version, h.Sum(nil))
 		}
-		for _, m := range modes {
+		pin := func(name string, s *specimen) {
 			dev, err := cpu.OfKind("cpu-f32-4")
 			must(t, err)
-			s, h := m.specimen(t, s), sha256.New()
+			h := sha256.New()
 			for _, r := range s.ownReleases(t, s.populate(t, true), dev) {
 				must(t, binary.Write(h, binary.LittleEndian, r.sum))
 			}
-			fmt.Fprintf(&got, "%s, version %d: %.8x\n", m.name, task.Version, h.Sum(nil))
+			fmt.Fprintf(&got, "%s, version %d: %.8x\n", name, task.Version, h.Sum(nil))
+		}
+		for _, m := range modes {
+			pin(m.name, m.specimen(t, s))
+		}
+		for _, v := range s.method.Variants {
+			pin(v.Attack.Name, newSpecimen(t, v))
 		}
 		if want, _ := os.ReadFile(s.testdata("contributions.txt")); got.String() != string(want) {
 			t.Errorf("%s has\n%sand the contributions are\n%s", s.testdata("contributions.txt"), want, &got)

@@ -13,6 +13,8 @@ type Direct struct {
 	Kind string `yaml:"kind"`
 	// Image is the [channels, height, width] of the classifier's input. It is public.
 	Image []int `yaml:"image"`
+	// Encoder gives a guide the features of a pre-trained DINOv2 too, as guide.encoder does.
+	Encoder string `yaml:"encoder,omitempty"`
 	// Degrees is the largest random rotation of an augmented copy.
 	Degrees float64 `yaml:"degrees"`
 	// Scale is the largest relative change in the size of an augmented copy.
@@ -38,6 +40,7 @@ func DefaultDirect() *Direct { return &Direct{Kind: DirectCNN, Image: []int{1, 2
 func (d Direct) check(c *checker) {
 	c.oneOf("direct.kind", d.Kind, DirectCNN, DirectGuide)
 	c.shape("direct.image", d.Image)
+	c.require("direct.encoder", d.Encoder == "" || d.Kind == DirectGuide, "needs direct.kind guide")
 	c.require("direct.degrees", d.Degrees >= 0 && d.Degrees <= 180, "must lie from 0 to 180, not %v", d.Degrees)
 	c.decay("direct.scale", d.Scale)
 	c.decay("direct.shift", d.Shift)
@@ -49,7 +52,7 @@ func (r *RunSpec) checkDirect(c *checker) {
 	usual := defaultRun()
 	if r.Direct.IsGuide() {
 		c.within("finetune.steps", r.Finetune.Steps, MinGuideSteps, maxSteps)
-		c.guideReads("direct", *r.Direct, *DefaultDirect(), "kind", "image")
+		c.guideReads("direct", *r.Direct, *DefaultDirect(), "kind", "image", "encoder")
 		c.guideReads("finetune", r.Finetune, usual.Finetune, guideFinetuneKeys...)
 	}
 	for _, k := range []struct {

@@ -4,15 +4,23 @@ import "strings"
 
 // Encoder is the run's vision transformer as the config names it, "" if it has none.
 func (r *RunSpec) Encoder() string {
-	if r.Guide == nil {
-		return ""
+	switch {
+	case r.Direct.IsGuide():
+		return r.Direct.Encoder
+	case r.Guide != nil:
+		return r.Guide.Encoder
 	}
-	return r.Guide.Encoder
+	return ""
 }
 
 // NameEncoder gives a run that has an encoder another name for it. Copies of the spec keep theirs.
 func (r *RunSpec) NameEncoder(name string) {
-	if r.Encoder() != "" {
+	switch {
+	case r.Encoder() == "":
+	case r.Direct.IsGuide():
+		direct := *r.Direct
+		direct.Encoder, r.Direct = name, &direct
+	default:
 		guide := *r.Guide
 		guide.Encoder, r.Guide = name, &guide
 	}

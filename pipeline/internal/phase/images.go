@@ -2,6 +2,7 @@ package phase
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/numeric/resample"
@@ -55,6 +56,8 @@ func Subsample(images []uint32, n, step int) []uint32 {
 type Cache[T any] struct {
 	key     []float32
 	entries [][]T
+	size    int64        // in entries
+	used    atomic.Int64 // likewise; beyond the size, it counts refusals too
 }
 
 // CacheBytes is the most that a Cache holds.
@@ -70,7 +73,7 @@ func (r *Run) CacheSize(bytes int) int64 {
 
 // NewCache is for so many images, with entries of so many bytes.
 func NewCache[T any](images, bytes int) *Cache[T] {
-	return &Cache[T]{entries: make([][]T, min(images, CacheBytes/bytes))}
+	return &Cache[T]{entries: make([][]T, images), size: int64(CacheBytes / bytes)}
 }
 
 // SetKey empties the cache if the parameters on which features depend have changed.
@@ -87,17 +90,22 @@ func (c *Cache[T]) Drop() {
 		clear(entry)
 	}
 	clear(c.entries)
+	c.used.Store(0)
 }
+
+// Has reports that Get would compute nothing.
+func (c *Cache[T]) Has(image int) bool { return c.entries[image] != nil }
 
 // Get returns an image's features, which the caller must not change.
 func (c *Cache[T]) Get(image int, compute func() []T) []T {
-	if image >= len(c.entries) {
-		return compute()
+	if c.Has(image) {
+		return c.entries[image]
 	}
-	if c.entries[image] == nil {
-		c.entries[image] = compute()
+	entry := compute()
+	if c.used.Add(1) <= c.size {
+		c.entries[image] = entry
 	}
-	return c.entries[image]
+	return entry
 }
 
 // CachedTask frees its cache when its phase is over.

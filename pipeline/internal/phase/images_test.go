@@ -17,8 +17,12 @@ func TestACacheChangesNoFeatures(t *testing.T) {
 		computed := 0
 		for _, image := range []int{2, 1, 0} {
 			want := s.key + float32(10*image)
-			if kept = c.Get(image, func() []float32 { computed++; return []float32{want} }); kept[0] != want {
-				t.Errorf("step %d, image %d: got %v, want %v", step, image, kept, want)
+			got := c.Get(image, func() []float32 { computed++; return []float32{want} })
+			if got[0] != want {
+				t.Errorf("step %d, image %d: got %v, want %v", step, image, got, want)
+			}
+			if c.Has(image) {
+				kept = got
 			}
 		}
 		if computed != s.computed {

@@ -38,6 +38,8 @@ type Method struct {
 	// and may change both. `dploda audit` attacks each of its mechanisms as Attack says.
 	Audit  func(r *Run, steps int) error
 	Attack audit.Attack
+	// Variants have the Audit and Attack of private code that the first instance does not reach.
+	Variants []Method
 }
 
 // Phase is a method fitted to a config. It is immutable, and holds public values only.

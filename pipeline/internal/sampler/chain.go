@@ -39,14 +39,25 @@ type Conditioner interface {
 	Condition(c *Compiled, r *diffusion.Request, random *draws.Draws)
 }
 
-// A Steerer changes a cohort of images of one class together, before the network denoises their starts
-// and after it. Values run from -1 to 1. Goroutines call it at once.
+// A Steerer changes a cohort of images of one class together, before the network denoises their starts and after it.
 type Steerer interface {
 	CohortSize() int
+	Compile(*Generator) (Steering, error)
+}
+
+// A Steering is a Steerer on the generator's device. Goroutines call it at once, each with cohorts that fit the device's lanes.
+type Steering interface {
 	// Prepare changes the starts in place.
-	Prepare(ctx context.Context, class int, starts [][]float32) error
+	Prepare(context.Context, []Cohort) error
 	// Finish replaces what the network drew by images of the full size.
-	Finish(ctx context.Context, class int, images [][]float32, random *draws.Stream) error
+	Finish(context.Context, []Cohort) error
+}
+
+// A Cohort is images from -1 to 1.
+type Cohort struct {
+	Class  int
+	Images [][]float32
+	Random *draws.Stream
 }
 
 // A Supplier makes the first images of a class in place of the network. Later links go first.

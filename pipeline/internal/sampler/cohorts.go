@@ -48,8 +48,13 @@ func (g *Generator) Cohorts(n int) iter.Seq[[]int] {
 	}
 }
 
-// batchCohorts is how many cohorts each thread draws between two barriers.
-const batchCohorts = 8
+// steeredGroups is how many groups of lanes each stream draws between two barriers.
+const steeredGroups = 8
+
+// groupSize is the number of images in the whole cohorts that fit the device's lanes.
+func (c *Compiled) groupSize() int { return c.Device.Lanes() / c.cohortSize() * c.cohortSize() }
+
+func (c *Compiled) streams() int { return c.Device.Streams(max(1, c.Threads)) }
 
 // drawCohorts draws every cohort that has one of the indices.
 func drawCohorts(ctx context.Context, c *Compiled, indices []int, out Sink) error {
@@ -71,7 +76,7 @@ func drawCohorts(ctx context.Context, c *Compiled, indices []int, out Sink) erro
 		}
 		return failed
 	}
-	for batch := range slices.Chunk(members, batchCohorts*max(1, c.Threads)*size) {
+	for batch := range slices.Chunk(members, steeredGroups*c.streams()*c.groupSize()) {
 		if err := c.steer(ctx, batch, deliver); err != nil {
 			return err
 		}
@@ -81,25 +86,26 @@ func drawCohorts(ctx context.Context, c *Compiled, indices []int, out Sink) erro
 
 // steer draws whole cohorts, whose members follow each other. It calls out from several goroutines.
 func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
-	steerer, _ := First[Steerer](c.Generator)
-	size, requests := steerer.CohortSize(), c.Requests(members)
+	size, requests := c.cohortSize(), c.Requests(members)
 	images := make([][]float32, len(requests))
 	for i, r := range requests {
 		images[i] = r.Start
 	}
-	eachCohort := func(do func(ctx context.Context, first int) error) error {
+	eachGroup := func(do func(ctx context.Context, first int, cohorts []Cohort) error) error {
 		group, ctx := errgroup.WithContext(ctx)
-		group.SetLimit(max(1, c.Threads))
-		for first := 0; first < len(members); first += size {
-			group.Go(func() error { return do(ctx, first) })
+		group.SetLimit(c.streams())
+		for first := 0; first < len(members); first += c.groupSize() {
+			var cohorts []Cohort
+			for i := first; i < min(first+c.groupSize(), len(members)); i += size {
+				r := requests[i]
+				cohorts = append(cohorts, Cohort{r.Class, slices.Clone(images[i:][:size]), draws.New(c.Key).Stream(r.Index, 0, draws.Grain)})
+			}
+			group.Go(func() error { return do(ctx, first, cohorts) })
 		}
 		return group.Wait()
 	}
 	if _, ok := First[Starter](c.Generator); ok {
-		err := eachCohort(func(ctx context.Context, first int) error {
-			return steerer.Prepare(ctx, requests[first].Class, images[first:][:size])
-		})
-		if err != nil {
+		if err := eachGroup(func(ctx context.Context, _ int, cohorts []Cohort) error { return c.steering.Prepare(ctx, cohorts) }); err != nil {
 			return err
 		}
 	}
@@ -110,14 +116,13 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 	if err != nil {
 		return err
 	}
-	return eachCohort(func(ctx context.Context, first int) error {
-		r, cohort := requests[first], slices.Clone(images[first:][:size])
-		if err := steerer.Finish(ctx, r.Class, cohort, draws.New(c.Key).Stream(r.Index, 0, draws.Grain)); err != nil {
+	return eachGroup(func(ctx context.Context, first int, cohorts []Cohort) error {
+		if err := c.steering.Finish(ctx, cohorts); err != nil {
 			return err
 		}
-		pixels := make([]uint8, len(cohort[0]))
-		for j, image := range cohort {
-			diffusion.Bytes(pixels, image)
+		pixels := make([]uint8, len(cohorts[0].Images[0]))
+		for j := range len(cohorts) * size {
+			diffusion.Bytes(pixels, cohorts[j/size].Images[j%size])
 			if err := out(members[first+j], pixels); err != nil {
 				return err
 			}

@@ -24,16 +24,22 @@ func (mixer) Start(c *Compiled, r *diffusion.Request, random *draws.Draws) {
 	random.Stream(r.Index, 0, draws.Mixture).Normals(r.Start)
 }
 
-func (mixer) Prepare(_ context.Context, class int, images [][]float32) error {
-	for i, image := range images {
-		kernel.Combine(image, 0.5, image, 0.3/float32(1+class), images[(i+1)%len(images)])
+func (m mixer) Compile(*Generator) (Steering, error) { return m, nil }
+
+func (mixer) Prepare(_ context.Context, cohorts []Cohort) error {
+	for _, c := range cohorts {
+		for i, image := range c.Images {
+			kernel.Combine(image, 0.5, image, 0.3/float32(1+c.Class), c.Images[(i+1)%len(c.Images)])
+		}
 	}
 	return nil
 }
 
-func (m mixer) Finish(ctx context.Context, class int, images [][]float32, random *draws.Stream) error {
-	random.Normals(images[0][:8])
-	return m.Prepare(ctx, class, images)
+func (m mixer) Finish(ctx context.Context, cohorts []Cohort) error {
+	for _, c := range cohorts {
+		c.Random.Normals(c.Images[0][:8])
+	}
+	return m.Prepare(ctx, cohorts)
 }
 
 var turns = [][]int{nil, {1, 0, 1, 1, 0}}
@@ -88,7 +94,7 @@ func TestASteeredImageIsTheSameAmongAnyOthers(t *testing.T) {
 			}
 			return images
 		}
-		want := draw(1, slices.Collect(Range(0, 31))) // more than a batch
+		want := draw(1, slices.Collect(Range(0, 131))) // more than a batch
 		for threads, indices := range map[int][]int{1: {30}, 2: {0, 1, 2}, 3: {29, 4, 17, 2, 9}} {
 			for i, image := range draw(threads, indices) {
 				if image != want[i] || image == want[i+1] {

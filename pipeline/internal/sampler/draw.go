@@ -3,6 +3,7 @@ package sampler
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"math"
@@ -22,6 +23,7 @@ type Compiled struct {
 	Sampler   *diffusion.Sampler
 	Denoiser  *diffusion.Denoiser
 	renderers map[string]Renderer // of the suppliers, by origin
+	steering  Steering            // nil without a Steerer
 	label     LabelFunc           // nil without soft labels
 }
 
@@ -45,6 +47,14 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 	}
 	for _, s := range Links[Supplier](g) {
 		if c.renderers[s.Origin()], err = s.Renderer(g); err != nil {
+			return nil, err
+		}
+	}
+	if s, ok := First[Steerer](g); ok {
+		if lanes := g.Device.Lanes(); lanes < s.CohortSize() {
+			return nil, fmt.Errorf("%d images are steered together, and the device takes only %d at once: raise its batch", s.CohortSize(), lanes)
+		}
+		if c.steering, err = s.Compile(g); err != nil {
 			return nil, err
 		}
 	}

@@ -3,6 +3,7 @@ package guide
 import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
 const (
@@ -16,29 +17,33 @@ const (
 	logitNoise, maxRate = 1.5, 25
 	// One unit in so many gives no gradient. On the others, a classifier that has memorised them would beat chance.
 	validationEvery = 8
+	// The rate falls to zero in the last 1/cooldown of the steps, so that oscillations die down.
+	cooldown = 4
+	// A class is known if its tally is so many standard deviations above a guess's.
+	knownDeviations = 2
 )
 
 // gradient writes a unit's gradient of the log likelihood. The classes' shares are priors in it, so that
 // rare classes are learnt too (Menon et al. 2021, logit adjustment).
 func (t *training) gradient(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	weight := 1 / linalg.Sqrt(float32(len(images)))
-	if !t.settings.Direct && r.hash(int(images[0]))%validationEvery == 0 {
-		t.validate(dst[len(t.weights):], images, weight, r)
-		touch(len(t.weights), len(t.weights)+t.classes())
+	if !t.direct && r.hash(int(images[0]))%validationEvery == 0 {
+		t.validate(dst[len(t.Weights):], images, weight, r)
+		touch(len(t.Weights), len(t.Weights)+t.classes)
 		return
 	}
 	// Each of a unit's classes counts alike, so that what all its images share cancels out.
 	counts := map[int]int{}
 	for _, i := range images {
-		counts[r.Label(int(i))]++
+		counts[r.label(int(i))]++
 	}
 	for _, i := range images {
-		weight := weight * float32(len(images)) / float32(len(counts)*counts[r.Label(int(i))])
-		logits := t.logits(r.input, r.cached(int(i)))
+		weight := weight * float32(len(images)) / float32(len(counts)*counts[r.label(int(i))])
+		logits := t.Logits(r.input, r.cached(int(i)))
 		for k, share := range t.shares {
 			logits[k] += kernel.Log(share)
 		}
-		residuals := residual(logits, r.Label(int(i)))
+		residuals := logistic.Residual(logits, r.label(int(i)))
 		linalg.Scale(residuals, 1/max(linalg.Norm(residuals), clipNorm))
 		for k, v := range residuals {
 			if from, to := k*len(r.input), (k+1)*len(r.input); linalg.Abs(v) > minResidual {
@@ -52,8 +57,8 @@ func (t *training) gradient(dst []float32, images []uint32, touch func(from, to 
 // validate adds, for each answer, how much more often it is right than a guess would be.
 func (t *training) validate(tallies []float32, images []uint32, weight float32, r *reader) {
 	for _, i := range images {
-		answer := argmax(t.logits(r.input, r.cached(int(i))))
-		if tallies[answer] -= float32(weight * t.shares[answer]); answer == r.Label(int(i)) {
+		answer := argmax(t.Logits(r.input, r.cached(int(i))))
+		if tallies[answer] -= float32(weight * t.shares[answer]); answer == r.label(int(i)) {
 			tallies[answer] += weight
 		}
 	}
@@ -66,19 +71,20 @@ func (t *training) batch() float32 {
 
 func (t *training) descend(gradient []float32) {
 	total, left := float32(t.mechanism.Steps-t.ends[meanStage]), float32(t.mechanism.Steps-int(t.step))
-	rate := min(maxRate*float32(t.classes())/t.batch(), logitNoise*(1-momentum)/(t.sigma()*linalg.Sqrt(total)))
+	rate := min(maxRate*float32(t.classes)/t.batch(), logitNoise*(1-momentum)/(t.sigma()*linalg.Sqrt(total)))
 	kernel.Combine(t.velocity, momentum, t.velocity, 1, gradient)
-	kernel.AddScaled(t.weights, rate*min(1, 4*left/total), t.velocity) // oscillations die down in the last quarter
+	kernel.AddScaled(t.Weights, rate*min(1, cooldown*left/total), t.velocity)
 }
 
-// tally decides which classes the classifier knows: those whose tallies are 2 standard deviations above a guess's.
+// tally decides which classes the classifier knows.
 func (t *training) tally(sums []float32) {
 	kernel.AddScaled(t.tallies, 1, sums)
 	steps := float32(int(t.step) + 1 - t.ends[meanStage])
-	answers, visits := steps*t.batch()/float32(validationEvery*t.classes()), max(1, steps*float32(t.mechanism.SampleRate()))
+	answers, visits := steps*t.batch()/float32(validationEvery*t.classes), max(1, steps*float32(t.mechanism.SampleRate()))
 	for k, share := range t.shares {
 		variance := float32(visits*answers*share*(1-share)) + float32(steps*t.sigma()*t.sigma())
-		if t.known[k] = 0; t.tallies[k] > 2*linalg.Sqrt(variance) {
+		t.known[k] = 0
+		if t.tallies[k] > knownDeviations*linalg.Sqrt(variance) {
 			t.known[k] = 1
 		}
 	}

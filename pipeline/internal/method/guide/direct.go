@@ -1,19 +1,14 @@
 package guide
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"strconv"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
@@ -31,7 +26,8 @@ const (
 
 func newDirect(r *phase.Run) (phase.Phase, error) {
 	image := [3]int(r.Spec.Direct.Image)
-	s := settings{Image: image, Thumbnail: [2]int(image[1:]), Depth: fullDepth, Classes: len(r.Classes), Steering: steeringFor(0), Direct: true}
+	s := newSettings(r, image, [2]int(image[1:]))
+	s.Direct = true
 	if !s.valid() || s.Classes < 2 || s.Classes > maxClasses {
 		return nil, fmt.Errorf("direct.kind guide takes sides of 1 to %d pixels and 2 to %d classes, not %dx%d and %d", maxSide, maxClasses, image[1], image[2], s.Classes)
 	}
@@ -48,7 +44,8 @@ func newDirect(r *phase.Run) (phase.Phase, error) {
 		Name: "direct", Mechanisms: []plan.Mechanism{m},
 		Releases: results.ClassifierFile + " also holds each class's noised count, and noised means of the private images' texture statistics and edge maps",
 	}
-	filters, err := safetensors.Encode(newModel(s).tensors()[:1], nil)
+	p.mentionEncoder()
+	filters, err := safetensors.Encode(newTextureModel(s).tensors()[:1], nil)
 	r.SetDirect(p, filters, "its filters are fixed")
 	return p, err
 }
@@ -62,40 +59,47 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 }
 
 func (p *direct) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	t := directTraining{p.newTraining(m), p.run.Classes, c.TestMode}
+	s, err := p.newSchedule(m)
+	if err != nil {
+		return nil, err
+	}
+	t := directTraining{s, p.run.Classes, c.TestMode}
 	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, nil
 }
 
 func (p *direct) Forecast() phase.Forecast { return p.cost() }
 
 func (p *direct) Report(ctx context.Context, o *phase.Outcome) error {
-	return p.run.ReportDirect(ctx, o, &results.Classifier{Name: name, Network: "linear classifier of texture statistics", Parameters: p.Mechanisms[0].Dim})
+	return p.run.ReportDirect(ctx, o, &results.Classifier{Name: name, Network: "linear classifier of " + p.settings.statistics(), Parameters: p.Mechanisms[0].Dim})
 }
 
 // Open implements task.Opener.
-func (p *direct) Open(file []byte, _ device.Device, threads int) (task.Predictor, error) {
-	m, err := decode(file)
+func (p *direct) Open(file []byte, dev device.Device, threads int) (task.Predictor, error) {
+	r, err := decode(file)
 	if err != nil {
 		return nil, err
 	}
-	if m.settings.Image != p.settings.Image || m.classes() != p.settings.Classes {
-		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the config", m.classes(), m.settings.Image)
+	if r.Image != p.settings.Image || r.Classes != p.settings.Classes {
+		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the config", r.Classes, r.Image)
 	}
-	return predictor{m, threads}, nil
+	return r.newPredictor(p.run.Encoder, dev, threads)
 }
 
 type directTraining struct {
-	*training
+	*schedule
 	names    []string
 	testMode bool
 }
 
 // Finish implements phase.Finisher.
-func (t directTraining) Finish() (usable bool) { return int(t.step) > t.ends[meanStage] }
+func (t directTraining) Finish() (usable bool) {
+	first := t.trainings[0]
+	return int(first.step) > first.ends[meanStage]
+}
 
 // Encode adds the metadata that every classifier's file has.
 func (t directTraining) Encode() ([]byte, error) {
-	file, err := t.training.Encode()
+	file, err := t.schedule.Encode()
 	if err != nil {
 		return nil, err
 	}
@@ -106,27 +110,4 @@ func (t directTraining) Encode() ([]byte, error) {
 	names, _ := json.Marshal(t.names) // strings always encode
 	metadata["dploda.classes"], metadata["dploda.test_mode"] = string(names), strconv.FormatBool(t.testMode)
 	return safetensors.Encode(tensors, metadata)
-}
-
-type predictor struct {
-	*model
-	threads int
-}
-
-// Predict implements task.Predictor.
-func (p predictor) Predict(ctx context.Context, images classifier.Images) ([]int, error) {
-	var group errgroup.Group
-	predicted, threads := make([]int, images.Len()), max(1, p.threads)
-	for first := range threads {
-		group.Go(func() error {
-			return safeguard.Contain(func() error {
-				r := p.newReader(images, nil)
-				for i := first; i < len(predicted) && ctx.Err() == nil; i += threads {
-					predicted[i] = r.predict(i)
-				}
-				return nil
-			})
-		})
-	}
-	return predicted, cmp.Or(group.Wait(), ctx.Err())
 }

@@ -1,5 +1,5 @@
-// Package guide is the method that releases each class's mean texture statistics and a linear classifier
-// of them. Drawn images are steered by the gradients of both.
+// Package guide is the method that releases each class's mean statistics and a linear classifier of them. The
+// statistics describe textures and, given a pre-trained encoder, things. Drawn images are steered by the gradients of both.
 package guide
 
 import (
@@ -10,8 +10,9 @@ import (
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -21,7 +22,9 @@ import (
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.FewCanaries}}
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.FewCanaries}, Variants: []phase.Method{
+	{Audit: auditedEncoder, Attack: audit.Attack{Name: name + "-encoder", Design: audit.FewCanaries}},
+}}
 
 type guide struct {
 	phase.Info
@@ -29,6 +32,8 @@ type guide struct {
 	settings settings
 	descent  float64 // the classifier's share of the steps
 	prior    prior
+	// encoderOnly gives the encoder all steps, so that an audit's few reach it.
+	encoderOnly bool
 }
 
 const (
@@ -44,10 +49,21 @@ const (
 // noise multiplier of all steps together, the statistics are less than half as many.
 const minFullSignal = 600
 
-var fullDepth, compactDepth = moments.Depth{Levels: 3, Mapped: 2}, moments.Depth{Levels: 2}
+var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
 
 func settingsOf(r *phase.Run) settings {
-	return settings{Image: r.Base.Traits.Image, Thumbnail: [2]int(r.Base.Thumbnails().Traits.Image[1:]), Depth: fullDepth, Classes: len(r.Classes), Steering: steeringFor(0)}
+	return newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:]))
+}
+
+func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: steeringFor(0)}
+	if r.Encoder != nil {
+		s.Encoder = newEncoding(r.Encoder, s.image())
+	}
+	if r.Encoder != nil && r.Spec.Guide != nil {
+		s.Encoder.Pass.Steps = r.Spec.Guide.EncoderSteps
+	}
+	return s
 }
 
 // Fits reports whether a run's base and classes allow a guide.
@@ -78,38 +94,65 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower guide.share", File: file,
 		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised gradients; these steer the drawn images",
 	}
+	p.mentionEncoder()
 	return p, err
+}
+
+func (p *guide) mentionEncoder() {
+	if p.settings.Encoder != nil {
+		p.Releases += ". It holds such means and such a classifier of the encoder's features too"
+	}
 }
 
 // subsampled calibrates a mechanism, and sets the depth that its noise allows.
 func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan.Mechanism, error) {
-	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) int {
+	if p.settings.Encoder != nil && encoderSteps(steps) < config.MinGuideSteps {
+		return plan.Mechanism{}, fmt.Errorf("a guide with an encoder needs at least %d steps, not %d", 3*config.MinGuideSteps, steps)
+	}
+	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) (dim int) {
 		if signal*math.Sqrt(float64(steps)) < minFullSignal {
 			p.settings.Depth = compactDepth
 		}
-		return newModel(p.settings).dim()
+		for _, m := range newRelease(p.settings).models {
+			dim = max(dim, m.sumDim())
+		}
+		return dim
 	})
 }
 
 func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	return newTask(p.newTraining(m), w), nil
+	s, err := p.newSchedule(m)
+	if err != nil {
+		return nil, err
+	}
+	return newTask(s, p.run.Encoder, w), nil
 }
 
 func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
-	t := p.newTraining(m)
-	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	s, err := p.newSchedule(m)
+	if err != nil {
+		return nil, err
+	}
+	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
 	}}, nil
 }
 
 func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
-	l, _ := sampler.First[*link](o.Generator)
+	l, _ := sampler.First[link](o.Generator)
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
-	if n := l.classes() - l.steered(); n > 0 && l.classes() > 1 {
-		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.classes())
+	if p.settings.Encoder != nil && l.Encoder == nil {
+		section.Summary += " The encoder was left aside, since a classifier of its features knew no class better than chance."
+	}
+	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
+		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
 	}
 	if p.run.Baselines() {
-		predicted, err := predictor{l.model, o.Generator.Threads}.Predict(ctx, o.Test)
+		own, err := l.newPredictor(p.run.Encoder, o.Device, o.Generator.Threads)
+		if err != nil {
+			return err
+		}
+		predicted, err := own.Predict(ctx, o.Test)
 		if err != nil {
 			return err
 		}
@@ -126,4 +169,15 @@ func audited(r *phase.Run, _ int) error {
 	r.Classes = r.Classes[:3]
 	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: 7}
 	return r.Add(phase.Method{New: calibrate})
+}
+
+// auditedEncoder has a tiny encoder of random weights.
+func auditedEncoder(r *phase.Run, steps int) error {
+	if err := audited(r, steps); err != nil {
+		return err
+	}
+	p, _ := phase.Find[*guide](r.Phases)
+	r.Encoder = vit.Random(1)
+	p.settings.Encoder, p.encoderOnly = newEncoding(r.Encoder, p.settings.image()), true
+	return nil
 }

@@ -1,6 +1,7 @@
 """Steers and classifies images by the guide of a dploda run, in PyTorch. Images are from -1 to 1."""
 
 import math
+import os
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
 from typing import Any
@@ -15,7 +16,9 @@ INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hand
 PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
 MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
+COARSE_BLUR, WINDOW = 2, 1
 BIAS_INPUT = 0.2
+IMAGENET_MEAN, IMAGENET_STD = torch.tensor([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]]).reshape(2, 3, 1, 1)
 
 
 def coordinates(n: int) -> Tensor:
@@ -52,16 +55,98 @@ def spreads(images: Tensor) -> Tensor:
     return (x - x @ common.T @ common).square().mean(1).sqrt().reshape(-1, 1, 1, 1)
 
 
-class Guide:
-    """settings are the file's metadata under dploda.settings."""
+def triangles(inputs: int, outputs: int, start: Tensor, length: Tensor) -> Tensor:
+    """The weights with which each of some boxes is resampled along an axis."""
+    step = (length * inputs / outputs).reshape(-1, 1, 1, 1)
+    centres = inputs * start.reshape(-1, 1, 1, 1) + (torch.arange(outputs).to(step)[:, None] + 0.5) * step - 0.5
+    return F.normalize((step.clamp(min=1) - (torch.arange(inputs).to(step) - centres).abs()).clamp(min=0), p=1, dim=3)
 
-    def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu") -> None:
-        self.tensors = {name: tensor.to(device) for name, tensor in tensors.items()}
-        self.steering, self.mapped = settings["steering"], settings["mapped"]
+
+def precondition(gradient: Tensor, variance: Tensor, averaging: float, s: dict[str, float]) -> Tensor:
+    """Smooths a gradient, and divides it by its local running root mean square as in Adam. It updates the variance."""
+    d = blur(gradient, s["blur"])
+    luma = d.mean(1, keepdim=True)
+    d = luma + s["chroma"] * blur(d - luma, s["chroma_blur"])
+    d = F.normalize(d + s["coarse"] * blur(d, s["coarse_blur"]), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
+    variance.lerp_(blur(d.square().mean(1, keepdim=True), s["window"]), averaging)
+    return d / (variance + s["epsilon"]).sqrt()
+
+
+class Model:
+    """Each class's mean features of one kind, and a linear classifier of them."""
+
+    def __init__(self, tensors: dict[str, Tensor], steering: dict[str, Any]) -> None:
+        self.tensors, self.steering = tensors, steering
+
+    def standardise(self, statistics: Tensor) -> Tensor:
+        """The pooled mean stands for the first statistics, where a thumbnail lacks them."""
+        t = self.tensors
+        first = len(t["centre"]) - statistics.shape[1]
+        return torch.cat([t["pooled"][:first].expand(len(statistics), -1), (statistics - t["centre"][first:]) * t["gains"][first:]], 1)
+
+    def logits(self, features: Tensor) -> Tensor:
+        x = F.pad(F.normalize((features - self.tensors["pooled"]) * self.tensors["relevance"]), (0, 1), value=BIAS_INPUT)
+        return x @ self.tensors["weights"][:, : x.shape[1]].T
+
+    def match(self, features: Tensor, k: int, metric: Tensor | float) -> Tensor:
+        """Points to where the cohort has the mean features of class k, and the classifier recognises each image."""
+        t, s = self.tensors, self.steering
+        d = ((t["means"][k] - features.detach().mean(0)) * metric).repeat(len(features), 1)
+        if t["known"][k]:
+            log_p = (self.logits(features) / s["temperature"]).log_softmax(1)[:, k, None]
+            weight = (s["classifier"] * (1 - log_p.detach().exp())).clamp(max=1)
+            d += weight * d[0].norm() * F.normalize(torch.autograd.grad(log_p.sum(), features)[0])
+        return d
+
+
+class Encoder(Model):
+    """The model of a pre-trained encoder's features. source is its folder, or its name on the hub."""
+
+    def __init__(self, tensors: dict[str, Tensor], steering: dict[str, Any], source: str) -> None:
+        import transformers
+
+        super().__init__(tensors, steering)
+        name, _, revision = source.partition("@") if not os.path.isdir(source) else (source, "", "")
+        self.network = transformers.AutoModel.from_pretrained(name, revision=revision or "main").to(tensors["means"]).eval().requires_grad_(False)
+
+    def boxes(self, n: int, randn: Callable[..., Tensor]) -> Tensor:
+        """The top, left, height and width of random crops."""
+        zoom, top, left = torch.special.ndtr(randn(n, 3)).T
+        zoom = self.steering["min_zoom"] + (1 - self.steering["min_zoom"]) * zoom
+        return torch.stack([top * (1 - zoom), left * (1 - zoom), zoom, zoom], 1)
+
+    def features(self, images: Tensor, boxes: Tensor) -> Tensor:
+        rows, columns = (triangles(images.shape[2 + a], self.steering["size"][a], boxes[:, a], boxes[:, 2 + a]) for a in range(2))
+        x = ((rows @ images @ columns.mT + 1) / 2 - IMAGENET_MEAN.to(images)) / IMAGENET_STD.to(images)
+        config, states = self.network.config, self.network(x, output_hidden_states=True).hidden_states
+        layers = [F.layer_norm(states[i], [config.hidden_size], eps=config.layer_norm_eps) for i in self.steering["layers"]]
+        leading = 1 + getattr(config, "num_register_tokens", 0)
+        return self.standardise(torch.cat([*(tokens[:, leading:].mean(1) for tokens in layers), layers[-1][:, 0]], 1))
+
+    @torch.enable_grad()
+    def gradient(self, cohort: Tensor, k: int, boxes: Tensor) -> Tensor:
+        cohort = cohort.detach().requires_grad_()
+        features = self.features(cohort, boxes.to(cohort))
+        return torch.autograd.grad(features, cohort, self.match(features, k, 1))[0]
+
+
+class Guide(Model):
+    """settings are the file's metadata under dploda.settings. encoder is the source of the Encoder, unless DPLODA_ENCODER names one."""
+
+    def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu", encoder: str = "") -> None:
+        super().__init__({name: tensor.to(device) for name, tensor in tensors.items()}, settings["steering"])
+        self.mapped = settings["mapped"]
         self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid
         self.sizes = [settings["image"][1:]]
         for level in range(1, len(tensors["whitening"])):
             self.sizes.append(settings["thumbnail"] if level == self.thumbnail else halved(self.sizes[-1]))
+        self.encoder = None
+        if "encoder" in settings:
+            encoder = os.environ.get("DPLODA_ENCODER") or encoder
+            if not encoder:
+                raise ValueError(f"set DPLODA_ENCODER to the folder of this run's encoder, whose SHA-256 is {settings['encoder']['sha256']}")
+            own = {name.removeprefix("encoder."): tensor for name, tensor in self.tensors.items() if name.startswith("encoder.")}
+            self.encoder = Encoder(own, settings["encoder"], encoder)
 
     def channels(self, images: Tensor, finer: Tensor | None) -> Tensor:
         """Describes each pixel of a level. finer are the channels of the level from which it inherits."""
@@ -91,77 +176,69 @@ class Guide:
                 yield "maps", level, blur(channels[:, MAPPED], MAP_BLUR, [min(side, MAP_SIDE) for side in size]).flatten(1)
 
     def features(self, blocks: Sequence[tuple[str, int, Tensor]]) -> Tensor:
-        """Standardises statistics. The pooled mean stands for those that a thumbnail lacks."""
-        t, x = self.tensors, torch.cat([values for _, _, values in blocks], 1)
-        first = len(t["centre"]) - x.shape[1]
-        return torch.cat([t["pooled"][:first].expand(len(x), -1), (x - t["centre"][first:]) * t["gains"][first:]], 1)
-
-    def logits(self, features: Tensor) -> Tensor:
-        x = F.pad(F.normalize((features - self.tensors["pooled"]) * self.tensors["relevance"]), (0, 1), value=BIAS_INPUT)
-        return x @ self.tensors["weights"][:, : x.shape[1]].T
+        return self.standardise(torch.cat([values for _, _, values in blocks], 1))
 
     def classify(self, images: Tensor) -> Tensor:
-        """The logits of equally likely classes."""
-        return self.logits(self.features(list(self.blocks(images))))
+        """The logits of equally likely classes. An encoder adds those of a crop of the middle."""
+        logits = self.logits(self.features(list(self.blocks(images))))
+        if e := self.encoder:
+            return logits + e.logits(e.features(images, e.boxes(len(images), torch.zeros).to(images)))
+        return logits
 
     @torch.enable_grad()
     def gradient(self, cohort: Tensor, k: int, peaks: float) -> Tensor:
-        """Points to where the cohort has the mean features of class k, and the classifier recognises each image."""
-        t, s, cohort = self.tensors, self.steering, cohort.detach().requires_grad_()
+        s, cohort = self.steering, cohort.detach().requires_grad_()
         blocks = list(self.blocks(cohort))
         features = self.features(blocks)
         weights = {"gram": 1, "maps": s["maps"], "peaks": peaks}
         metric = torch.cat([torch.full_like(values[0], weights[kind]) for kind, _, values in blocks])
         first = features.shape[1] - len(metric)
-        d = ((t["means"][k] - features.detach().mean(0)) * F.pad(metric, (first, 0)) / t["gains"].square()).repeat(len(cohort), 1)
-        if t["known"][k]:
-            log_p = (self.logits(features) / s["temperature"]).log_softmax(1)[:, k, None]
-            weight = (s["classifier"] * (1 - log_p.detach().exp())).clamp(max=1)
-            d += weight * d[0].norm() * F.normalize(torch.autograd.grad(log_p.sum(), features)[0])
+        d = self.match(features, k, F.pad(metric, (first, 0)) / self.tensors["gains"].square())
         for (kind, level, _), part in zip(blocks, d[:, first:].split([values.shape[1] for _, _, values in blocks], 1), strict=True):
             if kind == "peaks":  # spots may grow only at coarse levels, where they leave no specks
                 outward = (part > 0) == torch.arange(part.shape[1], device=d.device) % 2
                 part *= torch.where(outward & (level > self.thumbnail), s["grow"], s["fade"])
         return torch.autograd.grad(features, cohort, d)[0]
 
-    def descend(self, cohort: Tensor, k: int, steps: int, rate: float, momentum: float, peaks: float) -> Tensor:
-        """Follows the smoothed gradient, divided by its local running root mean square as in Adam."""
-        s = self.steering
-        rates, velocity, variance = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), torch.zeros_like(cohort[:, :1])
+    def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float) -> Tensor:
+        """Follows the texture's gradient and, given randn for its crops, the encoder's."""
+        s = {"coarse_blur": COARSE_BLUR, "window": WINDOW, **self.steering}
+        rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
         for step in range(steps):
-            d = blur(self.gradient(cohort, k, peaks), s["blur"])
-            luma = d.mean(1, keepdim=True)
-            d = luma + s["chroma"] * blur(d - luma, s["chroma_blur"])
-            d = F.normalize(d + s["coarse"] * blur(d, 2), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
-            variance = variance.lerp(blur(d.square().mean(1, keepdim=True), 1), 1 / min(step + 1, s["memory"]))
-            velocity = momentum * velocity + d / (variance + s["epsilon"]).sqrt()
+            averaging = 1 / min(step + 1, s["memory"])
+            velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks), variances[0], averaging, s)
+            if randn and (e := self.encoder):
+                gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn))
+                velocity += e.steering["gain"] * precondition(gradient, variances[1], averaging, e.steering["smoothing"])
             cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
         return cohort
 
     @torch.inference_mode(False)
-    def steer(self, images: Tensor, classes: Tensor, stage: str) -> Tensor:
-        """The images of each class must fill whole cohorts."""
+    def steer(self, images: Tensor, classes: Tensor, settings: dict[str, Any], randn: Callable[..., Tensor] | None = None) -> Tensor:
+        """One pass. The images of each class must fill whole cohorts."""
         images = images.to(self.tensors["means"], copy=True)
         for rows in classes.argsort(stable=True).split(self.steering["cohort"]):
-            images[rows] = self.descend(images[rows], int(classes[rows[0]]), **self.steering[stage])
+            images[rows] = self.descend(images[rows], int(classes[rows[0]]), randn, **settings)
         return images
 
     def prepare(self, starts: Tensor, classes: Tensor) -> Tensor:
         """Steers a mixture's samples, before the network denoises them."""
-        return self.steer(starts, classes, "prepare").to(starts)
+        return self.steer(starts, classes, self.steering["prepare"]).to(starts)
 
     def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor]) -> Tensor:
         """Steers what the network drew, and enlarges thumbnails."""
-        images = self.steer(images, classes, "finish")
-        if self.thumbnail == 0:
-            return images
-        grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
-        return self.steer(F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain, classes, "enlarge")
+        images = self.steer(images, classes, self.steering["finish"])
+        if self.thumbnail > 0:
+            grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
+            images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
+        if self.encoder:
+            images = self.steer(images, classes, self.encoder.steering["pass"], randn)
+        return self.steer(images, classes, self.steering["enlarge"]) if self.thumbnail > 0 else images
 
 
 @torch.inference_mode(False)
 def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline steer its cohorts. The tensors are cloned, since autograd refuses those loaded in inference mode."""
-    guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device)
+    guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""))
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
     job.finish = lambda images: guide.finish(images, job.classes, job.randn)

@@ -5,12 +5,13 @@ import (
 	_ "embed"
 	"fmt"
 	"slices"
-	"sync"
+	"strings"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/numeric/resample"
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -22,81 +23,119 @@ var module []byte
 var format = sampler.Format{File: file, Open: open, Describe: describe}
 
 // link implements sampler.Steerer.
-type link struct {
-	*model
-	small, large sync.Pool // of optimizers for thumbnails and for images
-}
-
-func newLink(m *model) *link {
-	l := &link{model: m}
-	l.small.New = func() any { return m.newOptimizer(m.Thumbnail) }
-	l.large.New = func() any { return m.newOptimizer(m.Image) }
-	return l
-}
+type link struct{ *release }
 
 func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
-	m, err := decode(content)
+	r, err := decode(content)
 	if err != nil {
 		return nil, err
 	}
-	if m.classes() != len(g.Classes) || m.Image != g.Base.Codec().Image || m.Thumbnail != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
-		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", m.classes(), m.settings.Image)
+	if r.Classes != len(g.Classes) || r.image() != g.Base.Codec().Image || r.thumbnail() != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
+		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", r.Classes, r.Image)
 	}
-	return newLink(m), nil
+	return link{r}, nil
 }
 
 func describe(content []byte) (string, error) {
-	m, err := decode(content)
+	r, err := decode(content)
 	if err != nil {
 		return "", err
 	}
-	if m.settings.Direct {
-		return fmt.Sprintf("a direct classifier of texture statistics, for %d classes and images of %v", m.classes(), m.settings.Image), nil
+	if r.Direct {
+		return fmt.Sprintf("a direct classifier of %s, for %d classes and images of %v", r.statistics(), r.Classes, r.Image), nil
 	}
-	return fmt.Sprintf("a guide whose classifier knows %d of %d classes", m.steered(), m.classes()), nil
-}
-
-func (m *model) steered() int { return int(linalg.Sum(m.known)) }
-
-func (l *link) CohortSize() int { return l.settings.Steering.Cohort }
-
-func steer(ctx context.Context, optimizers *sync.Pool, images [][]float32, class int, p pass) error {
-	o := optimizers.Get().(*optimizer)
-	defer optimizers.Put(o)
-	return o.steer(ctx, images, class, p)
-}
-
-func (l *link) Prepare(ctx context.Context, class int, starts [][]float32) error {
-	return steer(ctx, &l.small, starts, class, l.settings.Steering.Prepare)
-}
-
-func (l *link) Finish(ctx context.Context, class int, images [][]float32, random *draws.Stream) error {
-	s := l.settings.Steering
-	if err := steer(ctx, &l.small, images, class, s.Finish); err != nil || l.Image == l.Thumbnail {
-		return err
+	text := fmt.Sprintf("a guide whose classifier knows %d of %d classes", r.texture().steered(), r.Classes)
+	if r.Encoder != nil {
+		text += fmt.Sprintf(" by their textures, and %d by an encoder's features", r.models[1].steered())
 	}
-	scaler, grain := resample.New(l.Thumbnail, l.Image.H, l.Image.W), make([]float32, l.Image.H*l.Image.W)
-	for i, thumbnail := range images {
-		images[i] = make([]float32, l.Image.Len())
-		resample.Scale(scaler, images[i], thumbnail)
-		random.Normals(grain)
-		for plane := range slices.Chunk(images[i], len(grain)) {
-			kernel.AddScaled(plane, s.Grain, grain)
+	return text, nil
+}
+
+// statistics names them for people.
+func (s settings) statistics() string {
+	if s.Encoder != nil {
+		return "texture statistics and features of a pre-trained encoder"
+	}
+	return "texture statistics"
+}
+
+func (l link) CohortSize() int { return l.Steering.Cohort }
+
+// passes implements sampler.Steering. Those that a guide does not have are nil.
+type passes struct {
+	*release
+	prepare, finish, encoded, enlarged *optimizer
+}
+
+func (l link) Compile(g *sampler.Generator) (_ sampler.Steering, err error) {
+	compile := func(shape device.Shape, p pass, models []*model) (o *optimizer) {
+		if err == nil {
+			o, err = l.newOptimizer(g.Device, shape, p, models, g.Encoder)
+		}
+		return o
+	}
+	s, textures := l.Steering, l.models[:1]
+	p := &passes{release: l.release, prepare: compile(l.thumbnail(), s.Prepare, textures), finish: compile(l.thumbnail(), s.Finish, textures)}
+	if l.Encoder != nil {
+		p.encoded = compile(l.image(), l.Encoder.Pass, l.models)
+	}
+	if l.enlarges() {
+		p.enlarged = compile(l.image(), s.Enlarge, textures)
+	}
+	return p, err
+}
+
+func (p *passes) Prepare(ctx context.Context, cohorts []sampler.Cohort) error {
+	return p.prepare.steer(ctx, cohorts)
+}
+
+func (p *passes) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
+	err := p.finish.steer(ctx, cohorts)
+	if p.enlarges() {
+		for _, c := range cohorts {
+			p.enlarge(c)
 		}
 	}
-	return steer(ctx, &l.large, images, class, s.Enlarge)
-}
-
-func (l *link) ClassCounts() []float32 { return l.counts }
-
-func (*link) Note() string {
-	return "The images were steered toward their classes by differentially private texture statistics and a private classifier, and may be easier to classify than real ones."
-}
-
-func (l *link) Export(*sampler.Generator) sampler.Export {
-	card := l.Note() + fmt.Sprintf(" The run's diffusers pipeline steers %d images of a class together, so fewer take as long. The network alone does not steer", l.CohortSize())
-	if l.Image != l.Thumbnail {
-		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail.H, l.Thumbnail.W)
+	for _, o := range []*optimizer{p.encoded, p.enlarged} {
+		if err == nil && o != nil {
+			err = o.steer(ctx, cohorts)
+		}
 	}
-	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: map[string]any{"guide": l.settings}, Card: card + "."}
+	return err
+}
+
+// enlarge interpolates thumbnails, and adds the grain from which their detail grows.
+func (p *passes) enlarge(c sampler.Cohort) {
+	shape := p.image()
+	scaler, grain := resample.New(p.thumbnail(), shape.H, shape.W), make([]float32, shape.H*shape.W)
+	for i, thumbnail := range c.Images {
+		c.Images[i] = make([]float32, shape.Len())
+		resample.Scale(scaler, c.Images[i], thumbnail)
+		c.Random.Normals(grain)
+		for plane := range slices.Chunk(c.Images[i], len(grain)) {
+			kernel.AddScaled(plane, p.Steering.Grain, grain)
+		}
+	}
+}
+
+func (l link) ClassCounts() []float32 { return l.texture().counts }
+
+func (l link) Note() string {
+	return "The images were steered toward their classes by differentially private " + l.statistics() + " and a private classifier, and may be easier to classify than real ones."
+}
+
+func (l link) Export(*sampler.Generator) sampler.Export {
+	card := l.Note() + fmt.Sprintf(" The run's diffusers pipeline steers %d images of a class together, so fewer take as long. The network alone does not steer", l.CohortSize())
+	if l.enlarges() {
+		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail[0], l.Thumbnail[1])
+	}
+	settings := map[string]any{"guide": l.settings}
+	if l.Encoder != nil {
+		card += ". The pipeline needs transformers for the encoder, and takes it from the folder in DPLODA_ENCODER"
+		if l.Encoder.Hash == vit.DefaultHash {
+			settings["encoder"], _, _ = strings.Cut(strings.TrimPrefix(vit.Default, hub.Prefix), "#")
+			card += " or else from the hub"
+		}
+	}
+	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: settings, Card: card + "."}
 }

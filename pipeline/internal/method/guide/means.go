@@ -11,12 +11,12 @@ import (
 // setMeans denoises the released means. Noise that is left in a class's mean shows in all its images, and a
 // classifier that learns from these takes it for a mark of the class.
 func (t *training) setMeans(e clipped.Means) {
-	pooled, pooledNoise := e.Mean(0, t.classes())
-	for k := range t.classes() {
+	pooled, pooledNoise := e.Mean(0, t.classes)
+	for k := range t.classes {
 		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), 1e-3)
 	}
 	linalg.Scale(t.shares, 1/linalg.Sum(t.shares))
-	differences, noises := slices.Collect(slices.Chunk(t.means, t.Dim)), make([]float32, t.classes())
+	differences, noises := slices.Collect(slices.Chunk(t.means, t.dim)), make([]float32, t.classes)
 	for k, difference := range differences {
 		var mean []float32
 		mean, noises[k] = e.Mean(k, k+1)
@@ -25,15 +25,17 @@ func (t *training) setMeans(e clipped.Means) {
 	t.denoiseUnbiased(differences, noises)
 	t.structure.Denoise([][]float32{pooled}, []float32{pooledNoise})
 
-	restore := make([]float32, t.Dim) // the inverse of the emphasis
-	kernel.Multiply(restore, t.gains, t.emphasis)
-	kernel.Multiply(t.pooled, pooled, restore)
-	clear(t.relevance)
+	restore := slices.Clone(t.emphasis) // its inverse
+	if t.pyramid != nil {
+		kernel.Multiply(restore, t.gains, t.emphasis)
+	}
+	kernel.Multiply(t.Pooled, pooled, restore)
+	clear(t.Relevance)
 	for k, mean := range differences {
 		kernel.Multiply(mean, mean, restore)
-		kernel.AddMultiplied(t.relevance, linalg.Scaled(t.shares[k], mean), mean)
-		kernel.AddScaled(mean, 1, t.pooled)
-		t.noise[k] = noises[k] * linalg.Sum(restore) / float32(t.Dim)
+		kernel.AddMultiplied(t.Relevance, linalg.Scaled(t.shares[k], mean), mean)
+		kernel.AddScaled(mean, 1, t.Pooled)
+		t.noise[k] = noises[k] * linalg.Sum(restore) / float32(t.dim)
 	}
 	t.setRelevance()
 }
@@ -42,10 +44,10 @@ func (t *training) setMeans(e clipped.Means) {
 // uncertain, so its block's mean counts as priorClasses more.
 func (t *training) setRelevance() {
 	const priorClasses = 3
-	own := float32(t.classes()-1) / float32(t.classes()-1+priorClasses)
-	t.structure.Equalise(t.relevance)
-	for _, b := range t.Blocks {
-		block := t.relevance[b.From:b.To]
+	own := float32(t.classes-1) / float32(t.classes-1+priorClasses)
+	t.structure.Equalise(t.Relevance)
+	for _, b := range t.blocks {
+		block := t.Relevance[b.From:b.To]
 		mean := linalg.Sum(block) / float32(len(block))
 		for j, v := range block {
 			block[j] = linalg.Sqrt(linalg.Sqrt(float32(own*v)+float32((1-own)*mean)+1e-12) / b.Weight())

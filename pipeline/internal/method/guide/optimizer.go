@@ -2,104 +2,173 @@ package guide
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
-// An optimizer steers cohorts of one size of images, on one goroutine.
+const className, velocityName, varianceName, rateName, averagingName = "class", "velocity", "variance", "rate", "averaging"
+
+// An optimizer takes cohorts through a pass. Its op list is one step, and the pixels stay on the device between steps.
 type optimizer struct {
-	*model
-	steering
-	shape                        device.Shape
-	extractor                    *moments.Extractor
-	fine, chroma, window, coarse moments.Blur
-	metric                       []float32 // the weight of each feature's squared error
-	members                      []member
-
-	mismatch, dFeatures, input, ascent []float32
-	direction, blurred, luma           []float32
+	*program
+	*release
+	pass   pass
+	shape  device.Shape
+	models []*model // that steer
 }
 
-// A member is what is kept of an image between steps.
-type member struct{ features, velocity, variance []float32 }
-
-func (m *model) newOptimizer(shape device.Shape) *optimizer {
-	floats := func(n int) []float32 { return make([]float32, n) }
-	s, size, area := m.settings.Steering, [2]int{shape.H, shape.W}, shape.H*shape.W
-	blur := func(sigma float64) moments.Blur { return moments.NewBlur(size, size, sigma) }
-	o := &optimizer{
-		model: m, steering: s, shape: shape, extractor: m.Extractor(shape, m.whitening),
-		fine: blur(s.Blur), chroma: blur(s.ChromaBlur), window: blur(1), coarse: blur(2),
-		metric: floats(m.Dim), mismatch: floats(m.Dim), dFeatures: floats(m.Dim), input: floats(m.inputs()), ascent: floats(m.inputs()),
-		direction: floats(shape.Len()), blurred: floats(shape.Len()), luma: floats(area),
+func (r *release) newOptimizer(dev device.Device, shape device.Shape, p pass, models []*model, encoder *vit.Model) (_ *optimizer, err error) {
+	o, g, number := &optimizer{release: r, pass: p, shape: shape, models: models}, newGraph(shape, encoder), device.Shape{C: 1, H: 1, W: 1}
+	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, shape), g.Input(averagingName, number)
+	for _, m := range models {
+		statistics := g.statistics(m)
+		momentum := device.Momentum{
+			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: averaging,
+			G:         g.Pullback(statistics, g.Match(statistics, class, o.matching(g, m, g.Shape(statistics).Len())), g.image),
+			Smoothing: r.Steering.smoothing(), Decay: p.Momentum, Gain: 1,
+		}
+		if e := m.encoding; e != nil { // it adds to the velocity that the texture's gradient has left
+			momentum.Smoothing, momentum.Decay, momentum.Gain = e.Smoothing, 1, e.Gain
+		}
+		g.Momentum(momentum)
 	}
-	for range s.Cohort {
-		o.members = append(o.members, member{floats(m.Dim), floats(shape.Len()), floats(area)})
-	}
-	return o
+	g.Step(g.image, velocity, g.Input(rateName, number))
+	g.Output(imageName, g.image)
+	o.program, err = g.compile(dev)
+	return o, err
 }
 
-// setMetric counts errors without the gains, which suit the noise but stress what nobody sees.
-func (o *optimizer) setMetric(p pass) {
-	weights := [...]float32{moments.Gram: 1, moments.Peaks: p.Peaks, moments.Maps: o.Maps}
-	for _, b := range o.Blocks {
-		for j := max(b.From, o.extractor.From); j < b.To; j++ {
-			o.metric[j] = weights[b.Kind] / (o.gains[j] * o.gains[j])
+// matching is for the last n of a model's statistics.
+func (o *optimizer) matching(g *graph, m *model, n int) device.Matching {
+	s, first := o.Steering, m.dim-n
+	vector := func(name string, values []float32) device.ParamID {
+		return g.constant(m.name(name), values, len(values))
+	}
+	match := device.Matching{
+		Cohort: s.Cohort, Classifier: s.Classifier, Temperature: s.Temperature,
+		Centre: vector("centre", m.centre), Gains: vector("gains", m.gains), Metric: vector("metric", o.metric(m, first)),
+		Pooled: vector("pooled", m.Pooled), Relevance: vector("relevance", m.Relevance), Known: vector("known", m.known),
+		Means: g.constant(m.name("means"), m.means, m.classes, m.dim), Weights: g.constant(m.name("weights"), m.Weights, m.classes, logistic.Inputs(m.dim)),
+	}
+	if e := m.encoding; e != nil {
+		match.Classifier, match.Temperature = e.Classifier, e.Temperature
+	}
+	for _, b := range m.blocks {
+		if b.Kind != texture.Peaks || b.From < first {
+			continue
+		}
+		outward := s.Fade
+		if b.Level > m.pyramid.Thumbnail {
+			outward = s.Grow
+		}
+		for least := b.From - first; least < b.To-first; least += 2 {
+			match.Skews = append(match.Skews, device.Skew{At: least, Up: s.Fade, Down: outward}, device.Skew{At: least + 1, Up: outward, Down: s.Fade})
 		}
 	}
+	return match
 }
 
-// steer moves a cohort toward its class, in place.
-func (o *optimizer) steer(ctx context.Context, images [][]float32, class int, p pass) error {
-	for _, m := range o.members {
-		clear(m.velocity)
-		clear(m.variance)
+// metric is the weight of each feature's squared error, from the first on. Errors in textures count
+// without the gains, which suit the noise but stress what nobody sees.
+func (o *optimizer) metric(m *model, first int) []float32 {
+	if m.encoding != nil {
+		return slices.Repeat([]float32{1}, m.dim)
 	}
-	o.setMetric(p)
-	spreads := o.spreads(images)
-	for step := range p.Steps {
-		if err := ctx.Err(); err != nil {
+	metric, weights := make([]float32, m.dim), [...]float32{texture.Gram: 1, texture.Peaks: o.pass.Peaks, texture.Plain: o.Steering.Maps}
+	for _, b := range m.blocks {
+		for j := max(b.From, first); j < b.To; j++ {
+			metric[j] = weights[b.Kind] / (m.gains[j] * m.gains[j])
+		}
+	}
+	return metric
+}
+
+// A member is an image of a cohort, in a lane.
+type member struct {
+	*sampler.Cohort
+	image []float32
+	rate  float32 // of the first step
+}
+
+// steer moves cohorts toward their classes, in place. They must fit the device's lanes.
+func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
+	var members []member
+	for c := range cohorts {
+		for i, spread := range spreads(cohorts[c].Images, o.shape) {
+			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * (o.Steering.MinSpread + spread)})
+		}
+	}
+	return o.withStream(func(s device.Stream) error {
+		err := o.load(s, members)
+		for step := 0; step < o.pass.Steps && err == nil; step++ {
+			if err = errors.Join(ctx.Err(), o.schedule(s, members, step)); err == nil {
+				err = s.Run()
+			}
+		}
+		if err != nil || o.pass.Steps <= 0 {
 			return err
 		}
-		copy(o.mismatch, o.mean(class))
-		for i, m := range o.members {
-			o.features(m.features, o.extractor, images[i])
-			kernel.AddScaled(o.mismatch, -1/float32(len(images)), m.features)
+		return store(s, members)
+	})
+}
+
+func (o *optimizer) load(s device.Stream, members []member) (err error) {
+	zeros := make([]float32, o.shape.Len())
+	for lane, m := range members {
+		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(imageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
+		for _, model := range o.models {
+			err = errors.Join(err, s.SetInput(model.name(varianceName), lane, zeros[:o.shape.H*o.shape.W]))
 		}
-		kernel.Multiply(o.mismatch, o.mismatch, o.metric)
-		for _, m := range o.members { // in a loop of its own, the classifier's weights stay in the cache
-			copy(m.features, o.descent(m.features, class))
+	}
+	return err
+}
+
+// schedule sets the inputs that change from step to step.
+func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
+	averaging := []float32{1 / float32(min(step+1, o.Steering.Memory))}
+	for lane, m := range members {
+		rate := []float32{m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)}
+		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
+		if e := o.models[len(o.models)-1].encoding; e != nil {
+			err = errors.Join(err, s.SetInput(boxName, lane, e.box(m.Random)))
 		}
-		for i, m := range o.members {
-			o.precondition(o.extractor.Gradient(images[i], m.features), m.variance, step)
-			kernel.Combine(m.velocity, p.Momentum, m.velocity, 1, o.direction)
-			kernel.AddScaled(images[i], p.Rate*(o.MinSpread+spreads[i])*float32(p.Steps-step)/float32(p.Steps), m.velocity)
-			if !kernel.Clamp(images[i], 1) {
-				return fmt.Errorf("the guide %w", diffusion.ErrNotNumbers)
-			}
+	}
+	return err
+}
+
+func store(s device.Stream, members []member) error {
+	for lane, m := range members {
+		if err := s.Output(imageName, lane, m.image); err != nil {
+			return err
+		}
+		if !kernel.Clamp(m.image, 1) {
+			return fmt.Errorf("the guide %w", diffusion.ErrNotNumbers)
 		}
 	}
 	return nil
 }
 
 // spreads are the root mean squares of the images' differences from their mean image, up to light and contrast.
-func (o *optimizer) spreads(images [][]float32) (spreads []float32) {
+func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
+	area := shape.H * shape.W
+	uniform, common := slices.Repeat([]float32{1 / float32(area)}, area), make([]float32, shape.Len())
 	centred := func(image []float32) []float32 {
-		copy(o.direction, image)
-		for plane := range slices.Chunk(o.direction, len(o.luma)) {
-			kernel.AddScaled(plane, -linalg.Sum(plane), o.luma)
+		x := slices.Clone(image)
+		for plane := range slices.Chunk(x, area) {
+			kernel.AddScaled(plane, -linalg.Sum(plane), uniform)
 		}
-		return o.direction
+		return x
 	}
-	common := o.blurred
-	clear(common)
-	linalg.Fill(o.luma, 1/float32(len(o.luma)))
 	for _, image := range images {
 		kernel.AddScaled(common, 1, centred(image))
 	}
@@ -110,55 +179,4 @@ func (o *optimizer) spreads(images [][]float32) (spreads []float32) {
 		spreads = append(spreads, linalg.Norm(x)/linalg.Sqrt(float32(len(x))))
 	}
 	return spreads
-}
-
-// descent is where an image's statistics should move.
-func (o *optimizer) descent(features []float32, class int) []float32 {
-	d, ascent := o.dFeatures, o.ascent[:o.Dim]
-	if copy(d, o.mismatch); o.known[class] != 0 {
-		r := residual(linalg.Scaled(1/o.Temperature, o.logits(o.input, features)), class)
-		clear(o.ascent)
-		kernel.AddRows(o.ascent, r, o.weights)
-		kernel.AddScaled(ascent, -linalg.Inner(ascent, o.input), o.input[:o.Dim]) // the input's norm is fixed
-		kernel.Multiply(ascent, ascent, o.relevance)
-		kernel.AddScaled(d, min(o.Classifier*r[class], 1)*linalg.Norm(d)/linalg.Norm(ascent), ascent)
-	}
-	kernel.Multiply(d, d, o.gains)
-	for _, b := range o.Blocks {
-		for j := b.From; j < b.To && b.Kind == moments.Peaks; j++ {
-			if greatest := (j-b.From)%2 == 1; greatest == (d[j] > 0) && b.Level > o.Levels()-o.settings.Levels {
-				d[j] *= o.Grow
-			} else {
-				d[j] *= o.Fade
-			}
-		}
-	}
-	return d
-}
-
-// precondition turns a gradient into the step's direction. It is smoothed, and divided by its local running
-// root mean square as in Adam, since it is far larger on flat ground than at edges.
-func (o *optimizer) precondition(gradient, variance []float32, step int) {
-	d, area, channels := o.fine.Apply(o.direction, gradient), len(o.luma), float32(o.shape.C)
-	clear(o.luma)
-	for plane := range slices.Chunk(d, area) {
-		kernel.AddScaled(o.luma, 1/channels, plane)
-	}
-	for plane := range slices.Chunk(d, area) {
-		kernel.AddScaled(plane, -1, o.luma)
-		kernel.Combine(plane, o.Chroma, o.chroma.Apply(o.blurred, plane), 1, o.luma)
-	}
-	kernel.AddScaled(d, o.Coarse, o.coarse.Apply(o.blurred, d))
-	kernel.Combine(d, linalg.Sqrt(float32(len(d)))/linalg.Norm(d), d, 0, d)
-	power := o.luma
-	clear(power)
-	for plane := range slices.Chunk(d, area) {
-		kernel.AddMultiplied(power, plane, plane)
-	}
-	rate := 1 / float32(min(step+1, o.Memory))
-	kernel.Combine(variance, 1-rate, variance, rate/channels, o.window.Apply(o.blurred, power))
-	kernel.InverseSqrt(power, 1, variance, o.Epsilon)
-	for plane := range slices.Chunk(d, area) {
-		kernel.Multiply(plane, plane, power)
-	}
 }

@@ -9,9 +9,18 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/internal/vit/vittest"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // The error of steered images is measured against how far the steering moved them.
@@ -21,8 +30,11 @@ from safetensors.torch import load
 torch.set_default_dtype(torch.float64)
 for case in json.load(sys.stdin):
     s, k = case.pop("settings"), case.pop("class")
-    g = guide.Guide({name: t.double() for name, t in load(base64.b64decode(case.pop("file"))).items()}, s)
+    g = guide.Guide({name: t.double() for name, t in load(base64.b64decode(case.pop("file"))).items()}, s, encoder=case.pop("encoder"))
     go = {name: torch.tensor(values) for name, values in case.items()}
+    if g.encoder:
+        boxes = iter(go["boxes"].split(s["steering"]["cohort"]))
+        g.encoder.boxes = lambda n, randn: next(boxes)
     image, starts = go["image"].reshape(1, *s["image"]), go["starts"].reshape(-1, s["image"][0], *s["thumbnail"])
     classes = torch.full([len(starts)], k)
 
@@ -31,64 +43,101 @@ for case in json.load(sys.stdin):
         print(s["image"], name, error)
         assert error < 1e-5
 
-    compare("features", g.features(list(g.blocks(image))), go["features"])
-    compare("logits", g.classify(image), go["logits"])
+    features = g.features(list(g.blocks(image)))
+    compare("features", features, go["features"])
+    compare("logits", g.logits(features), go["logits"])
     prepared, finished = g.prepare(starts, classes), g.finish(starts, classes, go["grain"].reshape)
     compare("prepared", prepared, prepared - starts)
     s["steering"]["finish"]["steps"] = s["steering"]["enlarge"]["steps"] = 0
+    g.encoder = None
     compare("finished", finished, finished - g.finish(starts, classes, go["grain"].reshape))
 `
 
-// pyTorchCase has what a guide with random means and weights computes. Its classifier knows class 1 alone.
-func pyTorchCase(t *testing.T, s settings, class int) map[string]any {
-	stream := func(id uint64) *draws.Stream {
-		return draws.New(draws.SeedKey(1, "PyTorch")).Stream(id, 0, draws.Noise)
+// randomRelease has random means and weights. Its classifiers know class 1 alone.
+func randomRelease(t *testing.T, s settings, random *draws.Stream) *release {
+	r := newRelease(s)
+	for _, m := range r.models {
+		fit, err := (&guide{run: &phase.Run{Spec: new(config.RunSpec)}}).newTraining(m, plan.Mechanism{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		fit.setGains(slices.Clone(fit.deviations), 0)
+		m.known[1] = 1
+		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights} {
+			random.Normals(values)
+		}
 	}
+	return r
+}
+
+// pyTorchCase has what such a guide computes. folder is that of an encoder, or "".
+func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]any {
 	s.Classes, s.Steering = 3, steeringFor(1)
 	s.Steering.Cohort, s.Steering.Prepare.Steps, s.Steering.Finish.Steps, s.Steering.Enlarge.Steps = 3, 2, 1, 1
 	s.Steering.Classifier = 1 // so that its weight is not clipped
-	m, random := &training{model: newModel(s)}, stream(0)
-	m.deviations, m.known[1] = make([]float32, m.Dim), 1
-	m.structure, m.emphasis = m.Structure(), make([]float32, m.Dim)
-	m.setPrior()
-	m.setGains(slices.Clone(m.deviations), 0)
-	for _, values := range [][]float32{m.means, m.pooled, m.relevance, m.weights} {
-		random.Normals(values)
+	var encoder *vit.Model
+	if folder != "" {
+		encoder = loaded(t, folder)
+		s.Encoder = newEncoding(encoder, s.image())
+		s.Encoder.Pass.Steps, s.Encoder.Classifier = 2, 1
 	}
+	random := phasetest.Random(0)
+	r := randomRelease(t, s, random)
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
 		image := make([]float32, shape.Len())
 		random.Normals(image)
 		return linalg.Scaled(0.25, image)
 	}
-	var starts, prepared, finished, grain [][]float32
-	grains := stream(1)
+	var starts, prepared, finished, grain, boxes [][]float32
+	cohortDraws := phasetest.Random(1)
 	for i := range s.Steering.Cohort {
-		starts, grain = append(starts, noise(m.Thumbnail)), append(grain, make([]float32, m.Image.H*m.Image.W))
+		starts, grain = append(starts, noise(s.thumbnail())), append(grain, make([]float32, s.Image[1]*s.Image[2]))
 		prepared, finished = append(prepared, slices.Clone(starts[i])), append(finished, slices.Clone(starts[i]))
-		grains.Normals(grain[i])
+		cohortDraws.Normals(grain[i])
 	}
-	image, features, l := noise(m.Image), make([]float32, m.Dim), newLink(m.model)
-	m.features(features, m.Extractor(m.Image, m.whitening), image)
-	file, err := container.Encode(s, m.tensors())
-	if err := errors.Join(err, l.Prepare(t.Context(), class, prepared), l.Finish(t.Context(), class, finished, stream(1))); err != nil {
+	for s.Encoder != nil && len(boxes) < s.Encoder.Pass.Steps*s.Steering.Cohort {
+		boxes = append(boxes, s.Encoder.box(cohortDraws))
+	}
+	m, image, passes := r.texture(), noise(s.image()), compiled(t, r, encoder)
+	e, err := newExtractor(m, s.image(), nil, cpu.New(), 1)
+	if err != nil {
 		t.Fatal(err)
 	}
-	return map[string]any{
-		"file": file, "settings": s, "class": class, "image": image, "features": features, "logits": m.logits(make([]float32, m.inputs()), features),
-		"starts": starts, "grain": grain, "prepared": prepared, "finished": finished,
+	statistics, extracting := e.extract(t.Context(), 1, func(int) example { return example{image: image} })
+	file, encoding := r.encode()
+	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared}}),
+		passes.Finish(t.Context(), []sampler.Cohort{{Class: class, Images: finished, Random: phasetest.Random(1)}}))
+	if err != nil {
+		t.Fatal(err)
 	}
+	features := m.standardise(statistics[0], statistics[0])
+	return map[string]any{
+		"file": file, "settings": s, "class": class, "encoder": folder, "image": image, "features": features,
+		"logits": m.Logits(make([]float32, logistic.Inputs(m.dim)), features),
+		"starts": starts, "grain": grain, "boxes": append(boxes, make([]float32, 4)), "prepared": prepared, "finished": finished,
+	}
+}
+
+func loaded(t *testing.T, folder string) *vit.Model {
+	t.Helper()
+	encoder, err := vit.Load(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return encoder
 }
 
 func TestPyTorchSteersAlike(t *testing.T) {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
-		t.Skip("set DPLODA_PYTHON to a Python with torch and safetensors to run this test")
+		t.Skip("set DPLODA_PYTHON to a Python with torch, transformers and safetensors to run this test")
 	}
 	cases, err := json.Marshal([]any{
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth}, 1),
-		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth}, 0),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth}, 1),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth}, 0, ""),
+		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -1,5 +1,7 @@
 package guide
 
+import "github.com/dploda/dploda/internal/device"
+
 // steering says how images are steered. The file carries it, so that new defaults leave stored runs as they are.
 type steering struct {
 	Cohort int `json:"cohort"` // the images whose mean features are matched to their class's
@@ -55,8 +57,22 @@ func steeringFor(noise float32) steering {
 	}
 }
 
+// polish takes the place of Enlarge after an encoder's pass, and removes the specks that this leaves.
+var polish = pass{Steps: 8, Rate: 0.02, Momentum: 0.75, Peaks: 0.02}
+
+// smoothing is that of the texture's gradient.
+func (s steering) smoothing() device.Smoothing {
+	const coarseBlur, window = 2, 1 // format 3 has no keys for these
+	return device.Smoothing{Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: coarseBlur, Coarse: s.Coarse, Window: window, Epsilon: s.Epsilon}
+}
+
+const (
+	maxCohort = 16 // the processor's lanes
+	maxSteps  = 1000
+	minBlur   = 0.1
+)
+
 func (s steering) valid() bool {
-	const maxCohort, maxSteps, minBlur = 256, 1000, 0.1
 	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur) >= minBlur &&
 		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= maxSteps
 }

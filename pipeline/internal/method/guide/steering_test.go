@@ -2,16 +2,20 @@ package guide
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 var square = device.Shape{C: 1, H: 12, W: 12}
@@ -34,10 +38,10 @@ func textured(class int, random *draws.Stream) []float32 {
 }
 
 func guideAt(epsilon float64, steps int) config.RunSpec {
-	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Guide: &config.Guide{Share: 0.5, Steps: steps}}
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Guide: &config.Guide{Share: 0.5, Steps: steps, EncoderSteps: 24}}
 }
 
-func decoded(t *testing.T, file []byte) *model {
+func decoded(t *testing.T, file []byte) *release {
 	t.Helper()
 	m, err := decode(file)
 	if err != nil {
@@ -47,28 +51,53 @@ func decoded(t *testing.T, file []byte) *model {
 }
 
 // steeredCohort takes a cohort through both passes.
-func steeredCohort(t *testing.T, m *model, class int, start func() []float32) (images [][]float32) {
+func steeredCohort(t *testing.T, r *release, class int, start func() []float32) [][]float32 {
 	t.Helper()
-	l := newLink(m)
-	for range l.CohortSize() {
-		images = append(images, start())
+	cohorts := []sampler.Cohort{{Class: class, Random: phasetest.Random(1)}}
+	for range r.Steering.Cohort {
+		cohorts[0].Images = append(cohorts[0].Images, start())
 	}
-	err := l.Prepare(t.Context(), class, images)
-	if err == nil {
-		err = l.Finish(t.Context(), class, images, phasetest.Random(1))
+	s := compiled(t, r, nil)
+	if err := errors.Join(s.Prepare(t.Context(), cohorts), s.Finish(t.Context(), cohorts)); err != nil {
+		t.Fatal(err)
 	}
+	return cohorts[0].Images
+}
+
+func compiled(t *testing.T, r *release, encoder *vit.Model) sampler.Steering {
+	t.Helper()
+	s, err := link{r}.Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return images
+	return s
+}
+
+// right is the number of images that the guide classifies rightly.
+func right(t *testing.T, r *release, encoder *vit.Model, data dataset.Dataset) (n int) {
+	t.Helper()
+	p, err := r.newPredictor(encoder, cpu.New(), 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	predicted, err := p.Predict(t.Context(), data)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, class := range predicted {
+		if class == data.Label(i) {
+			n++
+		}
+	}
+	return n
 }
 
 func TestSteeringDrawsSpotsAndStripesInTheirClassesOnly(t *testing.T) {
 	random := phasetest.Random(1)
 	data := phasetest.Images(t, square, 3, 450, func(class int) []float32 { return textured(class, random) })
 	m := decoded(t, phasetest.Fit(t, Method, guideAt(40, 12), data, nil))
-	if m.steered() != 3 {
-		t.Errorf("the classifier knows the classes %v", m.known)
+	if m.texture().steered() != 3 {
+		t.Errorf("the classifier knows the classes %v", m.texture().known)
 	}
 	for class := range 3 {
 		var darkest, across, down float32
@@ -89,9 +118,9 @@ func TestSteeringDrawsSpotsAndStripesInTheirClassesOnly(t *testing.T) {
 func TestNoiseDoesNotMarkEqualClasses(t *testing.T) {
 	random := phasetest.Random(1)
 	data := phasetest.Images(t, square, 2, 100, func(int) []float32 { return textured(plain, random) })
-	m := decoded(t, phasetest.Fit(t, Method, guideAt(10, 7), data, nil))
+	m := decoded(t, phasetest.Fit(t, Method, guideAt(10, 7), data, nil)).texture()
 	difference := linalg.Combine(m.means, []float32{1, -1})
-	if ratio := linalg.Norm(difference) / (linalg.Norm(m.noise) * linalg.Sqrt(float32(m.Dim))); !(ratio < 0.2) {
+	if ratio := linalg.Norm(difference) / (linalg.Norm(m.noise) * linalg.Sqrt(float32(m.dim))); !(ratio < 0.2) {
 		t.Errorf("the means differ by %v of their noise", ratio)
 	}
 }
@@ -101,22 +130,17 @@ func TestNoiseDoesNotMarkEqualClasses(t *testing.T) {
 func TestAClassifierOfRandomLabelsStandsAside(t *testing.T) {
 	random := phasetest.Random(1)
 	data := phasetest.Images(t, square, 2, 300, func(int) []float32 { return textured(plain, random) })
-	m, right := decoded(t, phasetest.Fit(t, Method, guideAt(200, 16), data, nil)), 0
-	r := m.newReader(data, nil)
-	for i := range data.Len() {
-		if r.predict(i) == data.Label(i) {
-			right++
-		}
+	r := decoded(t, phasetest.Fit(t, Method, guideAt(200, 16), data, nil))
+	m := r.texture()
+	if n := right(t, r, nil, data); n < 200 || m.steered() != 0 {
+		t.Fatalf("it is right on %d of its 300 images, and knows the classes %v", n, m.known)
 	}
-	if right < 200 || m.steered() != 0 {
-		t.Fatalf("it is right on %d of its 300 images, and knows the classes %v", right, m.known)
-	}
-	m.settings.Steering.Cohort = 1
+	r.Steering.Cohort = 1
 	draw := func() []float32 {
-		return steeredCohort(t, m, 0, func() []float32 { return phase.Levels(data.Image(1)) })[0]
+		return steeredCohort(t, r, 0, func() []float32 { return phase.Levels(data.Image(1)) })[0]
 	}
 	before := draw()
-	if linalg.Scale(m.weights, -1); !slices.Equal(draw(), before) {
+	if linalg.Scale(m.Weights, -1); !slices.Equal(draw(), before) {
 		t.Error("the classifier steers a class that it does not know")
 	}
 	if m.known[0] = 1; slices.Equal(draw(), before) {
@@ -134,8 +158,8 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 				t.Fatalf("after step %d it is usable: %v (%v)", step, f.Finish(), err)
 			}
 			m := decoded(t, file)
-			m.settings.Steering.Cohort = 1
-			steeredCohort(t, m, m.classes()-1, func() []float32 { return phase.Levels(data.Image(0)) })
+			m.Steering.Prepare.Steps, m.Steering.Finish.Steps = 2, 2
+			steeredCohort(t, m, m.Classes-1, func() []float32 { return phase.Levels(data.Image(0)) })
 		})
 	})
 }
@@ -144,10 +168,10 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 func FuzzDecode(f *testing.F) {
 	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0)}
 	s.Steering.Cohort = 1
-	m := newModel(s)
-	linalg.Fill(m.gains, 1)
-	open := func(text []byte) (*model, error) {
-		file, _ := container.Encode(json.RawMessage(text), m.tensors())
+	m := newRelease(s)
+	linalg.Fill(m.texture().gains, 1)
+	open := func(text []byte) (*release, error) {
+		file, _ := format3.Encode(json.RawMessage(text), m.tensors())
 		return decode(file)
 	}
 	for _, s.Classes = range []int{2, 0, 3, 1 << 40} {
@@ -158,8 +182,12 @@ func FuzzDecode(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
-		if m, err := open(text); err == nil && m.settings.Steering.Cohort == 1 {
-			_ = newLink(m).Finish(t.Context(), 0, [][]float32{make([]float32, m.Thumbnail.Len())}, phasetest.Random(1)) // it may fail, but not panic
+		r, err := open(text)
+		if err != nil || r.Steering.Cohort != 1 {
+			return
+		}
+		if s, err := (link{r}).Compile(&sampler.Generator{Device: cpu.New()}); err == nil { // it may fail, but not panic
+			_ = s.Finish(t.Context(), []sampler.Cohort{{Images: [][]float32{make([]float32, r.thumbnail().Len())}, Random: phasetest.Random(1)}})
 		}
 	})
 }

@@ -1,12 +1,13 @@
 package guide
 
 import (
+	"context"
 	"hash/crc32"
 	"sync"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/pipeline/internal/method/guide/moments"
+	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -21,27 +22,142 @@ var dequantised = func() (values [256]float32) {
 	return values
 }()
 
-// A reader gives one thread the features of a worker's images. Each call overwrites the last one's result.
+// prefetchImages bounds the statistics that wait in memory for their units' turn.
+const prefetchImages = 1024
+
+// guideTask prefetches the statistics of some units on the device, and then lets task.Blocks sum those units.
+type guideTask struct {
+	blocks   task.Blocks
+	worker   *phase.Worker
+	encoder  *vit.Model
+	schedule *schedule
+	source   *source // of the training under way
+}
+
+// A source has the statistics of a worker's images for one training.
+type source struct {
+	*training
+	*extractor
+	worker     *phase.Worker
+	codes      *phase.Cache[uint8]   // the quantised features
+	encoded    *phase.Cache[float32] // an encoder's statistics, which outlast the changes of centre and gains; else nil
+	prefetched map[uint32][]float32
+	readers    sync.Pool
+}
+
+func newTask(s *schedule, encoder *vit.Model, w *phase.Worker) *guideTask {
+	t := &guideTask{worker: w, encoder: encoder, schedule: s}
+	t.blocks = task.Blocks{Mechanism: s.mechanism, Units: w.Units, Threads: w.Threads, Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
+		r := t.source.readers.Get().(*reader)
+		defer t.source.readers.Put(r)
+		t.source.contribute(dst, t.source.selected(images, w.Data), touch, r)
+	}}
+	return t
+}
+
+// SetParameters implements worker.Task.
+func (t *guideTask) SetParameters(state []byte) error {
+	current, err := t.schedule.receive(state)
+	if err != nil {
+		return err
+	}
+	if t.source == nil || t.source.training != current {
+		t.Drop()
+		if t.source, err = t.newSource(current); err != nil {
+			return err
+		}
+	}
+	t.source.codes.SetKey(current.whitening, current.centre, current.gains)
+	if current.pyramid == nil {
+		return nil
+	}
+	return t.source.SetParam("whitening", current.whitening)
+}
+
+func (t *guideTask) newSource(of *training) (*source, error) {
+	w := t.worker
+	e, err := newExtractor(of.model, t.schedule.image(), t.encoder, w.Device, w.Threads)
+	if err != nil {
+		return nil, err
+	}
+	s := &source{training: of, extractor: e, worker: w, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
+	if of.encoding != nil {
+		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)
+	}
+	s.readers.New = func() any { return &reader{s, make([]float32, of.dim), make([]float32, logistic.Inputs(of.dim))} }
+	return s, nil
+}
+
+// Drop implements worker.Dropper.
+func (t *guideTask) Drop() {
+	if s := t.source; s != nil {
+		s.codes.Drop()
+		if s.encoded != nil {
+			s.encoded.Drop()
+		}
+	}
+	t.source = nil
+}
+
+// Accumulate implements worker.Task.
+func (t *guideTask) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
+	for len(ids) > 0 {
+		n, err := t.source.prefetch(ctx, ids)
+		if err == nil {
+			err = t.blocks.Accumulate(ctx, step, key, ids[:n], sum)
+		}
+		for _, statistics := range t.source.prefetched {
+			clear(statistics)
+		}
+		if err != nil {
+			clear(sum)
+			return err
+		}
+		ids = ids[n:]
+	}
+	return nil
+}
+
+// prefetch computes the statistics that the first n units need and the caches lack.
+func (s *source) prefetch(ctx context.Context, ids []uint32) (n int, _ error) {
+	var missing []uint32
+	for ; n < len(ids) && len(missing) < prefetchImages; n++ {
+		if int(ids[n]) >= s.worker.Units.Len() { // which task.Blocks refuses
+			continue
+		}
+		for _, i := range s.selected(s.worker.Units.Images(int(ids[n])), s.worker.Data) {
+			if !(s.stage() >= meanStage && s.codes.Has(int(i)) || s.encoded != nil && s.encoded.Has(int(i))) {
+				missing = append(missing, i)
+			}
+		}
+	}
+	statistics, err := s.extract(ctx, len(missing), func(j int) example { return s.read(s.worker.Data, int(missing[j])) })
+	s.prefetched = make(map[uint32][]float32, len(missing))
+	for j, i := range missing {
+		s.prefetched[i] = statistics[j]
+	}
+	return n, err
+}
+
+// A reader gives one thread the features of a source's images. Each call overwrites the last one's result.
 type reader struct {
-	classifier.Images
-	model           *model
-	cache           *phase.Cache[uint8]
-	extractor       *moments.Extractor
+	*source
 	features, input []float32
 }
 
-func (m *model) newReader(data classifier.Images, cache *phase.Cache[uint8]) *reader {
-	return &reader{data, m, cache, m.Extractor(m.Image, m.whitening), make([]float32, m.Dim), make([]float32, m.inputs())}
-}
+func (r *reader) label(i int) int { return r.worker.Data.Label(i) }
 
 func (r *reader) exact(i int) []float32 {
-	r.model.features(r.features, r.extractor, phase.Levels(r.Image(i)))
-	return r.features
+	statistics := r.prefetched[uint32(i)]
+	if r.encoded != nil {
+		statistics = r.encoded.Get(i, func() []float32 { return append([]float32(nil), statistics...) })
+	}
+	return r.standardise(r.features, statistics)
 }
 
 // quantised features are the same whether or not the cache has room for them.
 func (r *reader) quantised(i int) []uint8 {
-	return r.cache.Get(i, func() []uint8 {
+	return r.codes.Get(i, func() []uint8 {
 		features, codes := r.exact(i), make([]uint8, len(r.features))
 		kernel.Clamp(features, 127*quantum)
 		for j, v := range features {
@@ -62,22 +178,3 @@ func (r *reader) cached(i int) []float32 {
 
 // hash depends on no other image.
 func (r *reader) hash(i int) uint32 { return crc32.ChecksumIEEE(r.quantised(i)) }
-
-func (r *reader) predict(i int) int { return argmax(r.model.logits(r.input, r.exact(i))) }
-
-func newTask(t *training, w *phase.Worker) phase.CachedTask {
-	cache := phase.NewCache[uint8](w.Data.Len(), t.Dim)
-	readers := sync.Pool{New: func() any { return t.newReader(w.Data, cache) }}
-	return phase.CachedTask{Dropper: cache, Blocks: &task.Blocks{
-		Mechanism: t.mechanism, Units: w.Units, Threads: w.Threads,
-		SetState: func(state []byte) error {
-			defer cache.SetKey(t.whitening, t.centre, t.gains)
-			return t.receive(state)
-		},
-		Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
-			r := readers.Get().(*reader)
-			defer readers.Put(r)
-			t.contribute(dst, images, touch, r)
-		},
-	}}
-}

@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"encoding/binary"
 	"hash/crc32"
 	"slices"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
@@ -23,62 +23,81 @@ const (
 	descentStage                // the classifier's gradient
 )
 
-// The steps before the means change the features, which so cannot be cached. They take at most maxUncached
-// images of a unit, and about uncachedSignal times as many units as their noise multiplier.
-const maxUncached, uncachedSignal = 16, 700
+const (
+	// The steps before the means change the texture's features, which so cannot be cached. They take at most maxUncached
+	// images of a unit, and about uncachedSignal times as many units as their noise multiplier.
+	maxUncached, uncachedSignal = 16, 700
+	// An encoder is slow, so all its steps take the same images: at most maxEncoded of a unit, and about maxBatch units.
+	maxEncoded = 8
+)
 
-// training is a guide under way. It implements phase.Estimator.
+// training is a model under way.
 type training struct {
 	*model
-	phase.Fields
-	mechanism plan.Mechanism
+	direct    bool
+	mechanism plan.Mechanism // with its own steps alone
 	structure shrinkage.Structure
 	ends      [descentStage]int // the step after each stage's last
 	margin    float32
-	thinning  uint32 // one unit in so many takes part in the steps before the means
+	thinning  uint32 // one unit in so many is selected
 
 	step       int32
-	deviations []float32 // of the public images' statistics
+	deviations []float32 // their prior
 	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
-	velocity   []float32 // as weights
+	velocity   []float32 // as the weights
 	shares     []float32 // of the classes among the units
 	tallies    []float32 // see validate
 }
 
-// dim is the length of a sum: of the means, or of the gradient and the tallies.
-func (m *model) dim() int { return max(clipped.Dim(m.classes(), m.Dim), len(m.weights)+m.classes()) }
+// sumDim is the length of a sum: of the means, or of the gradient and the tallies.
+func (m *model) sumDim() int { return max(clipped.Dim(m.classes, m.dim), len(m.Weights)+m.classes) }
 
-func (p *guide) newTraining(m plan.Mechanism) *training {
-	s := p.settings
-	t := &training{model: newModel(s), mechanism: m, shares: make([]float32, s.Classes), tallies: make([]float32, s.Classes)}
-	t.deviations, t.velocity, t.totals.Rows = make([]float32, t.Dim), make([]float32, len(t.weights)), make([]float32, t.dim())
-	t.structure, t.emphasis, t.thinning = t.Structure(), make([]float32, t.Dim), p.thinning(m)
-	t.margin = p.margin(m)
-	centred := p.centreSteps(m)
-	t.ends = [...]int{centred, centred + 1, max(centred+2, m.Steps-int(p.descent*float64(m.Steps-centred)))}
-	p.prior.apply(t)
-	t.Fields = append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
-	for _, tensor := range t.tensors() {
-		t.Fields = append(t.Fields, tensor.Data)
+func (p *guide) newTraining(m *model, part plan.Mechanism) (*training, error) {
+	floats := func(n int) []float32 { return make([]float32, n) }
+	t := &training{
+		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part), thinning: p.thinning(m, part),
+		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.sumDim())},
+		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
-	return t
+	centred := p.centreSteps(m, part)
+	t.ends = [...]int{centred, centred + 1, max(centred+2, part.Steps-int(p.descent*float64(part.Steps-centred)))}
+	if m.encoding != nil {
+		t.setEncoderPrior()
+		return t, nil
+	}
+	t.structure = m.pyramid.Structure()
+	return t, p.prior.apply(t)
+}
+
+// fields are its state.
+func (t *training) fields() phase.Fields {
+	fields := append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
+	for _, tensor := range t.tensors() {
+		fields = append(fields, tensor.Data)
+	}
+	return fields
 }
 
 // centreSteps are more where the noise is large. Each divides the centre's squared error by one plus its
 // squared signal-to-noise ratio, and what is left of that error takes up the clipping radius.
-func (p *guide) centreSteps(m plan.Mechanism) int {
-	signal := p.run.Batch(m) / m.NoiseMultiplier()
-	return max(1, min(3+int(4*float64(m.Dim/p.settings.Classes)/(signal*signal)), m.Steps/3))
+func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
+	const least, perNoise = 3, 4
+	signal := p.run.Batch(part) / part.NoiseMultiplier()
+	return max(1, min(least+int(perNoise*float64(m.sumDim()/m.classes)/(signal*signal)), part.Steps/least))
 }
 
 // margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
-func (p *guide) margin(m plan.Mechanism) float32 {
-	return min(max(linalg.Sqrt(linalg.Sqrt(float32(p.run.ClassSignal(m)/300))), 0.9), 1.8)
+func (p *guide) margin(part plan.Mechanism) float32 {
+	const neutralSignal, least, most = 300, 0.9, 1.8
+	return min(max(linalg.Sqrt(linalg.Sqrt(float32(p.run.ClassSignal(part)/neutralSignal))), least), most)
 }
 
-func (p *guide) thinning(m plan.Mechanism) uint32 {
-	return uint32(max(1, p.run.Batch(m)/max(m.NoiseMultiplier(), 1)/uncachedSignal))
+func (p *guide) thinning(m *model, part plan.Mechanism) uint32 {
+	if m.encoding != nil {
+		return uint32(max(1, p.run.Spec.Nominal()/maxBatch))
+	}
+	return uint32(max(1, p.run.Batch(part)/max(part.NoiseMultiplier(), 1)/uncachedSignal))
 }
 
 func (t *training) stage() stage {
@@ -86,47 +105,58 @@ func (t *training) stage() stage {
 	return stage(s)
 }
 
+func (t *training) done() bool { return int(t.step) >= t.mechanism.Steps }
+
+// informative reports that the means are there and, unless nothing validates it, that the classifier knows a class.
+func (t *training) informative() bool {
+	return t.stage() == descentStage && (t.direct || t.classes == 1 || t.steered() > 0)
+}
+
 func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
 
 func (t *training) estimator() clipped.Means {
-	m := clipped.Means{Groups: 1, Width: t.Dim, Sigma: t.sigma(), Margin: t.margin, Totals: &t.totals}
+	m := clipped.Means{Groups: 1, Width: t.dim, Sigma: t.sigma(), Margin: t.margin, Totals: &t.totals}
 	if t.stage() >= meanStage {
-		m.Groups = t.classes()
+		m.Groups = t.classes
 	}
 	return m
 }
 
-// broadcast is all of the state that contribute reads in the next step.
+// broadcast is all of the state that the workers read in the next step.
 func (t *training) broadcast() phase.Fields {
-	fields := phase.Fields{&t.step, &t.totals.Radius, t.whitening, t.centre, t.gains, t.emphasis, t.pooled}
+	fields := phase.Fields{&t.step, &t.totals.Radius, t.whitening, t.centre, t.gains, t.emphasis, t.Pooled}
 	if t.stage() == descentStage {
-		fields = append(fields, t.relevance, t.weights, t.shares)
+		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
 	return fields
 }
 
-// receive takes a broadcast, whose step decides what follows it.
-func (t *training) receive(state []byte) error {
-	if _, err := binary.Decode(state, binary.LittleEndian, &t.step); err != nil {
-		return err
+// selected are those of a unit's images that the next step reads. That depends on no other unit.
+func (t *training) selected(images []uint32, data classifier.Images) []uint32 {
+	most, round := maxUncached, int(t.step)
+	if t.encoding != nil {
+		most, round = maxEncoded, 0
+	} else if t.stage() >= meanStage {
+		return images
 	}
-	return t.broadcast().SetState(state)
+	if t.thinning > 1 && (crc32.ChecksumIEEE(data.Image(int(images[0])))+uint32(round))%t.thinning != 0 {
+		return nil
+	}
+	return phase.Subsample(images, most, round)
 }
 
-// contribute writes a unit's part of the next sum. Goroutines may share a training for it.
+// contribute writes a unit's part of the next sum, from its selected images. Goroutines may share a training for it.
 func (t *training) contribute(dst []float32, images []uint32, touch func(from, to int), r *reader) {
-	switch stage := t.stage(); stage {
-	case descentStage:
+	switch stage := t.stage(); {
+	case len(images) == 0:
+	case stage == descentStage:
 		t.gradient(dst, images, touch, r)
-	case meanStage:
+	case stage == meanStage:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-			kernel.AddMultiplied(row(r.Label(i)), t.emphasis, r.cached(i))
+			kernel.AddMultiplied(row(r.label(i)), t.emphasis, r.cached(i))
 		})
 	default:
-		if (crc32.ChecksumIEEE(r.Image(int(images[0])))+uint32(t.step))%t.thinning != 0 {
-			return
-		}
-		t.estimator().Contribute(dst, phase.Subsample(images, maxUncached, int(t.step)), touch, func(i int, row func(int) []float32) {
+		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
 			features := r.exact(i)
 			if stage == deviationStage {
 				kernel.MultiplySign(features, features, features)
@@ -136,11 +166,8 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 	}
 }
 
-// Update implements phase.Estimator.
-func (t *training) Update(step int, sum []float32) error {
-	if err := phase.CheckStep(t.mechanism, int(t.step), step, sum); err != nil {
-		return err
-	}
+// update takes the next step's noised sum, which may be longer than it needs.
+func (t *training) update(sum []float32) {
 	switch e := t.estimator(); t.stage() {
 	case centreStage:
 		e.Add(sum)
@@ -150,29 +177,13 @@ func (t *training) Update(step int, sum []float32) error {
 		e.Add(sum)
 		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
 	case meanStage:
-		if e.Add(sum); step+1 == t.ends[meanStage] {
+		e.Add(sum)
+		if int(t.step)+1 == t.ends[meanStage] {
 			t.setMeans(e)
 		}
 	case descentStage:
-		t.descend(sum[:len(t.weights)])
-		t.tally(sum[len(t.weights):][:t.classes()])
+		t.descend(sum[:len(t.Weights)])
+		t.tally(sum[len(t.Weights):][:t.classes])
 	}
 	t.step++
-	return nil
-}
-
-// Encode implements phase.Estimator.
-func (t *training) Encode() ([]byte, error) {
-	s := t.settings
-	s.Steering = steeringFor(linalg.Dot(t.shares, t.noise))
-	return container.Encode(s, t.tensors())
-}
-
-// Finish implements phase.Finisher. Without means there is nothing to steer toward.
-func (t *training) Finish() (usable bool) {
-	usable = int(t.step) > t.ends[deviationStage]
-	if usable && t.stage() == meanStage {
-		t.setMeans(t.estimator())
-	}
-	return usable
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
@@ -44,7 +45,7 @@ func Fit(t testing.TB, method phase.Method, spec config.RunSpec, data dataset.Da
 	p, err := method.New(&phase.Run{Spec: &spec, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{c, h, w}}}})
 	must(t, err)
 	m := p.About().Mechanisms[0]
-	task, err := p.Task(m, &phase.Worker{Data: data, Units: dataset.EachImage(data.Len())})
+	task, err := p.Task(m, &phase.Worker{Data: data, Units: dataset.EachImage(data.Len()), Device: cpu.New()})
 	must(t, err)
 	learner, err := p.Learner(m, nil)
 	must(t, err)

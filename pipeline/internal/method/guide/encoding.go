@@ -1,0 +1,69 @@
+package guide
+
+import (
+	"math"
+	"slices"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/draws"
+)
+
+// encoding says how a pre-trained encoder sees an image, and how its statistics steer. These are the mean patch
+// tokens of some layers, and the last one's class token, of a random crop.
+type encoding struct {
+	Hash   string `json:"sha256"`
+	Layers []int  `json:"layers"`
+	Width  int    `json:"width"` // of a token
+	Size   [2]int `json:"size"`  // to which a crop is resampled
+	// A crop has from MinZoom to all of the image's sides. Without crops, steering would find patterns
+	// that fool this encoder at one alignment of its patches, and show nothing.
+	MinZoom float64 `json:"min_zoom"`
+
+	// Pass steers the images at their full size by both kinds of statistics. The encoder's direction counts Gain times the texture's.
+	Pass        pass             `json:"pass"`
+	Gain        float32          `json:"gain"`
+	Classifier  float32          `json:"classifier"` // as in steering
+	Temperature float32          `json:"temperature"`
+	Smoothing   device.Smoothing `json:"smoothing"`
+}
+
+// maxView is the side of a square with the most pixels that the encoder sees. Its time is linear in them.
+const maxView = 84
+
+func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
+	e := &encoding{
+		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
+		Pass: pass{Steps: config.DefaultGuide().EncoderSteps, Rate: 0.04, Momentum: 0.8, Peaks: 0.02}, Gain: 1.5, Classifier: 3, Temperature: 2.3,
+		Smoothing: device.Smoothing{Blur: 0.7, ChromaBlur: 1, Chroma: 0.4, CoarseBlur: 3, Coarse: 4, Window: 4, Epsilon: 1},
+	}
+	for quarter := range 5 {
+		e.Layers = append(e.Layers, max(1, encoder.Layers*quarter/4))
+	}
+	e.Layers = slices.Compact(e.Layers)
+	area := math.Sqrt(float64(image.H * image.W))
+	zoom := min(maxView/area, maxMagnification)
+	for axis, side := range [2]int{image.H, image.W} {
+		e.Size[axis] = encoder.Patch * max(1, int(math.Round(zoom*float64(side)/float64(encoder.Patch))))
+	}
+	return e
+}
+
+// maxMagnification keeps several of a small image's pixels in each patch.
+const maxMagnification = 2
+
+func (e *encoding) dim() int { return (len(e.Layers) + 1) * e.Width }
+
+func (e *encoding) valid() bool {
+	const maxLayers, maxWidth = 64, 1 << 12
+	s := e.Smoothing
+	return min(len(e.Layers), e.Width, e.Size[0], e.Size[1]) >= 1 && len(e.Layers) <= maxLayers && e.Width <= maxWidth && max(e.Size[0], e.Size[1]) <= maxMagnification*maxSide+maxSide &&
+		e.MinZoom > 0 && e.MinZoom <= 1 && e.Pass.Steps <= maxSteps && e.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.CoarseBlur, s.Window) >= minBlur
+}
+
+// box draws a crop: its top, left, height and width.
+func (e *encoding) box(random *draws.Stream) []float32 {
+	zoom := random.Uniform(e.MinZoom, 1)
+	return []float32{float32(random.Uniform(0, 1-zoom)), float32(random.Uniform(0, 1-zoom)), float32(zoom), float32(zoom)}
+}

@@ -1,0 +1,114 @@
+package guide
+
+import (
+	"bytes"
+	"slices"
+	"testing"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+)
+
+// withEncoder is the method in a run that has one.
+func withEncoder(encoder *vit.Model) phase.Method {
+	return phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+		r.Encoder = encoder
+		return newPhase(r)
+	}}
+}
+
+func threeTextures(t *testing.T) dataset.Dataset {
+	random := phasetest.Random(1)
+	return phasetest.Images(t, square, 3, 450, func(class int) []float32 { return textured(class, random) })
+}
+
+// Even random weights tell a spot from plain ground. With a gain of 0 the same steps follow the textures alone.
+func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
+	encoder, data := vit.Random(1), threeTextures(t)
+	r := decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), data, nil))
+	if r.Encoder == nil {
+		t.Fatal("the encoder was left aside")
+	}
+	m := r.models[1]
+	if n := right(t, &release{r.settings, r.models[1:]}, encoder, data); n < data.Len()/2 {
+		t.Errorf("the encoder's classifier is right on %d of %d images, and chance on a third", n, data.Len())
+	}
+	e, err := newExtractor(m, square, encoder, cpu.New(), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r.Steering.Finish.Steps = 0
+	mismatch := func(gain float32) float32 {
+		r.Encoder.Gain = gain
+		random := phasetest.Random(2)
+		c := sampler.Cohort{Class: spotted, Random: random}
+		for range r.Steering.Cohort {
+			c.Images = append(c.Images, textured(plain, random))
+		}
+		if err := compiled(t, r, encoder).Finish(t.Context(), []sampler.Cohort{c}); err != nil {
+			t.Fatal(err)
+		}
+		const crops = 256
+		examples := make([]example, crops)
+		for i := range examples {
+			examples[i] = example{c.Images[i%len(c.Images)], r.Encoder.box(random)}
+		}
+		statistics, err := e.extract(t.Context(), crops, func(i int) example { return examples[i] })
+		if err != nil {
+			t.Fatal(err)
+		}
+		mean := linalg.Combine(slices.Concat(statistics...), slices.Repeat([]float32{1.0 / crops}, crops))
+		return linalg.Norm(linalg.Combine(slices.Concat(m.standardise(mean, mean), m.means[spotted*m.dim:][:m.dim]), []float32{1, -1}))
+	}
+	if with, without, against := mismatch(4), mismatch(0), mismatch(-4); !(with < without && without < against) {
+		t.Errorf("the features miss their means by %v with the encoder, %v without, and %v against its gradient", with, without, against)
+	}
+}
+
+// The seeds are fixed; with others, one of the two classes would pass for known about once in 20 times.
+func TestAnEncoderThatKnowsNoClassIsLeftAside(t *testing.T) {
+	random := phasetest.Random(1)
+	data := phasetest.Images(t, square, 2, 300, func(int) []float32 { return textured(plain, random) })
+	if r := decoded(t, phasetest.Fit(t, withEncoder(vit.Random(1)), guideAt(20, 21), data, nil)); r.Encoder != nil || len(r.models) != 1 {
+		t.Errorf("the guide has the encoder %+v", r.Encoder)
+	}
+}
+
+// A learner that is restored after every step ends with the same file, and one that ends before the encoder's means has none.
+func TestBothTrainingsGoOnFromAnyStep(t *testing.T) {
+	method, data, step := withEncoder(vit.Random(1)), threeTextures(t), 0
+	var states [][]byte
+	want := phasetest.Fit(t, method, guideAt(100, 30), data, func(f *phase.Fit) {
+		file, err := f.Encode()
+		if step++; err != nil || step <= 24 && decoded(t, file).Encoder != nil {
+			t.Fatalf("after step %d the guide has an encoder, or fails: %v", step, err)
+		}
+		states = append(states, f.State())
+	})
+	got := phasetest.Fit(t, method, guideAt(100, 30), data, func(f *phase.Fit) {
+		if err := f.SetState(make([]byte, len(states[0]))); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.SetState(states[0]); err != nil {
+			t.Fatal(err)
+		}
+		states = states[1:]
+	})
+	if !bytes.Equal(got, want) || decoded(t, got).Encoder == nil {
+		t.Error("the restored learner has another guide, or none with an encoder")
+	}
+}
+
+func TestAGuideRefusesAnotherEncoder(t *testing.T) {
+	s := settings{Image: [3]int{1, 12, 12}, Thumbnail: [2]int{12, 12}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0), Encoder: newEncoding(vit.Random(1), square)}
+	for _, encoder := range []*vit.Model{nil, vit.Random(2)} {
+		if _, err := (link{newRelease(s)}).Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder}); err == nil {
+			t.Error("it steers without its encoder")
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package guide
+
+import (
+	"context"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/classifier"
+)
+
+// A predictor classifies by the sum of its models' logits.
+type predictor []*extractor
+
+func (r *release) newPredictor(encoder *vit.Model, dev device.Device, threads int) (p predictor, _ error) {
+	for _, m := range r.models {
+		e, err := newExtractor(m, r.image(), encoder, dev, threads)
+		if err != nil {
+			return nil, err
+		}
+		p = append(p, e)
+	}
+	return p, nil
+}
+
+// Predict implements task.Predictor.
+func (p predictor) Predict(ctx context.Context, images classifier.Images) (predicted []int, _ error) {
+	for first := 0; first < images.Len(); first += prefetchImages {
+		n, classes := min(prefetchImages, images.Len()-first), p[0].model.classes
+		logits := make([]float32, n*classes)
+		for _, e := range p {
+			statistics, err := e.extract(ctx, n, func(i int) example { return e.read(images, first+i) })
+			if err != nil {
+				return nil, err
+			}
+			input := make([]float32, logistic.Inputs(e.model.dim))
+			for i, s := range statistics {
+				kernel.AddScaled(logits[i*classes:][:classes], 1, e.model.Logits(input, e.model.standardise(s, s)))
+			}
+		}
+		for i := range n {
+			predicted = append(predicted, argmax(logits[i*classes:][:classes]))
+		}
+	}
+	return predicted, nil
+}
