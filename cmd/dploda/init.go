@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inspect"
 )
@@ -79,7 +80,7 @@ real images as the run will see them: look at it, and do not share it.`,
 	flags.BoolVar(&o.Public, "public", false, "declare the images public: anybody may see them")
 	flags.IntVar(&o.Nominal, "nominal-size", 0, "about how many images there are, in a number that anybody may know (default with --public: the number found)")
 	flags.StringVar(&o.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general)")
-	flags.Float64Var(&o.Hours, "hours", 0, "how long the run should take on this machine; with enough and no --base, downloads and names hf:google/ddpm-cifar10-32")
+	flags.Float64Var(&o.Hours, "hours", 0, "how long the run should take on this machine; with enough, downloads hf:facebook/dinov2-small for images of 64 pixels or more, or else hf:google/ddpm-cifar10-32 unless --base names another")
 	flags.IntVar(&o.Size, "size", 0, "longer side of the synthetic images, in pixels (default: the base's)")
 	o.Known = new(inspect.Known)
 	layoutFlags(flags, o.Known)
@@ -105,11 +106,15 @@ real images as the run will see them: look at it, and do not share it.`,
 	return cmd
 }
 
-// baseHub downloads a base with a progress bar.
+// baseHub downloads a base or the guide's encoder with a progress bar.
 type baseHub struct{ cmd *cobra.Command }
 
 func (h baseHub) Download(name string) (folder, pinned string, err error) {
-	pinned, err = (output{}).download(h.cmd, &name, hub.Base)
+	kind := hub.Base
+	if name == vit.Default {
+		kind = hub.Transformer
+	}
+	pinned, err = (output{}).download(h.cmd, &name, kind)
 	return name, pinned, err
 }
 

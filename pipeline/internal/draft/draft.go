@@ -31,7 +31,7 @@ type Options struct {
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
 	Hours   float64 // that the run should take on this machine; 0: the default settings
-	Hub     Hub     // nil: Hours never lead to the published base
+	Hub     Hub     // nil: Hours lead to neither the encoder nor the published base
 	Public  bool    // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
 	BaseName string
@@ -59,7 +59,7 @@ type Options struct {
 	Beside string
 }
 
-// Hub fetches published bases.
+// Hub fetches published bases, and the guide's encoder.
 type Hub interface {
 	// Download returns the folder of one, and its name with the revision.
 	Download(name string) (folder, pinned string, err error)
@@ -246,6 +246,7 @@ func (d *draft) parse() (*config.RunSpec, error) {
 		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, err))
 	}
 	spec.Base, spec.Data.Beside = d.base.Source, d.Beside // to be found from here
+	spec.EncoderFolder = d.settings.EncoderFolder
 	return spec, nil
 }
 

@@ -45,17 +45,23 @@ func hoursOnPublished(h *forecast.Hours) float64 {
 	for _, e := range pretrained.Catalogue() {
 		gflop[e.Name] = e.GFLOP
 	}
-	return h.Total + (h.Finetune+h.Sample)*(gflop[pretrained.Published]/gflop[pretrained.General]-1)
+	return h.Total + (h.Finetune+h.Sample-h.Steering())*(gflop[pretrained.Published]/gflop[pretrained.General]-1)
 }
 
-// fitToHours returns the draft for Options.Hours: on the published base if the user named none and its
-// default run fits, and with steps and images scaled to the time. surveyed is d before its choices.
+// fitToHours returns the draft for Options.Hours: with the encoder if that fits; else on the published base if the user
+// named none and its default run fits; and with steps and images scaled to the time. surveyed is d before its choices.
 func (d *draft) fitToHours(ctx context.Context, surveyed draft) (*draft, error) {
 	h, err := d.measure(ctx)
 	if err != nil {
 		return nil, err
 	}
 	sharper := d.aboutLargerSize(ctx, surveyed)
+	if encoded, err := d.withEncoder(ctx, h); encoded != nil || err != nil {
+		if err == nil {
+			encoded.notes = append(encoded.notes, sharper...)
+		}
+		return encoded, err
+	}
 	if d.Base == "" && d.Hub != nil && hoursOnPublished(h) <= d.Hours {
 		larger := &surveyed
 		if larger.Base, larger.BaseName, err = d.Hub.Download(pretrained.Published); err == nil {

@@ -102,6 +102,11 @@ func (d *Draft) Next(path, verdict string) string {
 		fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
 	fmt.Fprintf(&b, "at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
+	if encodable(d.Spec, d.Image) {
+		b.WriteString("with --hours 1 or more, a pre-trained encoder (a download of 88 MB) draws things rather than textures\n")
+	} else if d.Spec.Guide != nil && d.Spec.Encoder() == "" {
+		b.WriteString("with --size 128 --hours 1, a pre-trained encoder (a download of 88 MB) draws things rather than textures, if your images are that large\n")
+	}
 	b.WriteString("\nRead it, then:\n\n")
 	if !d.Spec.Data.Public {
 		unit := ""

@@ -71,7 +71,8 @@ type Hours struct {
 	Evaluate   float64 `json:"evaluate"` // the samples beside ours and the classifiers
 	Total      float64 `json:"total"`    // of phases without a field here, too
 
-	phases string // the time of each, for people
+	phases   string  // the time of each, for people
+	steering float64 // the part of Sample that phases forecast
 }
 
 // machines each run one worker of some threads, and have so many cores together.
@@ -85,6 +86,9 @@ const gigabit = 125e6
 
 // Phases is the time of each phase beside DP-SGD, for people; every item ends with ", ".
 func (h *Hours) Phases() string { return h.phases }
+
+// Steering is the part of Sample that does not depend on the base.
+func (h *Hours) Steering() float64 { return h.steering }
 
 // hours spreads the workload over machines whose threads are each as fast as the
 // measured ones were beside one another.
@@ -115,7 +119,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 				parallel = on.count
 			}
 			phases[name] += float64(work.Images) / float64(parallel) / perHour(rates.work[work.Name])
-			h.Sample += float64(work.PerSample*r.Spec.Sample.Images) / float64(parallel) / perHour(rates.work[work.Name])
+			h.steering += float64(work.PerSample*r.Spec.Sample.Images) / float64(parallel) / perHour(rates.work[work.Name])
 		}
 		if drawn -= own.NotDrawn; own.Work != nil {
 			h.Total, h.phases = h.Total+phases[name], h.phases+name+" "+FormatHours(phases[name])+", "
@@ -133,7 +137,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 		h.Latents = float64(r.Spec.Data.NominalSize) / perCore(rates.Encode, oneMachine)
 		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
 	}
-	h.Sample += float64(drawn) / sample
+	h.Sample = h.steering + float64(drawn)/sample
 	h.Evaluate = float64(w.Sample-r.Spec.Sample.Images) / sample
 	// A classifier's batch has work for so many threads of one machine and no more.
 	lanes := choice.Current().Lanes()
