@@ -55,6 +55,8 @@ class Labels(unittest.TestCase):
                              (Folder(target_transform=np.eye(3).__getitem__), None), (Folder(list("xyz"), CLASSES), CLASSES)]:
             self.assertEqual(read(data, labels).classes, CLASSES)
         self.assertEqual(read(Folder(list("xyz"), target_transform=lambda k: k // 2), names=["no", "yes"]).classes, [k // 2 for k in OWN])
+        self.assertEqual(read(Folder(), names=[0, 1, 2]).classes, OWN)
+        self.assertEqual(read(Folder(WORDS[::-1], CLASSES)).classes, CLASSES)  # not the names of its numbers
         self.assertEqual(read(Folder(["1", "10", "2"], CLASSES), names=[1, 2, 10]).classes, [(0, 2, 1)[k] for k in CLASSES])
 
     def test_doubtful_numbers_are_refused(self) -> None:
@@ -71,6 +73,8 @@ class Labels(unittest.TestCase):
 
         joined: Any = ConcatDataset([Folder(), Folder(NAMES, CLASSES)])
         self.assertEqual(read(Wrapper(Subset(joined, range(23, 2, -1)))).classes, (CLASSES * 2)[:2:-1])
+        with self.assertRaisesRegex(ValueError, "by name"):
+            read(joined, names=[0, 1, 2])
 
     @needs("datasets")
     def test_class_labels_of_hugging_face(self) -> None:
@@ -89,7 +93,8 @@ class Labels(unittest.TestCase):
         self.assertEqual(read(shuffled, frame["dx"]).classes, [CLASSES[i] for i in shuffled.index])
         for labels in shuffled.set_index("path")["dx"], pandas.get_dummies(WORDS), pandas.get_dummies(frame[["dx"]]), pandas.DataFrame(np.eye(3)[CLASSES]):
             self.assertEqual(read(PATHS, labels).classes, CLASSES)
-        for images, labels in (IMAGES, shuffled["dx"]), (frame, shuffled["dx"]), (frame[:6], frame["dx"][6:]), (IMAGES, pandas.get_dummies(list("xyz") * 4)):
+        for images, labels in [(IMAGES, shuffled["dx"]), (frame, shuffled["dx"]), (frame[:6], frame["dx"][6:]),
+                               (PATHS, pandas.Series(WORDS, list("lkjihgfedcba"))), (IMAGES, pandas.get_dummies(list("xyz") * 4))]:
             with self.assertRaisesRegex(ValueError, "index|columns"):
                 read(images, labels)
 

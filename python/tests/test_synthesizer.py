@@ -131,9 +131,9 @@ class Runs(Case):
         self.assertFalse((self.work / "state/ledger").exists())
 
     def test_a_refusal_names_its_cause(self) -> None:
-        for changes, images, labels, cause in ({"nominal_size": 5000}, IMAGES, LABELS, "far fewer"), ({}, IMAGES, LABELS % 2, "no image"), ({}, IMAGES // 32, LABELS, "blank"):
+        for size, images, labels, cause in (5000, IMAGES, LABELS, "far fewer"), (100, IMAGES, LABELS % 2, "no image"), (100, IMAGES // 32, LABELS, "blank"):
             with self.assertRaisesRegex(dploda.Error, cause) as refusal:
-                self.synthesizer(**changes).fit(images, labels)
+                self.synthesizer(nominal_size=size).fit(images, labels)
             self.assertNotIn("120", str(refusal.exception))
 
     def test_no_keyword_is_dropped(self) -> None:
@@ -197,6 +197,21 @@ class Runs(Case):
         np.testing.assert_array_equal([np.asarray(image) for image in loaded["image"]], share.samples().images[..., 0])
         without_card = datasets.load_dataset(str(share.folder / "images"), split="train", cache_dir=cache)
         self.assertEqual(list(without_card["label"]), NAMES * 2)
+
+    @needs("PIL")
+    def test_labels_corrected_in_a_table(self) -> None:
+        for path in self.files():
+            Path(path).rename(self.work / "files" / Path(path).name)
+        for name in "abc":
+            (self.work / "files" / name).rmdir()
+        table, rows = self.work / "files/labels.csv", [f"secret{i},{'abc'[label]}" for i, label in enumerate(LABELS)]
+        table.write_text("\n".join(["image,label", *rows]))
+        synth = self.synthesizer(class_names=list("abc")).fit(self.work / "files")
+        table.write_text("\n".join(["image,label", *rows[::-1]]))
+        self.assertEqual(synth.fit(self.work / "files").budget().runs, 1)
+        table.write_text("\n".join(["image,label", "secret0,b", *rows[1:]]))
+        with self.assertRaisesRegex(ValueError, "differs from then: data"):
+            synth.fit(self.work / "files")
 
     @needs("PIL")
     def test_private_names_are_shown_only_on_request(self) -> None:

@@ -50,7 +50,8 @@ class Classes:
         found = [self.one(label, origin) for label, origin in zip(labels, origins, strict=True)]
         numbered = {i: origin for i, origin in enumerate(origins) if origin.names and not isinstance(labels[i], str)}
         tables = {id(origin.names): origin.names for origin in numbered.values()}
-        declared = {key: self.match(names) for key, names in tables.items()}
+        alike = len({tuple(names.items()) for names in tables.values()}) == 1
+        declared = {key: self.match(names, alike) for key, names in tables.items()}
         named = {i: declared[id(origin.names)].get(number(origin.number)) for i, origin in numbered.items()}
         unchanged = all(origin.number is not None and number(labels[i]) == number(origin.number) for i, origin in numbered.items())
         if unchanged and (not separate or any(declared.values())):
@@ -87,9 +88,11 @@ class Classes:
                 return index
         return None
 
-    def match(self, names: Mapping[Any, str]) -> dict[Any, int]:
-        """The declared classes among a data set's, by its label numbers."""
+    def match(self, names: Mapping[Any, str], alike: bool) -> dict[Any, int]:
+        """The declared classes among a data set's, by its label numbers. alike: all joined sets have these names."""
         found = {own: index for own, name in names.items() if (index := self.by_name(name)) is not None}
+        if alike and not (found or self.numbers_are_indices or any(re.search(r"\d", name) for name in names.values())):  # the classes are to be called by their labels
+            return {own: self.exact[own] for own in names if own in self.exact}
         if not found and set(names.values()) == set(map(str, range(len(self.names)))):  # folders that are called by their index
             return {own: int(name) for own, name in names.items()}
         return found

@@ -10,17 +10,20 @@ from typing import Any
 
 from dploda.results import Preview, Score
 
+UNITS = {"image": "one image: a person with several is protected less", "group": "one group, with all its images"}
+
 
 def share_html(folder: Path) -> str:
     report, picture = folder / "report.json", folder / "samples.png"
     rows = report_rows(json.loads(report.read_bytes())) if report.exists() else {}
+    if rows and (statement := folder / "privacy.json").exists():
+        rows["protects"] = UNITS[json.loads(statement.read_bytes())["unit"]]
     return table(rows.items()) + (png(picture.read_bytes(), "samples of each class") if picture.exists() else "")
 
 
 def preview_html(preview: Preview) -> str:
     plan = preview.plan
-    unit = "one image: a person with several is protected less" if preview.unit == "image" else "one group, with all its images"
-    rows = [("would spend", f"ε {plan.epsilon:g} at δ {plan.delta:g}, of the data domain {preview.domain}"), ("protects", unit),
+    rows = [("would spend", f"ε {plan.epsilon:g} at δ {plan.delta:g}, of the data domain {preview.domain}"), ("protects", UNITS[preview.unit]),
             ("classes", ", ".join(preview.class_names)), ("forecast", plan.problem or plan.advice), *(("warning", text) for text in preview.warnings)]
     if preview.contact_sheet is None:
         return table([*rows, ("real images", "contact_sheet=True shows some of each class")])

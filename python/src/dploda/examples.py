@@ -113,8 +113,6 @@ def rows_of(data: Any) -> Any:
 
 
 def as_row(item: Any) -> Mapping[Any, Any]:
-    if hasattr(item, "_asdict") and any(name in IMAGE_COLUMNS for name in item._fields):
-        return dict(item._asdict())
     if isinstance(item, tuple):
         return dict(zip(("image", "label", *range(2, len(item))), item, strict=False))
     return item if isinstance(item, Mapping) else {"image": item}

@@ -48,7 +48,6 @@ SENTENCES = {
     "no such table|has no column": "the table, or a column of it, is not there: check table=, image=, label= and unit_column=",
     "masks": "masks may lie among the images: leave them out with ignore=",
     "^ *not used: ": "some files in the folder are not used",
-    "manifest .* is out of date": "the folder's images, labels or units are not those that the run began with: restore them",
     "would count twice": "a file is there twice through a link, so it would count twice: remove the link",
     "do not match data.unit_pattern": "some file names do not match unit_pattern=, which must cover the extension too",
     "has floats that|numbers outside 0 to 255|nothing but 0 and 1": "the range of the array's values is unclear: save uint8, or pass the array itself with window=",

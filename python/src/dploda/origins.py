@@ -33,8 +33,9 @@ class Origins:
             return [Origin()] * len(data)
         return [self.find(data, i, labels[i] if labels else None) for i in range(len(data))]
 
-    def find(self, data: Any, i: int | None, label: Any) -> Origin:
-        """i and label are None once a wrapper may have changed them."""
+    def find(self, data: Any, i: int | None, label: Any, around: tuple[int, ...] = ()) -> Origin:
+        """i and label are None once a wrapper may have changed them. around are the ids of those wrappers."""
+        around += (id(data),)
         names, targets = self.describe(data)
         if names:
             if label is None or transforms_labels(data):
@@ -44,17 +45,17 @@ class Origins:
             return Origin(names, label, os.fsdecode(path) if isinstance(path, str | os.PathLike) else None)
         if hasattr(data, "cumulative_sizes"):
             if i is None:
-                parts = [self.find(part, None, None) for part in data.datasets]
+                parts = [self.find(part, None, None, around) for part in data.datasets]
                 if any(part.names != parts[0].names for part in parts) and self.numbers_are_used:
                     raise ValueError(TWO_ORDERS)
                 return parts[0]
             part = bisect.bisect_right(data.cumulative_sizes, i)
-            return self.find(data.datasets[part], i - (data.cumulative_sizes[part - 1] if part else 0), label)
+            return self.find(data.datasets[part], i - (data.cumulative_sizes[part - 1] if part else 0), label, around)
         if hasattr(data, "indices") and hasattr(data, "dataset"):
-            return self.find(data.dataset, None if i is None else int(data.indices[i]) % len(data.dataset), label)
+            return self.find(data.dataset, None if i is None else int(data.indices[i]) % len(data.dataset), label, around)
         for inner in getattr(data, "__dict__", {}).values():
-            if inner is not data and hasattr(inner, "__getitem__") and hasattr(inner, "__len__") and not hasattr(inner, "iloc") and not hasattr(inner, "dtype"):
-                if (origin := self.find(inner, i if len(inner) == len(data) else None, None)).names:
+            if id(inner) not in around and hasattr(inner, "__getitem__") and hasattr(inner, "__len__") and not hasattr(inner, "iloc") and not hasattr(inner, "dtype"):
+                if (origin := self.find(inner, i if len(inner) == len(data) else None, None, around)).names:
                     return origin
         return Origin()
 
@@ -73,7 +74,7 @@ def own_names(data: Any, column: str | None) -> dict[Any, str]:
     if isinstance(numbers := getattr(data, "class_to_idx", None), Mapping):
         return {number: str(name) for name, number in numbers.items()}
     for attribute in "classes", "class_names", "categories":
-        if isinstance(names := as_list(getattr(data, attribute, None)), list | tuple):
+        if isinstance(names := as_list(getattr(data, attribute, None)), list | tuple) and len(set(map(str, names))) == len(names):  # else one for each image
             return dict(enumerate(map(str, names)))
     return {}
 

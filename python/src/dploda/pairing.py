@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Mapping, Sequence
+from pathlib import PurePath
 from typing import Any
 
 
@@ -37,10 +38,15 @@ def positions(keys: list[Any], keyword: str, data: Any, paths: Sequence[str | No
         return [place[key] for key in index]
     if is_dict:
         raise ValueError(f"the keys of the dict {keyword} must be the images' paths, their index or their positions, and none may be missing")
-    if same_keys or hasattr(data, "iloc") or any(path and os.path.normpath(path) in by_path for path in paths):
+    files, named = [stem(path) for path in paths], [stem(key) for key in keys]
+    if same_keys or hasattr(data, "iloc") or (files != named and set(files) & set(named) - {None}):
         raise ValueError(f"the index of {keyword} differs from that of the images, in its values or their order: give both the same index or, "
                          f"if they belong together by position, pass {keyword}.to_numpy()")
     return range(len(keys))  # the images have no keys to hold these against
+
+
+def stem(path: Any) -> str | None:
+    return PurePath(path).stem if isinstance(path, str | os.PathLike) else None
 
 
 def refuse_other_orders(labels: Any, groups: Any, data: Any) -> None:

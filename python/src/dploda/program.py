@@ -81,11 +81,11 @@ class ErrorOutput:
         return "\n".join([*findings.retell(private), end])
 
 
-def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False) -> str:
+def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False, **environment: str) -> str:
     """Runs the program, calls echo with each line of its standard error, and returns its standard output."""
     words = [os.fspath(arg) if isinstance(arg, os.PathLike) else str(arg) for arg in args]
     errors = ErrorOutput(words, echo, show_private)
-    env = os.environ | {"DPLODA_OWNER_NOTES": "stderr" if show_private else ""}
+    env = os.environ | environment | {"DPLODA_OWNER_NOTES": "stderr" if show_private else ""}
     with tempfile.TemporaryFile() as output:
         # In a session of its own it gets one signal for Ctrl-C, ours, and not the terminal's too.
         with subprocess.Popen([PROGRAM, *words], stdin=subprocess.DEVNULL, stdout=output, stderr=subprocess.PIPE,

@@ -1,6 +1,7 @@
 """fit and sample, on top of the commands init, domain, run, submit and sample."""
 
 import dataclasses
+import functools
 import json
 import os
 import re
@@ -17,7 +18,7 @@ from numpy.typing import NDArray
 from dploda import cluster as jobs
 from dploda import config, findings, keywords, staging
 from dploda.examples import Examples
-from dploda.program import Error, Refused, StrPath, command, flags, query
+from dploda.program import Error, Refused, StrPath, command, execute, flags, query
 from dploda.progress import call
 from dploda.results import Budget, Plan, Preview, Score
 from dploda.sampler import Proportions, Sampler
@@ -70,8 +71,7 @@ class Synthesizer:
         self.name = name
         self.class_names: list[Any] = config.plain(list(class_names))
         self._keys = config.from_keywords(keys | ({} if domain is None else {"privacy.domain": domain}))
-        self._domain_is_named = "domain" in (self._keys.get("privacy") or {})
-        self.domain: str = self._keys["privacy"]["domain"] if self._domain_is_named else name
+        self.domain: str = self._named_domain() or name
         self._declared = config.plain({"epsilon": epsilon, "delta": delta, "nominal_size": nominal_size, "class": [str(c) for c in self.class_names]})
         self._domain_epsilon = domain_epsilon
         self._on_cluster = cluster is not None
@@ -82,7 +82,6 @@ class Synthesizer:
         self._state = Path(state).expanduser().absolute()
         self._site = flags({"cluster": cluster, "identity": identity and Path(identity).expanduser()} if self._on_cluster else {"state": self._state})
         self._workspace = Workspace(self._state, name)
-        self._sampler = Sampler(self._workspace.run, progress)
         self._spec: config.Config | None = None  # for the images that were last passed
 
     def fit(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None, **options: Any) -> "Synthesizer":
@@ -108,9 +107,12 @@ class Synthesizer:
             spec = self._resume(data, request) if self._begun() else self._begin(data, request)
             self._spec = spec
             config.write(workspace.config, spec)
+            folder = data.folder / workspace.recorded().get("within", "")
+            if "manifest" in spec["data"]:  # a run reads that alone, and would not see that a table has changed
+                execute(["init", workspace.config], lambda line: None, self._show_private, DPLODA_DATA_DIR=str(folder))
             self._register(spec)
             if not self._on_cluster:
-                self._run(spec, data.folder / workspace.recorded().get("within", ""))
+                self._run(spec, folder)
             elif not workspace.finished():
                 jobs.run_job(workspace, spec, self._site, self._call)
         return self
@@ -199,13 +201,20 @@ class Synthesizer:
     def _repr_html_(self) -> str | None:
         return Share(self._workspace.share)._repr_html_() if self._workspace.finished() else None
 
+    @functools.cached_property
+    def _sampler(self) -> Sampler:
+        return Sampler(self._workspace.run, self._progress)
+
+    def _named_domain(self) -> str | None:
+        return (self._keys.get("privacy") or {}).get("domain")
+
     def _settings(self) -> dict[str, Any]:
         return {**self._declared, "config keys": self._keys | {"workers": None}}
 
     def _require_fitted(self) -> None:
         if not self._workspace.folder.exists():
-            raise RuntimeError(f"{self.name!r} is not fitted in the state folder {self._state}. A pickle holds no model: "
-                               "hand one on with save(folder), and open it with dploda.Share(folder)")
+            raise RuntimeError(f"{self.name!r} is not fitted in the state folder {self._state}: call fit, or pass the state= that it was fitted in. "
+                               "A pickle holds no model: hand one on with save(folder), and open it with dploda.Share(folder)")
         if not self._workspace.finished():
             raise RuntimeError(f"{self.name!r} is not fitted, or its run has not finished: call fit")
         self._workspace.refuse_changes(self._settings())
@@ -322,7 +331,7 @@ class Synthesizer:
     def _second_budget(self) -> str | None:
         """Why fit may not register the data domain; None if it may, or need not."""
         private = [domain["domain"] for domain in self._domains() if not domain["public"]]
-        if self._domain_is_named or not private or self.domain in private:
+        if self._named_domain() or not private or self.domain in private:
             return None
         return (f"{self.name!r} would open a new budget beside the data domain {', '.join(map(repr, private))}, and the ledger recognises images "
                 f"by equal pixels alone. For the same people's images, pass domain={private[-1]!r}"
