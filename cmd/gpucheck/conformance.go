@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cuda"
 )
@@ -13,9 +14,9 @@ import (
 const conformanceLanes = 4
 
 func conformanceChecks(o *options) []check {
-	cases := conformance.Cases()
+	cases, steering := conformance.Cases(), conformance.SteeringCases()
 	if o.small {
-		cases = cases[:12]
+		cases, steering = cases[:12], steering[len(steering)-2:]
 	}
 	var checks []check
 	for _, p := range precisions {
@@ -23,14 +24,22 @@ func conformanceChecks(o *options) []check {
 		if p == cuda.BFloat16 {
 			within = conformance.BFloat16
 		}
-		for _, c := range cases {
-			checks = append(checks, inPrecision(p, c.Name, func(s *testbed) (any, string, error) {
+		add := func(name string, f func(conformance.T, device.Device, conformance.Tolerances)) {
+			checks = append(checks, inPrecision(p, name, func(s *testbed) (any, string, error) {
 				dev, err := s.device(p, conformanceLanes)
 				if err != nil {
 					return nil, "", err
 				}
-				return nil, "", judge(func(t conformance.T) { conformance.Check(t, dev, c, within) })
+				return nil, "", judge(func(t conformance.T) { f(t, dev, within) })
 			}))
+		}
+		for _, c := range cases {
+			add(c.Name, func(t conformance.T, dev device.Device, within conformance.Tolerances) {
+				conformance.Check(t, dev, c, within)
+			})
+		}
+		for _, c := range steering {
+			add(c.Name, c.Check)
 		}
 	}
 	return checks

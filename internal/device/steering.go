@@ -7,7 +7,16 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
-// These ops steer images by gradient descent. All their values are float32 on every device.
+// These ops steer images by gradient descent. Values that only they use are float32 on every device.
+
+// Steers reports whether an op is one of them.
+func Steers(op Op) bool {
+	switch op.(type) {
+	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step:
+		return true
+	}
+	return false
+}
 
 // Texture sets Y to the statistics of the image X. Whitening has a symmetric matrix for each level.
 type Texture struct {

@@ -59,6 +59,9 @@ func RunWithin(t *testing.T, dev device.Device, within Tolerances) {
 	for _, c := range Cases() {
 		t.Run(c.Name, func(t *testing.T) { Check(t, dev, c, within) })
 	}
+	for _, c := range SteeringCases() {
+		t.Run(c.Name, func(t *testing.T) { c.Check(t, dev, within) })
+	}
 }
 
 // A T is what a check tells of. [testing.T] is one; a program that is no test has its

@@ -22,7 +22,7 @@ type compiler struct {
 	store       weightStore
 	reorders    []func(order []int32) // set the flat coordinates of a stream's gradient
 	steps       []step                // by op
-	splitsSum   bool                  // a pass would end within a part of a summed gradient
+	splitsSum   bool                  // a pass would end within a part of a summed gradient, or within a cohort
 }
 
 // Compile plans the memory of a micro-batch and prepares the launches of every op.
@@ -56,11 +56,14 @@ func (c *compiler) place() {
 			heads[o.P], heads[o.DP] = o.Heads, o.Heads
 		}
 	}
-	sizes := make([]int, len(c.list.Shapes))
+	sizes, steered := make([]int, len(c.list.Shapes)), steeredOnly(c.list)
 	for v, s := range c.list.Shapes {
 		l := &layout{Shape: s, format: c.format(s), rows: s.H * s.W, stride: 8 * octets(s.C)}
 		if n := heads[device.Value(v)]; n > 0 {
 			l.rows, l.stride = n*s.H, 8*octets(s.W)
+		}
+		if steered[v] {
+			l.format = float32Format
 		}
 		c.layouts = append(c.layouts, l)
 		sizes[v] = int(l.size(c.pass))
@@ -111,6 +114,9 @@ func (c *compiler) step(op device.Op) step {
 		return c.crossEntropy(o)
 	case *device.CrossEntropyBackward:
 		return c.crossEntropyBackward(o)
+	}
+	if device.Steers(op) {
+		return c.steering(op)
 	}
 	return c.elementwise(op)
 }

@@ -34,7 +34,7 @@ type executable struct {
 // [lane][channel][pixel] in float32, or an int32 of each lane.
 type slot struct {
 	value  device.Value
-	index  int // its position among the list's indexes
+	index  int // its position among the list's inputs and then indexes
 	offset int // bytes
 	size   int // numbers of a lane
 }
@@ -53,12 +53,12 @@ func newExecutable(plans []*compiler) (*executable, error) {
 		inputs: map[string]slot{}, indexes: map[string]slot{}, outputs: map[string]slot{},
 		flatOrder: order, set: make([]bool, len(c.store.params)), names: map[string]device.ParamID{},
 	}
-	for _, in := range c.list.Inputs {
-		e.inputs[in.Name] = slot{value: in.Value, offset: e.incoming, size: c.list.Shapes[in.Value].Len()}
+	for i, in := range c.list.Inputs {
+		e.inputs[in.Name] = slot{value: in.Value, index: i, offset: e.incoming, size: c.list.Shapes[in.Value].Len()}
 		e.incoming += 4 * c.batch * c.list.Shapes[in.Value].Len()
 	}
 	for i, in := range c.list.Indexes {
-		e.indexes[in.Name] = slot{index: i, offset: e.incoming, size: 1}
+		e.indexes[in.Name] = slot{index: len(e.inputs) + i, offset: e.incoming, size: 1}
 		e.incoming += 4 * c.batch
 	}
 	for _, out := range c.list.Outputs {
@@ -70,6 +70,9 @@ func newExecutable(plans []*compiler) (*executable, error) {
 		e.names[p.Name] = device.ParamID(i)
 		largest = max(largest, p.Len())
 	}
+	for table := range c.store.tables {
+		largest = max(largest, len(table)/4)
+	}
 	var err error
 	if e.weights, err = allocate(c.gpu, e, c.store.size); err != nil {
 		return nil, err
@@ -80,6 +83,11 @@ func newExecutable(plans []*compiler) (*executable, error) {
 	e.upload = &stream{executable: e}
 	if err := e.upload.open(4*largest, 0); err != nil {
 		return nil, err
+	}
+	for table, offset := range c.store.tables {
+		if err := e.send(e.weights+driver.Address(offset), []byte(table), nil); err != nil {
+			return nil, err
+		}
 	}
 	plan, err := e.choosePlan()
 	if err != nil {
@@ -169,7 +177,7 @@ func (e *executable) NewStream() (device.Stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{executable: e, plan: plan}
+	s := &stream{executable: e, plan: plan, stale: newStaleInputs(e)}
 	for _, m := range []struct {
 		at    *driver.Address
 		bytes int64

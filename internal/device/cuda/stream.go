@@ -16,7 +16,9 @@ type stream struct {
 	first      int // lane of the pass whose kernels are being launched
 	cuda       driver.Stream
 	in, out    transfer // what the host gives and takes
-	taken      int64    // bytes of the GPU's memory
+	stale      staleInputs
+	newOutputs bool  // the host does not have those of the last Run
+	taken      int64 // bytes of the GPU's memory
 	arena      driver.Address
 	gradient   driver.Address // [lanes][P] per example, [P] summed
 	scratch    driver.Address
@@ -149,9 +151,7 @@ func (s *stream) capture(mark func(event int)) error {
 		if err := s.driver().BeginCapture(s.cuda); err != nil {
 			return err
 		}
-		s.check(s.driver().CopyIn(s.cuda, s.in.gpu, s.in.at, int64(s.executable.incoming)))
 		s.launchAll(mark)
-		s.check(s.driver().CopyOut(s.cuda, s.out.at, s.out.gpu, int64(s.executable.outgoing)))
 		graph, err := s.driver().EndCapture(s.cuda)
 		s.check(err)
 		if err := s.take(); err != nil {
@@ -177,6 +177,7 @@ func (s *stream) launchAll(mark func(event int)) {
 			mark(event + i + 1)
 		}
 		s.unload()
+		s.keepChangedInputs()
 		event += len(s.plan.steps) + 1
 	}
 }
@@ -248,8 +249,12 @@ func numbers[T any](b []byte, n int) []T {
 func (s *stream) SetInput(name string, lane int, data []float32) error {
 	defer runtime.KeepAlive(s)
 	dst, err := s.find("input", s.executable.inputs, s.in, name, lane, len(data))
+	if err != nil {
+		return err
+	}
 	copy(dst, data)
-	return err
+	s.stale[s.executable.inputs[name].index][lane] = true
+	return nil
 }
 
 func (s *stream) SetIndex(name string, lane int, row int) error {
@@ -258,19 +263,23 @@ func (s *stream) SetIndex(name string, lane int, row int) error {
 	if !ok {
 		return fmt.Errorf("cuda: the op list has no index %q", name)
 	}
-	if n := s.executable.list.Indexes[v.index].N; row < 0 || row >= n {
+	if n := s.executable.list.Indexes[v.index-len(s.executable.inputs)].N; row < 0 || row >= n {
 		return fmt.Errorf("cuda: index %q is not in [0, %d)", name, n)
 	}
 	if err := s.checkLane(lane); err != nil {
 		return err
 	}
 	numbers[int32](s.in.host[v.offset:], lane+1)[lane] = int32(row)
+	s.stale[v.index][lane] = true
 	return nil
 }
 
 func (s *stream) Output(name string, lane int, dst []float32) error {
 	defer runtime.KeepAlive(s)
 	src, err := s.find("output", s.executable.outputs, s.out, name, lane, len(dst))
+	if err == nil {
+		err = s.downloadOutputs()
+	}
 	copy(dst, src)
 	return err
 }
@@ -279,7 +288,12 @@ func (s *stream) Run() error {
 	if err := s.executable.checkParams(); err != nil {
 		return err
 	}
-	if err := s.run(func() { s.check(s.driver().LaunchGraph(s.graph, s.cuda)) }); err != nil || s.profile == nil {
+	s.newOutputs = true
+	err := s.run(func() {
+		s.uploadInputs()
+		s.check(s.driver().LaunchGraph(s.graph, s.cuda))
+	})
+	if err != nil || s.profile == nil {
 		return err
 	}
 	return s.profile.add(s)

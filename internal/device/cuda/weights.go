@@ -7,12 +7,13 @@ import (
 
 // weightStore plans the memory of the parameters: first all of them as they are,
 // the trainable ones in the order of the flat vector, then the orders in which
-// matrix products read them.
+// matrix products read them, and ops' constant tables.
 type weightStore struct {
 	params []device.Param
 	raw    []int64 // bytes from the start, by parameter
 	packed []packing
-	size   int64 // bytes
+	tables map[string]int64 // bytes from the start, by content
+	size   int64            // bytes
 }
 
 // packing is a weight as rows of (tap, channel): of its output channels or, if
@@ -25,7 +26,7 @@ type packing struct {
 }
 
 func newWeightStore(params []device.Param) weightStore {
-	w, trainable := weightStore{params: params}, 0
+	w, trainable := weightStore{params: params, tables: map[string]int64{}}, 0
 	for _, p := range w.params {
 		if p.Trainable {
 			trainable += p.Len()
@@ -62,6 +63,20 @@ func (w *weightStore) pack(p device.ParamID, exchanged bool, f format) int64 {
 	}
 	w.size = aligned(w.size + int64(out*taps*8*octets(in))*f.size())
 	return q.offset
+}
+
+// table reserves room for constants and returns its offset; equal tables share it.
+func (w *weightStore) table(content []byte) int64 {
+	offset, ok := w.tables[string(content)]
+	if !ok {
+		offset = w.size
+		w.tables[string(content)], w.size = offset, aligned(offset+int64(len(content)))
+	}
+	return offset
+}
+
+func (s *stream) table(offset int64) driver.Address {
+	return s.executable.weights + driver.Address(offset)
 }
 
 // matrix is a weight's output and input channels and taps.

@@ -7,3 +7,5 @@
 #include "pointwise.cuh"
 #include "product.cuh"
 #include "simt.cuh"
+#include "steering.cuh"
+#include "texture.cuh"
