@@ -55,6 +55,7 @@ func (d Data) Check() (warnings []string, err error) {
 		}
 		failed, summaries, details = append(failed, c.name), append(summaries, p.cause+": "+p.remedy), append(details, detail)
 	}
+	warnings = append(warnings, d.smallClasses()...)
 	if failed == nil {
 		return warnings, nil
 	}
@@ -90,7 +91,27 @@ func (d Data) emptyClass() *problem {
 	default:
 		remedy = "number the labels from 0 without a gap, and give data.class_names (--class) one name for each"
 	}
-	return &problem{"a class has no image, so its share of the synthetic images would show nothing", d.classesOfSize(units, 0), remedy}
+	return &problem{"a class has no image, so its share of the synthetic images would show nothing", d.classesOfSize(units, 0, 0), remedy}
+}
+
+// smallClass is the number of units below which it may tell of a person that a class is not empty.
+const smallClass = 5
+
+// smallClasses warns of what a run reveals by passing the check for empty classes.
+func (d Data) smallClasses() []string {
+	if d.Config.Public || slices.Contains(d.Config.SkipChecks, config.CheckEmptyClass) || d.unitsAsClasses() != nil {
+		return nil
+	}
+	units, _ := d.classSizes()
+	names, unit := d.classesOfSize(units, 1, smallClass-1), "image"
+	if names == "" {
+		return nil
+	}
+	if d.Config.Grouped() {
+		unit = "unit"
+	}
+	return []string{fmt.Sprintf("WARNING: a class has fewer than %d %ss (%s), and a finished run proves, outside ε, that it is not empty: if that could tell of somebody, join it with another class, or set data.skip_checks: [%s]",
+		smallClass, unit, names, config.CheckEmptyClass)}
 }
 
 // UnitsAreClasses reports, given the number of units in each class, whether most classes that have
@@ -114,7 +135,7 @@ func (d Data) unitsAsClasses() *problem {
 	}
 	return &problem{
 		cause:    "most classes hold a single unit, so their names would publish who the units are",
-		evidence: d.classesOfSize(units, 1),
+		evidence: d.classesOfSize(units, 1, 1),
 		remedy:   "take the classes from another folder or column than the units, for example with data.paths 'CLASS/*/*' (--paths) and data.unit_folder 1",
 	}
 }
@@ -139,12 +160,12 @@ func (d Data) classSizes() (units []int, weights []float64) {
 	return units, weights
 }
 
-// classesOfSize names the first few classes that have n units.
-func (d Data) classesOfSize(units []int, n int) string {
+// classesOfSize names the first few classes that have from least to most units.
+func (d Data) classesOfSize(units []int, least, most int) string {
 	const listed = 3
 	var names []string
 	for label, name := range d.Images.Classes() {
-		if units[label] == n {
+		if least <= units[label] && units[label] <= most {
 			names = append(names, fmt.Sprintf("%q", name))
 		}
 	}

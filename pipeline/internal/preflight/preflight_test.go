@@ -81,3 +81,24 @@ func TestCheck(t *testing.T) {
 		})
 	}
 }
+
+// TestSmallClassesAreTold counts units and not images, unless a run proves nothing of them.
+func TestSmallClassesAreTold(t *testing.T) {
+	for units, want := range map[int]bool{1: true, 4: true, 5: false} {
+		label := func(i int) int {
+			if i/2 < units {
+				return 2
+			}
+			return i % 2
+		}
+		d := sample{func(_, at int) int { return 7 * at }, label, func(i int) int { return i / 2 }, 12}.data(t)
+		warnings, err := d.Check()
+		if told := len(warnings) == 1 && strings.Contains(warnings[0], `fewer than 5 units ("secret-c")`); err != nil || told != want || !want && warnings != nil {
+			t.Errorf("%d units: %v, %q", units, err, warnings)
+		}
+		d.Config.SkipChecks = []string{config.CheckEmptyClass}
+		if warnings, _ := d.Check(); warnings != nil {
+			t.Errorf("%d units, with empty classes allowed: %q", units, warnings)
+		}
+	}
+}
