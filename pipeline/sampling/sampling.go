@@ -65,6 +65,8 @@ const (
 type SampleReport struct {
 	results.Sampled
 	Out string `json:"out"`
+	// Statement says that the run's privacy statement lay beside the adapter.
+	Statement bool `json:"statement"`
 	// Drawn is how many images this call drew; the others were there.
 	Drawn   int     `json:"drawn"`
 	Seconds float64 `json:"seconds"`
@@ -91,10 +93,13 @@ func (r *SampleReport) Summary() string {
 	if r.PublicImages != nil {
 		b.WriteString(terminal.Harmless(r.PublicImages.Sentence()) + "\n")
 	}
-	if r.TestMode {
+	switch {
+	case r.TestMode:
 		b.WriteString("The run was in test mode: neither it nor these images are private.\n")
-	} else {
+	case r.Statement:
 		b.WriteString("They cost no privacy: the run's statement covers them.\n")
+	default:
+		fmt.Fprintf(&b, "No %s lay beside the adapter, so nothing here says how private these images are.\n", results.StatementFile)
 	}
 	return b.String()
 }
@@ -143,7 +148,8 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 		return nil, err
 	}
 	defer folder.close()
-	report := &SampleReport{Sampled: *s, Out: opts.Out}
+	statement, err := results.ReadStatement(m.share)
+	report := &SampleReport{Sampled: *s, Out: opts.Out, Statement: err == nil && statement.RunID == m.RunID}
 	if !folder.complete {
 		if _, err := m.handOnStatement(opts.Out); err != nil {
 			return nil, err
