@@ -14,7 +14,10 @@ import (
 	"github.com/dploda/dploda/internal/format/arrays"
 )
 
+// liveHeap leaves out what lies in a sync.Pool, such as the decoders' arenas, of which there are
+// more on a busy machine: only a second collection frees that.
 func liveHeap() int {
+	runtime.GC()
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
