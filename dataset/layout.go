@@ -24,6 +24,9 @@ type Layout struct {
 	FollowLinks bool `json:"follow_links,omitempty"`
 	// Slices are those that are read of each volume. Without them volumes cannot be used.
 	Slices Slices `json:"slices,omitzero"`
+	// Manifest is a file that Source.Manifest made of the other fields. It alone then says which
+	// files are read, and with which class and split, and the units that a table gives.
+	Manifest string `json:"manifest,omitempty"`
 }
 
 // Slices select the images of a NIfTI file, a multi-frame DICOM file or a TIFF stack. The slices of
@@ -47,7 +50,7 @@ type Table struct {
 	NoHeader  bool   `json:"no_header,omitempty"`
 	Separator string `json:"separator,omitempty"`
 	// Match says whether a row with other folders than an image's names it all the same (name) or
-	// not (path); "": it does unless the row's folder has images.
+	// not (path); "": it does unless the row's folder has images. See also MatchExact.
 	Match string `json:"match,omitempty"`
 }
 
@@ -65,11 +68,11 @@ type Splits struct {
 func (y Layout) Lines() []string { return y.internal().Lines() }
 
 func (y Layout) internal() layout.Layout {
-	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices)}
+	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices), Manifest: y.Manifest}
 }
 
 func exported(y layout.Layout) Layout {
-	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices)}
+	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices), Manifest: y.Manifest}
 }
 
 func (s Source) list(split Split) (*layout.Listing, error) {

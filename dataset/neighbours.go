@@ -20,7 +20,7 @@ func (g Grouping) CheckNeighbours(o *Opened, units *Units) error {
 		return units.conflict
 	}
 	if o.source != nil {
-		if err := o.source.CheckConflicts(o.split); err != nil {
+		if err := o.source.conflicts(&g, o.split); err != nil {
 			return err
 		}
 	}
@@ -36,12 +36,22 @@ func (g Grouping) CheckNeighbours(o *Opened, units *Units) error {
 }
 
 // CheckConflicts returns the first conflict between two files, rows, tables, links or archives of a
-// split. It decodes no image. Its errors name files.
-func (s Source) CheckConflicts(split Split) error {
-	if s.Kind != KindFolder {
+// split, or between them and the manifest. It decodes no image. Its errors name files.
+func (s Source) CheckConflicts(split Split) error { return s.conflicts(nil, split) }
+
+// conflicts covers the units too, unless g is nil.
+func (s Source) conflicts(g *Grouping, split Split) error {
+	switch {
+	case s.Kind != KindFolder:
 		return nil
+	case s.Layout.Manifest != "":
+		return s.checkManifest(g, split)
 	}
-	return layout.Check(s.Layout.internal(), s.Folder, layout.Part(split == Test), s.Classes, s.LeaveOut)
+	checks := layout.Checks{LeaveOut: s.LeaveOut}
+	if g != nil {
+		checks.UnitOf = g.unitInPath()
+	}
+	return layout.Check(s.Layout.internal(), s.Folder, layout.Part(split == Test), s.Classes, checks)
 }
 
 // aboutFolder names what an image folder holds beyond the images that were read, and images that

@@ -67,9 +67,13 @@ func (c *collector) add(image, place int, name, text string) bool {
 // units are those of the images that have one.
 func (c *collector) units() *Units {
 	without := func(label uint32) bool { return label == noUnit }
-	labels := slices.DeleteFunc(c.labels, without)
-	u := Grouped(labels)
-	u.nameOf = func(file int) string { return c.names[labels[file]].name }
+	u := Grouped(slices.DeleteFunc(slices.Clone(c.labels), without))
+	u.nameOf = func(file int) string {
+		if without(c.labels[file]) {
+			return ""
+		}
+		return c.names[c.labels[file]].name
+	}
 	u.declared = true
 	if len(c.exact) > len(c.known) {
 		u.spelled = Grouped(slices.DeleteFunc(c.spelled, without))
@@ -94,16 +98,16 @@ func (c *collector) alike() (n int, example [2]int) {
 
 const asTwo = "if they are of one person, who now counts as two, spell them alike"
 
-// remarksOfLines are what the owner of a unit file should look at. They hold no text of it.
-func (c *collector) remarksOfLines() (all []string) {
+// remarksOfLines are what the owner of a table of units should look at. They hold no text of it.
+func (c *collector) remarksOfLines(file string) (all []string) {
 	if n, at := c.alike(); n > 0 {
-		all = append(all, fmt.Sprintf("the unit file has %s like an earlier one but for capitals, spaces, punctuation or zeros, such as on lines %d and %d: %s",
-			terminal.Count(n, "name"), at[0], at[1], asTwo))
+		all = append(all, fmt.Sprintf("%s has %s like an earlier one but for capitals, spaces, punctuation or zeros, such as on lines %d and %d: %s",
+			file, terminal.Count(n, "name"), at[0], at[1], asTwo))
 	}
 	for _, unit := range c.names {
 		if len(unit.places) > 1 && missing.MatchString(unit.name) {
-			all = append(all, fmt.Sprintf("the unit of lines %d, %d and perhaps more of the unit file is called as programs call a missing value: "+
-				"if these images are of several people, who now count as one, give each of them a name", unit.places[0], unit.places[1]))
+			all = append(all, fmt.Sprintf("the unit of lines %d, %d and perhaps more of %s is called as programs call a missing value: "+
+				"if these images are of several people, who now count as one, give each of them a name", unit.places[0], unit.places[1], file))
 		}
 	}
 	return all

@@ -32,6 +32,9 @@ func OpenNamedUnits(path string, o *Opened) (*Units, error) { return Grouping{Fi
 func (g Grouping) read(r roster) (*Units, error) {
 	var mount archive.Options
 	if r.source != nil {
+		if r.source.Layout.Manifest != "" {
+			return byManifest(r)
+		}
 		mount = r.source.Layout.internal().Mount()
 	}
 	file, err := archive.OpenFile(g.File, mount)
@@ -136,7 +139,10 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 		return nil, wrong(0, unitsMissing)
 	}
 	u := c.units()
-	u.remarks = c.remarksOfLines()
+	u.remarks = c.remarksOfLines("the unit file")
+	if rows.PassesOver(rows.Columns[unit]) {
+		u.conflict = wrong(0, table.RowsBesideArray)
+	}
 	if r.names != nil && spec.Image == "" && 3*u.largest() >= r.n { // such a unit can outvote the others
 		m := layout.NewMatcher(r.names, r.leftOut)
 		if column, _ := layout.ImageColumn(rows, m, unit); !layout.OnlyImageColumn(rows, m, unit, column) {

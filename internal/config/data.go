@@ -56,6 +56,9 @@ type Data struct {
 	// Links says whether symbolic links that lead out of the folder are refused, which is the default, or followed.
 	Links  string `yaml:"links,omitempty"`
 	Slices Slices `yaml:"slices,omitempty"`
+	// Manifest names the private file in which init has resolved the keys above and the table of units: each image's exact
+	// path, class, unit and split. A run reads these lines alone, and refuses them if they are out of date.
+	Manifest string `yaml:"manifest,omitempty"`
 
 	Transform Transform `yaml:"transform,omitempty"`
 	// Unusable says what becomes of image files that cannot be used: refuse, as without it, or
@@ -119,7 +122,8 @@ type Table struct {
 	NoHeader bool `yaml:"no_header,omitempty"`
 	// Separator is the character between the columns of a table without a header. By default it is a comma.
 	Separator string `yaml:"separator,omitempty"`
-	// Match says whether a row matches an image by its file name alone (name), or only if their folders agree too (path).
+	// Match says whether a row matches an image only by its whole path within the data folder (exact), by any spelling
+	// whose folders agree (path), or by its file name alone (name).
 	Match string `yaml:"match,omitempty"`
 }
 
@@ -185,6 +189,9 @@ const (
 	LinksRefuse   = "refuse"
 	LinksFollow   = "follow"
 )
+
+// ManifestEnding ends the name of a manifest. Readers of data folders skip such files.
+const ManifestEnding = ".manifest.private.csv"
 
 // fill derives what depends on other values.
 func (d *Data) fill() {
@@ -323,7 +330,7 @@ func (d *Data) checkLayout(c *checker) {
 		c.oneOf("data.archives", d.Archives, "folders", "merge")
 	}
 	if d.Table.Match != "" {
-		c.oneOf("data.table.match", d.Table.Match, "path", "name")
+		c.oneOf("data.table.match", d.Table.Match, "exact", "path", "name")
 	}
 	if s := d.Table.Separator; s != "" {
 		c.require("data.table.separator", d.Table.NoHeader && len(s) == 1 && strings.Contains(",;|\t ", s), `is for a table with no_header: true, and one of ",", ";", "|", "\t" and " "`)
@@ -346,6 +353,8 @@ func (d *Data) checkLayout(c *checker) {
 	}
 	d.Slices.check(c, files)
 	c.require("data.table", files || !table, "is for kind folder, not %s", d.Kind)
+	c.require("data.manifest", files || d.Manifest == "", "is for kind folder, not %s", d.Kind)
+	c.require("data.manifest", d.Manifest == "" || strings.HasSuffix(d.Manifest, ManifestEnding), "must end with %s, so that it is never taken for data", ManifestEnding)
 	c.require("data.paths", files || d.Paths == "", "is for kind folder, not %s", d.Kind)
 	c.require("data.ignore", files || len(d.Ignore) == 0, "is for kind folder, not %s", d.Kind)
 	c.require("data.links", files || d.Links == "", "is for kind folder, not %s", d.Kind)

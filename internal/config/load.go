@@ -50,9 +50,22 @@ func load[S any](path string, parse func(string, []byte, Lookup) (*S, error), da
 	}
 	spec, err := parse(path, content, os.LookupEnv)
 	if err == nil {
-		data(spec).Beside = filepath.Dir(path)
+		data(spec).PlaceBeside(filepath.Dir(path))
 	}
 	return spec, err
+}
+
+// PlaceBeside notes the folder of the config file. A manifest there gets its whole path, by which
+// workers and coordinators find it, and which no file in the working directory can shadow.
+func (d *Data) PlaceBeside(folder string) {
+	d.Beside = folder
+	if d.Manifest == "" || filepath.IsAbs(d.Manifest) {
+		return
+	}
+	whole, err := filepath.Abs(filepath.Join(folder, d.Manifest))
+	if _, missing := os.Stat(whole); err == nil && missing == nil {
+		d.Manifest = whole
+	}
 }
 
 // ReadRun is what a run's file says, whatever the environment does.

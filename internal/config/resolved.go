@@ -45,7 +45,7 @@ func (p *PretrainSpec) Resolved() []byte { return marshal(p.text(samePretrain)) 
 func (r *RunSpec) Hash() string {
 	return hash(r.text(func(r RunSpec) RunSpec {
 		r.Workers, r.CheckpointEvery, r.Data.SkipChecks = Workers{}, 0, nil
-		r.Base, r.Data.Folder, r.Data.Units, r.Evaluate.Features = "", "", "", ""
+		r.Base, r.Data.Folder, r.Data.Units, r.Data.Manifest, r.Evaluate.Features = "", "", "", "", ""
 		r.NameEncoder(elsewhere)
 		return r
 	}))

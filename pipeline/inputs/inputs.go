@@ -3,6 +3,7 @@
 package inputs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -54,9 +55,15 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 	if err != nil {
 		return nil, err
 	}
+	if err := requireManifest(d, folder); err != nil && Unread(folder) == nil {
+		return nil, err
+	}
 	s := Source(d, folder)
 	s.Kept, s.Read = r.Kept, r.Read
 	opened, err := s.Open(split)
+	if err != nil && d.Manifest != "" { // what it says of a file may have been corrected since
+		err = cmp.Or(s.CheckConflicts(split), err)
+	}
 	switch {
 	case err == nil:
 		return opened, nil
@@ -75,7 +82,7 @@ func Source(d config.Data, folder string) dataset.Source {
 		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames,
 		Layout: dataset.Layout{
 			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
-			Slices: dataset.Slices(d.Slices),
+			Slices: dataset.Slices(d.Slices), Manifest: ManifestFile(d, folder),
 		},
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 		FirstFormats: d.Corrupt == config.FilesLeaveOut,

@@ -52,7 +52,7 @@ func newWorld(r *rand.Rand) world {
 	case 5:
 		d.Table, archives = config.Table{File: "samples.jsonl", Image: "image", Label: "label"}, []string{"s-0.tar", "s-1.tar"}
 	default:
-		d.Table = config.Table{File: "t.csv", Image: "file", Label: "label", Match: pick(r, "", "", "path", "name")}
+		d.Table = config.Table{File: "t.csv", Image: "file", Label: "label", Match: pick(r, "", "", "path", "name", "exact")}
 		d.UnitColumn, w.header, w.tables = pick(r, "", "unit"), "file,label,unit,no,split,note", pick(r, "", archives[0])
 		if kind == 6 {
 			d.Table, d.UnitColumn, d.Units = config.Table{}, "", "t.csv"
@@ -272,6 +272,8 @@ func TestAdjacentFoldersAreAdjacentDataSets(t *testing.T) {
 // TestConflictsRefuseNewRuns, despite leave_out, and only the owner learns why. Runs that have begun go on.
 func TestConflictsRefuseNewRuns(t *testing.T) {
 	table, anywhere := config.Data{Table: config.Table{File: "t.csv", Image: "file", Label: "label"}}, config.Data{Paths: "**/CLASS/*"}
+	exact, byPath := table, table
+	exact.Table.Match, byPath.Table.Match = "exact", "path"
 	for _, c := range []struct {
 		data  config.Data
 		files string // each is [ARCHIVE:]PATH[>LINK]
@@ -294,6 +296,19 @@ func TestConflictsRefuseNewRuns(t *testing.T) {
 		{table, "x/1.png x/secret.png test/secret.png", "1,a secret,b", "matches both x/secret.png and test/secret.png"},
 		{table, "1.png 2.png 3.png secret.png", `1,a 2,b," secret,a 3,a,"`, "the row of secret.png in t.csv lies inside a cell"},
 		{table, "1.png 2.png", `1,a,"like 2.png,too" 2,b`, ""},
+		{table, "x/1.png y/2.png z/secret.png p/secret.mat", "x/1.png,a y/2.png,b p/secret.mat,b", `z/secret.png takes the row "p/secret.mat"`},
+		{table, "x/1.png y/2.png z/secret.png", "x/1.png,a y/2.png,b p/secret.png,b", `takes the row "p/secret.png"`},
+		{table, "1.png 2.png secret.png secret.npy", "1.png,a 2.png,b secret.npy,b", `takes the row "secret.npy"`},
+		{table, "x/1.png y/2.png z/secret.png p/secret.txt", "1,a 2,b secret,b", `takes the row "secret"`},
+		{table, "x/1.png x/2.png x/3.png notes/1.xml notes/2.xml", "1,a 2,b", ""},
+		{table, "x/1.png x/2.png x/3.png", "raw/1.mat,a raw/2.mat,b", ""},
+		{exact, "x/1.png y/2.png z/secret.png p/secret.mat", "x/1.png,a y/2.png,b p/secret.mat,b", ""},
+		{byPath, "pilot.tar:1.png pilot.tar:2.png batch1.tar:secret.png", "pilot/1.png,a pilot/2.png,b batch1/secret.png,b", "batch/secret.png has no row"},
+		{byPath, "pilot.tar:1.png batch1.tar:2.png batch2.tar:secret.png", "pilot/1.png,a batch/batch1/2.png,b batch/secret.png,b", "batch/batch2/secret.png has no row"},
+		{byPath, "pilot.tar:1.png pilot.tar:2.png more.tar:3.png", "pilot/1.png,a pilot/2.png,b more/4.png,b", ""},
+		{config.Data{Paths: "*/CLASS/*", UnitFolder: 2}, "ann.tar:a/1.png bob7.tar:b/secret.png", "", "of another unit"},
+		{config.Data{Paths: "*/CLASS/*", UnitFolder: 2}, "p1.tar:a/1.png p2.tar:b/2.png", "", ""},
+		{config.Data{Paths: "**/CLASS/*", Ignore: []string{"old1"}}, "new.tar:a/1.png old1.tar:b/secret.png", "", "which data.ignore names"},
 		{config.Data{Units: "t.csv"}, "a/1.png a/2.png b/3.png b/4.png b/5.png", "1,a,p,2 2,a,p 3,b,q 4,b,r 5,b,s", "several columns"},
 		{config.Data{Units: "t.csv"}, "a/1.png a/2.png b/3.png b/4.png b/5.png", "1,a,o,2 2,a,p 3,b,q 4,b,r 5,b,s", ""},
 	} {
@@ -307,7 +322,9 @@ func TestConflictsRefuseNewRuns(t *testing.T) {
 			if archive, member, ok := strings.Cut(file, ":"); ok {
 				it.archive, file = archive, member
 			}
-			it.path, it.link, _ = strings.Cut(file, ">")
+			if it.path, it.link, _ = strings.Cut(file, ">"); path.Ext(file) != ".png" {
+				it.shade = 0
+			}
 			w.items = append(w.items, it)
 		}
 		w.write(t, dir)

@@ -93,6 +93,9 @@ func ignored(name string) bool {
 	if strings.HasPrefix(name, ".") || strings.HasSuffix(name, "zone.identifier") || strings.HasSuffix(name, ".aae") {
 		return true
 	}
+	if strings.HasSuffix(name, ".manifest.private.csv") { // config.ManifestEnding
+		return true
+	}
 	switch name {
 	case "thumbs.db", "ehthumbs.db", "desktop.ini", "__macosx", "@eadir", "$recycle.bin", "icon\r", "thumbs.db:encryptable":
 		return true

@@ -17,7 +17,7 @@ import (
 // Check enforces the rule of private runs: a file's class and split follow from its own path and
 // row and from the config. It returns the first conflict between two files, rows, tables, links or
 // archives. List does not, so that runs go on which began before the rule.
-func Check(y Layout, dir string, part Part, names []string, leaveOut bool) error {
+func Check(y Layout, dir string, part Part, names []string, checks Checks) error {
 	l, err := List(y, dir, part, names)
 	if err != nil {
 		return err
@@ -31,18 +31,26 @@ func Check(y Layout, dir string, part Part, names []string, leaveOut bool) error
 		return err
 	}
 	defer t.Close()
-	c := checker{Layout: y, dir: t, listing: l, part: part, files: t.ReadableFiles()}
+	c := checker{Layout: y, Checks: checks, dir: t, listing: l, part: part, files: t.ReadableFiles()}
 	c.images = t.ImagesAmong(slices.Clone(c.files))
 	c.applied = SplitOf(t, y, c.images)
 	if c.pattern, err = ParsePaths(cmp.Or(y.Paths, "CLASS/*"), l.Classes); err != nil {
 		return err
 	}
-	return cmp.Or(c.places(), c.sharedRows(leaveOut), c.links(), c.members(), c.unmountedArchives())
+	return cmp.Or(c.places(), c.sharedRows(), c.foreignRows(), c.links(), c.members(), c.renamed(), c.unmountedArchives())
+}
+
+// Checks are what Check must know beyond the layout.
+type Checks struct {
+	LeaveOut  bool                     // images may lack a row
+	Resolving bool                     // the listing is for a manifest, which no later file can change
+	UnitOf    func(file string) string // nil unless units are named in paths
 }
 
 // checker compares a listing with all that its data folder holds.
 type checker struct {
 	Layout
+	Checks
 	dir           datadir.Dir
 	files, images []datadir.File
 	listing       *Listing
@@ -53,9 +61,9 @@ type checker struct {
 
 // sharedRows finds a row that fits an image of the listing and, at least as well, one outside it.
 // That matters where an image may lack a row, since it would then get another image's.
-func (c checker) sharedRows(leaveOut bool) (err error) {
+func (c checker) sharedRows() (err error) {
 	for _, t := range c.listing.tables {
-		if !leaveOut && !t.test && c.part == Train {
+		if !c.LeaveOut && !t.test && c.part == Train {
 			continue
 		}
 		scope := Split{Train: path.Dir(t.file)} // a table among its images is for that folder alone

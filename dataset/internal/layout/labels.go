@@ -94,7 +94,11 @@ type matchedTable struct {
 	file          string
 	test          bool
 	cells, images []string
+	taken         []pairing
 }
+
+// pairing is a row and an image that took it.
+type pairing struct{ row, image int }
 
 func (r *labelReader) noteConflict(format string, args ...any) {
 	if r.conflict == nil {
@@ -114,7 +118,7 @@ func (r *labelReader) read(file string, test bool) error {
 	if err != nil {
 		return err
 	}
-	r.tables = append(r.tables, matchedTable{file, test, cells, r.matcher.images})
+	var taken []pairing
 	seen := make([]*verdict, len(r.Images))
 	blockers := r.matcher.Match(cells, r.spec.Match, func(row int, images []int, stray bool) {
 		v := verdicts[row]
@@ -122,6 +126,9 @@ func (r *labelReader) read(file string, test bool) error {
 			images = slices.DeleteFunc(images, func(i int) bool { return !isImage(r.Dir, r.Images[i].Path) })
 		}
 		for _, i := range images {
+			if !stray {
+				taken = append(taken, pairing{row, i})
+			}
 			f := &r.Images[i]
 			differs := r.texts[i] != "" && v.class != r.texts[i] && (!test || v.class != "")
 			if len(images) > 1 {
@@ -148,6 +155,7 @@ func (r *labelReader) read(file string, test bool) error {
 			r.texts[i], r.heldOut[i], seen[i] = cmp.Or(v.class, r.texts[i]), r.heldOut[i] || v.heldOut, &verdicts[row]
 		}
 	})
+	r.tables = append(r.tables, matchedTable{file, test, cells, r.matcher.images, taken})
 	if len(blockers) > 0 {
 		r.noteConflict("the images in a folder %s keep rows of %s from images of the same name elsewhere: say with data.table.match: path or name what is meant", blockers[0], file)
 	}
@@ -178,6 +186,9 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 	}
 	if err != nil {
 		return nil, nil, nil, err
+	}
+	if rows.PassesOver(spec.Image) {
+		r.noteConflict("%s: %s", file, table.RowsBesideArray)
 	}
 	columns, unlabelled := spec.columns(rows, r.names)
 	if unlabelled != nil && !test {

@@ -23,6 +23,7 @@ type Layout struct {
 	Ignore      []string
 	FollowLinks bool
 	Slices      codec.Slices
+	Manifest    string
 }
 
 // Table is dataset.Table.
@@ -113,6 +114,9 @@ func ListDir(y Layout, t datadir.Dir, part Part, names []string) (l *Listing, er
 			t.Close()
 		}
 	}()
+	if y.Manifest != "" {
+		return listManifest(t, y.Manifest, part, names)
+	}
 	if y.Table.File != "" {
 		return listTable(t, y, part, names)
 	}

@@ -13,11 +13,11 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// The values of data.table.match: what a row names that has other folders than its image.
-// Without one, ByName holds for the rows whose last folder has no image.
+// The values of data.table.match. Without one, ByName holds for the rows whose last folder has no image.
 const (
-	ByPath = "path" // nothing
-	ByName = "name" // an image of the same file name
+	Exact  = "exact" // a row is an image's path within the data folder
+	ByPath = "path"  // a row with other folders than an image's does not name it
+	ByName = "name"  // it does
 )
 
 // Matcher finds the images that the rows of a table name. Programs write a path with folders above
@@ -76,10 +76,12 @@ func NewMatcher(images, omitted []string) *Matcher {
 	return m
 }
 
-func loose(at string) string { return Stem(strings.ToLower(norm.NFC.String(at))) }
+func loose(at string) string { return Stem(folded(at)) }
+
+func folded(text string) string { return strings.ToLower(norm.NFC.String(text)) }
 
 // folderKey is the name of the folder that a file lies in.
-func folderKey(at string) string { return strings.ToLower(norm.NFC.String(path.Base(path.Dir(at)))) }
+func folderKey(at string) string { return folded(path.Base(path.Dir(at))) }
 
 // tailsOf yields a path, and then what follows each of its slashes.
 func tailsOf(at string) iter.Seq[string] {
@@ -108,6 +110,9 @@ func (m *Matcher) rowKeys(keys []key, cell, rule string) []key {
 	cell = norm.NFC.String(cell)
 	if id, ok := m.exact[cell]; ok {
 		keys = append(keys, key{exactWhole, id})
+	}
+	if rule == Exact {
+		return keys
 	}
 	for _, text := range spellings(cell) {
 		keys = m.endKeys(keys, m.exact, text, exactWhole)

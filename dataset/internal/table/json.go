@@ -88,10 +88,11 @@ func parseJSON(text []byte) (*Table, error) {
 	var members map[string]json.RawMessage
 	if json.Unmarshal(text, &members) == nil {
 		arrays := 0
-		for _, value := range members {
+		for key, value := range members {
 			if value[0] == '[' {
 				text = value
 				arrays++
+				delete(members, key)
 			}
 		}
 		if arrays > 1 {
@@ -99,13 +100,33 @@ func parseJSON(text []byte) (*Table, error) {
 		}
 	}
 	var rows []json.RawMessage
-	var keys []string
 	if json.Unmarshal(text, &rows) != nil {
-		keys = slices.Sorted(maps.Keys(members))
-		for _, key := range keys {
-			rows = append(rows, members[key])
-		}
+		return fromMembers(members)
 	}
+	t, err := fromRows(rows, nil)
+	if err == nil {
+		t.beside, _ = fromMembers(members) // nil without any
+	}
+	return t, err
+}
+
+// PassesOver reports whether the table is the array in a JSON object whose other members, read as
+// rows, have a column too. One row that is an array would then have displaced all others.
+func (t *Table) PassesOver(column string) bool {
+	return t.beside != nil && slices.ContainsFunc(t.beside.Columns, func(name string) bool { return strings.EqualFold(name, column) })
+}
+
+func fromMembers(members map[string]json.RawMessage) (*Table, error) {
+	keys := slices.Sorted(maps.Keys(members))
+	rows := make([]json.RawMessage, len(keys))
+	for i, key := range keys {
+		rows[i] = members[key]
+	}
+	return fromRows(rows, keys)
+}
+
+// fromRows takes the keys that the rows had in an object, or nil.
+func fromRows(rows []json.RawMessage, keys []string) (*Table, error) {
 	if len(rows) == 0 {
 		return nil, &Error{0, NoRows}
 	}

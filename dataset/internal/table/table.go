@@ -27,6 +27,8 @@ type Table struct {
 	Rows      iter.Seq2[Row, error]
 	Sheets    []string // all of a workbook
 	Separator string   // of text
+
+	beside *Table // the other members of a JSON object whose array is the table
 }
 
 // Row is a row that has a value. Its cells are as many as the table has columns, and
@@ -74,18 +76,19 @@ func (e *Error) Error() string {
 const MaxBytes = 1 << 30
 
 const (
-	TooLong     = "it has more than 1 GiB; leave out columns that say nothing of class and unit"
-	Empty       = "it is empty"
-	NotText     = `it is not text in UTF-8: save it as "CSV UTF-8" in the spreadsheet, or with the encoding UTF-8 in an editor`
-	OldExcel    = "it is a workbook of Excel 2003 or earlier: save it as .xlsx or as CSV UTF-8"
-	NoSheet     = "it has no such sheet (data.table.sheet)"
-	NotParquet  = "it is a damaged Parquet file"
-	noReader    = "it is a workbook or Parquet, which this program was built without (package dataset/formats): save it as CSV UTF-8"
-	NotExcel    = "it is an archive or a damaged workbook: save the table as .xlsx or as CSV UTF-8"
-	BadQuotes   = "a quotation mark stands where none can: a value with one in it stands between quotation marks, and its own are doubled"
-	ExtraFields = "the line has more values than the first line has names; a value with a separator in it stands between quotation marks"
-	NoRows      = `it is JSON without rows, such as [{"file_name": "1.png", "label": "cat"}] or {"1.png": "cat"}`
-	BadJSON     = `the line must hold one JSON object, such as {"file_name": "1.png", "label": "cat"}`
+	TooLong         = "it has more than 1 GiB; leave out columns that say nothing of class and unit"
+	Empty           = "it is empty"
+	NotText         = `it is not text in UTF-8: save it as "CSV UTF-8" in the spreadsheet, or with the encoding UTF-8 in an editor`
+	OldExcel        = "it is a workbook of Excel 2003 or earlier: save it as .xlsx or as CSV UTF-8"
+	NoSheet         = "it has no such sheet (data.table.sheet)"
+	NotParquet      = "it is a damaged Parquet file"
+	noReader        = "it is a workbook or Parquet, which this program was built without (package dataset/formats): save it as CSV UTF-8"
+	NotExcel        = "it is an archive or a damaged workbook: save the table as .xlsx or as CSV UTF-8"
+	BadQuotes       = "a quotation mark stands where none can: a value with one in it stands between quotation marks, and its own are doubled"
+	ExtraFields     = "the line has more values than the first line has names; a value with a separator in it stands between quotation marks"
+	NoRows          = `it is JSON without rows, such as [{"file_name": "1.png", "label": "cat"}] or {"1.png": "cat"}`
+	RowsBesideArray = "one member of its JSON object is an array and is taken for the table, though others look like rows: give all rows one form"
+	BadJSON         = `the line must hold one JSON object, such as {"file_name": "1.png", "label": "cat"}`
 )
 
 // Read reads a whole file, whose rows are then parsed one by one.

@@ -26,10 +26,11 @@ type dataValues struct {
 	Grouped    bool   // by Units, or as the slices of volumes
 	ReadOff    string // the keys that follow from the images
 	SkipChecks []string
+	Manifest   string
 }
 
 func (d *draft) dataValues() dataValues {
-	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks()}
+	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest}
 }
 
 func (d *draft) grouped() bool { return d.grouping != dataset.Grouping{} || d.found.Slices.Count > 0 }

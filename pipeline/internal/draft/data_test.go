@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
 
@@ -46,6 +47,32 @@ func TestDraftScoresOnTestImagesIfTheyAreEnough(t *testing.T) {
 		must(t, err)
 		if d.Spec.ScoresTestImages() != want {
 			t.Errorf("with %d test images:\n%s", n, d.Content)
+		}
+	}
+}
+
+// TestDraftLeavesNothingLoose: a private run matches by exact paths, in a table or in a manifest.
+func TestDraftLeavesNothingLoose(t *testing.T) {
+	t.Parallel()
+	for spelling, want := range map[string]string{"images/%d.png": "match: exact", "%d": `manifest: "run.manifest.private.csv"`} {
+		dir, beside, rows := t.TempDir(), t.TempDir(), "image,label,patient\n"
+		for i := range 24 {
+			writePNG(t, filepath.Join(dir, "images", fmt.Sprint(i, ".png")), 28, 28, false, uint8(i))
+			rows += fmt.Sprintf(spelling+",%s,p%d\n", i, []string{"cat", "dog"}[i%2], i/2)
+		}
+		must(t, os.WriteFile(filepath.Join(dir, "labels.csv"), []byte(rows), 0o644))
+		d, err := New(t.Context(), dir, Options{Epsilon: 8, Nominal: 12, UnitColumn: "patient", Beside: beside, Manifest: "run" + config.ManifestEnding})
+		must(t, err)
+		train, err := inputs.Train(d.Spec.Data, "")
+		must(t, err)
+		units, err := inputs.Units(d.Spec.Data, "", train)
+		must(t, err)
+		if !strings.Contains(string(d.Content), want) || train.Len() != 24 || units.Len() != 12 {
+			t.Errorf("%d images of %d units, want %s in\n%s", train.Len(), units.Len(), want, d.Content)
+		}
+		info, err := os.Stat(filepath.Join(beside, "run"+config.ManifestEnding))
+		if (err == nil) != (spelling == "%d") || err == nil && info.Mode().Perm() != 0o600 {
+			t.Errorf("rows like %s: the manifest is %v, %v", spelling, info, err)
 		}
 	}
 }

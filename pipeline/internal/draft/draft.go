@@ -54,6 +54,9 @@ type Options struct {
 	SkipChecks                   string // data.skip_checks, separated by commas
 	ScoreOn                      string // "test" or "held-out"; "": the folder's test images if they are enough
 	ContactSheet                 string // the PNG file to write with some of the transformed images; "": none
+	// Manifest names the file in Beside to write if a private run would need more than exact paths
+	// (data.manifest); "": the config leaves the matching to the run.
+	Manifest string
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string
@@ -88,8 +91,9 @@ type draft struct {
 	base      *pretrained.Base
 	// folder and source are the images and the base as the config names them.
 	folder, source string
-	image          []int // the config's key; nil: the base's own shape
-	thumbnail      []int // likewise; nil: the network draws the images whole
+	manifest       string // data.manifest
+	image          []int  // the config's key; nil: the base's own shape
+	thumbnail      []int  // likewise; nil: the network draws the images whole
 	// nominal is public; all settings follow from it and never from the counts.
 	nominal   int
 	transform config.Transform
@@ -126,6 +130,9 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	surveyed := *d
 	if err = d.decide(ctx); err == nil && o.Hours > 0 {
 		d, err = d.fitToHours(ctx, surveyed)
+	}
+	if err == nil {
+		err = d.makeExact()
 	}
 	if err != nil {
 		return nil, err
@@ -245,8 +252,9 @@ func (d *draft) parse() (*config.RunSpec, error) {
 	if err != nil {
 		return nil, terminal.Usage(fmt.Errorf("no config can be written for %s: %w", d.found.Folder, err))
 	}
-	spec.Base, spec.Data.Beside = d.base.Source, d.Beside // to be found from here
+	spec.Base = d.base.Source // to be found from here
 	spec.EncoderFolder = d.settings.EncoderFolder
+	spec.Data.PlaceBeside(d.Beside)
 	return spec, nil
 }
 
