@@ -15,7 +15,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -29,7 +29,7 @@ jobs:
       # As root, it installs Debian's packages and makes network namespaces.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" CI=true .ci/run
+          sudo env "PATH=$PATH" CI=true .ci/run --all
 
   vulnerabilities:
     runs-on: ubuntu-24.04
