@@ -132,6 +132,11 @@ func (n *node) leadWhereItGoesOn(ctx context.Context) error {
 		}
 		heard := n.hear(ctx)
 		n.heard.set(heard)
+		for _, s := range heard {
+			if s != nil && s.Job != nil && n.catchesUp() {
+				n.learn(*s.Job)
+			}
+		}
 		own := n.attempt.get()
 		j, running := n.site.Jobs().Job(own.Job)
 		if own.Lacks == "" || !running || j.State != jobs.Running {

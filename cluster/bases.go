@@ -68,9 +68,12 @@ func (n *node) base(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for {
+	for missed := false; ; missed = true {
 		folder, err := n.baseCache().Folder(ctx, hash, replicas{n.site})
 		if err == nil || !errors.Is(err, blobs.ErrNotFound) {
+			if missed {
+				n.mended()
+			}
 			return folder, err
 		}
 		n.note(fmt.Sprintf("coordinator %s finds the job's base on no replica in reach: %s", n.id.Name, sentence(err)))

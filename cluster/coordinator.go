@@ -102,6 +102,7 @@ type node struct {
 	bus      bus.Managed   // a new one after one that ended by itself
 	progress *api.Progress // of the running job
 	watched  *page.Tracker // likewise
+	reached  api.Progress  // the furthest that any coordinator is known to have shown
 	obstacle string        // see note
 	secrets  []string      // what tendPrivate has to say
 }
@@ -271,9 +272,10 @@ func (n *node) run(ctx context.Context) error {
 	checks := newImageChecks(n)
 	mux := http.NewServeMux()
 	mux.Handle("/replica/", n.site.Handler())
+	mux.HandleFunc(http.MethodPut+" "+progressRoute, n.takeProgress)
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
-		RequireProof: n.requireProof, CheckImages: checks.poll,
+		RequireProof: n.requireProof, CheckImages: checks.poll, Showing: n.shareProgress,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait

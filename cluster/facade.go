@@ -119,17 +119,17 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 		return err
 	}
 	if err := n.site.Jobs().StaysOut(r.ID); err != nil {
-		return api.Refused{Err: err}
+		return api.Refused{Err: fmt.Errorf("%w%s", err, replica.InMachineFolder)}
 	}
 	// One that joined before and was stopped halfway names the replicas of an earlier time.
 	if len(r.Log) > 0 && !n.site.Node().Knows(r.Log) {
 		return api.Refused{Err: fmt.Errorf("coordinator %[1]s has another ledger than this cluster, and would lose it. Keep both folders, for either may be the only one that knows what was spent: "+
-			"if coordinator %[2]s began this cluster by mistake, start %[2]s with a new --state, with --join and without --init; if not, start %[1]s with a new one", r.Name, n.id.Name)}
+			"if coordinator %[2]s began this cluster by mistake, start %[2]s with a new --state, with --join and without --init; if not, start %[1]s with a new one"+replica.InMachineFolder, r.Name, n.id.Name)}
 	}
 	if refused, err := n.port.RaftLayer().Meet(r.Address); refused {
 		return api.Refused{Err: err}
 	} else if err != nil {
-		return fmt.Errorf("coordinator %s does not answer at %s, where the others are to reach it (--listen, --advertise): %w", r.Name, r.Address, err)
+		return fmt.Errorf("coordinator %s does not answer at %s, where the others are to reach it (--listen, --advertise; --address of 'dploda cluster join'): %w", r.Name, r.Address, err)
 	}
 	if err := n.refuseTwin(ctx, r); err != nil {
 		return err

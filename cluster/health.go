@@ -71,7 +71,7 @@ func (n *node) checkReadiness(h *admin.Health) {
 // diskTrouble is why the disk of --state could not take the next checkpoint; nil if it could.
 func (n *node) diskTrouble() error {
 	if n.diskHangs(loopDeadline) {
-		return errors.New("the disk of --state takes no file in time")
+		return errors.New("the disk of its state folder takes no file in time")
 	}
 	n.health.mu.Lock()
 	defer n.health.mu.Unlock()
@@ -224,7 +224,7 @@ func diskReady(dir string, need uint64) error {
 	}
 	room, err := checkpoint.Room(dir)
 	if err == nil && room < need {
-		err = fmt.Errorf("%d MiB are free where --state is, and %d may be needed: make room", room>>20, need>>20)
+		err = fmt.Errorf("%d MiB are free in its state folder, and %d may be needed: make room", room>>20, need>>20)
 	}
 	return err
 }

@@ -18,6 +18,7 @@ type jobReplica struct {
 	n         *node
 	j         jobs.Job
 	ctx       context.Context
+	entered   func(stage string)   // is told of each call of Once; may be nil
 	declared  bool                 // the job's config names kinds of device
 	admission *natsfleet.Admission // nil for public images
 }
@@ -68,7 +69,7 @@ func (r *jobReplica) KnowsMechanisms(classCounts bool) bool {
 
 // Fleet implements crew.Replica.
 func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.Fleet, error) {
-	r.n.attempt.ready()
+	r.n.prepared()
 	return func(term uint64) (fleet.Fleet, error) {
 		if term == 0 {
 			term, _ = r.n.site.Leads()
@@ -83,7 +84,10 @@ func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.
 
 // Once implements crew.Replica.
 func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context) error) error {
-	r.n.attempt.ready()
+	r.n.prepared()
+	if r.entered != nil {
+		r.entered(stage)
+	}
 	for again := firstRetry; ; again = min(2*again, tryAgain) {
 		changed := r.n.site.Watch()
 		j, _ := r.n.site.Jobs().Job(r.j.Job)

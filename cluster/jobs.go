@@ -11,15 +11,14 @@ import (
 	"unicode"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/pretraining"
+	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/statedir"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // tryAgain is how long a replica that cannot carry a job out waits before it
@@ -111,6 +110,10 @@ func (n *node) carryOut(parent context.Context, j jobs.Job) {
 	}()
 	n.log.Info("job", "id", j.Job.Short(), "name", j.Name)
 	server := n.server()
+	if n.attempt.get().Job != j.Job {
+		n.mended() // what held up the last job
+		n.recall(j)
+	}
 	n.attempt.begin(j.Job)
 	text, err := n.do(ctx, j)
 	n.show(nil)
@@ -254,7 +257,7 @@ func (n *node) do(ctx context.Context, j jobs.Job) (string, error) {
 	defer n.watch(j, nil)
 	report, err := pipeline.Run(ctx, spec, pipeline.RunOptions{
 		Drawn: obs.page.Drawn,
-		Out:   n.runFolder(j.Job), State: n.o.State, Data: images, TestSeed: seed, Base: base, Replica: &jobReplica{n: n, j: j, ctx: ctx, declared: len(spec.Workers.Kinds) > 0},
+		Out:   n.runFolder(j.Job), State: n.o.State, Data: images, TestSeed: seed, Base: base, Replica: &jobReplica{n: n, j: j, ctx: ctx, entered: obs.enter, declared: len(spec.Workers.Kinds) > 0},
 	}, obs)
 	if errors.Is(err, pipeline.ErrComplete) {
 		err = nil
@@ -262,7 +265,18 @@ func (n *node) do(ctx context.Context, j jobs.Job) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return report.Sentence(), nil
+	return sentence(errors.New(report.Sentence() + scoreOf(report))), nil
+}
+
+// scoreOf is a report's score as a further clause; empty without one.
+func scoreOf(report *results.Report) string {
+	switch {
+	case report.Score != nil:
+		return "; " + report.Score.Sentence()
+	case report.ClassifierAccuracy != nil:
+		return fmt.Sprintf("; accuracy %.1f %%", 100**report.ClassifierAccuracy)
+	}
+	return ""
 }
 
 // pretrain carries a pre-training out. The coordinator's own --data is the folder of
@@ -295,49 +309,10 @@ func (n *node) pretrain(ctx context.Context, j jobs.Job) (string, error) {
 	return fmt.Sprintf("the base %s is made: share/ is its folder", spec.Name), nil
 }
 
-// observer shows what a job does.
-type observer struct {
-	n    *node
-	j    jobs.Job
-	page *page.Tracker
-}
-
-// watch has the running job shown; nil ends it.
-func (n *node) watch(j jobs.Job, on *page.Tracker) *observer {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.watched = on
-	return &observer{n, j, on}
-}
-
-func (o *observer) Stage(name string) {
-	log := o.n.log
-	if _, leads := o.n.site.Leads(); leads { // the others follow
-		log = o.n.jobLog(o.j.Job)
-	}
-	log.Info("stage", "job", o.j.Job.Short(), "stage", name)
-	o.n.show(&api.Progress{Job: o.j.Job, Name: o.j.Name, Stage: name})
-	o.page.Stage(name)
-}
-
-func (o *observer) Progress(p watch.Progress) {
-	o.n.show(&api.Progress{
-		Job: o.j.Job, Name: o.j.Name, Stage: p.Stage, Done: p.Done, Total: p.Total, Unit: p.Unit,
-		Epsilon: p.Epsilon, Budget: p.Budget, Loss: p.Loss, Rate: p.Rate, Left: p.Left.Seconds(), Waiting: p.Waiting,
-	})
-	o.n.mended()
-	o.page.Progress(p)
-}
-
-func (o *observer) Note(text string) {
-	o.n.log.Info("note", "job", o.j.Job.Short(), "text", text)
-	o.page.Note(text)
-}
-
-func (n *node) show(p *api.Progress) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.progress = p
+// prepared says that the job has its images and its base here.
+func (n *node) prepared() {
+	n.attempt.ready()
+	n.mended()
 }
 
 // mended takes the note back: this replica does again what it could not.

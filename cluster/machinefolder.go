@@ -209,3 +209,6 @@ func MachineName() string {
 	}
 	return host
 }
+
+// Coordinator returns the folders that 'dploda coordinator' takes as --state and --identity.
+func (f MachineFolder) Coordinator() (state, identity string) { return f.state(), f.node() }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/process/clock"
 )
 
@@ -72,7 +73,7 @@ func (n *node) leftOut(members []api.Replica) error {
 			how = "was replaced by another one of its name, at " + r.Address
 		}
 	}
-	return fmt.Errorf("coordinator %s %s, and what it knows is old: ask %s. It may be stopped, or started with a new --state to join anew", n.id.Name, how, strings.Join(addresses, ","))
+	return fmt.Errorf("coordinator %s %s, and what it knows is old: ask %s. It may be stopped, or started with a new --state to join anew"+replica.InMachineFolder, n.id.Name, how, strings.Join(addresses, ","))
 }
 
 // outsider is why this coordinator is no part of the cluster any more; nil if it is one.

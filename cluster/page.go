@@ -71,6 +71,11 @@ func (p *pages) job(v *page.View, j jobs.Job) (err error) {
 		return err
 	}
 	v.Run.Name, v.Run.State, v.Run.Text = j.Name, string(j.State), j.Text
+	if at := p.n.Status().Job; at != nil && at.Job == j.Job { // it knows of the other coordinators, too
+		p.n.shareProgress(context.Background(), *at)
+		shown := &v.Run.Progress
+		shown.Stage, shown.Done, shown.Total, shown.Unit, shown.Waiting = at.Stage, at.Done, at.Total, at.Unit, at.Waiting
+	}
 	spent, err := p.ledger.Runs(p.n.site.View(), j.Run)
 	if err != nil {
 		return err
@@ -125,9 +130,6 @@ func (p *pages) all(v *page.View) (err error) {
 		if err := p.job(v, j); err != nil {
 			return err
 		}
-		if s.Job != nil { // it knows of the other coordinators, too
-			v.Run.Progress.Waiting = s.Job.Waiting
-		}
 	}
 	v.Trouble = append(s.Actions(), s.Notes...)
 	if v.Domains, err = p.ledger.Domains(p.n.site.View()); err != nil {
@@ -146,6 +148,9 @@ func (p *pages) all(v *page.View) (err error) {
 			text = fmt.Sprintf("%s, %.1f micro-batches/s", w.Kind, w.Speed)
 		}
 		v.Workers = append(v.Workers, page.Node{Name: w.Name, State: w.State, Version: w.Version, Text: cmp.Or(text, w.Kind), Wrong: w.State != api.WorkerReady && w.State != api.WorkerJoining})
+	}
+	for _, name := range s.Away {
+		v.Workers = append(v.Workers, page.Node{Name: name, State: "away", Text: "expected back"})
 	}
 	for _, w := range s.Lost {
 		v.Workers = append(v.Workers, page.Node{Name: w.Name, State: "lost", Version: w.Version, Text: w.String(), Wrong: true})

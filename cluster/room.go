@@ -35,6 +35,7 @@ func (n *node) tryLater(ctx context.Context, id jobs.ID, needsRoom bool) {
 		}
 		err := diskReady(n.o.State, leastRoom+sizeOf(filepath.Join(n.o.State, "runs", id.String())))
 		if err == nil {
+			n.mended()
 			return
 		}
 		n.note(fmt.Sprintf("coordinator %s waits for room on its disk: %s", n.id.Name, sentence(err)))

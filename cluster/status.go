@@ -11,22 +11,26 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/network/admin"
 	"github.com/dploda/dploda/pipeline/page"
 )
 
 func (n *node) Status() api.Status {
 	leader, _ := n.site.Node().Leader()
 	view := n.site.Jobs()
-	s := api.Status{Cluster: n.id.Cluster, Replica: n.id.Name, Leader: replica.Name(leader), Term: n.site.Node().Term(), Workers: n.workersStatus(view)}
+	s := api.Status{Cluster: n.id.Cluster, Replica: n.id.Name, Leader: replica.Name(leader), Term: n.site.Node().Term(), Workers: n.workersStatus(view), Machines: n.o.authority != ""}
 	quorum := n.replicasStatus(&s, leader, view)
 	if len(n.o.NATS) > 0 {
 		s.Bus = n.o.NATS
 	}
 	if _, leads := n.site.Leads(); leads {
 		s.Lost = n.roster.lost(s.Workers, time.Now())
+		s.Away = n.roster.away(s)
 		if len(view.Replicas) > 0 && !view.HasNeed(proofRequired) {
 			s.Notes = append(s.Notes, proofOptionalNote)
 		}
+	} else {
+		s.Lost = n.roster.copied()
 	}
 	if tried := n.attempt.get(); !view.Over(tried.Job) {
 		s.Attempt = &tried
@@ -35,7 +39,7 @@ func (n *node) Status() api.Status {
 		s.Reserve = n.reserve(j)
 	}
 	s.Notes = onePerCause(slices.Concat(s.Notes, n.ownNotes(), n.heard.notes()))
-	s.Job = n.shownProgress(quorum)
+	s.Job = n.shownProgress(view.Running, quorum)
 	return s
 }
 
@@ -59,7 +63,7 @@ func (n *node) replicasStatus(s *api.Status, leader raft.ServerID, view jobs.Vie
 			r.Role = api.Unheard
 		case server.Voter && n.lags(server):
 			r.Role = api.CatchUp
-			s.Notes = append(s.Notes, fmt.Sprintf("coordinator %s does not take what the others write: 'dploda health --ready' on its machine says why", r.Name))
+			s.Notes = append(s.Notes, fmt.Sprintf("coordinator %s does not take what the others write: '%s' on its machine says why", r.Name, n.healthCommand(r.Address)))
 		case server.Voter:
 			r.Role = api.Follows
 		default:
@@ -93,12 +97,26 @@ func (n *node) replicasStatus(s *api.Status, leader raft.ServerID, view jobs.Vie
 	return leader != ""
 }
 
+// healthCommand asks the coordinator at an address whether it is ready, if it was started as this one.
+func (n *node) healthCommand(address string) string {
+	const command = "dploda health --ready"
+	a, err := ParseAddress(address)
+	if err != nil || n.o.authority == "" || a.admin(coordinatorAdminPort) == admin.CoordinatorAddress {
+		return command
+	}
+	return command + " --admin " + a.admin(coordinatorAdminPort)
+}
+
 func busURL(address string) string { return "tls://" + address }
 
 func (n *node) workersStatus(view jobs.View) []api.Worker {
 	workers := []api.Worker{}
 	for _, m := range n.fleets.members() {
 		if _, out := view.Evicted[m.Name]; out {
+			continue
+		}
+		if !there(m, time.Now()) {
+			n.roster.lose(m.Name, "it no longer asks to join, and was refused last: "+whyOut(m), m.Asked)
 			continue
 		}
 		w := api.Worker{Name: m.Name, Kind: m.Kind, Speed: m.Speed, State: api.WorkerJoining, Version: m.Version}
@@ -159,25 +177,4 @@ func (n *node) ownNotes() (notes []string) {
 		notes = append(notes, fmt.Sprintf("coordinator %s lacks what jobs may need: %s", n.id.Name, sentence(missing)))
 	}
 	return append(notes, n.secrets...)
-}
-
-// shownProgress has no speed and no time left while the job stands.
-func (n *node) shownProgress(quorum bool) *api.Progress {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.progress == nil {
-		return nil
-	}
-	p := *n.progress
-	switch {
-	case p.Waiting != "":
-	case !quorum:
-		p.Waiting = "waiting for a majority of the coordinators"
-	case n.watched != nil:
-		p.Waiting = n.watched.Waiting()
-	}
-	if p.Waiting != "" {
-		p.Rate, p.Left = 0, 0
-	}
-	return &p
 }

@@ -378,6 +378,7 @@ components:
         config_hash: {$ref: "#/components/schemas/Hash", description: "of its config; not told by coordinators of 0639aa8"}
         data: {type: string, description: as it was submitted}
         test_seed: {type: integer, minimum: 0, description: as it was submitted}
+        config: {type: string, description: "resolved YAML, until the job ends"}
 
     ImageCheckRequest:
       type: object
@@ -441,6 +442,8 @@ components:
         notes: {type: [array, "null"], items: {type: string}, description: "sentences that a person should read, most urgent first"}
         attempt: {$ref: "#/components/schemas/Attempt"}
         lost: {type: array, items: {$ref: "#/components/schemas/LostWorker"}, description: workers that took part within the last day and are gone}
+        away: {type: array, items: {type: string}, description: workers that are expected back after a change of leader or job}
+        machines: {type: boolean, description: the coordinator that tells was started by dploda cluster}
         reserve: {$ref: "#/components/schemas/Reserve"}
 
     LostWorker:
@@ -509,6 +512,7 @@ components:
         rate: {type: number, description: "images a second, of the nominal batch, smoothed"}
         left: {type: number, description: seconds}
         waiting: {type: string, description: for what}
+        order: {type: integer, description: never falls from one stage of a job to the next}
 
     NewDomain:
       type: object

@@ -45,10 +45,24 @@ func NewDraft(ctx context.Context, dir string, o DraftOptions) (*Draft, error) {
 func (d *Draft) Owner() string { return d.inner().Owner() }
 
 // Next is what to type after the config was written to path.
-func (d *Draft) Next(path string) string {
+func (d *Draft) Next(path string) string { return d.inner().Next(path, d.verdict()) }
+
+// NextOnCluster is Next for a cluster with this ledger, which is nil for images declared public.
+func (d *Draft) NextOnCluster(path string, l *ClusterLedger) string {
+	verdict, registered := d.verdict(), false
+	if l != nil {
+		p, err := l.Preview(d.Spec)
+		if registered = err == nil && p.Facts != nil; registered || err == nil && l.Err != nil {
+			verdict += "\ndata domain " + p.Name + ": " + p.Verdict
+		}
+	}
+	return d.inner().NextOnCluster(path, verdict, registered)
+}
+
+func (d *Draft) verdict() string {
 	row := d.Forecast.Rows[0]
 	if row.Verdict == forecast.Good { // of an average class, which would flatter; Owner judges the smallest
-		return d.inner().Next(path, row.Advice)
+		return row.Advice
 	}
-	return d.inner().Next(path, label(row)+row.Advice)
+	return label(row) + row.Advice
 }

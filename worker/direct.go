@@ -72,5 +72,5 @@ func (s *session) overDirect(ctx context.Context, next string, ring func() error
 		case <-wait.C:
 		}
 	}
-	return fmt.Errorf("the ring broke off (%w); workers must reach %s at the address of its --ring-listen, or the coordinators' --link be nats", err, next)
+	return fmt.Errorf("the ring broke off (%w); workers must reach %s at its ring port (--ring-listen; under 'dploda cluster' the sixth of its ports), or the coordinators' --link be nats", err, next)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
@@ -32,8 +33,24 @@ func listing(cmd *cobra.Command, verify bool) *cobra.Command {
 		}
 		return fmt.Errorf("no checkpoint is whole in %s", list.State)
 	}
-	f.register(cmd)
+	f.registerStopped(cmd)
 	return cmd
+}
+
+// registerStopped adds the flags of a command that reads a stopped coordinator's state folder, too.
+func (f *siteFlags) registerStopped(cmd *cobra.Command) {
+	f.register(cmd)
+	dir := cmd.Flags().String("dir", "", "the --dir of 'dploda cluster', in place of --state")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if *dir == "" {
+			return nil
+		}
+		if f.state != "" {
+			return terminal.Usage(errDirAndState)
+		}
+		f.state, _ = cluster.MachineFolder(*dir).Coordinator()
+		return nil
+	}
 }
 
 func newCheckpointVerify() *cobra.Command {
@@ -67,7 +84,7 @@ secret is not in it. It works without the site's own ledger.`,
 			return f.show(cmd, file, file.Text())
 		},
 	}
-	f.register(cmd)
+	f.registerStopped(cmd)
 	cmd.Flags().StringVar(&o.Run, "run", "", "the run's folder, whose identity is packed (default: the one that the state folder lies in)")
 	cmd.Flags().StringVar(&o.RunID, "run-id", "", "the id of the run, where the state folder has checkpoints of several")
 	return cmd
@@ -80,7 +97,8 @@ func newCheckpointRestore() *cobra.Command {
 		Use:   "restore FILE --state NEW (--newest | --lost-charges N)",
 		Short: "Restore a lost state folder from an exported checkpoint",
 		Long: `restore makes a new state folder of what 'dploda checkpoint export' wrote. The same run
-then goes on from it with the same config and images, under a new secret.
+then goes on from it with the same config and images, under a new secret. A new cluster takes
+the folder over with 'dploda cluster start HOST --dir DIR --from-site NEW --from-run OUT'.
 
 Everything that the lost cluster may have charged after the checkpoint is counted as
 spent, for its outputs may have been seen. You say how much that is:

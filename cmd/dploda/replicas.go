@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/wire"
 )
@@ -34,7 +35,7 @@ func newReplicas() *cobra.Command {
 				if err := c.RemoveReplica(cmd.Context(), args[0]); err != nil {
 					return err
 				}
-				return remove.show(cmd, map[string]string{"removed": args[0]}, fmt.Sprintf("replica %s is removed; with a new state folder it may join again\n", args[0]))
+				return remove.show(cmd, map[string]string{"removed": args[0]}, fmt.Sprintf("replica %s is removed; with a new --state folder it may join again%s\n", args[0], replica.InMachineFolder))
 			}), &remove, replicaIDs),
 		newReaddress())
 	return cmd
@@ -42,7 +43,7 @@ func newReplicas() *cobra.Command {
 
 // newReaddress works on a folder, not on a cluster: nobody leads one that was moved.
 func newReaddress() *cobra.Command {
-	var state, identity string
+	var state, identity, dir string
 	var out output
 	cmd := &cobra.Command{
 		Use:   "readdress [NAME=HOST:PORT]...",
@@ -52,9 +53,10 @@ others could tell of their new addresses. Stop all of them before you copy their
 folders: what is charged later would be forgotten. Then, on each machine, give its own
 state folder the new --listen addresses (or --advertise) of all that were moved:
 
-  dploda replicas readdress --state DIR --identity DIR c1=10.0.1.1:7400 c2=10.0.1.2:7400 c3=10.0.1.3:7400
+  dploda replicas readdress c1=10.0.1.1:7400 c2=10.0.1.2:7400 c3=10.0.1.3:7400
 
-and start the coordinators there. They lead again once a majority was told and runs.
+Add --dir if 'dploda cluster' was given one, or --state and --identity for 'dploda coordinator'.
+Then start the coordinators there. They lead again once a majority was told and runs.
 Only addresses change. It is refused while one answers where it was. Without NAME=HOST:PORT
 it shows the addresses that the folder knows.
 
@@ -62,11 +64,16 @@ A coordinator that moves while the others lead needs no command: start it with i
 addresses, and it tells them itself.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			to, err := newPlaces(args)
+			if folder, none := machineFolder(dir); none == nil && state == "" && (dir != "" || folder.HadLedger()) {
+				state, identity = folder.Coordinator()
+			} else if dir != "" {
+				return terminal.Usage(errDirAndState)
+			}
 			switch {
 			case err != nil:
 				return terminal.Usage(err)
 			case state == "":
-				return terminal.Usage(errors.New("--state is missing: give the folder of this machine's coordinator"))
+				return terminal.Usage(errors.New("--state is missing: give the folder of this machine's coordinator, or the --dir of 'dploda cluster'"))
 			case identity == "":
 				return terminal.Usage(errors.New("--identity is missing: give the folder of this coordinator's certificate, by which the others' old addresses are asked"))
 			}
@@ -79,10 +86,13 @@ addresses, and it tells them itself.`,
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&out.json, "json", false, "print JSON")
+	flags.StringVar(&dir, "dir", "", dirUsage)
 	flags.StringVar(&state, "state", "", "the state folder of this machine's coordinator, which does not run")
 	flags.StringVar(&identity, "identity", os.Getenv("DPLODA_IDENTITY"), "folder of this coordinator's certificate and key (default $DPLODA_IDENTITY)")
 	return cmd
 }
+
+var errDirAndState = errors.New("--dir is the folder of 'dploda cluster', which holds a state folder; give it or --state, not both")
 
 // newPlaces reads NAME=HOST:PORT.
 func newPlaces(args []string) (map[string]string, error) {

@@ -175,6 +175,9 @@ func workersTable(s api.Status) string {
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, k.State, k.Kind, speed, cmp.Or(k.Version, untold), k.Text)
 		}
+		for _, name := range s.Away {
+			fmt.Fprintf(w, "%s\taway\t\t\t\texpected back after a change of leader or job\n", name)
+		}
 		for _, k := range s.Lost {
 			fmt.Fprintf(w, "%s\tlost\t\t\t%s\t%s\n", k.Name, cmp.Or(k.Version, untold), k)
 		}

@@ -48,8 +48,10 @@ images are those of the cluster's machines, and no image travels. With --wait it
 fetches the results that may be shared into --out, and ends with 0 only if the job is complete. Ending it stops nothing:
 the job goes on, 'dploda wait' waits for it again, and 'dploda stop' stops it.
 
-Before it queues the job, submit asks every machine to read the images, and names those that lack
-them. A relative folder that they do not find means the same path as on this machine.
+Before it queues the job, submit checks that the data domain is registered and has the budget,
+after the jobs that are ahead. It asks every machine to read the images, names those that lack them,
+and says whether the job survives the loss of one machine. A relative folder that the machines do not
+find means the same path as on this one.
 
 A config that has a job already, on the same images, is refused, and the command named that goes on
 with that job or fetches what it has left: to carry it out once more (--again) spends its ε once more.
@@ -90,9 +92,7 @@ are as if it had never been.`,
 				return err
 			}
 			if q.spec != nil { // a run, which spends a budget
-				here := *q.spec
-				here.Base = disk.Find(here.Base, filepath.Dir(args[0]))
-				for _, caution := range pipeline.Cautions(&here) {
+				for _, caution := range pipeline.Cautions(q.spec) {
 					fmt.Fprintln(cmd.ErrOrStderr(), caution)
 				}
 			}
@@ -103,6 +103,9 @@ are as if it had never been.`,
 				if err != nil {
 					return err
 				}
+			}
+			if s, err := c.Status(cmd.Context()); err == nil && s.Leader == s.Replica { // only the leader knows
+				f.note(cmd, survival(s, q.found, q.minWorkers()))
 			}
 			j, err := c.Submit(cmd.Context(), q.SubmitRequest)
 			if err != nil {
@@ -136,6 +139,14 @@ type submission struct {
 	spec     *config.RunSpec
 	images   config.Data
 	withData func(config.Data) string // the config with another data section
+	found    findings                 // of the images, if the machines were asked
+}
+
+func (q *submission) minWorkers() int {
+	if q.spec == nil {
+		return 1
+	}
+	return max(1, q.spec.Workers.Min)
 }
 
 // request checks the config here, where its file can be named.
@@ -188,6 +199,7 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 	}
 	q.images, q.withData = named.Data, func(d config.Data) string { named.Data = d; return string(named.Resolved()) }
 	q.Config = string(named.Resolved())
+	q.spec.Base = disk.Find(q.spec.Base, filepath.Dir(path))
 	return nil
 }
 
@@ -265,6 +277,11 @@ func (f *submitFlags) clearWay(cmd *cobra.Command, c *api.Client, q *submission)
 	if f.run == "" && q.spec != nil {
 		if err := refuseLocalCharges(others, q.spec, q.Data); err != nil {
 			return newOwnerNotes(f.json, nil, q.images, "").redact(err)
+		}
+	}
+	if f.run == "" && q.spec != nil && !q.spec.Data.Public {
+		if err := f.checkBudget(cmd, c, q.spec, replaced); err != nil {
+			return err
 		}
 	}
 	if !q.images.Drawn() && !f.unchecked {

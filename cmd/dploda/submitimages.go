@@ -49,6 +49,7 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 		}
 		return fmt.Errorf("%w\n%s\nNothing was queued, and no ε was spent", err, found)
 	}
+	q.found = found
 	f.note(cmd, found.String())
 	if found.count("", lacking...) > 0 {
 		f.note(cmd, "WARNING: the job runs without the machines that lack the images; they take part once they have them")

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,9 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // resultFlags are those of commands that bring a job's results.
@@ -32,7 +29,7 @@ func newWait() *cobra.Command {
 		Use:   "wait JOB",
 		Short: "Wait until a job of the cluster has ended",
 		Long: `wait shows a job's progress until it has ended, and ends with 0 only if the job is
-complete. With --out it fetches then what may be shared of it, as 'dploda submit --wait'
+complete. It says what holds the job up. With --out it fetches then what may be shared of it, as 'dploda submit --wait'
 does. Ending it stops nothing.`,
 		Args: oneArg(jobArg),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -89,50 +86,7 @@ func (f *resultFlags) await(ctx context.Context, cmd *cobra.Command, c *api.Clie
 	if f.out != "" {
 		return f.fetch(cmd, c, j)
 	}
-	return f.show(cmd, j, fmt.Sprintf("%s is complete; 'dploda fetch %s' fetches what it has left\n", jobName(j), j.Job.Short()))
-}
-
-// follow shows the job's progress until it or ctx ends, and returns the job as it is then.
-func follow(ctx context.Context, c *api.Client, j api.Job, observer watch.Observer) (api.Job, error) {
-	stage, lost := "", false
-	var shown api.Progress
-	refused := map[string]string{} // why, by worker
-	for !j.State.Ended() {
-		if clock.Sleep(ctx, watchEvery) != nil {
-			break
-		}
-		now, err := c.Job(ctx, j.Job.String())
-		switch {
-		case errors.As(err, new(api.Refused)):
-			return j, err
-		case err != nil && ctx.Err() == nil:
-			if !lost { // once, however long it takes: the job does not need this command
-				observer.Note(err.Error() + "; looking again")
-			}
-			lost = true
-			continue
-		case err != nil:
-			continue
-		}
-		j, lost = now, false
-		if s, err := c.Status(ctx); err == nil && s.Job != nil && s.Job.Job == j.Job {
-			for _, w := range s.Workers {
-				if w.State == api.WorkerRefused && refused[w.Name] != w.Text {
-					refused[w.Name] = w.Text
-					observer.Note(terminal.Harmless(fmt.Sprintf("worker %s is refused: %s", w.Name, w.Text)))
-				}
-			}
-			if s.Job.Stage != stage {
-				stage = s.Job.Stage
-				observer.Stage(stage)
-			}
-			if p := *s.Job; p.Total > 0 && (p.Stage != shown.Stage || p.Done != shown.Done || p.Waiting != shown.Waiting || p.Epsilon != shown.Epsilon) {
-				shown = p
-				observer.Progress(toProgress(*s.Job))
-			}
-		}
-	}
-	return j, nil
+	return f.show(cmd, j, fmt.Sprintf("%s is complete; 'dploda fetch %s' fetches what it has left\n  %s\n", jobName(j), j.Job.Short(), j.Text))
 }
 
 // outcome is nil for a job that is complete, and says of another one that ended what became of it.

@@ -9,9 +9,14 @@ import (
 // Actions are what a person should do about what is missing.
 func (s Status) Actions() (todo []string) {
 	heard, known := 0, s.Leader == s.Replica && s.Leader != ""
+	restart, moreWorkers := "start it again, with an empty --state if its disk is lost", "start some with 'dploda worker --join'"
+	if s.Machines {
+		restart = "start it again by the same command, or if its disk is lost by a new line of 'dploda cluster invite' on the first machine"
+		moreWorkers = "start those that are down by the same command, or new ones by a line of 'dploda cluster invite' on a coordinator"
+	}
 	for _, r := range s.Replicas {
 		if known && r.Role == Unheard {
-			todo = append(todo, fmt.Sprintf("replica %s does not answer: start it again, with an empty --state if its disk is lost; or remove it for good: 'dploda replicas remove %s'", r.Name, r.ID))
+			todo = append(todo, fmt.Sprintf("replica %s does not answer: %s; or remove it for good: 'dploda replicas remove %s'", r.Name, restart, r.ID))
 		} else if r.Role != CatchUp {
 			heard++
 		}
@@ -45,7 +50,7 @@ func (s Status) Actions() (todo []string) {
 		}
 	}
 	if known && coming == 0 {
-		todo = append(todo, "no worker is ready: start some with 'dploda worker --join'")
+		todo = append(todo, "no worker is ready: "+moreWorkers)
 	}
 	return todo
 }

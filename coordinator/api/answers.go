@@ -160,6 +160,9 @@ func (h *handler) files(r *http.Request, _ certs.Peer) (any, error) {
 // what this replica knows.
 func (h *handler) status(r *http.Request, _ certs.Peer) (any, error) {
 	s := h.Cluster.Status()
+	if s.Job != nil && h.Showing != nil && !r.URL.Query().Has("here") {
+		h.Showing(r.Context(), *s.Job)
+	}
 	return s, elsewhere(s, r)
 }
 

@@ -112,6 +112,10 @@ type Status struct {
 	Attempt *Attempt `json:"attempt,omitempty"`
 	// Lost are workers that took part within the last day and are gone.
 	Lost []LostWorker `json:"lost,omitempty"`
+	// Away are the names of workers that are expected back after a change of leader or job.
+	Away []string `json:"away,omitempty"`
+	// Machines says that the replica that tells was started by 'dploda cluster', whose flags differ.
+	Machines bool `json:"machines,omitempty"`
 	// Reserve is that of the running job; nil if it has none in the ledger.
 	Reserve *Reserve `json:"reserve,omitempty"`
 }
@@ -194,4 +198,5 @@ type Progress struct {
 	Rate    float64  `json:"rate,omitempty"` // images a second, of the nominal batch, smoothed
 	Left    float64  `json:"left,omitempty"` // seconds
 	Waiting string   `json:"waiting,omitempty"`
+	Order   int      `json:"order,omitempty"` // never falls from one stage of a job to the next; see Behind
 }

@@ -50,6 +50,8 @@ type Options struct {
 	RequireProof func(context.Context) error
 	// CheckImages starts a check unless it is under way, and returns its state; nil: no such route.
 	CheckImages func(context.Context, ImageCheckRequest) (ImageCheck, error)
+	// Showing is told the progress in a status before a client gets it; it may be nil.
+	Showing func(context.Context, Progress)
 	// Page returns a page for people by its path, fs.ErrNotExist for one that there is not; nil:
 	// there are none.
 	Page func(path string) ([]byte, error)

@@ -37,6 +37,8 @@ type Job struct {
 	ConfigHash jobs.Hash `json:"config_hash,omitzero"`
 	Data       string    `json:"data,omitempty"`
 	TestSeed   *uint64   `json:"test_seed,omitempty"`
+	// Config is the resolved one, until the job ends. Releases up to 43d9c5f do not tell.
+	Config string `json:"config,omitempty"`
 }
 
 // SameAs reports whether a job was asked for the same: to compute it again gives nothing new,
@@ -54,6 +56,9 @@ func newJob(v jobs.View, j jobs.Job) Job {
 	out := Job{Job: j.Job, Name: j.Name, Kind: j.Kind, State: j.State, Text: j.Text, By: j.By, Time: j.Time,
 		Stages: j.Stages, Files: len(j.Files), Checkpoints: j.Checkpoints,
 		ConfigHash: j.ConfigHash, Data: j.Data, TestSeed: j.TestSeed}
+	if !j.State.Ended() {
+		out.Config = j.Config
+	}
 	if j.Run != (jobs.ID{}) {
 		out.Run = j.Run.String()
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/coordinator/replica"
 )
 
 // fenceFile cannot be a path of a request, which begins with no point.
@@ -35,7 +36,7 @@ func (f *fence) open(path string, raft func() uint64) error {
 		return err
 	}
 	if n, err := fmt.Sscanf(string(b), "%d %s\n", &f.term, &f.leader); n != 2 || err != nil {
-		return fmt.Errorf("%s is damaged: it does not hold a term and its leader; start this coordinator with a new --state and --join, and keep this folder, whose ledger may be whole", path)
+		return fmt.Errorf("%s is damaged: it does not hold a term and its leader; start this coordinator with a new --state and --join, and keep this folder, whose ledger may be whole"+replica.InMachineFolder, path)
 	}
 	return nil
 }

@@ -94,14 +94,14 @@ func (c *contacts) vet(rpc raft.RPC) error {
 	switch rpc.Command.(type) {
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
 		if i >= 0 && servers[i].Address != address {
-			return fmt.Errorf("coordinator %[1]s knows replica %[2]s at %[3]s, and one at %[4]s asks for its vote: if there are two with one state folder, stop one and start it with a new --state; if it was moved and nobody leads whom it could tell, stop %[1]s and tell its folder by 'dploda replicas readdress %[5]s=%[4]s'",
+			return fmt.Errorf("coordinator %[1]s knows replica %[2]s at %[3]s, and one at %[4]s asks for its vote: if there are two with one state folder, stop one and start it with a new --state"+InMachineFolder+"; if it was moved and nobody leads whom it could tell, stop %[1]s and tell its folder by 'dploda replicas readdress %[5]s=%[4]s'",
 				Name(c.id), id, servers[i].Address, address, Name(id))
 		}
 	default:
 		// One that catches up knows the servers of an earlier time only. A log that this
 		// replica began itself, and nobody joined, is another one.
 		if i < 0 && len(servers) == 1 && servers[0].ID == c.id {
-			return fmt.Errorf("replica %s leads another log than this replica has, which does not know it: to make this replica one of that cluster, stop it and start it with a new --state, with --join and without --init, and keep the old folder: it may hold what was spent", id)
+			return fmt.Errorf("replica %s leads another log than this replica has, which does not know it: to make this replica one of that cluster, stop it and start it with a new --state, with --join and without --init, and keep the old folder: it may hold what was spent"+InMachineFolder, id)
 		}
 	}
 	return nil

@@ -35,7 +35,7 @@ func ReadOrMakeID(dir, name string) (raft.ServerID, error) {
 	}
 	id, ok := strings.CutSuffix(string(b), "\n")
 	if !ok || !validID(id) {
-		return "", fmt.Errorf("%s is damaged: it does not hold the id of a replica; start this coordinator with a new --state and --join, and keep %s, whose ledger may be whole", path, dir)
+		return "", fmt.Errorf("%s is damaged: it does not hold the id of a replica; start this coordinator with a new --state and --join, and keep %s, whose ledger may be whole"+InMachineFolder, path, dir)
 	}
 	if stored := Name(raft.ServerID(id)); stored != name {
 		return "", fmt.Errorf("the folder %s belongs to coordinator %s, and the certificate names %s: give each coordinator its own folder", dir, stored, name)

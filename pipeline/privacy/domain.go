@@ -18,10 +18,10 @@ type Domain struct {
 	Delta     float64  `json:"delta"`
 	Unit      string   `json:"unit"`
 	Adjacency string   `json:"adjacency"`
-	Versions  int      `json:"versions"`
+	Versions  int      `json:"versions"` // one for each run, whether or not the images changed: that is private
 	// EpsilonDeclared is the ε that the runs may reach which were declared before
 	// the domain's first charge, EpsilonSpent that of the charges made. Both are
-	// null once a run was admitted later: then the filter holds the budget.
+	// null once a run was admitted later: then the filter holds the budget. See ShowDomain.
 	EpsilonDeclared *bounded `json:"epsilon_declared"`
 	EpsilonSpent    *bounded `json:"epsilon_spent"`
 	// Filter holds runs that are admitted after the first charge.
@@ -154,6 +154,9 @@ func (f *Domain) Rows(t *terminal.Table) {
 	if len(f.Runs) > 0 && f.EpsilonDeclared != nil && f.EpsilonSpent != nil {
 		t.Row("  declared", "ε %s, of which ε %s is spent", UpTo(6, float64(*f.EpsilonDeclared)), UpTo(6, float64(*f.EpsilonSpent)))
 	}
+	if f.EpsilonDeclared == nil && f.EpsilonSpent != nil {
+		t.Row("  spent", "ε %s by all runs together, as the filter counts them; 'dploda ledger show' has each run's own", UpTo(6, float64(*f.EpsilonSpent)))
+	}
 	switch {
 	case f.Overdrawn:
 		t.Row("  left", "nothing: charges counted after a restore exceed the budget, which does not hold any more")
@@ -163,9 +166,6 @@ func (f *Domain) Rows(t *terminal.Table) {
 		t.Row("  left", "%.1f %% (runs chosen after the first charge add up at Rényi order %s)", math.Floor(1000*f.Filter.Left)/10, f.Filter.Order)
 	default:
 		t.Row("  left", "all runs declared before the first charge may reach ε %g together", *f.Epsilon)
-	}
-	if !f.Public {
-		t.Row("  data", "%s", terminal.Count(f.Versions, "version"))
 	}
 	for _, r := range f.Runs {
 		t.Row("  run", "%s, %s, %s", r.Run, r.Status, terminal.Count(r.Charges, "charge"))

@@ -183,7 +183,7 @@ func changeDomain(state, name string, change func(*coordinator.Site) error) (*pr
 	}
 	view := site.View()
 	d, _ := view.Domain(name)
-	return privacy.DescribeDomain(view, d)
+	return privacy.ShowDomain(view, d)
 }
 
 // noDomain is the error of a domain that is not in the ledger of a state folder, "" for
@@ -218,7 +218,7 @@ func DescribeDomains(events [][]byte, name, where string) (value any, text strin
 		if name != "" && d.Register.Domain != name {
 			continue
 		}
-		f, err := privacy.DescribeDomain(view, d)
+		f, err := privacy.ShowDomain(view, d)
 		if err != nil {
 			return nil, "", err
 		}

@@ -95,7 +95,26 @@ func yamlNames(names []string) string {
 }
 
 // Next is what to type after the config was written to path; verdict is the forecast's.
-func (d *Draft) Next(path, verdict string) string {
+func (d *Draft) Next(path, verdict string) string { return d.next(path, verdict, true, "run %s") }
+
+// NextOnCluster is Next where a cluster is to carry the run out, and has the data domain or not.
+func (d *Draft) NextOnCluster(path, verdict string, registered bool) string {
+	return d.next(path, verdict, !registered, "submit %s --wait")
+}
+
+// Registration is the command that registers a run's data domain, with the run's own budget.
+func Registration(spec *config.RunSpec) string {
+	command := fmt.Sprintf("dploda domain register %s --epsilon %g --delta %g", spec.Privacy.Domain, spec.Privacy.Epsilon, spec.Privacy.Delta)
+	if spec.Data.Grouped() {
+		command += " --unit " + ledger.UnitGroup.String()
+	}
+	if spec.Privacy.Adjacency == config.ReplaceOne {
+		command += " --adjacency " + config.ReplaceOne
+	}
+	return command
+}
+
+func (d *Draft) next(path, verdict string, register bool, run string) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, cmp.Or(d.BaseName, d.Spec.Base), (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
 	if i := d.Image; i[0] > 0 {
@@ -108,16 +127,12 @@ func (d *Draft) Next(path, verdict string) string {
 		b.WriteString("with --size 128 --hours 1, a pre-trained encoder (a download of 88 MB) draws things rather than textures, if your images are that large\n")
 	}
 	b.WriteString("\nRead it, then:\n\n")
-	if !d.Spec.Data.Public {
-		unit := ""
-		if d.Spec.Data.Grouped() {
-			unit = " --unit " + ledger.UnitGroup.String()
-		}
-		fmt.Fprintf(&b, "  dploda domain register %s --epsilon %g --delta %g%s    # once: the budget of all runs on these images; this one takes all of it\n", d.Spec.Privacy.Domain, d.Spec.Privacy.Epsilon, d.Spec.Privacy.Delta, unit)
+	if register && !d.Spec.Data.Public {
+		fmt.Fprintf(&b, "  %s    # once: the budget of all runs on these images; this one takes all of it\n", Registration(d.Spec))
 	}
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)
-	fmt.Fprintf(&b, "  dploda run %s\n", quoted)
+	fmt.Fprintf(&b, "  dploda "+run+"\n", quoted)
 	if len(d.Spec.Data.ClassNames) > 1 {
 		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
 	}

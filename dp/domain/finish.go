@@ -1,0 +1,40 @@
+package domain
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/dploda/dploda/dp/ledger"
+)
+
+// TryFinish takes a run to its end on a copy of a ledger, without a crash: that is the least which
+// a run after it will find spent.
+func TryFinish(trial *ledger.Machine, id ledger.RunID) error {
+	for n := uint64(1); ; n++ {
+		r, ok := trial.Run(id)
+		if !ok {
+			return fmt.Errorf("the ledger does not know run %s", id)
+		}
+		if r.Closed || r.Complete() {
+			return nil
+		}
+		var fresh [16]byte // real nonces and ids are random
+		binary.LittleEndian.PutUint64(fresh[:], n)
+		if err := Try(trial, nextEntry(r, trial.Head(), fresh)); err != nil {
+			return err
+		}
+	}
+}
+
+func nextEntry(r ledger.RunView, prev ledger.Hash, fresh [16]byte) ledger.Entry {
+	id, p, open := r.Admit.Run, r.Phases[r.Current()], r.Open
+	switch {
+	case open != nil && open.Charged:
+		return ledger.Commit{Run: id, Prev: prev, Plan: open.ID, Charge: open.Charge, PrevState: open.Plan.State, NewState: open.Plan.State}
+	case p.Commits == p.Mechanism.Steps || p.Short():
+		return ledger.Complete{Run: id, Prev: prev, Phase: p.Mechanism.Phase}
+	case open != nil:
+		return ledger.Charge{Run: id, Prev: prev, Plan: open.ID, Charge: fresh}
+	}
+	return ledger.Plan{Run: id, Prev: prev, Phase: p.Mechanism.Phase, Step: uint64(p.Commits), Nonce: fresh, Arithmetic: "trial", State: p.State}
+}
