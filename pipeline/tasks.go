@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"runtime"
+	"strings"
 	"sync"
 
 	"github.com/dploda/dploda/dataset"
@@ -174,12 +175,21 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 		if base, err = w.FindBase(base); err != nil {
 			return nil, err
 		}
+		if spec.Encoder() != "" {
+			if spec.EncoderFolder, err = w.FindBase(spec.Encoder()); err != nil {
+				return nil, err
+			}
+		}
 	}
 	r, err := runplan.ResolveAt(spec, base)
 	if err != nil {
 		return nil, err
 	}
-	if wholeBase(r.Base) != j.BaseHash {
+	baseHash, ok := strings.CutSuffix(j.BaseHash, r.EncoderHash())
+	if !ok {
+		return nil, fmt.Errorf("encoder %s is not the coordinator's: copy the same folder to this machine", spec.Encoder())
+	}
+	if wholeBase(r.Base) != baseHash {
 		return nil, fmt.Errorf("base %s is not the coordinator's: copy the same folder to this machine", spec.Base)
 	}
 	if len(j.Mechanisms) != len(r.Mechanisms) {

@@ -87,6 +87,7 @@ func (r *run) job() ([]byte, error) {
 	spec, cores, kept := *r.Spec, r.Spec.Workers.Threads, ""
 	if r.opts.Replica == nil { // else each worker has the base in a place of its own, and cores
 		spec.Base, cores, kept = cmp.Or(r.opts.Base, spec.Base), runplan.Threads(spec.Workers), r.keepsIn()
+		spec.NameEncoder(runplan.EncoderFolder(r.Spec))
 		if spec.Data.Units, err = inputs.UnitFile(spec.Data, r.opts.Data); err != nil {
 			return nil, err
 		}
@@ -94,7 +95,7 @@ func (r *run) job() ([]byte, error) {
 	// Not the run's own fingerprint: the shares of a step are numbers of examples.
 	numbered := dataset.Sequence(r.identity.DataKey, r.train, r.units)
 	return json.Marshal(crew.Job{
-		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base), Threads: cores, Public: r.Spec.Data.Public,
+		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
 		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms), Trained: r.trained(),
 		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey),

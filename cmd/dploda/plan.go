@@ -58,6 +58,9 @@ What the figures mean: docs/planning.md.`,
 			if err := f.downloadForRun(cmd, &spec.Base, &spec.Evaluate); err != nil {
 				return err
 			}
+			if err := f.downloadGuide(cmd, spec); err != nil {
+				return err
+			}
 			o.State = f.state
 			if spec.Data.Public {
 				f.unused(cmd, noDomain, "state")

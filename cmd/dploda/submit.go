@@ -96,13 +96,11 @@ are as if it had never been.`,
 					fmt.Fprintln(cmd.ErrOrStderr(), caution)
 				}
 			}
-			if q.base != nil {
-				err := c.Upload(cmd.Context(), q.base, func(bytes int64) {
-					fmt.Fprintf(cmd.ErrOrStderr(), "uploading the base, which is public in the cluster: %.1f MB as %s\n", float64(bytes)/1e6, q.base.Hash().Name())
-				})
-				if err != nil {
-					return err
-				}
+			if err := upload(cmd, c, "base", q.base); err != nil {
+				return err
+			}
+			if err := upload(cmd, c, "encoder", q.encoder); err != nil {
+				return err
 			}
 			if s, err := c.Status(cmd.Context()); err == nil && s.Leader == s.Replica { // only the leader knows
 				f.note(cmd, survival(s, q.found, q.minWorkers()))
@@ -136,6 +134,7 @@ are as if it had never been.`,
 type submission struct {
 	api.SubmitRequest
 	base     *bases.Source // to be uploaded; nil: none
+	encoder  *bases.Source // likewise
 	spec     *config.RunSpec
 	images   config.Data
 	withData func(config.Data) string // the config with another data section
@@ -193,7 +192,13 @@ func (f *submitFlags) readRun(cmd *cobra.Command, path string, q *submission) (e
 	if q.base, err = pretrained.Open(q.spec.Base, path); err != nil {
 		return err
 	}
+	if q.encoder, err = f.openGuide(cmd, q.spec); err != nil {
+		return err
+	}
 	named := *q.spec
+	if q.encoder != nil {
+		named.NameEncoder(q.encoder.Hash().Name())
+	}
 	if q.base != nil {
 		named.Base = q.base.Hash().Name()
 	}

@@ -125,6 +125,7 @@ type Fleet struct {
 
 	mu         sync.Mutex // guards what follows
 	closed     bool
+	losses     int
 	members    map[string]*member // by name
 	outside    map[string]Member  // those that could not join and tried to, by name
 	generation uint64             // highest started or aborted

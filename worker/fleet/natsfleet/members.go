@@ -279,10 +279,18 @@ func (f *Fleet) drop(m *member, how Change, cause string) {
 		f.abandon()
 	}
 	if m.joined {
+		f.losses++
 		f.o.Changed(how)
 		f.o.Lost(m.name, cause)
 		f.events.put(fleet.Lost{Worker: m.name, Cause: cause})
 	}
+}
+
+// Losses is how many workers were lost after they had joined.
+func (f *Fleet) Losses() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.losses
 }
 
 // Recheck ends the membership of workers that Options.Refused refuses by now, and of those that
