@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
@@ -41,6 +42,7 @@ func (f *fleets) of(term uint64, key jobKey, home home, now []string, body []byt
 	if f.place.term != term || f.place.job != key {
 		f.place = place{term: term, job: key, home: home, now: now, backoff: cmp.Or(f.node.o.backoff, minBackoff)}
 		f.place.move(f.place.first(f.present(), time.Now()), f.allMove, f.node.log)
+		f.place.welcome(f.present(), time.Now(), f.allMove)
 	}
 	return f.open(term, key, f.place.now, body, admission)
 }
@@ -79,6 +81,10 @@ func (f *fleets) move(now time.Time) {
 	if f.current == nil || f.job != f.place.job || f.term != f.place.term {
 		return
 	}
+	if f.place.home.mixes {
+		f.place.welcome(f.current.Members(), now, f.allMove)
+		return
+	}
 	if !f.place.move(f.place.due(f.current.Members(), now), f.allMove, f.node.log) {
 		return
 	}
@@ -98,7 +104,12 @@ func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte, admi
 	}
 	f.end(f.term == term)
 	server := f.node.server()
+	var others func() bool
+	if key == f.place.job && f.place.home.mixes {
+		others = func() bool { return f.node.site.Jobs().HasNeed(otherKinds) }
+	}
 	opened, err := natsfleet.Open(natsfleet.Options{
+		OtherKinds: others, Lanes: func(kind string) int { lanes, _ := choice.Lanes(kind); return lanes },
 		Server: server, Run: key, Kinds: kinds, Job: body, Admission: admission, Term: term, Direct: f.node.o.Link == LinkDirect,
 		Refused: server.Refused, Logger: f.node.jobLog(jobs.ID(key)), Changed: f.node.countWorker,
 		Lost: func(worker, cause string) { f.node.roster.lose(worker, sentence(errors.New(cause)), time.Now()) },

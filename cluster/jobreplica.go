@@ -19,7 +19,7 @@ type jobReplica struct {
 	j         jobs.Job
 	ctx       context.Context
 	entered   func(stage string)   // is told of each call of Once; may be nil
-	declared  bool                 // the job's config names kinds of device
+	home      home                 // but for its kinds
 	admission *natsfleet.Admission // nil for public images
 }
 
@@ -74,11 +74,12 @@ func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.
 		if term == 0 {
 			term, _ = r.n.site.Leads()
 		}
-		now := kinds
-		if last := r.n.site.ComputedOn(r.j.Job); !r.declared && len(last) == 1 {
+		home, now := r.home, kinds
+		home.kinds = kinds
+		if last := r.n.site.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
 			now = last // where the last leader has brought it
 		}
-		return r.n.fleets.of(term, jobKey(r.j.Job), home{kinds, r.declared}, now, job, r.admission)
+		return r.n.fleets.of(term, jobKey(r.j.Job), home, now, job, r.admission)
 	}
 }
 

@@ -257,7 +257,7 @@ func (n *node) do(ctx context.Context, j jobs.Job) (string, error) {
 	defer n.watch(j, nil)
 	report, err := pipeline.Run(ctx, spec, pipeline.RunOptions{
 		Drawn: obs.page.Drawn,
-		Out:   n.runFolder(j.Job), State: n.o.State, Data: images, TestSeed: seed, Base: base, Replica: &jobReplica{n: n, j: j, ctx: ctx, entered: obs.enter, declared: len(spec.Workers.Kinds) > 0},
+		Out:   n.runFolder(j.Job), State: n.o.State, Data: images, TestSeed: seed, Base: base, Replica: &jobReplica{n: n, j: j, ctx: ctx, entered: obs.enter, home: homeOf(spec.Workers)},
 	}, obs)
 	if errors.Is(err, pipeline.ErrComplete) {
 		err = nil

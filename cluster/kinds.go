@@ -6,13 +6,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
-// Workers with different kinds of device round differently, so that one fleet takes those of
-// one kind, or of the several that a job's config declares. Which these are may change while the
-// job runs: machines are upgraded one by one, and GPUs fail and come back.
+// Workers with different kinds of device round differently. A run takes them all, and its core
+// keeps the kinds apart. The fleet of a pre-training takes one kind, and that of a run whose config
+// declares some takes these. Which they are may then change while the job runs: machines are upgraded
+// one by one, and GPUs fail and come back.
 
 // offers reports whether a worker can compute on one of some kinds.
 func offers(m natsfleet.Member, kinds []string) bool {
@@ -23,11 +25,21 @@ func offers(m natsfleet.Member, kinds []string) bool {
 type home struct {
 	kinds    []string
 	declared bool
+	mixes    bool // workers of other kinds take part, too
+	fixed    bool // they never take over
+}
+
+// homeOf is that of a run, but for its kinds.
+func homeOf(w config.Workers) home {
+	return home{declared: len(w.Kinds) > 0, mixes: len(w.Kinds) == 0 && !w.SingleKind, fixed: w.SingleKind}
 }
 
 // next is on which kinds a job goes on that is computed on now. It stays while workers of these
 // are there, but for the way home: from a processor to a GPU, and to what the config declares.
 func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []string {
+	if h.mixes || h.fixed {
+		return now
+	}
 	workers = slices.DeleteFunc(slices.Clone(workers), func(m natsfleet.Member) bool {
 		return m.Why != "" && offers(m, now) // it may join and cannot prepare the job
 	})
@@ -57,7 +69,7 @@ func there(m natsfleet.Member, now time.Time) bool {
 	return m.Why == "" || now.Sub(m.Asked) < refusedRetry+joinTime
 }
 
-// commonKind is what a job that names no kind of device is computed on. Of the kinds that the
+// commonKind is what a job that names no kind of device begins on. Of the kinds that the
 // workers offer which are there, that is a GPU's; else the best in bfloat16 that all offer; else
 // one in float32, so that no worker is idle for the others' speed. Among equals it is the one that
 // most offer, then the newest.
@@ -179,6 +191,19 @@ func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
 		return p.now
 	}
 	return next
+}
+
+// welcome asks may, if the job mixes and a worker is there that has none of its kinds.
+func (p *place) welcome(workers []natsfleet.Member, at time.Time, may func() error) {
+	if !p.home.mixes {
+		return
+	}
+	p.said = ""
+	if slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return m.Kind != "" && there(m, at) && !offers(m, p.now) }) {
+		if err := may(); err != nil {
+			p.said = err.Error()
+		}
+	}
 }
 
 // move brings the job to other kinds, unless may says why not. It reports whether it did.

@@ -2,11 +2,13 @@ package cluster
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -152,6 +154,7 @@ func TestWhereAJobGoesOn(t *testing.T) {
 		{"GPUs are back", began(gpuKind), old, []natsfleet.Member{here(old), asks(gpuKind)}, gpuKind},
 		{"GPUs come to a job of processors", began(old), old, []natsfleet.Member{here(old), asks(gpuKind)}, old},
 		{"the GPU that is left cannot prepare the job", began(gpuKind), gpuKind, []natsfleet.Member{asks(gpuKind), asks(old)}, old},
+		{"it keeps a single kind", home{kinds: []string{gpuKind}, fixed: true}, gpuKind, []natsfleet.Member{left(gpuKind), asks(old)}, gpuKind},
 		{"all of the declared kinds are gone", declared, old + "+" + gpuKind, []natsfleet.Member{asks(updated)}, updated},
 		{"one of the declared kinds is back", declared, updated, []natsfleet.Member{here(updated), asks(old)}, old + "+" + gpuKind},
 	} {
@@ -247,34 +250,37 @@ func TestAGPUThatPreparesTheJobIsWaitedFor(t *testing.T) {
 	}
 }
 
-// TestAJobIsComputedOnWhatItsWorkersHave: a coordinator without a GPU gives a job to GPU
-// workers, if there are some, and keeps others out of it; a mixed run takes both.
+// TestAJobIsComputedOnWhatItsWorkersHave: workers of all kinds take part, unless the config keeps one
+// kind or declares some.
 func TestAJobIsComputedOnWhatItsWorkersHave(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
 	s.coordinator("c1", nil)
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	data := s.images(20)
-	early := s.submit(data, absolute(t, testBase), 2) // before any worker is there
+	early := s.submitWorkers(jobs.ID{5}, data, absolute(t, testBase), 2, singleKind) // before any worker is there
 	s.pretender("w1", gpuKind)
 	s.pretender("w2", gpuKind)
 	own := choice.Current().Kind()
-	s.worker("w3", "")
+	processor := s.worker("w3", "")
 	s.complete(early.Job)
-	if got := s.arithmetics(early.Job); len(got) != 1 || !got[gpuKind] {
-		t.Errorf("the plans of a job that waited name %v", got)
+	if got := s.arithmetics(early.Job); len(got) != 1 || !got[gpuKind] || processor.log.count("this run computes on "+gpuKind+", the worker on") == 0 {
+		t.Errorf("the plans of a job on a single kind name %v", got)
 	}
 	waiting := func() bool {
 		return s.workerText("w1") == "ready: " && s.workerText("w2") == "ready: " && s.workerText("w3") == "ready: "
 	}
 	s.eventually("all wait for a job", waiting)
-	j := s.submit(data, absolute(t, testBase), 3)
-	s.eventually("the processor is kept out", func() bool {
-		return s.job(j.Job).State.Ended() || strings.Contains(s.workerText("w3"), "this run computes on "+gpuKind+", the worker on "+own)
-	})
+
+	// The pretenders count on 256 lanes, so the processor is faster for a batch of 8.
+	j := s.submitWorkers(jobs.ID{6}, data, absolute(t, testBase), 3, "workers: {count: 3, min: 3, threads: 1}")
 	s.complete(j.Job)
-	if got := s.arithmetics(j.Job); len(got) != 1 || !got[gpuKind] {
-		t.Errorf("the plans name %v", got)
+	statement, devices := s.shared(j.Job, "privacy.json"), s.shared(j.Job, "devices.json")
+	if got := s.arithmetics(j.Job); len(got) < 2 || !strings.Contains(statement, `"cpu-`) {
+		t.Errorf("the plans name %v, and the statement says:\n%s", got, statement)
+	}
+	if t.Log(devices); devices != "" && !strings.Contains(devices, `"cpu-`) {
+		t.Error("a run that was drawn and evaluated on its own kind alone records devices")
 	}
 
 	s.eventually("all wait again", waiting)
@@ -283,6 +289,47 @@ func TestAJobIsComputedOnWhatItsWorkersHave(t *testing.T) {
 	s.complete(mixed.Job)
 	if got := s.arithmetics(mixed.Job); len(got) != 1 || !got[own+"+"+gpuKind] {
 		t.Errorf("the mixed run's plans name %v", got)
+	}
+}
+
+const (
+	singleKind = "workers: {count: 1, threads: 1, single_kind: true}"
+	onGPUs     = "workers: {count: 1, threads: 1, kinds: [" + gpuKind + "]}"
+)
+
+// shared is a file in a complete job's share/; empty if there is none.
+func (s *testSite) shared(id jobs.ID, name string) string {
+	s.t.Helper()
+	results := s.t.TempDir()
+	if _, err := s.client.Download(s.t.Context(), id.String(), results); err != nil {
+		s.t.Fatal(err)
+	}
+	content, _ := os.ReadFile(filepath.Join(results, "share", name))
+	return string(content)
+}
+
+// TestWorkersOfAnotherKindFinishAJob whose own have left, and the run records who drew its images.
+func TestWorkersOfAnotherKindFinishAJob(t *testing.T) {
+	t.Parallel()
+	s := newTestSite(t)
+	s.coordinator("c1", nil)
+	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+	gpu := s.pretender("w1", gpuKind)
+	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })
+	j := s.submitWorkers(jobs.ID{6}, s.images(20), absolute(t, testBase), 3, "workers: {count: 2, min: 2, threads: 1}")
+	s.eventually("it waits for a second worker", func() bool { return s.arithmetics(j.Job)[gpuKind] })
+	gpu.stop()
+	own := choice.Current().Kind()
+	s.pretender("w2", own)
+	s.pretender("w3", own)
+	s.complete(j.Job)
+	var got struct {
+		Sample   map[string]map[string]int
+		Evaluate []string
+	}
+	content := s.shared(j.Job, "devices.json")
+	if err := json.Unmarshal([]byte(content), &got); err != nil || got.Sample["synthetic images"][own] != 4 || !slices.Equal(got.Evaluate, []string{own}) {
+		t.Errorf("%v: %s", err, content)
 	}
 }
 
@@ -341,7 +388,7 @@ func TestAJobGoesOnWithOtherWorkers(t *testing.T) {
 	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })
 	own := choice.Current().Kind()
 	const steps = 400
-	j := s.submit(s.images(20), absolute(t, testBase), steps)
+	j := s.submitWorkers(jobs.ID{1}, s.images(20), absolute(t, testBase), steps, onGPUs)
 	reaches := func(step int) {
 		t.Helper()
 		s.eventually(fmt.Sprint("step ", step), func() bool {
@@ -411,7 +458,7 @@ func TestWorkersThatCouldTakeOverReachTheLeader(t *testing.T) {
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	gpu := s.pretender("w1", gpuKind)
 	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })
-	j := s.submit(s.images(20), absolute(t, testBase), 200)
+	j := s.submitWorkers(jobs.ID{1}, s.images(20), absolute(t, testBase), 200, onGPUs)
 	s.eventually("the GPU computes", func() bool { return s.arithmetics(j.Job)[gpuKind] })
 	gpu.stop()
 	s.eventually("the GPU is gone", func() bool { return !n.reachedByWorkers() })

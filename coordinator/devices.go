@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
 // A run may go on on another kind of device than before: after a stop, or when a cluster's
 // workers are others. Two kinds round the same contribution differently, so one sum must come
-// from one of them, or be split by the kinds' own coins. That holds because a kind belongs to a
+// from one of them, or be split by the kinds' own coins. That holds because the kinds belong to a
 // fleet, and a fleet to one core: with another fleet the coordinator leads anew, and an open Plan
 // that has no charge keeps its nonce and its sample, of which nothing is kept that was computed.
 
@@ -20,9 +21,8 @@ func (s *Site) ComputedOn(run [16]byte) []string {
 	return ledger.KindsOf(r.Arithmetic)
 }
 
-// computeOn takes over on what the fleet computes, and says so if the run was computed on
-// something else before.
-func (s *privatePhase) computeOn() error {
+// computeOn takes over on what the fleet computes, and tells the core.
+func (s *privatePhase) computeOn(cfg *core.Config) error {
 	s.arithmetic, s.kinds = s.c.opt.Arithmetic, s.c.opt.Kinds
 	if f, ok := s.Fleet.(fleet.Changing); ok && ledger.Arithmetic(f.Kinds()) != s.arithmetic {
 		s.arithmetic, s.kinds = ledger.Arithmetic(f.Kinds()), nil
@@ -30,11 +30,24 @@ func (s *privatePhase) computeOn() error {
 	if s.kinds == nil && len(ledger.KindsOf(s.arithmetic)) > 1 {
 		return fmt.Errorf("nothing says how fast workers of %s are, by which they would have to share a step", s.arithmetic)
 	}
+	cfg.Kinds, cfg.Home, s.mixes = s.kinds, s.arithmetic, false
+	if f, ok := s.Fleet.(fleet.Measured); ok {
+		s.mixes = s.kinds == nil && f.Mixes()
+		cfg.Mixes, cfg.Lanes = s.mixes, f.Lanes
+	}
+	if s.mixes { // each step has its own
+		s.arithmetic = cmp.Or(s.view().Arithmetic, s.arithmetic)
+	}
+	s.noteKinds()
+	return nil
+}
+
+// noteKinds says so if the run was computed on something else before.
+func (s *privatePhase) noteKinds() {
 	before := cmp.Or(s.c.computedOn, s.view().Arithmetic)
 	if s.c.computedOn = s.arithmetic; before != "" && before != s.arithmetic {
 		note := fmt.Sprintf("the run was computed on %s, and goes on on %s: its privacy is the same, its bits are of both", before, s.arithmetic)
 		s.Log.Warn(note)
 		s.Report(note)
 	}
-	return nil
 }

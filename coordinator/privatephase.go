@@ -30,6 +30,7 @@ type privatePhase struct {
 	// Of a term in which this replica leads.
 	arithmetic string             // of the fleet
 	kinds      map[string]float64 // of the fleet, with their declared speeds; nil if there is one
+	mixes      bool               // the core chooses the kinds of each step
 	plan       ledger.PlanID      // of the newest generation
 	sum        *noise.ExactSum    // likewise
 	receipt    ledger.ChargeReceipt
@@ -104,14 +105,15 @@ func (s *privatePhase) takeOver(ctx context.Context) error {
 	if s.Fleet, err = s.c.opt.Fleet(s.term); err != nil {
 		return err
 	}
-	if err := s.computeOn(); err != nil {
+	s.c.starts++
+	cfg := core.Config{
+		Phase: s.index, MinWorkers: s.c.opt.MinWorkers, MaxFailures: s.c.opt.MaxFailures, CheckpointEvery: s.c.checkpointEvery,
+		Generation: s.firstGeneration(s.c.starts),
+	}
+	if err := s.computeOn(&cfg); err != nil {
 		return err
 	}
-	s.c.starts++
-	s.Core = core.New(core.Config{
-		Phase: s.index, MinWorkers: s.c.opt.MinWorkers, MaxFailures: s.c.opt.MaxFailures, CheckpointEvery: s.c.checkpointEvery,
-		Generation: s.firstGeneration(s.c.starts), Kinds: s.kinds,
-	}, s.mark)
+	s.Core = core.New(cfg, s.mark)
 	return nil
 }
 

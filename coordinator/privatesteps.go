@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -97,7 +98,7 @@ func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev l
 	case core.ProposePlan:
 		nonce := s.c.secrets.nonce(e.Phase, e.Step)
 		return "plan", func(prev ledger.Hash) ledger.Entry {
-			return ledger.Plan{Run: run, Prev: prev, Phase: e.Phase, Step: e.Step, Nonce: nonce, Arithmetic: s.arithmetic, State: s.State}
+			return ledger.Plan{Run: run, Prev: prev, Phase: e.Phase, Step: e.Step, Nonce: nonce, Arithmetic: cmp.Or(e.Arithmetic, s.arithmetic), State: s.State}
 		}
 	case core.ProposeCharge:
 		id := newChargeID()
@@ -127,7 +128,7 @@ func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
 	s.source = s.c.secrets.source(s.mechanism, e.Plan.Plan.Step)
 	named := s.c.secrets.plan(s.mechanism, e.Plan.Plan)
 	sampled := core.Sampled{Plan: e.Plan.ID, IDs: sampler.Coins(s.c.secrets.key, named).Sample(s.examples)}
-	if s.kinds != nil {
+	if s.kinds != nil || s.mixes {
 		coin := sampler.KindCoin(s.c.secrets.key, named)
 		for _, id := range sampled.IDs {
 			sampled.KindCoins = append(sampled.KindCoins, coin(id))
@@ -137,6 +138,8 @@ func (s *privatePhase) drawSample(e core.DrawSample) ([]core.Event, error) {
 }
 
 func (s *privatePhase) start(e core.StartGeneration) ([]core.Event, error) {
+	s.arithmetic = cmp.Or(e.Arithmetic, s.arithmetic)
+	s.noteKinds()
 	if e.Plan.Plan.Arithmetic != s.arithmetic {
 		if err := s.c.opt.Retake(s.Tenure, s.arithmetic); err != nil {
 			return nil, err

@@ -58,6 +58,9 @@ func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, sh
 			return nil, err
 		})
 	}
+	if err == nil {
+		err = r.recordSampling(what, set)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,59 +105,63 @@ type drawing struct {
 	done  int
 }
 
-const (
-	// mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
-	mostPartImages = 256
-	// partsEach is into how many parts a worker's share of the missing images is cut.
-	partsEach = 4
-)
+// mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
+const mostPartImages = 256
 
-func (d *drawing) cutter() *parts.Cutter {
-	lanes, threads := d.workerLanes(), runplan.Threads(d.Spec.Workers)
+// sizes are those of the parts of a worker of some kind.
+func (d *drawing) sizes(kind string) parts.Sizes {
+	lanes, threads := d.lanesOf(kind), runplan.Threads(d.Spec.Workers)
 	if d.opts.Replica != nil { // a worker has a machine to itself
 		threads = cmp.Or(d.Spec.Workers.Threads, runtime.NumCPU())
 	}
 	size := d.set.Size + 4*d.set.LabelSize
 	if d.set.CohortSize() > 1 {
-		return d.set.Cutter(lanes, threads, wire.MaxPiece/4/size)
+		return d.set.Sizes(lanes, threads, wire.MaxPiece/4/size)
 	}
 	// Workers up to 6cf3527 answer in one message.
-	return d.set.Cutter(lanes, threads, min(max(mostPartImages, 2*lanes), wire.MaxWork/size))
+	return d.set.Sizes(lanes, threads, min(max(mostPartImages, 2*lanes), wire.MaxWork/size))
 }
 
-// drawMissing keeps two parts under way for each worker, so that none waits while a part is stored.
-func (d *drawing) drawMissing(ctx context.Context, workers fleet.Fleet) (failed error) {
+// drawMissing has the workers draw the parts that the set lacks.
+func (d *drawing) drawMissing(ctx context.Context, all fleet.Fleet) (failed error) {
 	type answer struct {
-		parts.Span
-		result []byte
-		took   time.Duration
+		part   parts.Dealt
+		result fleet.Result
 		err    error
 	}
+	workers := all.(fleet.Measured) // see withFleet
 	work, cancel := context.WithCancel(ctx)
 	defer cancel()
-	cutter, answers, underWay := d.cutter(), make(chan answer), 0
-	for failed == nil && cutter.More() || underWay > 0 {
-		for n := max(1, len(workers.Workers())); failed == nil && cutter.More() && underWay < 2*n; underWay++ {
-			s, body := cutter.Next(partsEach*n), []byte(nil)
-			for from, to := range parts.Ranges(d.set.Indices(s)) {
-				body = append(body, span(from, to)...)
+	dealer, answers, underWay := d.set.Dealer(d.sizes), make(chan answer), 0
+	for failed == nil && dealer.More() || underWay > 0 {
+		devices := workers.Devices()
+		if len(devices) == 0 {
+			devices[""] = "" // its parts wait for whoever comes, or fail with the fleet
+		}
+		if failed != nil {
+			clear(devices)
+		}
+		for _, part := range dealer.Deal(devices) {
+			piece := fleet.Piece{Phase: phaseSample, Size: len(d.set.Indices(part.Span)), For: part.For}
+			for from, to := range parts.Ranges(d.set.Indices(part.Span)) {
+				piece.Body = append(piece.Body, span(from, to)...)
 			}
+			underWay++
 			go func() {
-				began := time.Now()
-				result, err := workers.Work(work, phaseSample, body)
-				answers <- answer{s, result, time.Since(began), err}
+				result, err := workers.Do(work, piece)
+				answers <- answer{part, result, err}
 			}()
 		}
 		select {
 		case a := <-answers:
 			underWay--
 			if a.err == nil {
-				a.err = d.store(ctx, a.Span, a.result)
+				a.err = d.store(ctx, a.part.Span, a.result.Kind, a.result.Body)
 			}
 			if failed = cmp.Or(failed, a.err); failed != nil {
 				cancel()
 			}
-			cutter.Took(a.Span, a.took)
+			dealer.Drawn(a.part, a.result.Worker, a.result.Took)
 		case <-time.After(time.Second): // workers may have joined
 		}
 	}
@@ -162,7 +169,7 @@ func (d *drawing) drawMissing(ctx context.Context, workers fleet.Fleet) (failed 
 }
 
 // store keeps and reports what sampleTask.Do returned.
-func (d *drawing) store(ctx context.Context, s parts.Span, result []byte) error {
+func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result []byte) error {
 	n := len(d.set.Indices(s))
 	if len(result) == 0 {
 		return diffusion.ErrNotNumbers
@@ -171,7 +178,7 @@ func (d *drawing) store(ctx context.Context, s parts.Span, result []byte) error 
 	if len(pixels) < n*d.set.Size || floatbits.Read(soft, result[len(pixels):]) != nil {
 		return fmt.Errorf("a worker drew %d bytes of images, not %d", len(result), n*d.set.Size+4*len(soft))
 	}
-	if err := d.set.Put(ctx, s, pixels, soft); err != nil {
+	if err := d.set.PutFrom(ctx, kind, s, pixels, soft); err != nil {
 		return err
 	}
 	if d.show != nil {

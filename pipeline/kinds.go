@@ -50,7 +50,7 @@ func (r *run) keepKind() {
 }
 
 // kinds is what the run is computed on from here on, as far as this process can tell: a
-// cluster whose workers of these kinds are gone goes on with others.
+// cluster may add others, or go on with them.
 func (r *run) kinds() []string {
 	if home := r.home(); r.opts.Replica != nil && len(home) > 0 {
 		return home
@@ -104,16 +104,10 @@ func (r *run) kindSpeeds() map[string]float64 {
 	return speeds
 }
 
-// workerLanes is the largest micro-batch of the run's workers, or that of this process where
-// they are of a later version.
-func (r *run) workerLanes() int {
-	most := 0
-	for _, kind := range r.kinds() {
-		if lanes, err := choice.Lanes(kind); err == nil {
-			most = max(most, lanes)
-		}
-	}
-	return cmp.Or(most, r.dev.Lanes())
+// lanesOf is the micro-batch of a kind of device, or this process's for one of a later version.
+func (r *run) lanesOf(kind string) int {
+	lanes, _ := choice.Lanes(kind)
+	return cmp.Or(lanes, r.dev.Lanes())
 }
 
 // retake notes that a step is computed on other kinds than its Plan names, because the run went

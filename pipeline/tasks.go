@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/crew"
@@ -41,7 +42,10 @@ type taskFactory struct {
 
 // tasks are a worker's, by phase.
 func (f *taskFactory) tasks() (map[string]worker.Task, error) {
-	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask()}
+	tasks := map[string]worker.Task{
+		phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask(),
+		wire.BenchmarkPhase: benchmarkTask{Plan: f.Plan, dev: f.dev, threads: f.threads},
+	}
 	training, heldOut := f.Split(f.data, f.units)
 	var earlier []worker.Task
 	for p, m := range f.Releases() {

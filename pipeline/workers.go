@@ -132,7 +132,7 @@ func ServeWorker(ctx context.Context, credentials io.Reader) error {
 }
 
 // withFleet gives a phase's parameters to the workers, and calls work. If other workers take over
-// meanwhile, it calls work again with those.
+// meanwhile, it calls work again with those. They are a fleet.Measured, as all of a crew.
 func (r *run) withFleet(ctx context.Context, phase string, parameters []byte, work func(context.Context, fleet.Fleet) error) error {
 	started, err := r.startWorkers(ctx)
 	if err != nil {
@@ -148,11 +148,23 @@ func (r *run) withFleet(ctx context.Context, phase string, parameters []byte, wo
 			return err
 		}
 		if err = workers.Release(ctx, release); err == nil {
-			err = work(ctx, workers)
+			err = r.workWith(ctx, phase, workers.(fleet.Measured), work)
 		}
 		if c, ok := workers.(fleet.Changing); err == nil || ctx.Err() != nil || !ok || !c.Replaced() {
 			return err
 		}
 		r.replaced = true
 	}
+}
+
+// workWith records the kinds of device of a cluster's evaluation; a sampling's are in its parts.
+func (r *run) workWith(ctx context.Context, phase string, workers fleet.Measured, work func(context.Context, fleet.Fleet) error) error {
+	if phase != phaseEvaluate || r.opts.Replica == nil {
+		return work(ctx, workers)
+	}
+	recorded, err := r.newEvaluators(ctx, workers)
+	if err != nil {
+		return err
+	}
+	return work(ctx, recorded)
 }

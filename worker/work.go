@@ -13,7 +13,7 @@ import (
 // functions of released and public values.
 type Doer interface {
 	// Do returns the result of a piece, at most wire.MaxPiece bytes: the same for
-	// any worker. It returns promptly when ctx is cancelled.
+	// any worker of one kind. It returns promptly when ctx is cancelled.
 	Do(ctx context.Context, body []byte) ([]byte, error)
 }
 
@@ -107,7 +107,7 @@ func (s *session) perform(ctx context.Context, w *wire.Work) ([]byte, error) {
 		return nil, fmt.Errorf("the job has no task for phase %s", w.Phase)
 	case !ok:
 		return nil, fmt.Errorf("phase %s has no pieces of work", w.Phase)
-	case w.State != s.state || w.Phase != s.phase:
+	case w.Phase != wire.BenchmarkPhase && (w.State != s.state || w.Phase != s.phase):
 		return nil, errors.New("the work starts from parameters that this worker has not loaded")
 	}
 	return doer.Do(ctx, w.Body)

@@ -67,7 +67,7 @@ workers: {count: 1, threads: 1}
 	}
 	serve(shell(begin + " <" + terminal + " 2>" + terminal))
 	expect(0, "2 charges", operator+register+"pictures")
-	expect(1, "cannot be admitted", operator+"dploda submit run.yaml --wait --out again2")
+	expect(1, "would be refused", operator+"dploda submit run.yaml --wait --out again2")
 
 	// Only the running cluster knows of the charges now.
 	if err := os.RemoveAll(filepath.Join(home, "dploda")); err != nil {

@@ -25,8 +25,8 @@ func readmesCluster(t *testing.T) (blocks [][]string) {
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, strings.Split(regexp.MustCompile(` +#.*`).ReplaceAllString(block[1], ""), "\n"))
 	}
-	if len(blocks) != 3 || len(blocks[0]) != 1 || len(blocks[1]) != 3 || len(blocks[2]) != 7 {
-		t.Fatalf("want one line for a trial, three for a cluster, and seven for a job: %q", blocks)
+	if len(blocks) != 3 || len(blocks[0]) != 1 || len(blocks[1]) != 3 || len(blocks[2]) < 7 {
+		t.Fatalf("want one line for a trial, three for a cluster, and seven or more for a job: %q", blocks)
 	}
 	return blocks
 }
@@ -97,7 +97,7 @@ func (p *process) expect(code int, texts ...string) string {
 
 // TestReadmesCluster types the README's lines into machines that have nothing but the program. The
 // tokens are filled in, the job is smaller, and the test copies the images. The operator first
-// forgets two steps, and the first machine dies during the job.
+// forgets a step, and the first machine dies during the job.
 func TestReadmesCluster(t *testing.T) {
 	needNamespaces(t)
 	blocks := readmesCluster(t)
@@ -139,13 +139,16 @@ func TestReadmesCluster(t *testing.T) {
 			writeTintedClasses(t, filepath.Join(m.homes[name], "pictures"), 750)
 		}
 	}
-	draft, register, submit, exportLedger, verify := blocks[2][2], blocks[2][3], blocks[2][4], blocks[2][5], blocks[2][6]
+	line := func(command string) string {
+		return blocks[2][slices.IndexFunc(blocks[2], func(l string) bool { return strings.HasPrefix(l, "dploda "+command) })]
+	}
+	draft, register, submit, exportLedger, verify := line("init"), line("domain"), line("submit"), line("ledger export"), line("ledger verify")
 	copyImages("m1", "m2", "m3")
 	operate(strings.Replace(draft, "5000", "1500", 1)).expect(0)
-	operate("DPLODA_DATA_NOMINAL_SIZE=50000 "+submit).expect(1, "far fewer images than data.nominal_size")
-	operate(submit).expect(1, "missing on worker", "is not registered")
-	copyImages("m4", "m5")
+	operate(submit).expect(1, "is not registered", "Nothing was queued")
 	operate(register).expect(0)
+	operate("DPLODA_DATA_NOMINAL_SIZE=50000 "+submit).expect(1, "far fewer images than data.nominal_size")
+	copyImages("m4", "m5")
 	job := operate(submit)
 	job.until(func() bool {
 		metrics, _ := filepath.Glob(filepath.Join(m.homes["m2"], ".local/state/dploda-cluster/state/jobs/*/run/metrics.jsonl"))
@@ -155,7 +158,7 @@ func TestReadmesCluster(t *testing.T) {
 	m.shell("m5", typed["m4"]).expect(1, "'dploda cluster invite' on another coordinator")
 	invited := m.shell("m2", "dploda cluster invite").expect(0)
 	s.running["m5"] = m.shell("m5", regexp.MustCompile(`DPLODA_TOKEN=.*`).FindString(invited))
-	job.expect(0, "which spent nothing", "on held-out units", " workers\n")
+	job.expect(0, "survives the loss of any one machine", "on held-out units", " workers\n")
 	s.waitSlowly("a new worker, without the first machine", func() bool { return strings.Count(status(), " "+api.WorkerReady+" ") == 3 })
 	operate(exportLedger).expect(0)
 	operate(verify).expect(0, "verified")

@@ -20,6 +20,11 @@ type Config struct {
 	// Kinds has, in a run on several kinds of device, how fast a worker of each is declared
 	// to be against the others; nil: there is one kind.
 	Kinds map[string]float64
+	// Mixes, in place of Kinds, takes workers of any kind, and of their kinds those that are
+	// fastest together.
+	Mixes bool
+	Home  string                // the kind that the run began on
+	Lanes func(kind string) int // examples of a micro-batch; nil means 1
 }
 
 // Core runs one phase of a run to its end.
@@ -30,6 +35,8 @@ type Core struct {
 	kinds  map[string]string // of the workers' devices
 	rests  map[string]rest   // of workers that failed and did not contribute since
 	plans  int               // that were seen open
+
+	benchmarks benchmarks
 
 	known    bool // the view is current: no proposal is under way
 	busy     bool // an effect's answer is awaited
@@ -89,7 +96,7 @@ func (c *Core) take(e Event) []Effect {
 		c.known, c.busy = false, true
 		return []Effect{Resync{}}
 	case Joined:
-		if _, ok := c.cfg.Kinds[e.Kind]; !ok && c.cfg.Kinds != nil {
+		if _, ok := c.cfg.Kinds[e.Kind]; !ok && c.cfg.Kinds != nil || e.Kind == "" && c.cfg.Mixes {
 			return nil // known by its name alone: what it is comes in a moment
 		}
 		return c.join(e)
@@ -106,6 +113,8 @@ func (c *Core) take(e Event) []Effect {
 			return c.abort(fmt.Sprintf("%s; %s", cause(e), restText(steps)))
 		}
 		return c.fail(cause(e))
+	case Benchmarked:
+		c.benchmarked(e)
 	case Sampled:
 		c.busy = false
 		c.sample = &e
@@ -145,7 +154,10 @@ func (c *Core) see(e Ledger) {
 // decide which kind computes an example.
 func (c *Core) join(e Joined) []Effect {
 	_, member := c.members[e.Worker]
-	other := c.cfg.Kinds != nil && c.kinds[e.Worker] != e.Kind
+	other := c.byKind() && c.kinds[e.Worker] != e.Kind
+	if other {
+		delete(c.benchmarks.speeds, e.Worker)
+	}
 	c.speeds[e.Worker], c.kinds[e.Worker] = e.Speed, e.Kind
 	if member && other {
 		return c.abort(fmt.Sprintf("worker %s came back with another device", e.Worker))
@@ -159,6 +171,7 @@ func (c *Core) lose(e Lost) []Effect {
 	}
 	delete(c.speeds, e.Worker)
 	delete(c.rests, e.Worker) // it comes back as a new one
+	delete(c.benchmarks.speeds, e.Worker)
 	if _, ok := c.members[e.Worker]; !ok {
 		return nil
 	}
@@ -275,7 +288,14 @@ func (c *Core) plan() []Effect {
 	if c.checkpoint.Commits < 0 || p.Charges-c.checkpoint.Charges >= c.cfg.CheckpointEvery {
 		return c.save()
 	}
-	return c.propose(ProposePlan{Phase: p.Mechanism.Phase, Step: uint64(p.Commits)})
+	if out := c.benchmark(); out != nil {
+		return out
+	}
+	e := ProposePlan{Phase: p.Mechanism.Phase, Step: uint64(p.Commits)}
+	if c.cfg.Mixes {
+		e.Arithmetic = c.arithmetic(c.newLimits(c.kindsOf(c.active())))
+	}
+	return c.propose(e)
 }
 
 func (c *Core) here() Mark { return Mark{Commits: c.phase().Commits, Charges: c.phase().Charges} }
@@ -308,6 +328,11 @@ func (c *Core) computing(open *ledger.OpenPlan) []Effect {
 		return []Effect{Wait{Ready: len(c.speeds), Need: c.cfg.MinWorkers}}
 	}
 	c.waiting = -1
+	if c.limits == nil && len(c.benchmarks.speeds) == 0 { // the workers came after the Plan
+		if out := c.benchmark(); out != nil {
+			return out
+		}
+	}
 	return c.start(open)
 }
 
@@ -318,7 +343,7 @@ func (c *Core) start(open *ledger.OpenPlan) []Effect {
 	}
 	c.generation++
 	c.members = shares
-	e := StartGeneration{Generation: c.generation, Attempt: c.attempts, Plan: *open, Shares: shares}
+	e := StartGeneration{Generation: c.generation, Attempt: c.attempts, Plan: *open, Shares: shares, Arithmetic: c.arithmetic(c.limits)}
 	c.attempts++
 	return []Effect{e}
 }

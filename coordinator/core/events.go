@@ -76,6 +76,12 @@ type Durable struct {
 // Missing answers FindNoised: no whole noised sum of this charge exists.
 type Missing struct{ Charge ledger.ChargeID }
 
+// Benchmarked answers Benchmark.
+type Benchmarked struct {
+	Speeds  map[string]float64 // examples per second, of those who could tell
+	Seconds float64            // that it took
+}
+
 // Done answers Release and Checkpoint.
 type Done struct{}
 
@@ -85,19 +91,20 @@ type Broken struct{ Err error }
 // Stop asks for an orderly end.
 type Stop struct{}
 
-func (Ledger) event()     {}
-func (Refused) event()    {}
-func (Unknown) event()    {}
-func (Joined) event()     {}
-func (Lost) event()       {}
-func (Failed) event()     {}
-func (Sampled) event()    {}
-func (SumArrived) event() {}
-func (Durable) event()    {}
-func (Missing) event()    {}
-func (Done) event()       {}
-func (Broken) event()     {}
-func (Stop) event()       {}
+func (Ledger) event()      {}
+func (Refused) event()     {}
+func (Unknown) event()     {}
+func (Joined) event()      {}
+func (Lost) event()        {}
+func (Failed) event()      {}
+func (Sampled) event()     {}
+func (SumArrived) event()  {}
+func (Durable) event()     {}
+func (Missing) event()     {}
+func (Benchmarked) event() {}
+func (Done) event()        {}
+func (Broken) event()      {}
+func (Stop) event()        {}
 
 // Effect is something to be done.
 type Effect interface{ effect() }
@@ -107,6 +114,8 @@ type Effect interface{ effect() }
 type ProposePlan struct {
 	Phase string
 	Step  uint64
+	// Arithmetic names the kinds that a run which mixes would take now; empty without workers.
+	Arithmetic string
 }
 
 // ProposeCharge asks for the Charge of an open Plan, with a fresh id.
@@ -136,7 +145,11 @@ type StartGeneration struct {
 	Attempt    uint32 // how often this Plan was started before
 	Plan       ledger.OpenPlan
 	Shares     map[string][]uint32
+	Arithmetic string // names the kinds that have coins, in a run that mixes
 }
+
+// Benchmark asks idle workers to time the phase's work on public images. Answer: Benchmarked.
+type Benchmark struct{ Workers []string }
 
 // AbortGeneration ends a generation; a sum of it is wiped.
 type AbortGeneration struct{ Generation uint64 }
@@ -183,6 +196,7 @@ func (AddNoise) effect()        {}
 func (FindNoised) effect()      {}
 func (Release) effect()         {}
 func (Checkpoint) effect()      {}
+func (Benchmark) effect()       {}
 func (Wait) effect()            {}
 func (Retry) effect()           {}
 func (Finish) effect()          {}

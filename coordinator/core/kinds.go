@@ -11,7 +11,7 @@ import (
 // the sample cut by the workers' speeds, as it is within a kind, one example more would
 // move others across the cut, and the sum would change by far more than one contribution.
 // So every example has a coin of its own, and each kind the coins between two limits. The
-// limits are a function of the config and of which workers are there.
+// limits are a function of the config, or of benchmarks, and of which workers are there.
 
 // limit says that a kind computes the examples whose coins are below it, and not below
 // that of the kind before.
@@ -51,16 +51,13 @@ func kindOf(limits []limit, coin uint64) string {
 // when it is tried again; only where a kind has lost its last worker do the others compute
 // the whole sample anew.
 func (c *Core) divide(speeds map[string]float64) map[string][]uint32 {
-	if c.cfg.Kinds == nil {
-		return share(c.sample.IDs, speeds)
-	}
-	kinds := map[string]string{} // of those who take part
-	for name := range speeds {
-		kinds[name] = c.kinds[name]
+	kinds := c.kindsOf(speeds)
+	if !c.byKind() {
+		return share(c.sample.IDs, speeds, c.lanes(c.cfg.Home))
 	}
 	hasWorkers := func(l limit) bool { return slices.Contains(slices.Collect(maps.Values(kinds)), l.kind) }
 	if c.limits == nil || !all(c.limits, hasWorkers) {
-		c.limits = limitsOf(c.cfg.Kinds, kinds)
+		c.limits = c.newLimits(kinds)
 	}
 	samples := map[string][]uint32{}
 	for i, id := range c.sample.IDs {
@@ -68,12 +65,39 @@ func (c *Core) divide(speeds map[string]float64) map[string][]uint32 {
 		samples[kind] = append(samples[kind], id)
 	}
 	shares := map[string][]uint32{}
-	for _, kind := range kinds {
+	for _, kind := range slices.Compact(slices.Sorted(maps.Values(kinds))) {
 		own := maps.Clone(speeds)
 		maps.DeleteFunc(own, func(name string, _ float64) bool { return kinds[name] != kind })
-		maps.Copy(shares, share(samples[kind], own))
+		maps.Copy(shares, share(samples[kind], own, c.lanes(kind)))
 	}
 	return shares
+}
+
+// byKind reports whether workers may be of several kinds.
+func (c *Core) byKind() bool { return c.cfg.Kinds != nil || c.cfg.Mixes }
+
+// kindsOf are those of some workers, by their names.
+func (c *Core) kindsOf(speeds map[string]float64) map[string]string {
+	kinds := map[string]string{}
+	for name := range speeds {
+		kinds[name] = c.kinds[name]
+	}
+	return kinds
+}
+
+func (c *Core) newLimits(kinds map[string]string) []limit {
+	if !c.cfg.Mixes {
+		return limitsOf(c.cfg.Kinds, kinds)
+	}
+	limits, _ := c.fastest(kinds)
+	return limits
+}
+
+func (c *Core) lanes(kind string) int {
+	if c.cfg.Lanes == nil {
+		return 1
+	}
+	return max(1, c.cfg.Lanes(kind))
 }
 
 func all[T any](list []T, holds func(T) bool) bool {

@@ -49,7 +49,7 @@ func TestAnExampleMovesNoOtherToAnotherKind(t *testing.T) {
 		c.sample = s
 		return c.divide(c.active())
 	}
-	naive := func(s *Sampled) map[string][]uint32 { return share(s.IDs, speeds) }
+	naive := func(s *Sampled) map[string][]uint32 { return share(s.IDs, speeds, 1) }
 	// moved reports whether one example more changed the sum by anything but itself.
 	moved := func(split func(*Sampled) map[string][]uint32, with Sampled, at int) bool {
 		without := Sampled{IDs: slices.Delete(slices.Clone(with.IDs), at, at+1), KindCoins: slices.Delete(slices.Clone(with.KindCoins), at, at+1)}

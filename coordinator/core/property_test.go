@@ -107,7 +107,7 @@ func TestShares(t *testing.T) {
 		for i := range rapid.IntRange(1, 7).Draw(rt, "workers") {
 			speeds[fmt.Sprint("w", i)] = rapid.Float64().Draw(rt, "speed")
 		}
-		shares := share(ids, speeds)
+		shares := share(ids, speeds, rapid.IntRange(1, 32).Draw(rt, "lanes"))
 		if err := checkPartition(ids, shares); err != nil || len(shares) != len(speeds) {
 			rt.Fatalf("%d shares, %v", len(shares), err)
 		}
@@ -138,7 +138,7 @@ func TestSharesFollowSpeed(t *testing.T) {
 	for i := range ids {
 		ids[i] = uint32(i)
 	}
-	got := share(ids, map[string]float64{"a": 3, "b": 1, "c": 0})
+	got := share(ids, map[string]float64{"a": 3, "b": 1, "c": 0}, 1)
 	if len(got["a"]) != 60 || len(got["b"]) != 20 || len(got["c"]) != 20 {
 		t.Errorf("shares of %d, %d and %d", len(got["a"]), len(got["b"]), len(got["c"]))
 	}

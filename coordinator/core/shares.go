@@ -2,30 +2,27 @@ package core
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 )
 
-// share splits the sample among workers in proportion to their speeds, in
+// share splits the sample among workers so that the last one ends as early as can be, in
 // consecutive pieces. Who computes an example changes no bit of the sum.
 // Every worker has a share, which may be empty.
-func share(ids []uint32, speeds map[string]float64) map[string][]uint32 {
-	names := make([]string, 0, len(speeds))
-	total := 0.0
-	for name, s := range speeds {
-		names = append(names, name)
-		total += usable(s)
+func share(ids []uint32, speeds map[string]float64, lanes int) map[string][]uint32 {
+	if len(speeds) == 0 {
+		return nil
 	}
-	slices.Sort(names)
-	shares := make(map[string][]uint32, len(names))
+	weights, total := capacities(len(ids), speeds, lanes), 0.0
+	for _, w := range weights { // whole numbers
+		total += w
+	}
+	shares := make(map[string][]uint32, len(speeds))
 	from, sum := 0, 0.0
-	for i, name := range names {
-		sum += usable(speeds[name])
-		to := int(math.Round(float64(len(ids)) * sum / total))
-		if i == len(names)-1 {
-			to = len(ids)
-		}
-		to = min(max(to, from), len(ids))
+	for _, name := range slices.Sorted(maps.Keys(speeds)) {
+		sum += weights[name]
+		to := min(max(int(math.Round(float64(len(ids))*sum/total)), from), len(ids))
 		shares[name] = ids[from:to:to]
 		from = to
 	}

@@ -136,7 +136,7 @@ type Fleet interface {
 	Release(ctx context.Context, r Release) error
 
 	// Work lets one worker do a piece of a phase's work and returns the result,
-	// which does not depend on the worker. The phase must be the newest Release's;
+	// which depends on its kind alone. The phase must be the newest Release's;
 	// a Release of another state ends the pieces under way with an error. A piece
 	// whose worker is lost is given to another one, and one that takes long to an idle
 	// one, too; one that the workers fail at is given up after some attempts. Work

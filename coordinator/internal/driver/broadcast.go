@@ -56,10 +56,15 @@ func (d *Driver) readyWorkers() (present []core.Event, err error) {
 		return nil, err
 	}
 	d.knowsWorkers = true
+	var kinds map[string]string
+	if f, ok := d.Fleet.(fleet.Measured); ok {
+		kinds = f.Devices()
+	}
 	for _, name := range d.Fleet.Workers() {
 		w := d.Workers[name]
+		w.Kind = cmp.Or(kinds[name], w.Kind)
 		w.Worker = name // also of one whose event has not come yet
-		present = append(present, w)
+		d.Workers[name], present = w, append(present, w)
 	}
 	return present, nil
 }

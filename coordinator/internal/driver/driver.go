@@ -152,6 +152,8 @@ func (d *Driver) dispatch(ctx context.Context, effect core.Effect) ([]core.Event
 			return nil, err
 		}
 		return d.Phase.Do(e)
+	case core.Benchmark:
+		return d.benchmark(ctx, e)
 	case core.AbortGeneration:
 		d.Fleet.Abort(e.Generation)
 		d.Awaited = 0
@@ -170,6 +172,19 @@ func (d *Driver) dispatch(ctx context.Context, effect core.Effect) ([]core.Event
 		return d.Phase.Do(e)
 	}
 	return nil, nil
+}
+
+// benchmark begins when the workers have loaded the release, and so do nothing else.
+func (d *Driver) benchmark(ctx context.Context, e core.Benchmark) ([]core.Event, error) {
+	if err := d.awaitBroadcast(); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(d.Tenure, cancel)()
+	began := time.Now()
+	speeds := d.Fleet.(fleet.Measured).Benchmark(ctx, d.Name, e.Workers) // no other one mixes
+	return []core.Event{core.Benchmarked{Speeds: speeds, Seconds: time.Since(began).Seconds()}}, nil
 }
 
 // Assign gives a generation to the workers; a holds what only the phase knows of it. It

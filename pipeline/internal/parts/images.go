@@ -33,8 +33,9 @@ type Images struct {
 }
 
 type part struct {
-	ref checkpoint.Ref
-	to  int
+	ref  checkpoint.Ref
+	to   int
+	kind string // of the device that drew it; empty if it does not say
 }
 
 // Span is the cohorts [From, To).
@@ -44,6 +45,7 @@ const (
 	fingerprintSection = "sample"
 	pixelsSection      = "images"
 	labelsSection      = "probabilities"
+	kindSection        = "device"
 )
 
 func (s *Images) label(first int) string { return fmt.Sprintf("%s-%09d", s.Name, first) }
@@ -105,21 +107,21 @@ func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
 
 // admit adds a file to the set, and reports whether it is a whole part of it.
 func (s *Images) admit(ref checkpoint.Ref, first int) bool {
-	pixels, _, err := s.read(ref)
+	pixels, _, kind, err := s.read(ref)
 	if err != nil || first < 0 || first >= s.cohorts() {
 		return false
 	}
 	to, whole := slices.BinarySearch(s.starts, s.starts[first]+len(pixels)/s.Size)
 	if whole && to > s.parts[first].to {
-		s.parts[first] = part{ref, to}
+		s.parts[first] = part{ref, to, kind}
 	}
 	return whole
 }
 
-func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, err error) {
+func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, kind string, err error) {
 	sections, err := s.Store.Local.Get(ref)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, "", err
 	}
 	data := map[string][]byte{}
 	for _, section := range sections {
@@ -128,9 +130,9 @@ func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, err
 	pixels = data[pixelsSection]
 	labels = make([]float32, len(pixels)/s.Size*s.LabelSize)
 	if !bytes.Equal(data[fingerprintSection], s.Fingerprint) || len(pixels) == 0 || len(pixels)%s.Size != 0 || floatbits.Read(labels, data[labelsSection]) != nil {
-		return nil, nil, fmt.Errorf("%s is a part of other images", s.Store.Local.Path(ref))
+		return nil, nil, "", fmt.Errorf("%s is a part of other images", s.Store.Local.Path(ref))
 	}
-	return pixels, labels, nil
+	return pixels, labels, string(data[kindSection]), nil
 }
 
 // Missing returns the cohorts that no part has, in order.
@@ -156,15 +158,36 @@ func (s *Images) Stored() int {
 
 // Put durably stores a part's images, one after another in CHW order, and their soft labels.
 func (s *Images) Put(ctx context.Context, span Span, pixels []uint8, labels []float32) error {
+	return s.PutFrom(ctx, "", span, pixels, labels)
+}
+
+// PutFrom is Put that records the kind of device that drew the part.
+func (s *Images) PutFrom(ctx context.Context, kind string, span Span, pixels []uint8, labels []float32) error {
 	sections := []checkpoint.Section{{Name: fingerprintSection, Data: s.Fingerprint}, {Name: pixelsSection, Data: pixels}}
 	if len(labels) > 0 {
 		sections = append(sections, checkpoint.Section{Name: labelsSection, Data: floatbits.Append(nil, labels)})
 	}
+	if kind != "" {
+		sections = append(sections, checkpoint.Section{Name: kindSection, Data: []byte(kind)})
+	}
 	ref, err := s.Store.put(ctx, s.label(span.From), sections)
 	if err == nil {
-		s.parts[span.From] = part{ref, span.To}
+		s.parts[span.From] = part{ref, span.To, kind}
 	}
 	return err
+}
+
+// Kinds counts the images that Each visits by the kind of device that drew them, where a part says.
+func (s *Images) Kinds() map[string]int {
+	drawn, next := map[string]int{}, 0
+	for _, first := range slices.Sorted(maps.Keys(s.parts)) {
+		p := s.parts[first]
+		if from := max(first, next); from < p.to && p.kind != "" {
+			drawn[p.kind] += len(s.Indices(Span{from, p.to}))
+		}
+		next = max(next, p.to)
+	}
+	return drawn
 }
 
 // Each visits the images of a complete set by index, and returns the soft labels of all. It holds
@@ -179,12 +202,12 @@ func (s *Images) Each(ctx context.Context, visit func(image []uint8) error) (sof
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
-		pixels, labels, err := s.read(s.parts[first].ref)
+		pixels, labels, _, err := s.read(s.parts[first].ref)
 		if err != nil {
 			return nil, fmt.Errorf("%w; give the same command again, and it is drawn again", err)
 		}
 		for k, i := range s.Indices(Span{first, s.parts[first].to}) {
-			if i >= next {
+			if i >= next && waiting[i] == nil { // the first part counts: another kind rounds otherwise
 				waiting[i] = slices.Clone(pixels[k*s.Size:][:s.Size])
 				copy(soft[i*s.LabelSize:], labels[k*s.LabelSize:][:s.LabelSize])
 			}

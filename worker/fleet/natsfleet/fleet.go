@@ -39,6 +39,12 @@ type Options struct {
 	Term   uint64   // of the coordinator's leadership; workers refuse lower ones
 	Direct bool     // chunks of the ring go straight from worker to worker, not through the bus
 
+	// OtherKinds, if given, is whether workers that offer none of Kinds may join now, each on the best
+	// kind that it has. It must not wait.
+	OtherKinds func() bool
+	// Lanes, if given, is the micro-batch of a kind. Work is then dealt for workers of unlike speeds.
+	Lanes func(kind string) int
+
 	// Admission, if given, keeps Job and all work from workers until they prove that they hold the images.
 	Admission *Admission
 
@@ -164,6 +170,9 @@ func Open(o Options) (*Fleet, error) {
 	f := &Fleet{
 		o: o, subjects: wire.Subjects{Run: o.Server.Run()}, identity: o.Server.Identity(), events: newQueue(), stop: make(chan struct{}),
 		members: map[string]*member{}, outside: map[string]Member{}, beat: time.Now(), works: newWorks(),
+	}
+	if o.Lanes != nil {
+		f.works.queue.UseClock(time.Now)
 	}
 	if err := f.listen(); err != nil {
 		f.release()

@@ -47,7 +47,9 @@ type member struct {
 	acked    uint64    // bytes of it
 	progress time.Time // of it
 
-	unsent, result []byte // of its piece of work: see wire.MaxPiece
+	unsent, result []byte     // of its piece of work: see wire.MaxPiece
+	began          time.Time  // that piece
+	benchmark      *benchmark // under way, or nil
 }
 
 // ready reports whether the member may be given work.
@@ -155,13 +157,13 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 		present = nil
 	}
 	switch {
-	case f.o.Kinds != nil && !slices.Contains(f.o.Kinds, h.Kind):
+	case f.o.Kinds != nil && !slices.Contains(f.o.Kinds, h.Kind) && !(f.Mixes() && f.o.OtherKinds()):
 		why := fmt.Sprintf("this run computes on %s, the worker on %s", strings.Join(f.o.Kinds, " and "), strings.Join(strings.Fields(offered), " or "))
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return
 	case f.o.Direct && h.Ring == "":
-		const why = "the ring goes straight from worker to worker here (--link direct of the coordinators), and this worker listens for none: start it with --ring-listen HOST:PORT"
+		const why = "the ring goes straight from worker to worker here (--link direct of the coordinators), and this worker listens for none: start it with --ring-listen HOST:PORT, or 'dploda cluster join' with --link direct"
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return

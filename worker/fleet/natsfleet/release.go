@@ -62,6 +62,7 @@ func (f *Fleet) broadcast(r *release) (*transfer, error) {
 		return nil, err
 	}
 	f.newest = r
+	f.works.queue.ForgetPaces()
 	f.sequence++
 	f.endPieces(r.StateHash, nil)
 	var all []*member

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/workqueue"
 )
 
@@ -32,13 +33,13 @@ type piece struct {
 	phase  string
 	state  [32]byte
 	body   []byte
-	last   wire.Result // of its last answer
-	worker string      // that gave it
+	last   wire.Result  // of its last answer
+	by     fleet.Result // who gave it
 	answer chan outcome
 }
 
 type outcome struct {
-	result []byte
+	result fleet.Result
 	err    error
 }
 
@@ -52,19 +53,26 @@ func (f *Fleet) watchWorks(now time.Time) {
 		f.works.round = now
 		f.carryOut(f.works.queue.Round())
 	}
+	f.carryOut(f.works.queue.Deal())
 }
 
 // Work implements fleet.Fleet.
 func (f *Fleet) Work(ctx context.Context, phase string, body []byte) ([]byte, error) {
-	if len(body) > wire.MaxPiece {
-		return nil, fmt.Errorf("fleet: a piece of work of %d bytes, more than %d", len(body), wire.MaxPiece)
+	result, err := f.Do(ctx, fleet.Piece{Phase: phase, Body: body})
+	return result.Body, err
+}
+
+// Do implements fleet.Measured.
+func (f *Fleet) Do(ctx context.Context, work fleet.Piece) (none fleet.Result, _ error) {
+	if len(work.Body) > wire.MaxPiece {
+		return none, fmt.Errorf("fleet: a piece of work of %d bytes, more than %d", len(work.Body), wire.MaxPiece)
 	}
 	if err := ctx.Err(); err != nil {
-		return nil, err
+		return none, err
 	}
-	id, p, err := f.addPiece(phase, body)
+	id, p, err := f.addPiece(work.Phase, work.Body, workqueue.Hint{Size: work.Size, For: work.For})
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	select {
 	case o := <-p.answer:
@@ -74,11 +82,11 @@ func (f *Fleet) Work(ctx context.Context, phase string, body []byte) ([]byte, er
 		defer f.mu.Unlock()
 		delete(f.works.pieces, id)
 		f.carryOut(f.works.queue.Drop(id))
-		return nil, context.Cause(ctx)
+		return none, context.Cause(ctx)
 	}
 }
 
-func (f *Fleet) addPiece(phase string, body []byte) (uint64, *piece, error) {
+func (f *Fleet) addPiece(phase string, body []byte, hint workqueue.Hint) (uint64, *piece, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.usable(); err != nil {
@@ -91,7 +99,7 @@ func (f *Fleet) addPiece(phase string, body []byte) (uint64, *piece, error) {
 	p := &piece{phase: phase, state: f.newest.StateHash, body: body, answer: make(chan outcome, 1)}
 	f.works.pieces[f.works.last] = p
 	f.seat()
-	f.carryOut(f.works.queue.Add(f.works.last))
+	f.carryOut(f.works.queue.AddHinted(f.works.last, hint))
 	return f.works.last, p, nil
 }
 
@@ -109,7 +117,7 @@ func (f *Fleet) seat() {
 
 // answered takes in a worker's result.
 func (f *Fleet) answered(m *member, r *wire.Result) {
-	if r.Term != f.o.Term {
+	if r.Term != f.o.Term || m.benchmarked(r) {
 		return
 	}
 	if p := f.works.pieces[r.ID]; p != nil && f.works.queue.Holds(m.name, r.ID) {
@@ -125,10 +133,12 @@ func (f *Fleet) answered(m *member, r *wire.Result) {
 			f.sendWork(m, r.ID, len(m.unsent) == 0)
 			return
 		}
-		p.last, p.worker = *r, m.name
+		p.last, p.by = *r, fleet.Result{Worker: m.name, Kind: m.kind, Took: time.Since(m.began)}
 		p.last.Body, m.result, m.unsent = m.result, nil, nil
 		if r.Failed {
 			f.o.Logger.Warn("a piece of work failed", "worker", m.name, "phase", p.phase, "reason", r.Reason)
+		} else {
+			m.failed = "" // it computes again
 		}
 	}
 	f.carryOut(f.works.queue.Answer(m.name, r.ID, r.Failed, m.ready()))
@@ -155,18 +165,19 @@ func (f *Fleet) carryOut(actions []workqueue.Action) {
 				f.o.Logger.Info("a worker takes long, or its device hangs: an idle one does the same piece of work", "worker", a.Slow, "other", a.Worker)
 			}
 			m := f.members[a.Worker]
-			m.unsent, m.result = f.works.pieces[a.Piece].body, nil
+			m.unsent, m.result, m.began = f.works.pieces[a.Piece].body, nil, time.Now()
 			f.sendWork(m, a.Piece, false)
 		case workqueue.Withdraw:
 			f.tell(f.members[a.Worker], &wire.WorkAbort{Term: f.o.Term, ID: a.Piece})
 		case workqueue.Settle:
 			p := f.works.pieces[a.Piece]
-			o := outcome{result: p.last.Body}
+			o := outcome{result: p.by}
+			o.result.Body = p.last.Body
 			if a.Late != "" {
-				p.worker, p.last = a.Late, wire.Result{Failed: true, Reason: "it takes too long, or its device hangs"}
+				p.by.Worker, p.last = a.Late, wire.Result{Failed: true, Reason: "it takes too long, or its device hangs"}
 			}
 			if p.last.Failed {
-				o = outcome{err: fmt.Errorf("%d attempts failed, the last one on worker %s: %s", mostFailures, p.worker, p.last.Reason)}
+				o = outcome{err: fmt.Errorf("%d attempts failed, the last one on worker %s: %s", mostFailures, p.by.Worker, p.last.Reason)}
 			}
 			f.end(a.Piece, o)
 		}

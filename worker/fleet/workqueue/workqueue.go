@@ -11,7 +11,7 @@
 //
 // Nobody can say how long a piece may take, and a worker whose device hangs is there
 // all the same. So what a worker is at for long a second one does, too, if nothing else
-// waits for it: the first answer counts, and both are the same. No third one does, for
+// waits for it: the first answer counts, and either is right. No third one does, for
 // the piece may be what devices hang on. In the end a worker counts as one that has failed
 // at its piece, so that none waits for ever; its answer is still welcome.
 package workqueue
@@ -20,6 +20,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"time"
 )
 
 // Action is something to be done.
@@ -59,12 +60,17 @@ type Queue struct {
 	free    map[string]bool  // those who have none
 	busy    map[string]*work // what the others have
 	order   uint64           // of pieces, as they came
+
+	clock func() time.Time // nil: see UseClock
+	paces map[string]pace
 }
 
 // work is a piece in the hands of a worker; it may be over for all others.
 type work struct {
 	piece  uint64
 	rounds int // since the worker has it
+	since  time.Time
+	size   float64
 }
 
 // slow reports that a second worker may be given the piece. Of two rounds one was whole.
@@ -74,18 +80,23 @@ type piece struct {
 	order  uint64
 	failed map[string]bool // by these workers
 	count  int             // of the failures
+	size   float64
+	cutFor string
 }
 
 // New returns an empty queue that gives a piece up after so many failures. Not to have
 // answered for tooLong rounds is one.
 func New(most, tooLong int) *Queue {
-	return &Queue{most: most, tooLong: tooLong, pieces: map[uint64]*piece{}, free: map[string]bool{}, busy: map[string]*work{}}
+	return &Queue{most: most, tooLong: tooLong, pieces: map[uint64]*piece{}, free: map[string]bool{}, busy: map[string]*work{}, paces: map[string]pace{}}
 }
 
 // Add takes in a new piece.
-func (q *Queue) Add(id uint64) []Action {
+func (q *Queue) Add(id uint64) []Action { return q.AddHinted(id, Hint{}) }
+
+// AddHinted is Add with what a queue that has a clock goes by.
+func (q *Queue) AddHinted(id uint64, h Hint) []Action {
 	q.order++
-	q.pieces[id] = &piece{order: q.order, failed: map[string]bool{}}
+	q.pieces[id] = &piece{order: q.order, failed: map[string]bool{}, size: float64(max(1, h.Size)), cutFor: h.For}
 	q.wait(id)
 	return q.deal()
 }
@@ -145,6 +156,7 @@ func (q *Queue) Pause(worker string) { delete(q.free, worker) }
 // Gone says that a worker is lost, and what it had with it.
 func (q *Queue) Gone(worker string) []Action {
 	delete(q.free, worker)
+	delete(q.paces, worker)
 	if w := q.busy[worker]; w != nil {
 		delete(q.busy, worker)
 		if q.pieces[w.piece] != nil {
@@ -162,6 +174,9 @@ func (q *Queue) Answer(worker string, id uint64, failed, ready bool) []Action {
 		return nil
 	}
 	late := q.late(worker)
+	if !failed && q.pieces[id] != nil {
+		q.finished(worker, id)
+	}
 	delete(q.busy, worker)
 	if ready {
 		q.free[worker] = true
@@ -218,21 +233,18 @@ func (q *Queue) wait(id uint64) {
 // failed at it, if there is any such worker, busy or free. Who is free then helps those
 // who are slow.
 func (q *Queue) deal() []Action {
-	var out []Action
-	give := func(name string, id uint64, slow string) {
-		delete(q.free, name)
-		q.busy[name] = &work{piece: id}
-		out = append(out, Send{name, id, slow})
+	if len(q.free) == 0 {
+		return nil
 	}
-	for i := 0; i < len(q.waiting) && len(q.free) > 0; {
-		id := q.waiting[i]
-		name, ok := q.pick(q.pieces[id])
-		if !ok {
-			i++
-			continue
+	var out []Action
+	if q.clock != nil {
+		out = q.dealByPace()
+	} else {
+		for _, id := range slices.Clone(q.waiting) {
+			if name, ok := q.pick(q.pieces[id]); ok {
+				out = append(out, q.give(name, id, ""))
+			}
 		}
-		q.waiting = slices.Delete(q.waiting, i, i+1)
-		give(name, id, "")
 	}
 	for _, slow := range slices.Sorted(maps.Keys(q.busy)) {
 		w := q.busy[slow]
@@ -242,7 +254,7 @@ func (q *Queue) deal() []Action {
 		}
 		for _, name := range slices.Sorted(maps.Keys(q.free)) {
 			if !p.failed[name] {
-				give(name, w.piece, slow)
+				out = append(out, q.give(name, w.piece, slow))
 				break
 			}
 		}
@@ -250,7 +262,17 @@ func (q *Queue) deal() []Action {
 	return out
 }
 
+func (q *Queue) give(name string, id uint64, slow string) Action {
+	delete(q.free, name)
+	q.waiting = slices.DeleteFunc(q.waiting, func(w uint64) bool { return w == id })
+	q.busy[name] = &work{piece: id, since: q.now(), size: q.pieces[id].size}
+	return Send{name, id, slow}
+}
+
 func (q *Queue) pick(p *piece) (string, bool) {
+	if len(q.free) == 0 {
+		return "", false
+	}
 	names := slices.Sorted(maps.Keys(q.free))
 	for _, name := range names {
 		if !p.failed[name] {

@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/network/admin"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/pipeline/page"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// TestANewLeaderShowsWhereTheJobWas until it has come further itself.
+func TestANewLeaderShowsWhereTheJobWas(t *testing.T) {
+	t.Parallel()
+	p, _ := newJobReplica(t)
+	n, obs := p.n, p.n.watch(p.j, new(page.Tracker))
+	expect := func(want string) {
+		t.Helper()
+		at := n.Status().Job
+		if got := fmt.Sprintf("%s %d ε %g; %s", at.Stage, at.Done, at.Epsilon, at.Waiting); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+	n.learn(api.Progress{Job: p.j.Job, Stage: "sample", Done: 50, Total: 100, Order: 1000, Epsilon: 3, Budget: 4})
+	obs.Stage("read the images")
+	expect(`sample 50 ε 3; coordinator c1 is at the stage "read the images"`)
+	obs.Progress(watch.Progress{Stage: "finetune", Done: 2, Total: 9, Epsilon: 1})
+	expect("sample 50 ε 3; coordinator c1 is catching up")
+	obs.enter(rundir.StageSample)
+	obs.Progress(watch.Progress{Stage: "sample", Done: 40, Total: 100})
+	expect("sample 50 ε 3; coordinator c1 is catching up")
+	obs.Progress(watch.Progress{Stage: "sample", Done: 100, Total: 100})
+	expect("sample 100 ε 3; ")
+	obs.Stage("write the images")
+	expect("write the images 0 ε 3; ")
+
+	n.note("coordinator c1 cannot carry the job out")
+	p.Fleet(nil, nil) // as a follower does, which reports no progress for long
+	if notes := strings.Join(n.Status().Notes, "\n"); strings.Contains(notes, "cannot carry") {
+		t.Errorf("the note outlasts its cause: %s", notes)
+	}
+}
+
+// TestProgressNeverStepsBack while leaders are stopped and started again, in private steps and after them.
+func TestProgressNeverStepsBack(t *testing.T) {
+	testtier.Need(t, "stops two leaders")
+	t.Parallel()
+	s := newTestSite(t)
+	running, options := map[string]*process{}, map[string]CoordinatorOptions{}
+	for _, name := range []string{"c1", "c2", "c3"} {
+		running[name], options[name] = s.coordinator(name, nil)
+	}
+	s.eventually("all have joined", func() bool { return len(s.leaderStatus().Bus) == 3 })
+	s.worker("w1", "")
+	j := s.submit(s.images(20), absolute(t, testBase), 40)
+	var last api.Progress
+	moments := []func(api.Progress) bool{
+		func(p api.Progress) bool { return p.Stage == "finetune" && p.Done > 5 },
+		func(p api.Progress) bool { return p.Order >= 1000 },
+	}
+	s.eventually("the job ends", func() bool {
+		st := s.status()
+		if st.Job == nil {
+			return s.job(j.Job).State.Ended()
+		}
+		if st.Job.Behind(last) || st.Job.Epsilon < last.Epsilon {
+			t.Errorf("%+v follows %+v", *st.Job, last)
+		}
+		if last = *st.Job; len(moments) > 0 && moments[0](last) && st.Leader != "" {
+			moments = moments[1:]
+			running[st.Leader].stop()
+			running[st.Leader] = s.start(serveWith(options[st.Leader]))
+		}
+		return false
+	})
+	if done := s.job(j.Job); done.State != jobs.Completed || len(moments) > 0 || !strings.Contains(done.Text, "accuracy") {
+		t.Errorf("the job is %s after %d stops: %s", done.State, 2-len(moments), done.Text)
+	}
+}
+
+func TestTheRosterOutlastsARestart(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	var before, after roster
+	before.lost([]api.Worker{{Name: "a"}, {Name: "b"}}, now)
+	before.lose("a", "no heartbeat", now)
+	now = now.Add(time.Hour)
+	after.decode(before.encode(), now)
+	s := api.Status{Lost: after.lost(nil, now)}
+	if away := after.away(s); len(s.Lost) != 1 || s.Lost[0].Time != 1e9 || len(away) != 1 || away[0] != "b" {
+		t.Errorf("lost %v, away %v", s.Lost, away)
+	}
+	if lost := after.lost(nil, now.Add(time.Minute)); len(lost) != 2 {
+		t.Errorf("a minute later: %v", lost)
+	}
+}
+
+// TestHealthAdviceNamesAMachinesAdminPort, which follows from its address.
+func TestHealthAdviceNamesAMachinesAdminPort(t *testing.T) {
+	n := &node{o: CoordinatorOptions{authority: "authority"}}
+	if got := n.healthCommand("10.0.0.2:7400"); got != "dploda health --ready" || admin.CoordinatorAddress != "127.0.0.1:7403" {
+		t.Error(got)
+	}
+	if got := n.healthCommand("10.0.0.2:8000"); got != "dploda health --ready --admin 127.0.0.1:8003" {
+		t.Error(got)
+	}
+}

@@ -1,0 +1,85 @@
+package core
+
+import (
+	"maps"
+	"math"
+	"slices"
+)
+
+// device is a worker as far as its time for a share goes. It computes whole micro-batches, so a
+// slow one may take longer for one example than the others for all.
+type device struct {
+	speed float64 // examples a second
+	lanes int
+}
+
+// capacity is how many examples it computes within so many seconds.
+func (d device) capacity(seconds float64) float64 {
+	const slack = 1e-9 // for what ends just then
+	return math.Floor(seconds*usable(d.speed)/float64(d.lanes)+slack) * float64(d.lanes)
+}
+
+func capacity(devices []device, seconds float64) (examples float64) {
+	for _, d := range devices {
+		examples += d.capacity(seconds)
+	}
+	return examples
+}
+
+// earliest is the least time for which enough holds; it must hold for all longer ones.
+func earliest(enough func(seconds float64) bool) float64 {
+	low, high := 0.0, 1e-9
+	for !enough(high) {
+		low, high = high, 2*high
+	}
+	for range 40 {
+		if middle := (low + high) / 2; enough(middle) {
+			high = middle
+		} else {
+			low = middle
+		}
+	}
+	return high
+}
+
+// capacities are what each worker computes in the least time in which all compute n examples.
+func capacities(n int, speeds map[string]float64, lanes int) map[string]float64 {
+	var devices []device
+	names := slices.Sorted(maps.Keys(speeds))
+	for _, name := range names {
+		devices = append(devices, device{speeds[name], lanes})
+	}
+	seconds := earliest(func(t float64) bool { return capacity(devices, t) >= float64(max(n, 1)) })
+	weights := map[string]float64{}
+	for i, name := range names {
+		weights[name] = devices[i].capacity(seconds)
+	}
+	return weights
+}
+
+// expectedTime is that of a step in which each kind of device gets a Poisson number of examples with
+// its mean. The numbers are independent, and the step ends with the last kind.
+func expectedTime(kinds [][]device, means []float64) (seconds float64) {
+	done := func(t float64) float64 {
+		p := 1.0
+		for i, devices := range kinds {
+			p *= poissonAtMost(capacity(devices, t), means[i])
+		}
+		return p
+	}
+	const points = 400
+	end := earliest(func(t float64) bool { return done(t) > 1-1e-4 })
+	for i := range points {
+		seconds += (1 - done(end*(float64(i)+0.5)/points)) * end / points
+	}
+	return seconds
+}
+
+// poissonAtMost is the distribution function, by Wilson and Hilferty's approximation.
+func poissonAtMost(k, mean float64) float64 {
+	if k == 0 {
+		return math.Exp(-mean)
+	}
+	variance := 1 / (9 * (k + 1))
+	return math.Erfc((math.Cbrt(mean/(k+1))-1+variance)/math.Sqrt(2*variance)) / 2
+}
