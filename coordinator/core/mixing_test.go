@@ -80,6 +80,8 @@ var fleets = [][]machine{
 	append(slices.Repeat([]machine{processor}, 24), gpu, slow, slowKind),
 }
 
+// TestNoWorkerSlowsAPhaseDown by more than 5 %. A short phase may lose more, for it waits once for
+// the worker's benchmark.
 func TestNoWorkerSlowsAPhaseDown(t *testing.T) {
 	for _, batch := range []int{200, 512, 4096} {
 		steps := min(500, 600_000/batch)
@@ -87,7 +89,7 @@ func TestNoWorkerSlowsAPhaseDown(t *testing.T) {
 			before := phaseTime(t, batch, steps, func(int) []machine { return fleet })
 			for _, added := range []machine{processor, gpu, slow, slowKind} {
 				more := append(slices.Clone(fleet), added)
-				if after := phaseTime(t, batch, steps, func(int) []machine { return more }); after > 1.05*before {
+				if after := phaseTime(t, batch, steps, func(int) []machine { return more }); after > max(1.05*before, 1.001*before+added.takes(1)) {
 					t.Errorf("batch %d: %v take %.1f s, and with %v %.1f s", batch, fleet, before, added, after)
 				}
 			}
