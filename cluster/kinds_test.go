@@ -2,13 +2,11 @@ package cluster
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -275,12 +273,12 @@ func TestAJobIsComputedOnWhatItsWorkersHave(t *testing.T) {
 	// The pretenders count on 256 lanes, so the processor is faster for a batch of 8.
 	j := s.submitWorkers(jobs.ID{6}, data, absolute(t, testBase), 3, "workers: {count: 3, min: 3, threads: 1}")
 	s.complete(j.Job)
-	statement, devices := s.shared(j.Job, "privacy.json"), s.shared(j.Job, "devices.json")
+	statement := s.shared(j.Job, "privacy.json")
 	if got := s.arithmetics(j.Job); len(got) < 2 || !strings.Contains(statement, `"cpu-`) {
 		t.Errorf("the plans name %v, and the statement says:\n%s", got, statement)
 	}
-	if t.Log(devices); devices != "" && !strings.Contains(devices, `"cpu-`) {
-		t.Error("a run that was drawn and evaluated on its own kind alone records devices")
+	if devices := s.shared(early.Job, "devices-sample.json"); devices != "" {
+		t.Error("a run on its own kind alone records ", devices)
 	}
 
 	s.eventually("all wait again", waiting)
@@ -323,13 +321,12 @@ func TestWorkersOfAnotherKindFinishAJob(t *testing.T) {
 	s.pretender("w2", own)
 	s.pretender("w3", own)
 	s.complete(j.Job)
-	var got struct {
-		Sample   map[string]map[string]int
-		Evaluate []string
-	}
-	content := s.shared(j.Job, "devices.json")
-	if err := json.Unmarshal([]byte(content), &got); err != nil || got.Sample["synthetic images"][own] != 4 || !slices.Equal(got.Evaluate, []string{own}) {
-		t.Errorf("%v: %s", err, content)
+	for file, want := range map[string]string{
+		"devices-sample.json": `{"synthetic images":{"` + own + `":4}}`, "devices-report.json": `"evaluate":["` + own + `"]`,
+	} {
+		if got := s.shared(j.Job, file); !strings.Contains(got, want) {
+			t.Errorf("%s lacks %s: %s", file, want, got)
+		}
 	}
 }
 

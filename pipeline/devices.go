@@ -13,27 +13,25 @@ import (
 	"github.com/dploda/dploda/worker/fleet"
 )
 
-// devicesFile is in a run whose sampling or evaluation was computed on other kinds of device than
-// the run began on. The statement has those of the private phases.
-const devicesFile = "share/devices.json"
-
+// devices is share/devices-STAGE.json, of a stage that was computed on other kinds of device than the
+// run began on. The statement has those of the private phases.
 type devices struct {
 	Format   int                       `json:"format"`
 	Sample   map[string]map[string]int `json:"sample,omitempty"` // images, by set and kind
 	Evaluate []string                  `json:"evaluate,omitempty"`
 }
 
-// recordDevices changes devicesFile, unless a stage took the run's own kind alone.
+// recordDevices changes the file of the stage under way, unless that took the run's own kind alone.
 func (r *run) recordDevices(kinds []string, change func(*devices)) error {
 	if len(kinds) == 0 || r.opts.Replica == nil || len(kinds) == 1 && slices.Equal(kinds, r.home()) {
 		return nil
 	}
-	d := devices{Format: 1, Sample: map[string]map[string]int{}}
-	if err := r.folder.ReadJSON(devicesFile, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	file, d := "share/devices-"+r.partial.Stage+".json", devices{Format: 1, Sample: map[string]map[string]int{}}
+	if err := r.folder.ReadJSON(file, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	change(&d)
-	return r.folder.WriteJSON(devicesFile, d)
+	return r.folder.WriteJSON(file, d)
 }
 
 // recordSampling records on which kinds a complete set was drawn.

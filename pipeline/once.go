@@ -41,7 +41,7 @@ func (r *run) onceOnCluster(ctx context.Context, stage string, do func(context.C
 	if err != nil {
 		return err
 	}
-	store := &parts.Store{Local: local}
+	store := &parts.Store{Local: local, Stage: stage}
 	defer replicas.Handle(where, func(_ context.Context, ref checkpoint.Ref, _ []checkpoint.Section) ([]byte, error) {
 		return nil, store.Supersede(ref)
 	})()

@@ -13,6 +13,7 @@ import (
 // Store is a folder of partial results. On a cluster, every coordinator has a copy.
 type Store struct {
 	Local *checkpoint.Store
+	Stage string // whose results these are, on a cluster
 	// Publish stores a file here and on a quorum; Find brings one here from any coordinator.
 	// Both are nil on one machine.
 	Publish func(ctx context.Context, label string, sections []checkpoint.Section) (checkpoint.Ref, error)
