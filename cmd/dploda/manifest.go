@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline/inputs"
+)
+
+// isConfig tells a config that stands in the place of a data folder.
+func isConfig(arg string) bool {
+	return slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(arg)) && !isFolder(arg)
+}
+
+// renewManifest is init of a config.
+func renewManifest(cmd *cobra.Command, file string) (err error) {
+	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
+		if flag.Changed {
+			err = terminal.Usage(fmt.Errorf("--%s is for a folder: of %s only the manifest is written again", flag.Name, file))
+		}
+	})
+	if err != nil {
+		return err
+	}
+	spec, err := config.LoadRun(file)
+	if err != nil {
+		return terminal.Usage(err)
+	}
+	if spec.Data.Manifest == "" {
+		return terminal.Usage(fmt.Errorf("%s names no manifest to write: give the folder of the images, or add data.manifest: run%s", file, config.ManifestEnding))
+	}
+	folder, err := inputs.Folder(spec.Data, inputs.DefaultFolder(spec.Data.Public))
+	if err != nil {
+		return err
+	}
+	manifest := inputs.ManifestFile(spec.Data, folder)
+	if err := inputs.WriteManifest(spec.Data, folder, manifest); err != nil {
+		return terminal.Usage(err)
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "wrote %s; it is as private as the images\n", manifest)
+	return err
+}
