@@ -85,9 +85,9 @@ func TestNothingIsDrawnTwice(t *testing.T) {
 
 // TestReleasedProgramsShareAnEvaluation: a released worker cannot take rounds of a training, and a
 // released coordinator hands out none. The job ends all the same.
-func TestReleasedProgramsShareAnEvaluation(t *testing.T) {
-	released := releasedProgram(t)
-	t.Parallel()
+func TestReleasedProgramsShareAnEvaluation(t *testing.T) { withEachRelease(t, shareAnEvaluation) }
+
+func shareAnEvaluation(t *testing.T, released string) {
 	for _, old := range []string{"w1", "c1"} {
 		s := planSite(t, 1, 1, false)
 		s.programs[old] = released

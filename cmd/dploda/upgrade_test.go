@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -10,18 +11,20 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 )
 
-// releasedVariable names the program of the release whose state folders and clusters today's
-// version goes on with.
+// releasedVariable lists, like PATH, the programs of the releases whose state folders and clusters
+// today's version goes on with.
 const releasedVariable = "DPLODA_RELEASED"
 
-// releasedProgram returns that program, or skips the test.
-func releasedProgram(t *testing.T) string {
-	t.Helper()
-	program := os.Getenv(releasedVariable)
-	if program == "" {
-		t.Skipf("needs the released program: give its path with %s", releasedVariable)
+// withEachRelease runs a test for each of these programs, or skips it.
+func withEachRelease(t *testing.T, test func(t *testing.T, released string)) {
+	programs := filepath.SplitList(os.Getenv(releasedVariable))
+	if len(programs) == 0 {
+		t.Skipf("needs a released program: give its path with %s", releasedVariable)
 	}
-	return program
+	t.Parallel()
+	for _, program := range programs {
+		t.Run(filepath.Base(program), func(t *testing.T) { test(t, program) })
+	}
 }
 
 // upgrade ends a process in order and starts this version in its place.
@@ -62,12 +65,24 @@ func begunBy(t *testing.T, program, config string) string {
 	return out
 }
 
-// TestUpgradeWhileAJobRuns: a cluster of the released version is replaced process by process.
+// kindOf is the kind of device on which a program begins a job.
+func kindOf(t *testing.T, program string) string {
+	t.Helper()
+	p := startProgram(t, program, "version")
+	code := p.wait()
+	kind := regexp.MustCompile(`cpu-f32-\d+`).FindString(p.stdout.String())
+	if code != 0 || kind == "" {
+		t.Fatalf("%s names no kind of device: exit code %d\n%s", program, code, p.stdout.String())
+	}
+	return kind
+}
+
+// TestUpgradeWhileAJobRuns: a cluster of a released version is replaced process by process.
 // A new worker joins the old leader. The first new coordinator leads both kinds of worker, charges
 // and is killed, and an old one goes on with all that it charged. The job makes the very bits of a run on one machine.
-func TestUpgradeWhileAJobRuns(t *testing.T) {
-	released := releasedProgram(t)
-	t.Parallel()
+func TestUpgradeWhileAJobRuns(t *testing.T) { withEachRelease(t, upgradeWhileAJobRuns) }
+
+func upgradeWhileAJobRuns(t *testing.T, released string) {
 	config := filepath.Join(t.TempDir(), "long.yaml")
 	long := strings.Replace(string(read(t, longTiny(t, "1"))), "steps: 40,", "steps: 400,", 1)
 	if err := os.WriteFile(config, []byte(long), 0o600); err != nil {
@@ -82,7 +97,7 @@ func TestUpgradeWhileAJobRuns(t *testing.T) {
 	j := s.submit(config)
 	s.released(j, 4)
 
-	s.upgrade("w1") // it joins a coordinator that knows of no choice of kinds
+	s.upgrade("w1") // a coordinator of the first release knows of no choice of kinds
 	s.ready(3, 2)
 	s.steps(j, 5)
 	first, _ := s.leader()
@@ -111,8 +126,8 @@ func TestUpgradeWhileAJobRuns(t *testing.T) {
 	if now := s.now(j); now.State.Ended() {
 		t.Fatalf("the job is %s before all were replaced", now.State)
 	}
-	s.released(j, 250)                                                                                      // on a slow machine the end is minutes away
-	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config, "--device", "cpu-f32-2") // which the job began on
+	s.released(j, 250) // on a slow machine the end is minutes away
+	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config, "--device", kindOf(t, released))
 	// Not the curve: the first release keeps none in its checkpoints, so a coordinator that
 	// was away while that release led lacks those steps.
 	if got.adapter != want.adapter || got.prototypes != want.prototypes {
