@@ -17,8 +17,8 @@ import (
 // run began on. The statement has those of the private phases.
 type devices struct {
 	Format   int                       `json:"format"`
-	Sample   map[string]map[string]int `json:"sample,omitempty"` // images, by set and kind
-	Evaluate []string                  `json:"evaluate,omitempty"`
+	Sample   map[string]map[string]int `json:"sample"` // images, by set and kind
+	Evaluate []string                  `json:"evaluate"`
 }
 
 // recordDevices changes the file of the stage under way, unless that took the run's own kind alone.
@@ -26,7 +26,7 @@ func (r *run) recordDevices(kinds []string, change func(*devices)) error {
 	if len(kinds) == 0 || r.opts.Replica == nil || len(kinds) == 1 && slices.Equal(kinds, r.home()) {
 		return nil
 	}
-	file, d := "share/devices-"+r.partial.Stage+".json", devices{Format: 1, Sample: map[string]map[string]int{}}
+	file, d := "share/devices-"+r.partial.Stage+".json", devices{Format: 1, Sample: map[string]map[string]int{}, Evaluate: []string{}}
 	if err := r.folder.ReadJSON(file, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

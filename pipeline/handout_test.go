@@ -17,7 +17,7 @@ import (
 
 // pieceworkers do some pieces; then others take their place.
 type pieceworkers struct {
-	fleet.Fleet
+	fleet.Measured
 	mu    sync.Mutex
 	does  int
 	drawn []int // how often each image was
@@ -25,6 +25,7 @@ type pieceworkers struct {
 
 func (*pieceworkers) Kinds() []string                              { return nil }
 func (*pieceworkers) Workers() []string                            { return []string{"w1"} }
+func (*pieceworkers) Devices() map[string]string                   { return map[string]string{"w1": ""} }
 func (*pieceworkers) Release(context.Context, fleet.Release) error { return nil }
 
 func (w *pieceworkers) Replaced() bool {
@@ -33,17 +34,17 @@ func (w *pieceworkers) Replaced() bool {
 	return w.does <= 0
 }
 
-func (w *pieceworkers) Work(_ context.Context, _ string, body []byte) ([]byte, error) {
+func (w *pieceworkers) Do(_ context.Context, p fleet.Piece) (fleet.Result, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.does--; w.does <= 0 {
-		return nil, errors.New("fleet: closed")
+		return fleet.Result{}, errors.New("fleet: closed")
 	}
-	from, to := binary.LittleEndian.Uint64(body), binary.LittleEndian.Uint64(body[8:])
+	from, to := binary.LittleEndian.Uint64(p.Body), binary.LittleEndian.Uint64(p.Body[8:])
 	for i := from; i < to; i++ {
 		w.drawn[i]++
 	}
-	return make([]byte, 64*(to-from)), nil
+	return fleet.Result{Body: make([]byte, 64*(to-from)), Worker: "w1"}, nil
 }
 
 // TestOthersTakeOverThePiecesThatAreLeft: each is done once. In a private run no time of the stage

@@ -55,10 +55,15 @@ func specHere(j api.Job, base string) *config.RunSpec {
 	return spec
 }
 
+// environmentsCluster is for commands that have no flags for a cluster.
+func environmentsCluster() clusterFlags {
+	return clusterFlags{addresses: clusterFromEnvironment(), identity: os.Getenv("DPLODA_IDENTITY")}
+}
+
 // environmentsLedger is that of the cluster which DPLODA_CLUSTER names; nil if it names none, or
 // the run is on images declared public.
 func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *pipeline.ClusterLedger {
-	f := clusterFlags{addresses: clusterFromEnvironment(), identity: os.Getenv("DPLODA_IDENTITY")}
+	f := environmentsCluster()
 	if len(f.addresses) == 0 || spec.Data.Public {
 		return nil
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
@@ -59,7 +58,7 @@ const clusterLookTime = 10 * time.Second
 // that the environment names, or else the one that this machine started. A cluster that does not
 // answer holds nothing up.
 func refuseClusterCharges(ctx context.Context, domain string) error {
-	f := clusterFlags{addresses: clusterFromEnvironment(), identity: os.Getenv("DPLODA_IDENTITY")}
+	f := environmentsCluster()
 	if folder, err := machineFolder(""); err == nil && len(f.addresses) == 0 {
 		address, _, _ := folder.Served() // without one, newClient fails
 		f.addresses, f.identity = []string{address}, folder.Operator()

@@ -47,7 +47,7 @@ func weakPoints(s api.Status, found findings, minWorkers int) (causes []string) 
 	case len(able) < 2:
 		causes = append(causes, "only one coordinator's machine has the images")
 	}
-	workers := 0
+	workers := len(s.Away)
 	for _, w := range s.Workers {
 		if w.State != api.WorkerEvicted && w.State != api.WorkerRefused && hasImages(w.Name) {
 			workers++

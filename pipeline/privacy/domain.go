@@ -167,6 +167,13 @@ func (f *Domain) Rows(t *terminal.Table) {
 	default:
 		t.Row("  left", "all runs declared before the first charge may reach ε %g together", *f.Epsilon)
 	}
+	switch {
+	case f.Public:
+	case f.Versions > 1:
+		t.Row("  data", "recorded with each run; whether the images changed between them is private, and not in the ledger")
+	default:
+		t.Row("  data", "%s", terminal.Count(f.Versions, "version"))
+	}
 	for _, r := range f.Runs {
 		t.Row("  run", "%s, %s, %s", r.Run, r.Status, terminal.Count(r.Charges, "charge"))
 	}
