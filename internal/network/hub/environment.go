@@ -28,6 +28,8 @@ const (
 	homeVariable = "HF_HOME"
 	// cacheVariable is the cache of downloaded models; by default $HF_HOME/hub.
 	cacheVariable = "HF_HUB_CACHE"
+	// legacyCacheVariable is the earlier name of HF_HUB_CACHE, and is read if that is not set.
+	legacyCacheVariable = "HUGGINGFACE_HUB_CACHE"
 	// timeoutVariable is for how many seconds the hub may be silent; by default 10.
 	timeoutVariable = "HF_HUB_DOWNLOAD_TIMEOUT"
 )
@@ -35,12 +37,12 @@ const (
 // FromEnvironment returns a client with the settings that huggingface_hub would have.
 func FromEnvironment() (*Client, error) {
 	path := func(variable string) string { return disk.Find(os.Getenv(variable), "") } // expands ~
-	home := path(homeVariable)
+	home, named := path(homeVariable), cmp.Or(path(cacheVariable), path(legacyCacheVariable))
 	if home == "" {
 		cache := os.Getenv("XDG_CACHE_HOME")
 		if cache == "" { // also on macOS
 			user, err := os.UserHomeDir()
-			if err != nil && path(cacheVariable) == "" {
+			if err != nil && named == "" {
 				return nil, err
 			}
 			cache = filepath.Join(user, ".cache")
@@ -49,7 +51,7 @@ func FromEnvironment() (*Client, error) {
 	}
 	token, _ := disk.ReadAtMost(cmp.Or(path(tokenPathVariable), filepath.Join(home, "token")), 1<<12) // most have none
 	seconds, _ := strconv.ParseUint(os.Getenv(timeoutVariable), 10, 31)
-	cache, err := filepath.Abs(cmp.Or(path(cacheVariable), filepath.Join(home, "hub")))
+	cache, err := filepath.Abs(cmp.Or(named, filepath.Join(home, "hub")))
 	return &Client{
 		Endpoint:  strings.TrimRight(cmp.Or(os.Getenv(endpointVariable), "https://huggingface.co"), "/"),
 		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),

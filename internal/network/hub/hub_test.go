@@ -155,7 +155,7 @@ func TestFailuresLeaveNoWeights(t *testing.T) {
 
 func TestFromEnvironment(t *testing.T) {
 	home := t.TempDir()
-	for _, name := range []string{endpointVariable, tokenVariable, tokenPathVariable, anonymousVariable, offlineVariable, homeVariable, cacheVariable, timeoutVariable, "XDG_CACHE_HOME"} {
+	for _, name := range []string{endpointVariable, tokenVariable, tokenPathVariable, anonymousVariable, offlineVariable, homeVariable, cacheVariable, legacyCacheVariable, timeoutVariable, "XDG_CACHE_HOME"} {
 		t.Setenv(name, "")
 	}
 	t.Setenv("HOME", home)
@@ -168,6 +168,7 @@ func TestFromEnvironment(t *testing.T) {
 		{offlineVariable, "0", func() {}},
 		{"XDG_CACHE_HOME", "/xdg", func() { want.Cache = "/xdg/huggingface/hub" }},
 		{homeVariable, "~/hf", func() { want.Cache, want.Token = home+"/hf/hub", "from-file" }},
+		{legacyCacheVariable, "/legacy", func() { want.Cache = "/legacy" }},
 		{cacheVariable, "/models", func() { want.Cache = "/models" }},
 		{tokenVariable, "given", func() { want.Token = "given" }},
 		{anonymousVariable, "1", func() { want.Anonymous = true }},
