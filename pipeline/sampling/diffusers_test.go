@@ -95,7 +95,7 @@ func TestCards(t *testing.T) {
 // those that have check.safetensors beside them must give dploda's images from dploda's noise,
 // to a level of 255.
 const drawInDiffusers = `
-import pathlib, sys, torch
+import pathlib, shutil, sys, tempfile, torch
 from diffusers import DDIMPipeline, DDPMPipeline, DiffusionPipeline
 from safetensors.torch import load_file
 torch.set_num_threads(1)
@@ -105,6 +105,22 @@ for folder in map(pathlib.Path, sys.argv[1:]):
         images = pipe(batch_size=3, num_inference_steps=2, generator=torch.Generator().manual_seed(1)).images
         print(folder.name, type(pipe).__name__, len(images), images[0].size, images[0].mode)
         assert len({i.tobytes() for i in images}) == 3, "all images are the same"
+    if (folder / "pipeline.py").exists():
+        def draws_the_same(source, **how):
+            other = DiffusionPipeline.from_pretrained(source, trust_remote_code=True, **how)
+            again = other(batch_size=3, num_inference_steps=2, generator=torch.Generator().manual_seed(1)).images
+            assert [i.tobytes() for i in again] == [i.tobytes() for i in images], source
+            return other
+        cache = pathlib.Path(tempfile.mkdtemp(dir=folder.parent))
+        repo = cache / "models--someone--model"
+        (repo / "refs").mkdir(parents=True)
+        for ref, commit in ("v1", "1" * 40), ("main", "2" * 40):
+            shutil.copytree(folder, repo / "snapshots" / commit, ignore=shutil.ignore_patterns("*.safetensors") if ref == "main" else None)
+            (repo / "refs" / ref).write_text(commit)
+        draws_the_same("someone/model", revision="v1", cache_dir=cache, local_files_only=True).save_pretrained(cache / "saved")
+        shutil.rmtree(repo)
+        draws_the_same(str(cache / "saved")).save_pretrained(cache / "saved")
+        assert (cache / "saved" / "README.md").exists()
     path = folder.parent / "check" / "check.safetensors"
     if path.exists():
         c = load_file(path)
@@ -147,7 +163,7 @@ func TestDiffusersDraws(t *testing.T) {
 		folders = append(folders, to(ExportDiffusers, SharedFiles{Base: theirs}, name, "latent"))
 	}
 	cmd := exec.Command(python, append([]string{"-c", drawInDiffusers}, folders...)...)
-	cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "HF_HOME="+t.TempDir())
+	cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "HF_HOME="+t.TempDir(), "HF_HUB_OFFLINE=1")
 	output, err := cmd.CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil {

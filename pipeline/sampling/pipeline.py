@@ -10,21 +10,26 @@ links that the run's other files supply.
 """
 
 import inspect
+import json
+import os
 import pathlib
+import shutil
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 from functools import partial
 from types import SimpleNamespace
-from typing import Optional, Union
+from typing import Any, Optional, Union
 
 import torch
 from diffusers import AutoencoderKL, AutoencoderTiny, DDIMScheduler, DiffusionPipeline, ImagePipelineOutput, UNet2DModel, VQModel
 from diffusers.utils.torch_utils import randn_tensor
 from huggingface_hub import hf_hub_download
+from huggingface_hub.utils import EntryNotFoundError
 from safetensors.torch import load_file
 from torch.nn import functional as F
 
 ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
+DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 
 # The export appends a function link(job, tensors, settings) for each further file. It reads the job's
 # classes, randn, steps, scheduler, device, grey and latent, and may set
@@ -72,6 +77,8 @@ class DplodaPipeline(DiffusionPipeline):
     ) -> None:
         super().__init__()
         self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
+        # Only the network remembers the folder that was read, and so which revision of a hub's model.
+        self.network_folder = pathlib.Path(unet.config.get("_name_or_path", "")).absolute()
         self.register_to_config(
             unshuffle=unshuffle, no_label_row=no_label_row, guidance_scale=guidance_scale, id2label=id2label,
             grey=grey, adapter=adapter, links=links, cohort=cohort, num_inference_steps=num_inference_steps,
@@ -89,10 +96,37 @@ class DplodaPipeline(DiffusionPipeline):
         named = {name: int(row) for row, name in (self.config.id2label or {}).items()}
         return torch.tensor([named[label] if isinstance(label, str) else int(label) for label in class_labels])
 
+    def beside(self, name: str) -> pathlib.Path:
+        """A file of the folder, or of the hub's revision, from which the pipeline was loaded."""
+        source = str(self.config._name_or_path)
+        snapshots = [f for f in (self.network_folder, self.network_folder.parent) if f.parent.name == "snapshots"]
+        if os.path.isdir(source):
+            return pathlib.Path(source, name)
+        if not snapshots:
+            raise ValueError(f"the revision of {source} is unknown, since its unet was replaced or its folder has moved: load it from a local folder")
+        path = snapshots[0] / name
+        return path if path.is_file() else pathlib.Path(hf_hub_download(source, name, revision=snapshots[0].name, cache_dir=snapshots[0].parents[2]))
+
     def released(self, name: str) -> dict[str, torch.Tensor]:
-        source = self.config._name_or_path
-        path = pathlib.Path(source, name)
-        return load_file(path if path.parent.is_dir() else hf_hub_download(source, name))
+        return load_file(self.beside(name))
+
+    def save_config(self, save_directory: str | os.PathLike, **options: Any) -> None:
+        """save_pretrained ends with this. It adds the code, the files that are no component, and the privacy statement."""
+        super().save_config(save_directory, **options)
+        folder, code = pathlib.Path(save_directory), pathlib.Path(__file__)
+        index = json.loads((folder / self.config_name).read_text(encoding="utf-8"))
+        index["_class_name"] = [code.stem, type(self).__name__]
+        index.pop("_name_or_path", None)
+        (folder / self.config_name).write_text(json.dumps(index, indent=2), encoding="utf-8")
+        files = [code, *(code.with_stem(pathlib.Path(name).stem) for name in LINKS), *map(self.beside, LINKS)]
+        if self.config.adapter:
+            files.append(self.beside(ADAPTER))
+        for name in DOCUMENTS:
+            with suppress(EntryNotFoundError):
+                files += filter(pathlib.Path.is_file, [self.beside(name)])
+        for file in files:
+            with suppress(shutil.SameFileError):
+                shutil.copyfile(file, folder / file.name)
 
     def adapter_hooks(self) -> list[tuple[torch.nn.Module, Callable[..., torch.Tensor]]]:
         """Each layer whose adapter could not be merged, with the hook that applies it."""
