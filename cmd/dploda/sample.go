@@ -102,7 +102,7 @@ same folder goes on where it was stopped.
 	flags.Uint64Var(&seed, "seed", 0, "other images than the run's own (default none: the run's own)")
 	flags.IntVar(&opts.Threads, "threads", 0, "threads (default all cores); they do not change the images")
 	flags.StringSliceVar(&opts.Formats, "format", []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid},
-		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png), grid (samples.png); "+
+		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png), grid (samples.png), parquet (samples.parquet, for the Hugging Face Hub); "+
 			"for other programs' evaluators rgb (samples-rgb.npz: as npz, grey images in three channels) and dpimagebench (gen.npz)")
 	flags.BoolVar(&f.json, "json", false, "print the summary (and progress) as JSON")
 	return cmd

@@ -29,6 +29,7 @@ type DatasetCard struct {
 	Origins  Origins
 	Public   *PublicImages
 	Notes    []string // sentences about how the images were sampled
+	Parquet  string   // the file that is read in the place of images/, if there is one
 }
 
 //go:embed datasetcard.md.tmpl

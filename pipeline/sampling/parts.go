@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/internal/parts"
@@ -131,7 +132,7 @@ func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Obs
 // join writes the formats from the parts and removes these.
 func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Observer) error {
 	obs.Stage("write the images")
-	for _, format := range []string{FormatNPZ, FormatRGB, FormatDPImageBench, FormatFolder, FormatGrid} {
+	for _, format := range []string{FormatNPZ, FormatRGB, FormatDPImageBench, FormatFolder, FormatParquet, FormatGrid} {
 		if !slices.Contains(f.Formats, format) {
 			continue
 		}
@@ -139,8 +140,15 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 			return disk.ExplainFull(err)
 		}
 	}
-	if slices.Contains(f.Formats, FormatFolder) {
+	folder, packed := slices.Contains(f.Formats, FormatFolder), slices.Contains(f.Formats, FormatParquet)
+	if folder && !packed && slices.Max(f.layout(g).Counts()) > hubFolderFiles {
+		obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, draw them with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))
+	}
+	if folder || packed {
 		card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: g.Notes()}
+		if packed {
+			card.Parquet = parquetFile
+		}
 		if err := card.Write(f.path); err != nil {
 			return err
 		}
@@ -153,12 +161,19 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	return os.RemoveAll(filepath.Join(f.path, partsFolder))
 }
 
+func (f *sampling) layout(g *sampler.Generator) images.Layout {
+	n := f.Sample.Images
+	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n)}
+}
+
 func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Generator) error {
-	path := filepath.Join(f.path, formatFile[format])
-	layout := images.Layout{
-		Images: f.Sample.Images, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class,
+	path, layout := filepath.Join(f.path, formatFile[format]), f.layout(g)
+	if format == FormatParquet {
+		return writeParquet(path, layout, func(add func([]uint8) error) error {
+			_, err := f.parts.Each(ctx, add)
+			return err
+		})
 	}
-	layout.Origin = g.Origins(layout.Images)
 	var soft []float32 // writers ask for them after the last image
 	if g.LabelSize() > 0 {
 		layout.Probabilities = func(i int) []float32 { return soft[i*g.LabelSize():][:g.LabelSize()] }

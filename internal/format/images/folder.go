@@ -19,8 +19,7 @@ type Folder struct {
 	path    string // where it will be
 	layout  Layout
 	names   []string // of the classes' folders
-	encoder png.Encoder
-	buffer  bytes.Buffer
+	encoder *Encoder
 	added   int
 }
 
@@ -35,21 +34,52 @@ func newEncoder() png.Encoder {
 	return png.Encoder{CompressionLevel: png.BestSpeed, BufferPool: new(oneBuffer)}
 }
 
+// Encoder makes PNG files of many images, one after another.
+type Encoder struct {
+	png    png.Encoder
+	buffer bytes.Buffer
+}
+
+// NewEncoder returns one that compresses fast.
+func NewEncoder() *Encoder { return &Encoder{png: newEncoder()} }
+
+// Encode returns a file that is valid until the next call.
+func (e *Encoder) Encode(m Image) ([]byte, error) {
+	e.buffer.Reset()
+	err := e.png.Encode(&e.buffer, m.standard())
+	return e.buffer.Bytes(), err
+}
+
 // CreateFolder begins a folder as torchvision's ImageFolder reads it: a folder
-// for each class, with PNG files numbered through all classes from 000000.
+// for each class that has images, with PNG files numbered through all classes from 000000.
 // Until it is closed it lies beside its place, under a name that ends in
 // disk.PartialSuffix.
 func CreateFolder(path string, l Layout) (*Folder, error) {
-	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: newEncoder()}
+	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: NewEncoder()}
 	if err := os.RemoveAll(f.partial()); err != nil { // of one that was killed
 		return nil, err
 	}
-	for _, name := range f.names {
-		if err := os.MkdirAll(filepath.Join(f.partial(), name), 0o755); err != nil {
+	if err := os.MkdirAll(f.partial(), 0o755); err != nil {
+		return nil, f.failed(err)
+	}
+	for class, n := range l.Counts() {
+		if n == 0 { // ImageFolder refuses an empty folder
+			continue
+		}
+		if err := os.Mkdir(filepath.Join(f.partial(), f.names[class]), 0o755); err != nil {
 			return nil, f.failed(err)
 		}
 	}
 	return f, nil
+}
+
+// Counts are the images of each class.
+func (l Layout) Counts() []int {
+	counts := make([]int, len(l.Classes))
+	for i := range l.Images {
+		counts[l.Label(i)]++
+	}
+	return counts
 }
 
 func (f *Folder) partial() string { return f.path + disk.PartialSuffix }
@@ -60,12 +90,12 @@ func (f *Folder) failed(err error) error {
 
 // Add implements Writer.
 func (f *Folder) Add(image []uint8) error {
-	f.buffer.Reset()
 	l := f.layout
-	if err := f.encoder.Encode(&f.buffer, Image{C: l.C, H: l.H, W: l.W, Pix: image}.standard()); err != nil {
+	file, err := f.encoder.Encode(Image{C: l.C, H: l.H, W: l.W, Pix: image})
+	if err != nil {
 		return f.failed(err)
 	}
-	if err := f.write(f.added, f.buffer.Bytes()); err != nil {
+	if err := f.write(f.added, file); err != nil {
 		return f.failed(err)
 	}
 	f.added++

@@ -1,0 +1,65 @@
+package sampling
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+
+	"github.com/parquet-go/parquet-go"
+
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// FormatParquet is samples.parquet: all images in one file, as Hugging Face datasets stores them.
+const FormatParquet = "parquet"
+
+const (
+	parquetFile = "samples.parquet"
+	// hubFolderFiles is the most files that the Hugging Face Hub takes in one folder.
+	hubFolderFiles = 10_000
+	// rowGroupImages is what datasets uses for images: its viewer reads whole row groups.
+	rowGroupImages = 100
+)
+
+type parquetRow struct {
+	Image struct {
+		Bytes []byte `parquet:"bytes,plain"`
+		Path  string `parquet:"path"` // names the origin too, unless all images are drawn
+	} `parquet:"image"`
+	Label int64 `parquet:"label"`
+}
+
+// writeParquet stores the images that each hands to its argument.
+func writeParquet(path string, l images.Layout, each func(add func(image []uint8) error) error) error {
+	schema, err := json.Marshal(map[string]any{"info": map[string]any{"features": map[string]any{
+		"image": map[string]any{"_type": "Image"},
+		"label": map[string]any{"_type": "ClassLabel", "names": l.Classes},
+	}}})
+	if err != nil {
+		return err
+	}
+	return disk.Stream(path, func(file io.Writer) error {
+		w := parquet.NewGenericWriter[parquetRow](file,
+			parquet.KeyValueMetadata("huggingface", string(schema)), parquet.MaxRowsPerRowGroup(rowGroupImages), parquet.SkipPageBounds("image", "bytes"))
+		encoder, i := images.NewEncoder(), 0
+		err := each(func(image []uint8) error {
+			png, err := encoder.Encode(images.Image{C: l.C, H: l.H, W: l.W, Pix: image})
+			if err != nil {
+				return err
+			}
+			row := parquetRow{Label: int64(l.Label(i))}
+			if row.Image.Bytes, row.Image.Path = bytes.Clone(png), fmt.Sprintf("%06d.png", i); l.Origin != nil {
+				row.Image.Path = l.Origin(i) + "-" + row.Image.Path
+			}
+			i++
+			_, err = w.Write([]parquetRow{row})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return w.Close()
+	})
+}
