@@ -126,8 +126,8 @@ func TestSamePictures(t *testing.T) {
 			t.Errorf("%s: other pixels (%v, %v)", name, err1, err2)
 		}
 		wantID := map[bool]string{true: "P 17"}[strings.HasPrefix(name, "dicom")]
-		if id, err := codec.PatientID(bytes.NewReader(file)); id != wantID || err != nil {
-			t.Errorf("%s: the patient is %q, %v", name, id, err)
+		if tags, err := codec.ReadTags(bytes.NewReader(file)); tags.Patient != wantID || err != nil {
+			t.Errorf("%s: the patient is %q, %v", name, tags.Patient, err)
 		}
 	})
 }

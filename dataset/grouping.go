@@ -1,17 +1,12 @@
 package dataset
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"iter"
 	"path"
 	"slices"
-	"strconv"
-	"unicode/utf8"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/table"
@@ -30,7 +25,7 @@ type Grouping struct {
 	// Folder makes one unit of all images in folders of one name, without a file: 1 stands for
 	// the folders that the images lie in, 2 for the ones above these, and so on.
 	Folder int
-	// Tag is PatientID to make one unit of the DICOM files of one patient.
+	// Tag makes one unit of the DICOM files that share it: PatientID, StudyInstanceUID, SeriesInstanceUID or SOPInstanceUID.
 	Tag string
 	// Pattern says where a file's name holds its unit, such as UNIT_slice*.
 	Pattern string
@@ -45,7 +40,7 @@ func (g Grouping) Of(d Dataset) (*Units, error) { return g.of(rosterOf(d)) }
 // Names are the names of the units, one for each image, for the owner alone. A file that is a unit
 // of its own is named by its path.
 func (g Grouping) Names(o *Opened) ([]string, error) {
-	u, err := g.named(rosterOf(o).files())
+	u, err := g.ofFiles(rosterOf(o))
 	if err != nil {
 		return nil, err
 	}
@@ -73,7 +68,7 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 		return nil, err
 	}
 	defer l.Close()
-	r := roster{names: make([]string, 0, len(l.Images)), unsure: s.LeaveOut, source: &s}
+	r := roster{names: make([]string, 0, len(l.Images)), unsure: s.LeaveOut, source: &s, series: seriesOf(l)}
 	for _, f := range l.Images {
 		if s.LeaveOut && (f.Unusable != "" || !datadir.MayBeImage(f.Path)) {
 			r.leftOut = append(r.leftOut, f.Path)
@@ -87,7 +82,7 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 
 // of groups the images of a roster, and discards the names of the units.
 func (g Grouping) of(r roster) (*Units, error) {
-	u, err := g.named(r.files())
+	u, err := g.ofFiles(r)
 	if err != nil {
 		return nil, err
 	}
@@ -129,6 +124,7 @@ type roster struct {
 	unsure  bool     // some may still be left out
 	source  *Source  // of an image folder
 	arrays  *Source  // of the other kinds
+	series  []series // of DICOM files, also those that are not read
 	split   Split
 	root    string   // the folder at which names begin
 	trained []string // the paths of the training images, where a unit file serves held-out ones
@@ -162,7 +158,7 @@ func rosterOf(d Dataset) roster {
 	r := roster{n: d.Len()}
 	if o, ok := d.(*Opened); ok {
 		r.names, r.source, r.arrays = o.Names, o.source, o.arrays
-		r.split, r.root = o.split, o.root
+		r.split, r.root, r.series = o.split, o.root, o.series
 		for _, f := range o.LeftOut {
 			r.leftOut = append(r.leftOut, f.File)
 		}
@@ -226,52 +222,4 @@ func byPattern(r roster, pattern string) (*Units, error) {
 			terminal.Count(n, "name"), r.names[at[0]], r.names[at[1]], asTwo))
 	}
 	return u, nil
-}
-
-// byTag makes units of the DICOM files with one PatientID. Its errors name none.
-func byTag(r roster, tag string) (*Units, error) {
-	if tag != "PatientID" || r.source == nil {
-		return nil, errors.New("data.unit_tag must be PatientID, and is for DICOM files in folders")
-	}
-	l, err := r.source.list(cmp.Or(r.split, Train))
-	if err != nil {
-		return nil, errChanged
-	}
-	defer l.Close()
-	c := newCollector(r.n)
-	for i, id := range patientIDs(l, r.names) {
-		switch {
-		case badUnitName(id.name) == "":
-			c.add(i, i, id.name, id.name)
-		case !r.unsure:
-			return nil, errors.New("there are images that are no DICOM files, or whose PatientID is empty or no text, so that data.unit_tag names no unit for them: move them away, or say whose each image is with data.units")
-		}
-	}
-	u := c.units()
-	if n, at := c.alike(); n > 0 {
-		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_tag finds %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of %s and %s: %s",
-			terminal.Count(n, "PatientID"), r.names[at[0]], r.names[at[1]], asTwo))
-	}
-	return u, nil
-}
-
-// patientID is whose a file is; the name is "" where it does not say.
-type patientID struct{ file, name string }
-
-func patientIDs(l *layout.Listing, files []string) iter.Seq2[int, patientID] {
-	return inOrder(len(files), func(i int) patientID {
-		id := patientID{file: files[i]}
-		if info, err := fs.Stat(l.FS, id.file); err != nil || !info.Mode().IsRegular() {
-			return id
-		}
-		if f, err := l.Open(id.file); err == nil {
-			defer f.Close()
-			text, _ := codec.PatientID(f)
-			if !utf8.ValidString(text) { // of another character set: different bytes stay different
-				text = strconv.QuoteToASCII(text)
-			}
-			id.name = table.Clean(text)
-		}
-		return id
-	})
 }

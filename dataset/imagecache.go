@@ -52,16 +52,20 @@ func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(
 
 // readThrough returns what is cached of a file's images or else what is computed of them, with the
 // file's ID, from which sliceID derives those under which they may be cached.
-func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
+func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, legacy bool, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
 	file, err := l.OpenFile(f)
 	if err != nil {
 		return nil, id, err
 	}
 	defer file.Close()
+	in, err := codec.Input{File: file, Legacy: legacy}.WithHeader(l.FS, f.Path)
+	if err != nil {
+		return nil, id, err
+	}
 	identify := func() cache.ID {
 		if info, err := file.Stat(); err == nil {
 			if version := datadir.VersionOf(info); version != "" {
-				return sha256.Sum256(fmt.Appendf(nil, "%s%s\x00%q %s %v", cache.Magic, key, f.Path, version, s))
+				return sha256.Sum256(fmt.Appendf(nil, "%s%s\x00%q %s %v %x", cache.Magic, key, f.Path, version, s, in.Header))
 			}
 		}
 		return cache.ID{}
@@ -77,7 +81,7 @@ func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slice
 		}
 		all = append(all, v)
 	}
-	if all, err = codec.UseSlices(file, codec.Slices(s), compute); identify() != id { // it changed meanwhile
+	if all, err = codec.UseSlices(in, codec.Slices(s), compute); identify() != id { // it changed meanwhile
 		id = cache.ID{}
 	}
 	return all, id, err
@@ -95,7 +99,9 @@ func sliceID(file cache.ID, i int, last bool) cache.ID {
 // The flags of a cache's entry.
 const (
 	flagUnrotated = 1 << iota // only Transform.Upright turns the image upright
-	flagRevised               // earlier releases may have read the file otherwise
+	flagRevised               // readFirst may give other pixels
+	flagLegacy                // readLegacy may
+	flagPartial               // the file holds further volumes
 )
 
 // decoded is an image after its transform, or why it cannot be used.
@@ -117,12 +123,12 @@ type imageCache struct {
 }
 
 func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
-	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.earlier, split}))
+	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.reading, split}))
 	return &imageCache{source: s, key: key, mark: keyMark(s.Kept.Key), before: s.Kept.file(key).OpenImages(), entries: make([]cache.Entry, 0, len(l.Images))}
 }
 
 func (c *imageCache) decode(l *layout.Listing, f datadir.File) []decoded {
-	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
+	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.source.reading != readNow, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
 	if err != nil {
 		return []decoded{{err: err}}
 	}

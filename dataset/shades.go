@@ -22,6 +22,8 @@ type Shades struct {
 	// Flat counts the images of hardly more than one shade, of which FirstFlat is one.
 	Flat      int    `json:"flat,omitempty"`
 	FirstFlat string `json:"first_flat,omitempty"`
+	// FirstPartial is a NIfTI file of several volumes, of which only the first is read.
+	FirstPartial string `json:"first_partial,omitempty"`
 }
 
 // flatness is how far apart the shades of a flat image may be: values of 12 bits in a window for
@@ -53,11 +55,13 @@ func summarize(p codec.Image) summary {
 // tone is what Shades counts of one image.
 type tone struct {
 	Deep, Transparent, Colourless, Light bool
+	Hounsfield, Partial                  bool
+	Values                               int    // Traits.Values
 	Flat                                 string // what hardly more than one shade looks like; "" for more
 }
 
 func toneOf(p codec.Image) tone {
-	s := tone{Deep: p.Levels != nil, Transparent: p.C == 4}
+	s := tone{Deep: p.Levels != nil, Transparent: p.C == 4, Partial: p.Partial, Hounsfield: isHounsfield(p), Values: fewValues(p)}
 	plane := len(p.Pix) / p.C
 	s.Colourless = p.C >= 3 && bytes.Equal(p.Pix[:plane], p.Pix[plane:2*plane]) && bytes.Equal(p.Pix[:plane], p.Pix[2*plane:3*plane])
 	if s.Light = s.Transparent && isLight(p); s.Deep || p.H*p.W < leastToSee {
@@ -107,6 +111,9 @@ func (s *Shades) add(name string, one tone) {
 	count(&s.Deep, one.Deep)
 	count(&s.Transparent, one.Transparent)
 	count(&s.Colourless, one.Colourless)
+	if one.Partial && s.FirstPartial == "" {
+		s.FirstPartial = name
+	}
 	count(&s.Flat, one.Flat != "")
 	if one.Flat != "" && s.FirstFlat == "" {
 		s.FirstFlat = fmt.Sprintf("%s (%s)", name, one.Flat)
@@ -121,10 +128,17 @@ func (s *Shades) aboutDepth() (all []string) {
 			"of CT, in Hounsfield units, -1350..150 for lungs, -160..240 for soft parts, -450..1050 for bones; or each image's own: 0.5%%..99.5%% (percentiles of its values), minmax (its smallest and largest) or dicom (what the file names)",
 			terminal.Count(s.Deep, "image")))
 	}
+	if s.FirstPartial != "" {
+		all = append(all, aboutPartial(s.FirstPartial))
+	}
 	if s.Transparent > 0 {
 		all = append(all, fmt.Sprintf("%s with transparent pixels: say with data.transform.background: white or black what is behind them", terminal.Count(s.Transparent, "image")))
 	}
 	return all
+}
+
+func aboutPartial(first string) string {
+	return fmt.Sprintf("some NIfTI files, such as %s, hold several volumes (times, sequences or channels), and only the first is read: to train on another, save it as a file of its own", first)
 }
 
 func aboutUnrotated(n int, first string) string {

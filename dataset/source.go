@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -41,8 +42,17 @@ type Source struct {
 	// Read, unless it is nil, is told how many files of KindFolder have been read, and of how many.
 	Read func(done, of int)
 
-	earlier bool // files are read as earlier releases read them
+	reading reading
 }
+
+// reading says as which release files are read. A run goes on with the pixels and units that it began with.
+type reading int
+
+const (
+	readNow    reading = iota
+	readLegacy         // as by 43d9c5f: without DICOM series, and with codec.Input.Legacy
+	readFirst          // as by cb31c6a: also with codec.Image.Earlier
+)
 
 // Opened is a data set in memory with what its owner may want to know of it.
 type Opened struct {
@@ -60,6 +70,9 @@ type Opened struct {
 	arrays    *Source // of the other kinds
 	split     Split
 	transform Transform
+	// series are those of its DICOM files, and passedOver their files that are none of the declared slices.
+	series     []series
+	passedOver []string
 	// tags are those of the images in their order, where their key was known: Kept.Key.
 	tags    [][16]byte
 	tagsKey []byte
@@ -70,7 +83,7 @@ type Opened struct {
 }
 
 // Earlier is the data set that earlier releases made of the same files, which they refused or
-// misread: for their runs to go on. It is nil if there is no other.
+// misread: for their runs to go on. It is nil if there is no other, and may have an Earlier itself.
 func (o *Opened) Earlier() *Opened {
 	if o.earlier == nil {
 		return nil
@@ -119,6 +132,12 @@ func (s Source) Open(split Split) (*Opened, error) {
 		o.again = nil
 	}
 	return o, nil
+}
+
+// OpenEarlier is Open as earlier releases did it, for their runs to go on where Open refuses the files.
+func (s Source) OpenEarlier(split Split) (*Opened, error) {
+	s.reading = readLegacy
+	return s.Open(split)
 }
 
 func (s Source) checkNames() error {
@@ -238,6 +257,11 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	defer l.Close()
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
+	if s.reading == readNow {
+		o.series = seriesOf(l)
+		o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
+	}
+	legacy := l.Volumes && slices.ContainsFunc(o.series, func(s series) bool { return len(s) > 1 })
 	k := s.openCache(l, split)
 	if cached := k.before; cached.Len()*cached.C*cached.H*cached.W > spool.HeapLimit {
 		b.cached = cached.File // which the garbage collector closes
@@ -246,9 +270,11 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	o.Names = make([]string, 0, len(l.Images))
 	var unrotated []string
+	revised, partial := false, ""
 	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded { return k.decode(l, f) }) {
 		if p.err != nil {
 			o.LeftOut = append(o.LeftOut, Unreadable{f.Path, p.err.Error()})
+			legacy = legacy || codec.IsRevised(p.err)
 			continue
 		}
 		if err := b.take(f.Path, p, f.Class); err != nil {
@@ -258,14 +284,25 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		if p.Flags&flagUnrotated != 0 && !s.Transform.Upright {
 			unrotated = append(unrotated, f.Path)
 		}
-		if p.Flags&flagRevised != 0 {
-			then := s
-			then.earlier = true
-			o.earlier = func() (*Opened, error) { return then.Open(split) }
+		if p.Flags&flagPartial != 0 {
+			partial = cmp.Or(partial, f.Path)
 		}
+		legacy, revised = legacy || p.Flags&flagLegacy != 0, revised || p.Flags&flagRevised != 0
 		k.add(p)
 	}
 	k.store(&b)
+	then := s
+	if legacy && s.reading == readNow {
+		then.reading = readLegacy
+	} else if revised {
+		then.reading = readFirst
+	}
+	if then.reading != s.reading {
+		o.earlier = func() (*Opened, error) { return then.Open(split) }
+	}
+	if partial != "" {
+		o.doubts = append(o.doubts, aboutPartial(partial))
+	}
 	if len(unrotated) > 0 {
 		o.doubts = append(o.doubts, aboutUnrotated(len(unrotated), unrotated[0]))
 	}
@@ -318,6 +355,12 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 	if p.Earlier != nil {
 		d.Flags |= flagRevised
 	}
+	if p.Revised {
+		d.Flags |= flagLegacy
+	}
+	if p.Partial {
+		d.Flags |= flagPartial
+	}
 	if s.Kept.Key != nil {
 		d.Tag = storedTag(p, s.Kept.Key)
 	}
@@ -331,7 +374,7 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 
 // asRead is a decoded image, or what earlier releases made of its file where that is asked for.
 func (s Source) asRead(p codec.Image) (codec.Image, error) {
-	if s.earlier && p.Earlier != nil {
+	if s.reading == readFirst && p.Earlier != nil {
 		return p.Earlier()
 	}
 	return p, nil
@@ -441,7 +484,11 @@ func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) 
 		return err
 	}
 	defer file.Close()
-	_, err = codec.UseSlices(file, codec.Slices(s.Layout.Slices), func(p codec.Image) (_ any, err error) {
+	in, err := codec.Input{File: file, Legacy: s.reading != readNow}.WithHeader(l.FS, path)
+	if err != nil {
+		return err
+	}
+	_, err = codec.UseSlices(in, codec.Slices(s.Layout.Slices), func(p codec.Image) (_ any, err error) {
 		if p, err = s.asRead(p); err == nil {
 			use(p)
 		}

@@ -30,6 +30,9 @@ type summarized struct {
 // summaries yields each file of a listing with the summary of its image, and a volume once for each slice.
 func (k Known) summaries(l *layout.Listing) iter.Seq2[datadir.File, summarized] {
 	return func(yield func(datadir.File, summarized) bool) {
+		if l.Volumes {
+			pickSlices(l, seriesOf(l), k.Slices)
+		}
 		s := k.Kept.openSummaries(l)
 		for f, p := range eachImage(l, k.Read, func(f datadir.File) []summarized { return s.summarize(l, f, k.Slices) }) {
 			if p.err == nil {
@@ -44,7 +47,7 @@ func (k Known) summaries(l *layout.Listing) iter.Seq2[datadir.File, summarized] 
 }
 
 func (k Kept) openSummaries(l *layout.Listing) *summaryCache {
-	key := cacheKey(fmt.Sprintf("survey 2 of %q", l.Where)) // the number changes with summarize
+	key := cacheKey(fmt.Sprintf("survey 3 of %q", l.Where)) // the number changes with summarize
 	s := &summaryCache{key: key, file: k.file(key), now: map[cache.ID]summary{}}
 	if gob.NewDecoder(bytes.NewReader(s.file.Load())).Decode(&s.before) != nil {
 		s.before = nil
@@ -53,7 +56,7 @@ func (k Kept) openSummaries(l *layout.Listing) *summaryCache {
 }
 
 func (s *summaryCache) summarize(l *layout.Listing, f datadir.File, slices Slices) (all []summarized) {
-	summaries, id, err := readThrough(s.key, l, f, slices, func(id cache.ID) (summary, bool) {
+	summaries, id, err := readThrough(s.key, l, f, slices, false, func(id cache.ID) (summary, bool) {
 		cached, ok := s.before[id]
 		return cached, ok
 	}, func(p codec.Image) (summary, error) { return summarize(p), nil })

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"hash"
+	"path"
 	"slices"
 
 	"github.com/dploda/dploda/dataset/internal/codec"
@@ -47,12 +48,39 @@ func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 		if err != nil {
 			return nil, err
 		}
+		if o, ok := d.(*Opened); ok {
+			more, err := o.likenessesPassedOver(key)
+			if err != nil {
+				return nil, err
+			}
+			some = append(some, more...)
+		}
 		for _, all := range some {
 			tags = append(tags, all...)
 		}
 	}
 	sortTags(tags)
 	return tags, nil
+}
+
+// likenessesPassedOver are those of each DICOM file that is not read, so that other slices of a
+// series open no second budget.
+func (o *Opened) likenessesPassedOver(key []byte) (all [][][16]byte, _ error) {
+	if o.passedOver == nil {
+		return nil, nil
+	}
+	l, err := o.source.list(o.split)
+	if err != nil {
+		return nil, errChanged
+	}
+	defer l.Close()
+	for _, tags := range inOrder(len(o.passedOver), func(i int) (tags [][16]byte) {
+		_ = o.source.withFile(l, o.passedOver[i], func(p codec.Image) { tags = likenessesOf(p, key) }) // no run has read a damaged one
+		return tags
+	}) {
+		all = append(all, tags)
+	}
+	return all, nil
 }
 
 func likenessesOf(p codec.Image, key []byte) (all [][16]byte) {
@@ -96,6 +124,15 @@ func (o *Opened) PathsLike(key []byte, known func(tag [16]byte) bool) ([]string,
 	for i := range like {
 		if like[i] {
 			paths = append(paths, o.Path(i))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	passedOver, err := o.likenessesPassedOver(key)
+	for i, tags := range passedOver {
+		if slices.ContainsFunc(tags, known) {
+			paths = append(paths, path.Join(o.root, o.passedOver[i]))
 		}
 	}
 	return slices.Compact(paths), err

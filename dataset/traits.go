@@ -9,11 +9,14 @@ type Traits struct {
 	Deep          bool // it has more than 8 bits a channel
 	Transparent   bool
 	Light         bool // it is transparent, and its opaque part would hardly show on white
+	Hounsfield    bool // it is a CT slice
+	Values        int  // how many different ones it has, if it is grey and they are as few as a mask's; else 0
 }
 
 func (p summary) traits(name string, class int) Traits {
 	t := p.Tone
-	return Traits{Name: name, Class: class, Height: p.H, Width: p.W, Colour: p.Colours == 3 && !t.Colourless, Deep: t.Deep, Transparent: t.Transparent, Light: t.Light}
+	return Traits{Name: name, Class: class, Height: p.H, Width: p.W, Colour: p.Colours == 3 && !t.Colourless, Deep: t.Deep, Transparent: t.Transparent, Light: t.Light,
+		Hounsfield: t.Hounsfield, Values: t.Values}
 }
 
 // ByUnit groups the images that the survey gave to Known.Each into their units.
@@ -40,6 +43,14 @@ func (f *Found) units(images []Traits, g Grouping) (*Units, error) {
 		return g.Foresee(s)
 	}
 	r := roster{n: len(images), names: make([]string, len(images)), source: &s}
+	if f.Slices.Count > 0 {
+		l, err := s.list(Train)
+		if err != nil {
+			return nil, err
+		}
+		defer l.Close()
+		r.series = seriesOf(l)
+	}
 	for i, image := range images {
 		r.names[i] = image.Name
 	}

@@ -22,13 +22,26 @@ type goldenVolume struct {
 	window       Window
 	off, width   int
 	pixels, file []byte
+	refused      bool
+}
+
+func (v goldenVolume) input() codec.Input {
+	if strings.HasPrefix(v.name, "pair") {
+		return pairIn(v.file)
+	}
+	return codec.Input{File: bytes.NewReader(v.file)}
+}
+
+func pairIn(file []byte) codec.Input {
+	n := min(540, len(file))
+	return codec.Input{Header: file[:n:n], File: bytes.NewReader(file[n:])}
 }
 
 func goldenVolumes(t testing.TB) (all []goldenVolume) {
 	windows := map[string]Window{"fixed": {Low: -1000, High: 1000}, "dicom": {Own: WindowDICOM}, "percentiles": {1000, 8000, WindowPercentiles}}
 	for line := range strings.Lines(volumesTSV) {
 		column := strings.Split(line, "\t")
-		v := goldenVolume{name: column[0], plane: column[1], window: windows[column[2]]}
+		v := goldenVolume{name: column[0], plane: column[1], window: windows[column[2]], refused: column[2] == "refused"}
 		var errs [3]error
 		_, errs[0] = fmt.Sscan(column[3]+" "+column[4], &v.off, &v.width)
 		v.pixels, errs[1] = base64.StdEncoding.DecodeString(column[5])
@@ -47,7 +60,13 @@ func volumeNamed(t testing.TB, name string) goldenVolume {
 
 func TestVolumesAsOtherLibrariesReadThem(t *testing.T) {
 	for _, v := range goldenVolumes(t) {
-		images, err := codec.UseSlices(bytes.NewReader(v.file), codec.Slices{Count: 99, Plane: v.plane}, v.window.apply)
+		images, err := codec.UseSlices(v.input(), codec.Slices{Count: 99, Plane: v.plane}, v.window.apply)
+		if v.refused {
+			if err == nil || !strings.Contains(err.Error(), string(v.pixels)) {
+				t.Errorf("%s: %v", v.name, err)
+			}
+			continue
+		}
 		var got []byte
 		for _, p := range images {
 			got = append(got, p.Pix...)
@@ -55,7 +74,7 @@ func TestVolumesAsOtherLibrariesReadThem(t *testing.T) {
 		if err != nil || images[0].W != v.width || !slices.EqualFunc(got, v.pixels, func(a, b byte) bool { return int(max(a, b)-min(a, b)) <= v.off }) {
 			t.Errorf("%s, %s: %v\ngot  %v\nwant %v", v.name, v.plane, err, got, v.pixels)
 		}
-		if _, err := codec.Decode(bytes.NewReader(v.file)); strings.Contains(fmt.Sprint(err), "--slices") != (len(images) > 1) {
+		if _, err := codec.Use(v.input(), v.window.apply); strings.Contains(fmt.Sprint(err), "--slices") != (len(images) > 1) {
 			t.Errorf("%s without declared slices: %v", v.name, err)
 		}
 	}
@@ -134,12 +153,17 @@ func TestPercentilesOfAFewSpots(t *testing.T) {
 }
 
 func wholeOrRefused(t *testing.T, file []byte) {
-	_, _ = codec.UseSlices(bytes.NewReader(file), codec.Slices{Count: 3, Plane: "coronal"}, func(p codec.Image) (codec.Image, error) {
+	check := func(p codec.Image) (codec.Image, error) {
 		if len(p.Pix) == 0 || len(p.Pix) != p.C*p.H*p.W*p.Depth() {
 			t.Fatalf("%d bytes of %d x %d x %d", len(p.Pix), p.C, p.H, p.W)
 		}
 		return Window{100, 9900, WindowPercentiles}.apply(p)
-	})
+	}
+	for _, in := range []codec.Input{{File: bytes.NewReader(file)}, pairIn(file)} {
+		_, _ = codec.UseSlices(in, codec.Slices{Count: 3, Plane: "coronal"}, check)
+	}
+	_, _ = codec.Use(codec.Input{File: bytes.NewReader(file)}, check)
+	_, _ = codec.ReadTags(bytes.NewReader(file))
 }
 
 func TestDamagedVolumes(t *testing.T) {
@@ -158,5 +182,6 @@ func FuzzVolume(f *testing.F) {
 	for _, v := range goldenVolumes(f) {
 		f.Add(v.file)
 	}
+	f.Add(sliceFile{"P", "1.2", "1.2.3", 1, 2}.bytes())
 	f.Fuzz(wholeOrRefused)
 }

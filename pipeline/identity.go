@@ -63,7 +63,12 @@ func (r *run) beganWith(images dataset.Dataset, units *dataset.Units) bool {
 // release decoded of their files, it takes those.
 func (r *run) sameImages() (same bool) {
 	r.train, r.units, same = inputs.Matching(r.Spec.Data, r.opts.Data, r.train, r.units, r.beganWith)
-	return same && bytes.Equal(r.scored.digest(dataset.Fingerprint, r.identity.DataKey), r.identity.TestFingerprint)
+	if same {
+		r.scored, same = r.scored.matching(r.Spec.Data, r.opts.Data, func(s *testSplit) bool {
+			return bytes.Equal(s.digest(dataset.Fingerprint, r.identity.DataKey), r.identity.TestFingerprint)
+		})
+	}
+	return same
 }
 
 // sameBase holds the base against the one that the run began with.

@@ -4,7 +4,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/tags"
-	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/preflight"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
@@ -20,15 +19,12 @@ type ImageCheck struct {
 // Digest answers a crew.Challenge with this key, or refuses images that a new run would refuse.
 func (c ImageCheck) Digest(key [32]byte) (digest [32]byte, _ error) {
 	data, reader := c.Spec.Data, cachingReader(c.State)
+	reader.Begun = c.Begun
 	train, err := reader.Train(data, c.Folder)
 	if err != nil {
 		return digest, err
 	}
-	group := inputs.Units
-	if c.Begun {
-		group = inputs.AdmittedUnits
-	}
-	units, err := group(data, c.Folder, train)
+	units, err := reader.Units(data, c.Folder, train)
 	if err != nil {
 		return digest, err
 	}

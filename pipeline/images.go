@@ -25,7 +25,7 @@ import (
 // reader opens the run's images.
 func (r *run) reader() inputs.Reader {
 	reader := cachingReader(r.keepsIn())
-	reader.Read = r.opts.Read
+	reader.Read, reader.Begun = r.opts.Read, r.begun()
 	return reader
 }
 
@@ -117,15 +117,12 @@ func (r *run) refused(err error) error {
 
 // openImages reads the images of the private phases, and their units.
 func (r *run) openImages() (err error) {
-	units := inputs.Units
-	if r.begun() {
-		units = inputs.AdmittedUnits
-	}
-	if r.train, err = r.reader().Train(r.Spec.Data, r.opts.Data); err == nil {
-		r.units, err = units(r.Spec.Data, r.opts.Data, r.train)
+	reader := r.reader()
+	if r.train, err = reader.Train(r.Spec.Data, r.opts.Data); err == nil {
+		r.units, err = reader.Units(r.Spec.Data, r.opts.Data, r.train)
 	}
 	if err == nil {
-		r.scored, err = openTestSplit(r.reader(), r.Spec, r.opts.Data)
+		r.scored, err = openTestSplit(reader, r.Spec, r.opts.Data)
 	}
 	return err
 }

@@ -80,7 +80,7 @@ func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
 	if err != nil {
 		return heldImages{}, err
 	}
-	data, reader := spec.Data, inputs.Reader{Kept: KeptIn(w.KeepImages)}
+	data, reader := spec.Data, inputs.Reader{Kept: KeptIn(w.KeepImages), Begun: true}
 	folder, err := w.data.Relocate(c.Data, spec.Privacy.Domain, data.Public)
 	if err != nil {
 		return heldImages{}, err
@@ -93,7 +93,10 @@ func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
 		return heldImages{}, err
 	}
 	inputs.Matching(data, folder, held.train, held.units, func(d dataset.Dataset, u *dataset.Units) bool {
-		held.digests = append(held.digests, challengeDigest(c.Key, d, u, held.scored))
+		held.scored.matching(data, folder, func(scored *testSplit) bool {
+			held.digests = append(held.digests, challengeDigest(c.Key, d, u, scored))
+			return false
+		})
 		return false
 	})
 	return held, nil
@@ -102,7 +105,7 @@ func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
 // holdImages leaves the images of a job in w.held, if they have its fingerprint.
 func (w *WorkerTasks) holdImages(reader inputs.Reader, data config.Data, j crew.Job) (err error) {
 	held, key := w.held, crew.ChallengeKey(j.DataKey)
-	w.held = heldImages{}
+	w.held, reader.Begun = heldImages{}, true
 	if held.key != key || held.matched { // else its challenge has just read them
 		if held, err = readForWorker(reader, data, j.Data, key); err != nil {
 			return err

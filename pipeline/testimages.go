@@ -28,7 +28,7 @@ func openTestSplit(reader inputs.Reader, spec *config.RunSpec, folder string) (*
 	if err != nil {
 		return nil, fmt.Errorf("score.test_images: %w", err)
 	}
-	units, err := inputs.Units(spec.Data, folder, images)
+	units, err := reader.Units(spec.Data, folder, images)
 	if err != nil {
 		return nil, fmt.Errorf("score.test_images: %w", err)
 	}
@@ -44,13 +44,29 @@ func (s *testSplit) digest(hash func([]byte, dataset.Dataset, *dataset.Units) [3
 	return sum[:]
 }
 
+// matching is inputs.Matching for a test split, which may be nil.
+func (s *testSplit) matching(d config.Data, folder string, matches func(*testSplit) bool) (*testSplit, bool) {
+	if s == nil {
+		return nil, matches(nil)
+	}
+	images, units, ok := inputs.Matching(d, folder, s.images, s.units, func(images dataset.Dataset, units *dataset.Units) bool {
+		return matches(&testSplit{images, units})
+	})
+	return &testSplit{images, units}, ok
+}
+
 // openJobsTestSplit is openTestSplit on a worker, which must number the units as the coordinator does.
 func openJobsTestSplit(reader inputs.Reader, spec *config.RunSpec, j crew.Job) (*testSplit, error) {
+	reader.Begun = true
 	s, err := openTestSplit(reader, spec, j.Data)
-	if err == nil && !bytes.Equal(s.digest(dataset.Sequence, j.DataKey), j.TestFingerprint) {
+	if err != nil {
+		return nil, err
+	}
+	s, ok := s.matching(spec.Data, j.Data, func(s *testSplit) bool { return bytes.Equal(s.digest(dataset.Sequence, j.DataKey), j.TestFingerprint) })
+	if !ok {
 		return nil, errors.New("this worker's test images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
 	}
-	return s, err
+	return s, nil
 }
 
 // checkTestSplit refuses test images that the score cannot count, and warns of units that would flatter it.

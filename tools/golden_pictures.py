@@ -305,7 +305,6 @@ def unread():
     refused("tiff preview", tiff(GREY, subfiletype=1), "is a camera's raw file, or holds a preview alone: convert it to PNG")
     refused("tiff jpeg", tiff(np.tile(GREY, (4, 4)), compression="jpeg"), "cannot be decoded (tiff: unsupported feature: compression value 7): convert it to PNG")
     refused("tiff 32 bits", tiff(DEEP.astype(np.uint32)), "cannot be decoded (tiff: unsupported feature: BitsPerSample of 32): convert it to PNG")
-    refused("tiff large", tiff(GREY, bigtiff=True), "is a BigTIFF file, which is not read: convert it to PNG")
     refused("avif", pillow(RGB, "AVIF"), "is an AVIF photo, which is not read: convert it to PNG")
     content = pillow(SMOOTH, "JPEG", "CMYK")
     refused("jpeg inks without a marker", content[:2] + content[content.index(b"Adobe") + 12:],

@@ -5,14 +5,17 @@ pydicom, tifffile and Pillow write them, and the images that they hold.
     python tools/golden_volumes.py > dataset/testdata/volumes.tsv
 
 A line is a name, the plane, the window, how far a pixel may be off, the width, the pixels of all
-slices and the file; the last two in base64.
+slices and the file; the last two in base64. With the window "refused", the pixels are a word of the
+refusal. The file of a "pair" is its .hdr, padded to 540 bytes, and then its .img.
 """
 
 import base64
 import gzip
 import io
 import itertools
+import pathlib
 import re
+import tempfile
 from typing import Any
 
 import nibabel as nib
@@ -136,7 +139,86 @@ def stills() -> None:
     line("jpeg without huffman tables", bare, [opened(file, "RGB")], off=3)
 
 
+def refused(name: str, file: bytes, word: str) -> None:
+    line(name, file, [[list(word.encode())]], window="refused")
+
+
+def axial(image: Any) -> Any:
+    return np.moveaxis(nib.as_closest_canonical(image).get_fdata(), 2, 0).swapaxes(1, 2)[:, ::-1, ::-1]
+
+
+def vector(a: Any, intent: int) -> Any:
+    image = nib.Nifti1Image(a[:, :, :, None], np.eye(4))
+    image.header.set_intent(intent)
+    return image
+
+
+def other_niftis() -> None:
+    for plane in ["axial", "coronal", "sagittal"]:
+        nifti("without codes", nib.Nifti1Image(CT, None), plane)
+    for name, a, intent in [("rgb vector", RGB, 2003), ("itk vector", RGB, 1007), ("deep rgb vector", RGB.astype("i2") * 3, 2003)]:
+        image = vector(a, intent)
+        slices = axial(image)[:, :, :, 0]
+        line("nifti " + name, gzip.compress(image.to_bytes(), mtime=0), slices if a is RGB else windowed(slices))
+    refused("nifti displacements", vector(RGB.astype("f4"), 1006).to_bytes(), "vectors")
+    refused("nifti two components", vector(RGB[..., :2], 0).to_bytes(), "vectors")
+    ranged = nib.AnalyzeImage(CT, None)
+    for key, value in dict(glmin=-1000, glmax=1000, cal_min=0, cal_max=500).items():
+        ranged.header[key] = value
+    pairs = [
+        nib.Nifti1Pair(CT, np.diag([2, -1, 1, 1])), nib.Nifti2Pair(CT, np.eye(4)), nib.AnalyzeImage(CT, None, nib.AnalyzeHeader(endianness=">"), dtype="i2"),
+        nib.Spm2AnalyzeImage(CT * 0.731, None, dtype="i2"), ranged,
+    ]
+    for image in pairs:
+        with tempfile.TemporaryDirectory() as folder:
+            header, voxels = pathlib.Path(folder, "x.hdr"), pathlib.Path(folder, "x.img")
+            image.to_filename(voxels)
+            line("pair " + type(image).__name__, header.read_bytes().ljust(540, b"\0")[:540] + voxels.read_bytes(), windowed(axial(nib.load(voxels))), off=1)
+
+
+def tiff(a: Any, **how: Any) -> bytes:
+    out = io.BytesIO()
+    tifffile.imwrite(out, a, **{"photometric": "minisblack", **how})
+    return out.getvalue()
+
+
+def other_tiffs() -> None:
+    slices = {"axes": "ZYX"}
+    unsigned = (CT.astype(int) + 32768).astype("u2")
+    for name, file, want in [
+        ("bigtiff", tiff(CT, bigtiff=True, rowsperstrip=1), windowed(CT)),
+        ("bigtiff big-endian", tiff(RGB, bigtiff=True, byteorder=">", photometric="rgb", compression="zlib"), RGB),
+        ("bigtiff single", tiff(GREY[0], bigtiff=True), GREY[:1]),
+        ("truncated", tiff(CT, truncate=True), windowed(CT)),
+        ("imagej with one page", tiff(CT, imagej=True, truncate=True, metadata=slices), windowed(CT)),
+        ("imagej calibrated", tiff(unsigned, imagej=True, metadata={**slices, "cf": 0, "c0": -32768, "c1": 1}), windowed(CT)),
+        ("two descriptions", tiff(CT, description="a note"), windowed(CT)),
+        ("times and slices", tiff(CT.reshape(2, 2, 3, 5), metadata={"axes": "TZYX"}), windowed(CT)),
+        ("ome rgb", tiff(RGB, photometric="rgb", ome=True, metadata={"axes": "ZYXS", "UUID": "0" * 32}), RGB),
+        ("page of a split stack", tiff(GREY[0], metadata=None, description="ImageJ=1.54\nimages=400\nslices=400\n"), GREY[:1]),
+        ("planar with one sample", pillow(GREY[0], "TIFF", tiffinfo={284: 2}), GREY[:1]),
+    ]:
+        line("tiff " + name, file, want)
+    channels = CT.reshape(2, 2, 3, 5)
+    for name, file, word in [
+        ("ZCYX", tiff(channels, metadata={"axes": "ZCYX"}), "channels"),
+        ("CYX with one page", tiff(CT, metadata={"axes": "CYX"}, truncate=True), "channels"),
+        ("CYX in bigtiff", tiff(CT, metadata={"axes": "CYX"}, bigtiff=True, description="a note"), "channels"),
+        ("unnamed axes", tiff(channels), "channels"),
+        ("channels last", tiff(np.zeros((8, 8, 2), "u1")), "channels"),
+        ("channels as samples", tiff(RGB[..., :2], planarconfig="contig"), "channels"),
+        ("imagej channels", tiff(channels, imagej=True), "channels"),
+        ("ome without elements", tiff(CT, metadata=None, description='<ome:OME><ome:Pixels SizeC="2" SizeZ="2"/></ome:OME>'), "channels"),
+        ("scanimage", tiff(CT, metadata=None, software="SI.hChannels.channelSave = [1;2]"), "channels"),
+        ("volumetric", tiff(CT, volumetric=True), "a page for each plane"),
+        ("imagej curve", tiff(unsigned, imagej=True, metadata={**slices, "cf": 1, "c0": 0, "c1": 1, "c2": 1}), "calibration"),
+    ]:
+        refused("tiff " + name, file, word)
+
+
 niftis()
 dicoms()
 tiffs()
 stills()
+other_niftis()
+other_tiffs()

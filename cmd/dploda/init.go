@@ -101,7 +101,7 @@ real images as the run will see them: look at it, and do not share it.`,
 	})
 	flags.BoolVar(&o.Fill, "fill", false, "fill the frame with each image and crop its centre, in the place of margins (data.transform.fill)")
 	flags.StringVar(&o.ScoreOn, "score-on", "", "declare which private images the score reads: test, the folder's test images, or held-out (default: test, if there are enough)")
-	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names (data.skip_checks)")
+	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, masks (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd
 }

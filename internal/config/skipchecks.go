@@ -6,10 +6,11 @@ const (
 	CheckNominalSize = "nominal_size"
 	CheckEmptyClass  = "empty_class"
 	CheckUnitNames   = "unit_names"
+	CheckMasks       = "masks" // which only init makes
 )
 
 func (d *Data) checkSkipped(c *checker) {
 	for _, name := range d.SkipChecks {
-		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames)
+		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks)
 	}
 }

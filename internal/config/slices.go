@@ -1,8 +1,8 @@
 package config
 
-// Slices declares which slices of each volume are read: of NIfTI files, multi-frame DICOM files and TIFF stacks.
+// Slices declares which slices of each volume are read: of NIfTI files, DICOM series, multi-frame DICOM files and TIFF stacks.
 type Slices struct {
-	// Count is the number of evenly spaced slices to read of each volume. Each file is then a
+	// Count is the number of evenly spaced slices to read of each volume. Each volume is then a
 	// unit, unless other units are declared.
 	Count int `yaml:"count,omitempty"`
 	// Middle limits the slices to the middle of each volume, in percent of its depth. The default is 100.

@@ -12,11 +12,12 @@ func Matching(d config.Data, folder string, train dataset.Dataset, units *datase
 	if matches(train, units) {
 		return train, units, true
 	}
-	if opened, ok := train.(*dataset.Opened); ok {
-		if earlier := opened.Earlier(); earlier != nil {
-			if theirs, err := AdmittedUnits(d, folder, earlier); err == nil && matches(earlier, theirs) {
-				return earlier, theirs, true
-			}
+	for opened, ok := train.(*dataset.Opened); ok; {
+		if opened = opened.Earlier(); opened == nil {
+			break
+		}
+		if theirs, err := AdmittedUnits(d, folder, opened); err == nil && matches(opened, theirs) {
+			return opened, theirs, true
 		}
 	}
 	return train, units, false

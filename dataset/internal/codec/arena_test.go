@@ -24,7 +24,7 @@ func TestAnArenaKeepsNothingOfAFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			a := new(arena)
-			same, err := useIn(a, file, func(p Image) (bool, error) { return bytes.Equal(p.Pix, want.Pix), nil })
+			same, err := useIn(a, Input{File: file}, func(p Image) (bool, error) { return bytes.Equal(p.Pix, want.Pix), nil })
 			if !same || err != nil || a.used <= len(f.Data) {
 				t.Errorf("%s of %d: same pixels: %v, in %d bytes of the arena (%v)", name, side, same, a.used, err)
 			}

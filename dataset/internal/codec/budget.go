@@ -49,6 +49,7 @@ type lease struct {
 	bytes  int64
 	volume bool // the file may be one
 	arena  *arena
+	legacy bool // Input.Legacy
 }
 
 func (m *lease) maxBytes() int {

@@ -43,7 +43,7 @@ func TestBudget(t *testing.T) {
 	}
 	r := image.Rect(0, 0, 50, 30)
 	for _, file := range [][]byte{testfiles.PNG(t, testfiles.Drawn(image.NewRGBA(r))), testfiles.PNG(t, testfiles.Drawn(image.NewRGBA64(r))), testfiles.JPEG(t, testfiles.Drawn(image.NewRGBA(r)))} {
-		held, err := Use(bytes.NewReader(file), func(p Image) (bool, error) { return !isFree(budgetBytes - int64(len(p.Pix))), nil })
+		held, err := Use(Input{File: bytes.NewReader(file)}, func(p Image) (bool, error) { return !isFree(budgetBytes - int64(len(p.Pix))), nil })
 		if _, cut := Decode(bytes.NewReader(file[:len(file)-30])); !held || err != nil || cut == nil || !isFree(budgetBytes) {
 			t.Errorf("held: %v, free afterwards: %v (%v, %v)", held, isFree(budgetBytes), err, cut)
 		}

@@ -153,7 +153,8 @@ func (f *dicomFile) levels() *Levels {
 	if slope, ok := f.decimal(dicomSlope); ok {
 		l.Slope = slope
 	}
-	l.Intercept, _ = f.decimal(dicomIntercept)
+	l.Intercept, l.Hounsfield = f.decimal(dicomIntercept)
+	l.Hounsfield = l.Hounsfield && dicomText(f.facts[dicomModality]) == "CT"
 	l.Window, l.Function = f.window()
 	if len(f.facts[dicomPadding]) == 2 && f.number(dicomSamples) == 1 { // PS3.3, section C.7.5.1.1.2
 		value := l.Sample(uint16(f.number(dicomPadding)))

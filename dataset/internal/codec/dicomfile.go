@@ -1,7 +1,6 @@
 package codec
 
 import (
-	"bufio"
 	"bytes"
 	"compress/flate"
 	"encoding/binary"
@@ -9,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -16,7 +16,14 @@ import (
 // Tags of DICOM PS3.6: group and element.
 const (
 	dicomSyntax       = 0x0002_0010
+	dicomInstanceUID  = 0x0008_0018
+	dicomModality     = 0x0008_0060
 	dicomPatientID    = 0x0010_0020
+	dicomStudyUID     = 0x0020_000d
+	dicomSeriesUID    = 0x0020_000e
+	dicomNumber       = 0x0020_0013
+	dicomPosition     = 0x0020_0032
+	dicomOrientation  = 0x0020_0037
 	dicomSamples      = 0x0028_0002
 	dicomPhotometric  = 0x0028_0004
 	dicomPlanar       = 0x0028_0006
@@ -49,6 +56,11 @@ const (
 	dicomItemEnd     = 0xfffe_e00d
 	dicomSequenceEnd = 0xfffe_e0dd
 )
+
+// dicomKept are the tags that are kept beside those of the groups that describe pixels.
+var dicomKept = []uint32{
+	dicomInstanceUID, dicomModality, dicomPatientID, dicomStudyUID, dicomSeriesUID, dicomNumber, dicomPosition, dicomOrientation, dicomSharedFacts, dicomFrameFacts,
+}
 
 // The transfer syntaxes that are read (PS3.6, annex A).
 const (
@@ -159,6 +171,11 @@ type dicomFile struct {
 }
 
 func readDICOM(content []byte, m *lease) (*dicomFile, error) {
+	return readDICOMUpTo(dicomPixels, content, m)
+}
+
+// readDICOMUpTo ends after the element with the last tag.
+func readDICOMUpTo(last uint32, content []byte, m *lease) (*dicomFile, error) {
 	f := &dicomFile{order: binary.LittleEndian, facts: map[uint32][]byte{}}
 	r := &dicomReader{rest: bytes.TrimPrefix(content, []byte("DICM")), order: f.order}
 	if f.novel = len(content) < 132 || string(content[128:132]) != "DICM"; !f.novel {
@@ -215,8 +232,11 @@ func readDICOM(content []byte, m *lease) (*dicomFile, error) {
 				return nil, err
 			}
 		}
-		if e.tag>>16 == dicomRows>>16 || e.tag>>16 == dicomPixels>>16 || e.tag == dicomSharedFacts || e.tag == dicomFrameFacts || e.tag == dicomPatientID {
+		if e.tag>>16 == dicomRows>>16 || e.tag>>16 == dicomPixels>>16 || slices.Contains(dicomKept, e.tag) {
 			f.facts[e.tag] = e.value
+		}
+		if e.tag == last {
+			break
 		}
 	}
 	return f, nil
@@ -261,25 +281,4 @@ func (f *dicomFile) number(tag uint32) int {
 func (f *dicomFile) decimal(tag uint32) (x float64, ok bool) {
 	x, err := strconv.ParseFloat(dicomText(f.facts[tag]), 64)
 	return x, err == nil && !math.IsInf(x, 0) && !math.IsNaN(x)
-}
-
-// PatientID is the Patient ID (0010,0020) of a DICOM file, without its padding; "" if the file
-// has none or is of another format.
-func PatientID(file io.Reader) (string, error) {
-	r := bufio.NewReader(file)
-	head, _ := r.Peek(formatHead) // a shorter file has less
-	if f := formatOf(head); f == nil || f.Name != dicomName {
-		return "", nil
-	}
-	m := lease{volume: true}
-	defer m.release()
-	content, err := readFile(r, &m)
-	if err != nil {
-		return "", err
-	}
-	f, err := readDICOM(content, &m)
-	if err != nil {
-		return "", err
-	}
-	return strings.Trim(string(f.facts[dicomPatientID]), " \x00"), nil
 }

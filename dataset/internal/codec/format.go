@@ -47,8 +47,7 @@ var formats = []Format{
 	{"a WebP file", []string{"RIFF????WEBP"}, decodeWebP},
 	{"a BMP file", []string{"BM????\x00\x00\x00\x00"}, decodeBMP},
 	unread("a camera's raw file", toPNG, "II*\x00????CR", "IIRO", "IIU\x00", "FUJIFILMCCD-RAW"),
-	{tiffName, []string{"II*\x00", "MM\x00*"}, decodeTIFF},
-	unread("a BigTIFF file", toPNG, "II+\x00", "MM\x00+"),
+	{tiffName, []string{"II*\x00", "MM\x00*", "II+\x00", "MM\x00+"}, decodeTIFF},
 	unread("a HEIC photo", "convert its folder with ImageMagick's mogrify -format jpg -quality 95 *.[hH][eE][iI][cC], and move the originals away", "????ftyphe", "????ftypmif1", "????ftypmsf1"),
 	unread("an AVIF photo", toPNG, "????ftypavi"),
 	{"a JPEG 2000 file", []string{"\x00\x00\x00\x0cjP  ", jpeg2000.Magic}, decodeJPEG2000},
@@ -91,6 +90,9 @@ func FormatOf(files fs.FS, name string) *Format {
 	n, _ := io.ReadFull(f, head) // a shorter file has less
 	if known := formatOf(head[:n]); known != nil {
 		return known
+	}
+	if _, header, _ := pairOf(files, name); header != nil {
+		return formatOf([]byte(nifti2Magic))
 	}
 	switch strings.ToLower(path.Ext(name)) {
 	case ".png", ".jpg", ".jpeg", ".jpe", ".jfif", ".tif", ".tiff", ".bmp", ".webp", ".gif", ".dcm", ".jp2", ".j2k", ".jls":

@@ -30,6 +30,10 @@ type Image struct {
 	// Earlier gives what the releases so far made of the file, where that may differ: stored runs
 	// began with those pixels, and sites know charged images by them. nil: they made the same.
 	Earlier func() (Image, error)
+	// Revised says that Input.Legacy refuses the file or reads it otherwise.
+	Revised bool
+	// Partial says that the file holds further volumes, which are not read.
+	Partial bool
 }
 
 // Depth is how many bytes a sample has.
@@ -54,6 +58,8 @@ type Levels struct {
 	Function WindowFunction
 	// Padding are the first and last of the samples that are no part of the image; nil: all are.
 	Padding *[2]int
+	// Hounsfield says that the file declares its values to be those of CT.
+	Hounsfield bool
 }
 
 // WindowFunction is DICOM's VOI LUT function (PS3.3, section C.11.2.1.3).
@@ -84,26 +90,35 @@ func refusedEarlier() (Image, error) {
 	return Image{}, errors.New("could not be read by the version that this run began with")
 }
 
+// revisedError refuses a file that Input.Legacy may read.
+type revisedError struct{ error }
+
+// IsRevised reports whether Input.Legacy may read the file that was refused with err.
+func IsRevised(err error) bool { return errors.As(err, new(revisedError)) }
+
 // Decode reads an image file of untrusted bytes, whatever its name ends with.
 // Its errors go on a sentence that begins with the file's name.
 func Decode(file io.Reader) (Image, error) {
-	return useIn(nil, file, func(p Image) (Image, error) { return p, nil })
+	return useIn(nil, Input{File: file}, func(p Image) (Image, error) { return p, nil })
 }
 
 // Use returns what use makes of a decoded file. Until then the image counts against the process's
 // memory budget, so use must not decode another file. Afterwards the image's memory is reused, so use
 // must copy what it keeps.
-func Use[T any](file io.Reader, use func(Image) (T, error)) (T, error) {
+func Use[T any](in Input, use func(Image) (T, error)) (T, error) {
 	a := arenas.Get().(*arena)
 	defer arenas.Put(a)
 	defer a.reset()
-	return useIn(a, file, use)
+	return useIn(a, in, use)
 }
 
-func useIn[T any](a *arena, file io.Reader, use func(Image) (T, error)) (none T, err error) {
-	m := lease{arena: a}
+func useIn[T any](a *arena, in Input, use func(Image) (T, error)) (none T, err error) {
+	if in.Header != nil {
+		return none, needsSlices("is " + niftiName)
+	}
+	m := lease{arena: a, legacy: in.Legacy}
 	defer m.release()
-	content, err := readFile(file, &m)
+	content, err := readFile(in.File, &m)
 	if err != nil {
 		return none, err
 	}

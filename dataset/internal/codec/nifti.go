@@ -21,8 +21,8 @@ const (
 var nifti1Magic = strings.Repeat("?", 344) + "n+1\x00"
 
 // refuseNIfTI is the decoder where no slices are declared.
-func refuseNIfTI(content []byte, _ *lease) (Image, error) {
-	if _, _, err := openNIfTI(bufio.NewReader(bytes.NewReader(content))); err != nil {
+func refuseNIfTI(content []byte, m *lease) (Image, error) {
+	if _, _, err := openNIfTI(bufio.NewReader(bytes.NewReader(content)), nil, m.legacy); err != nil {
 		return Image{}, err
 	}
 	return Image{}, needsSlices("is " + niftiName)
@@ -30,8 +30,8 @@ func refuseNIfTI(content []byte, _ *lease) (Image, error) {
 
 // readNIfTI keeps the declared slices of a file's first volume. However it is stored, they lie as
 // radiologists view them: the front or the top is up, and the patient's right or front is on the left.
-func readNIfTI(file *bufio.Reader, s Slices, m *lease) (volume, error) {
-	h, voxels, err := openNIfTI(file)
+func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, error) {
+	h, voxels, err := openNIfTI(file, header, m.legacy)
 	if err != nil {
 		return volume{}, err
 	}
@@ -53,28 +53,50 @@ func readNIfTI(file *bufio.Reader, s Slices, m *lease) (volume, error) {
 		return i
 	}
 	var wanted []int
-	for _, i := range s.of(length(normal)) {
+	for _, i := range s.Of(length(normal)) {
 		wanted = append(wanted, stored(normal, i))
 	}
-	width, height := length(across), length(down)
-	if width*height*len(wanted)*h.voxel.size > maxVolumeBytes {
+	width, height, channels := length(across), length(down), make([][][]byte, 1, 3)
+	if h.rgb {
+		channels = channels[:3]
+	}
+	pixelBytes := len(channels) * len(wanted) * h.voxel.size
+	if width*height*pixelBytes > maxVolumeBytes {
 		return volume{}, fmt.Errorf("has more than %d MiB in its slices: lower data.slices.count", maxVolumeBytes>>20)
 	}
-	if err := m.reserve(width, height, len(wanted)*h.voxel.size+10); err != nil {
+	if err := m.reserve(width, height, pixelBytes+10*len(channels)); err != nil {
 		return volume{}, err
 	}
-	hash := sha256.New()
-	planes, err := h.cut(io.TeeReader(voxels, hash), axes[normal], wanted)
-	return volume{length(normal), [sha256.Size]byte(hash.Sum(nil)), func(i int) (Image, error) {
-		plane := planes[stored(normal, i)]
-		return h.image(height, width, func(pixel int) []byte {
+	v, hash := volume{depth: length(normal)}, sha256.New()
+	for c := range channels {
+		if channels[c], err = h.cut(io.TeeReader(voxels, hash), axes[normal], wanted); err != nil {
+			return volume{}, err
+		}
+		next, err := voxels.Peek(1) // reading past the end makes gzip verify its checksum
+		if err != nil && (err != io.EOF || h.series && c < 2) {
+			return volume{}, damage(err)
+		}
+		if c == 0 { // ledgers know a volume by this hash
+			hash.Write(next)
+			hash.Sum(v.hash[:0])
+		}
+	}
+	v.slice = func(i int) (Image, error) {
+		p := h.image(len(channels), height, width, func(channel, pixel int) []byte {
+			plane := channels[channel][stored(normal, i)]
 			x, y := stored(across, width-1-pixel%width), stored(down, height-1-pixel/width)
 			if axes[across] < axes[down] {
 				return plane[(y*width+x)*h.voxel.size:]
 			}
 			return plane[(x*height+y)*h.voxel.size:]
-		}), nil
-	}}, err
+		})
+		p.Partial, p.Revised = h.series && !h.rgb, h.rgb || h.unoriented || header != nil
+		if now := p; h.unoriented && v.depth == 1 && across == 0 { // ledgers know a single image by its pixels
+			p.Earlier = func() (Image, error) { return now.Upright(2), nil }
+		}
+		return p, nil
+	}
+	return v, nil
 }
 
 // cut streams the voxels, and returns those at the wanted indices of an axis in their stored order.
@@ -95,25 +117,22 @@ func (h niftiHeader) cut(voxels io.Reader, axis int, wanted []int) ([][]byte, er
 			planes[i] = append(planes[i], row...)
 		}
 	}
-	// Reading past the end makes gzip verify its checksum.
-	if _, err := io.ReadFull(voxels, row[:1]); err != nil && (err != io.EOF || h.series) {
-		return nil, damage(err)
-	}
 	return planes, nil
 }
 
-func (h niftiHeader) image(height, width int, voxel func(pixel int) []byte) Image {
-	p, n := Image{C: 1, H: height, W: width}, height*width
+func (h niftiHeader) image(channels, height, width int, voxel func(channel, pixel int) []byte) Image {
+	p, n := Image{C: channels, H: height, W: width}, height*width
 	if h.voxel.kind == 'c' || h.voxel == (numberType{'u', 1}) && h.slope == 1 && h.intercept == 0 {
-		p.C, p.Pix = h.voxel.size, make([]uint8, h.voxel.size*n)
+		p.C *= h.voxel.size
+		p.Pix = make([]uint8, p.C*n)
 		for i := range p.Pix {
-			p.Pix[i] = voxel(i % n)[i/n]
+			p.Pix[i] = voxel(i/n%channels, i%n)[i/n/channels]
 		}
 		return p
 	}
-	values := make([]float64, n)
+	values := make([]float64, channels*n)
 	for i := range values {
-		values[i] = float64(h.slope*h.voxel.read(voxel(i), h.order)) + h.intercept
+		values[i] = float64(h.slope*h.voxel.read(voxel(i/n, i%n), h.order)) + h.intercept
 	}
 	p.Pix, p.Levels = quantize(values)
 	return p

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"slices"
+	"strings"
 )
 
 // niftiHeader is what is used of the header of NIfTI-1 or NIfTI-2 (nifti1.h, nifti2.h).
@@ -15,6 +17,8 @@ type niftiHeader struct {
 	order            binary.ByteOrder
 	dims             [3]int
 	series           bool // more volumes follow the first
+	rgb              bool // they are two, and the three are red, green and blue
+	unoriented       bool // neither qform nor sform is set
 	voxel            numberType
 	slope, intercept float64
 	// directions[w][v] is how far voxel axis v points to the right, the front or the top (w).
@@ -55,34 +59,51 @@ func (t numberType) read(b []byte, order binary.ByteOrder) float64 {
 
 // niftiVersion is the types of a header's fields, and their offsets.
 type niftiVersion struct {
-	size                                                          int
-	dimType, realType, offsetType, codeType                       numberType
-	dim, datatype, pixdim, voxOffset, scale, codes, quatern, srow int
+	size                                                                  int
+	dimType, realType, offsetType, codeType                               numberType
+	dim, datatype, pixdim, voxOffset, scale, codes, quatern, srow, intent int
 }
 
 var (
-	nifti1 = niftiVersion{348, numberType{'i', 2}, numberType{'f', 4}, numberType{'f', 4}, numberType{'i', 2}, 40, 70, 76, 108, 112, 252, 256, 280}
-	nifti2 = niftiVersion{540, numberType{'i', 8}, numberType{'f', 8}, numberType{'i', 8}, numberType{'i', 4}, 16, 12, 104, 168, 176, 344, 352, 400}
+	nifti1 = niftiVersion{348, numberType{'i', 2}, numberType{'f', 4}, numberType{'f', 4}, numberType{'i', 2}, 40, 70, 76, 108, 112, 252, 256, 280, 68}
+	nifti2 = niftiVersion{540, numberType{'i', 8}, numberType{'f', 8}, numberType{'i', 8}, numberType{'i', 4}, 16, 12, 104, 168, 176, 344, 352, 400, 504}
 )
 
 // maxVoxelBytes bounds a NIfTI volume, which is streamed.
 const maxVoxelBytes = 8 << 30
 
-// openNIfTI reads the header of a plain or gzipped file, and returns a reader at the first voxel.
-func openNIfTI(file *bufio.Reader) (h niftiHeader, voxels *bufio.Reader, err error) {
-	if head, _ := file.Peek(len(gzipMagic)); string(head) == gzipMagic {
-		z, err := gzip.NewReader(file)
-		if err != nil {
-			return h, nil, damage(err)
+// Intent codes that make the further volumes components of one vector.
+const (
+	intentDisplacement = 1006
+	intentVector       = 1007 // of bytes, this is how ITK writes colours
+	intentRGB          = 2003
+	intentRGBA         = 2004
+)
+
+// isAnalyze says whether a .hdr file is of Analyze 7.5, which has neither orientation nor intent.
+func isAnalyze(header []byte) bool {
+	return !HasMagic(header, "????n?2\x00") && !HasMagic(header, strings.Repeat("?", 344)+"n?1\x00")
+}
+
+// openNIfTI reads the header of a plain or gzipped file, unless it is given, and returns a reader at the first voxel.
+func openNIfTI(file *bufio.Reader, head []byte, legacy bool) (h niftiHeader, voxels *bufio.Reader, err error) {
+	paired := head != nil
+	if !paired {
+		if magic, _ := file.Peek(len(gzipMagic)); string(magic) == gzipMagic {
+			z, err := gzip.NewReader(file)
+			if err != nil {
+				return h, nil, damage(err)
+			}
+			file = bufio.NewReader(z)
 		}
-		file = bufio.NewReader(z)
+		head, _ = file.Peek(nifti2.size) // a shorter file has less
+		if !HasMagic(head, nifti2Magic) && !HasMagic(head, nifti1Magic) {
+			return h, nil, errNoImage
+		}
 	}
-	head, _ := file.Peek(nifti2.size) // a shorter file has less
-	v := nifti1
-	if HasMagic(head, nifti2Magic) {
+	v, analyze := nifti1, isAnalyze(head)
+	if HasMagic(head, nifti2Magic) || paired && HasMagic(head, "????ni2\x00") {
 		v = nifti2
-	} else if !HasMagic(head, nifti1Magic) {
-		return h, nil, errNoImage
 	}
 	if len(head) < v.size {
 		return h, nil, errTruncated
@@ -98,35 +119,58 @@ func openNIfTI(file *bufio.Reader) (h niftiHeader, voxels *bufio.Reader, err err
 	rank, offset, size := field(v.dimType, v.dim, 0), field(v.offsetType, v.voxOffset, 0), float64(h.voxel.size)
 	valid := rank >= 2 && rank <= 7 && offset >= 0 && offset <= maxFileBytes
 	h.dims[2] = 1
+	volumes, components := 1.0, 1.0
 	for i := 0; valid && i < int(rank); i++ {
 		n := field(v.dimType, v.dim, i+1)
 		if valid = n >= 1 && n <= 1<<20; i < 3 {
 			h.dims[i], size = int(n), size*n
-		} else if n > 1 {
-			h.series = true
+		} else if volumes *= n; i > 3 {
+			components *= n
 		}
 	}
+	h.series = volumes > 1
 	if !valid {
 		return h, nil, errors.New("cannot be decoded (invalid NIfTI header)")
 	}
 	if size > maxVoxelBytes {
 		return h, nil, fmt.Errorf("has more than %d GiB of voxels", maxVoxelBytes>>30)
 	}
+	if intent := field(v.codeType, v.intent, 0); h.series && !legacy && !analyze {
+		h.rgb = volumes == 3 && h.voxel.kind != 'c' && (intent == intentRGB || intent == intentVector && h.voxel == numberType{'u', 1})
+		if !h.rgb && (components > 1 || slices.Contains([]float64{intentDisplacement, intentVector, intentRGB, intentRGBA}, intent)) {
+			return h, nil, revisedError{errors.New("is a NIfTI volume of vectors that are not RGB: save one component or channel")}
+		}
+	}
 	number := func(at, i int) float64 { return field(v.realType, at, i) }
 	if h.slope, h.intercept = number(v.scale, 0), number(v.scale, 1); h.slope == 0 || !isFinite(h.slope+h.intercept) {
 		h.slope, h.intercept = 1, 0
+		if analyze {
+			h.scaleByRanges(number(124, 1), number(124, 0), field(numberType{'i', 4}, 140, 1), field(numberType{'i', 4}, 140, 0))
+		}
 	}
-	if field(v.codeType, v.codes, 1) > 0 {
+	if !analyze && field(v.codeType, v.codes, 1) > 0 {
 		for i := range 9 {
 			h.directions[i/3][i%3] = number(v.srow, i+i/3)
 		}
-	} else if field(v.codeType, v.codes, 0) > 0 {
+	} else if !analyze && field(v.codeType, v.codes, 0) > 0 {
 		h.directions = rotation(number(v.quatern, 0), number(v.quatern, 1), number(v.quatern, 2), number(v.pixdim, 0) < 0)
+	} else if !legacy { // as Analyze and nibabel have it, x runs to the left
+		h.directions, h.unoriented = [3][3]float64{{-1, 0, 0}, {0, 1, 0}, {0, 0, 1}}, true
 	}
-	if _, err := io.CopyN(io.Discard, file, max(int64(offset), int64(v.size+4))); err != nil {
+	if !paired {
+		offset = max(offset, float64(v.size+4))
+	}
+	if _, err := io.CopyN(io.Discard, file, int64(offset)); err != nil {
 		return h, nil, damage(err)
 	}
 	return h, file, nil
+}
+
+// scaleByRanges maps the stored range of an Analyze volume to its calibrated one, as SPM2 does.
+func (h *niftiHeader) scaleByRanges(calMin, calMax, glMin, glMax float64) {
+	if slope := (calMax - calMin) / (glMax - glMin); slope != 0 && isFinite(slope) {
+		h.slope, h.intercept = slope, calMin-float64(slope*glMin)
+	}
 }
 
 func isFinite(v float64) bool { return math.Abs(v) <= math.MaxFloat32 }

@@ -45,17 +45,24 @@ func readDirectory(content []byte, order binary.ByteOrder, at uint32) (d directo
 // Tags of TIFF 6.0 and its supplements.
 const (
 	tiffSubfileType  = 254
+	tiffWidth        = 256
+	tiffHeight       = 257
+	tiffBits         = 258
 	tiffCompression  = 259
 	tiffPhotometric  = 262
 	tiffFillOrder    = 266
 	tiffDescription  = 270
 	tiffStrips       = 273
+	tiffSamples      = 277
 	tiffStripSizes   = 279
 	tiffPlanar       = 284
+	tiffSoftware     = 305
 	tiffTiles        = 324
 	tiffTileSizes    = 325
 	tiffSampleFormat = 339
-	tiffThumbnail    = 513 // where its JPEG file lies
+	tiffThumbnail    = 513   // where its JPEG file lies
+	tiffDepth        = 32997 // SGI's
+	tiffSTKPlanes    = 33629 // MetaMorph's UIC2, with a value for each plane
 	tiffRaw          = 50706
 )
 
@@ -152,9 +159,25 @@ func (d directory) isPicture(order binary.ByteOrder) bool {
 	return len(d.entries) > 0 && d.number(order, tiffSubfileType)&5 == 0 && d.entry(order, tiffThumbnail) == nil
 }
 
-// decodeTIFF applies the fill order, which the library knows for faxes alone: as libtiff does, to
-// the bytes as they are stored.
-func decodeTIFF(content []byte, mem *lease) (Image, error) {
+// sortEntries orders the entries of the first directory and drops repeated tags, which the library
+// refuses: tifffile writes two descriptions. It reports whether there was anything to do.
+func sortEntries(content []byte) bool {
+	order, d := tiffHeader(content)
+	byTag := func(a, b []byte) int { return int(order.Uint16(a)) - int(order.Uint16(b)) }
+	sorted := slices.CompactFunc(slices.SortedStableFunc(slices.Values(d.entries), byTag), func(a, b []byte) bool { return byTag(a, b) == 0 })
+	if len(sorted) == len(d.entries) && slices.IsSortedFunc(d.entries, byTag) {
+		return false
+	}
+	rest, next := content[order.Uint32(content[4:]):], make([]byte, 4)
+	order.PutUint32(next, d.next)
+	copy(rest[2:], slices.Concat(append(sorted, next)...))
+	order.PutUint16(rest, uint16(len(sorted)))
+	return true
+}
+
+// decodePage reads the first page of a classic file. It applies the fill order, which the library
+// knows for faxes alone: as libtiff does, to the bytes as they are stored.
+func decodePage(content []byte, mem *lease) (Image, error) {
 	order, first := tiffHeader(content)
 	if first.number(order, tiffFillOrder) != 2 || isFax(first.number(order, tiffCompression)) {
 		return readTIFF(content, mem)
@@ -171,18 +194,23 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 	signed := false
 	switch first.number(order, tiffSampleFormat) {
 	case 2:
-		order.PutUint16(first.entry(order, tiffSampleFormat)[8:], 1)
+		format := first.entry(order, tiffSampleFormat)[8:]
+		defer copy(format, slices.Clone(format)) // further planes may share the directory
+		order.PutUint16(format, 1)
 		signed = true
 	case 3:
 		return Image{}, errors.New("has floating-point numbers, and nothing says which are black and white: save it with 8 or 16 bits a channel")
 	}
+	planar := first.number(order, tiffPlanar) == 2
 	switch {
 	case first.number(order, tiffSubfileType)&1 != 0 || first.entry(order, tiffRaw) != nil:
 		return Image{}, errors.New("is a camera's raw file, or holds a preview alone: convert it to PNG")
 	case first.number(order, tiffPhotometric) == 5:
 		return Image{}, errors.New("is a TIFF file in the inks of a printer: save it as RGB")
-	case first.number(order, tiffPlanar) == 2:
+	case planar && (first.number(order, tiffSamples) > 1 || mem.legacy):
 		return Image{}, errors.New("is a TIFF file with a plane for each channel: save it with the channels of a pixel together (planar configuration 1)")
+	case first.number(order, tiffPhotometric) != 2 && first.number(order, tiffSamples) > 1 && first.number(order, tiffCompression) != 7 && !mem.legacy:
+		return Image{}, revisedError{errors.New("is a TIFF file with several channels that are not RGB: save one channel, or convert it to RGB")}
 	case severalPictures(content, order, first):
 		return Image{}, needsSlices("holds several pictures")
 	}
@@ -191,6 +219,7 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 		return Image{}, err
 	}
 	p := fromIndexed(m)
+	p.Revised = planar
 	if isFax(first.number(order, tiffCompression)) && first.number(order, tiffPhotometric) == 1 {
 		for i := range p.Pix { // a fax's white is the value 0, which is black here; the library overlooks that
 			p.Pix[i] ^= 0xff

@@ -2,6 +2,7 @@ package codec
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"errors"
 	"regexp"
 )
@@ -11,16 +12,73 @@ const tiffName = "a TIFF file"
 // hyperstack matches ImageJ's and OME's descriptions of a file whose pages alternate between channels.
 var hyperstack = regexp.MustCompile(`(?s)^ImageJ=.*\nchannels=([2-9]|\d\d)|<OME.*<Channel .*<Channel `)
 
-// tiffVolume is the pages of a file, without thumbnails and masks. It changes content.
-func tiffVolume(content []byte, m *lease) (volume, error) {
+var errChannelPages = errors.New("is a TIFF stack with separate pages for several channels: save one channel, or convert it to RGB")
+
+// tiffFile is a classic TIFF file with what its descriptions say.
+type tiffFile struct {
+	content []byte
+	order   binary.ByteOrder
+	first   directory
+	layout  stackLayout
+	revised bool
+}
+
+func openTIFF(content []byte, m *lease) (f tiffFile, err error) {
 	if len(content) < 8 {
-		return volume{}, errTruncated
+		return f, errTruncated
 	}
-	order, first := tiffHeader(content)
-	if e := first.entry(order, tiffDescription); e != nil {
+	if f.revised = content[2] == '+' || content[3] == '+'; f.revised {
+		if m.legacy {
+			return f, errors.New("is a BigTIFF file")
+		}
+		if content, err = fromBigTIFF(content); err != nil {
+			return f, err
+		}
+	}
+	f.content = content
+	if f.order, f.first = tiffHeader(content); m.legacy {
+		return f, nil
+	}
+	if f.layout, err = layoutOfStack(content, f.order, f.first); err != nil {
+		return f, revisedError{err}
+	}
+	return f, nil
+}
+
+// decodeTIFF reads a file of one picture. It changes content.
+func decodeTIFF(content []byte, m *lease) (Image, error) {
+	f, err := openTIFF(content, m)
+	if err != nil {
+		return Image{}, err
+	}
+	if f.layout.planes > 1 {
+		return Image{}, revisedError{needsSlices("holds several pictures")}
+	}
+	return f.decode(m)
+}
+
+// decode reads the page that the header points to.
+func (f tiffFile) decode(m *lease) (Image, error) {
+	unsorted := !m.legacy && sortEntries(f.content)
+	p, err := decodePage(f.content, m)
+	p.Revised = p.Revised || f.revised || unsorted || f.layout.planes > 1
+	if c := f.layout.calibration; err == nil && c != nil && p.Levels == PlainLevels {
+		p.Levels, p.Revised = c, true
+	}
+	return p, err
+}
+
+// tiffVolume is the planes of a file, without thumbnails and masks. It changes content.
+func tiffVolume(content []byte, m *lease) (volume, error) {
+	f, err := openTIFF(content, m)
+	if err != nil {
+		return volume{}, err
+	}
+	content, order := f.content, f.order
+	if e := f.first.entry(order, tiffDescription); e != nil {
 		text := content[min(int(order.Uint32(e[8:])), len(content)):]
 		if hyperstack.Match(text[:min(int(order.Uint32(e[4:])), len(text))]) {
-			return volume{}, errors.New("is a TIFF stack with separate pages for several channels: save one channel, or convert it to RGB")
+			return volume{}, errChannelPages
 		}
 	}
 	var pages []uint32
@@ -37,14 +95,22 @@ func tiffVolume(content []byte, m *lease) (volume, error) {
 		// Unlinked, each page is decoded as a file of one, and a circle ends.
 		order.PutUint32(content[end:], 0)
 		if at, room = d.next, room-len(d.entries); room < 0 {
-			return volume{}, errors.New("cannot be decoded (pages that overlap)")
+			return volume{}, errOverlap
 		}
 	}
 	if pages == nil {
 		return volume{}, errTruncated
 	}
+	if l := f.layout; l.planes > 1 {
+		return volume{l.planes, sha256.Sum256(content), func(i int) (Image, error) {
+			copy(content[l.start:], content[l.start+i*l.size:][:l.size]) // slices are read in ascending order
+			return f.decode(m)
+		}}, nil
+	}
 	return volume{len(pages), sha256.Sum256(content), func(i int) (Image, error) {
 		order.PutUint32(content[4:], pages[i])
-		return decodeTIFF(content, m)
+		return f.decode(m)
 	}}, nil
 }
+
+var errOverlap = errors.New("cannot be decoded (pages that overlap)")

@@ -14,8 +14,8 @@ type Slices struct {
 	Plane         string
 }
 
-// of are the indices of the slices in a volume of some depth: the centres of Count equal parts.
-func (s Slices) of(depth int) []int {
+// Of are the indices of the slices in a volume of some depth: the centres of Count equal parts.
+func (s Slices) Of(depth int) []int {
 	margin := 0
 	if s.Middle > 0 && s.Middle < 100 {
 		margin = depth * (100 - s.Middle) / 200
@@ -41,19 +41,19 @@ func needsSlices(what string) error {
 }
 
 // UseSlices is Use for each declared slice of a volume. Any other image is one slice.
-func UseSlices[T any](file io.Reader, s Slices, use func(Image) (T, error)) ([]T, error) {
+func UseSlices[T any](in Input, s Slices, use func(Image) (T, error)) ([]T, error) {
 	if s.Count <= 0 {
-		one, err := Use(file, use)
+		one, err := Use(in, use)
 		return []T{one}, err
 	}
-	m := lease{volume: true}
+	m := lease{volume: true, legacy: in.Legacy}
 	defer m.release()
-	v, err := openVolume(bufio.NewReader(file), s, &m)
+	v, err := openVolume(bufio.NewReader(in.File), in.Header, s, &m)
 	if err != nil {
 		return nil, err
 	}
 	var all []T
-	for _, i := range s.of(v.depth) {
+	for _, i := range s.Of(v.depth) {
 		p, err := v.slice(i)
 		if err != nil {
 			return nil, err
@@ -70,7 +70,10 @@ func UseSlices[T any](file io.Reader, s Slices, use func(Image) (T, error)) ([]T
 	return all, nil
 }
 
-func openVolume(file *bufio.Reader, s Slices, m *lease) (volume, error) {
+func openVolume(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, error) {
+	if header != nil {
+		return readNIfTI(file, header, s, m)
+	}
 	head, err := file.Peek(formatHead)
 	if err != nil && err != io.EOF {
 		return volume{}, fmt.Errorf("cannot be read: %w", err)
@@ -80,7 +83,7 @@ func openVolume(file *bufio.Reader, s Slices, m *lease) (volume, error) {
 	case f == nil:
 		return volume{}, errNoImage
 	case f.Name == niftiName:
-		return readNIfTI(file, s, m)
+		return readNIfTI(file, nil, s, m)
 	}
 	content, err := readFile(file, m)
 	switch {

@@ -26,6 +26,9 @@ const (
 // fitImages chooses the transform and the shape at which the base works. For image files it always
 // sets channels and size, so that the config does not tell whether some file is unlike the others.
 func (d *draft) fitImages() error {
+	if err := d.askOfMasks(); err != nil {
+		return err
+	}
 	d.chooseTones()
 	own, multiple, c := d.base.Traits.Image, d.base.SideMultiple(), d.chooseChannels()
 	canvas := [2]int{own[1], own[2]}
@@ -84,7 +87,7 @@ func (d *draft) chooseTones() {
 	t := &d.transform
 	t.Window, t.Background = config.Window(d.Window), d.Background
 	if t.Window == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Deep }, "whether the images need a window: declare one with --window, such as "+defaultWindow) {
-		t.Window = defaultWindow
+		t.Window = d.chooseWindow()
 	}
 	const question = "what lies behind transparent pixels: declare it with --background white or black"
 	if t.Background == "" && d.vote(majority, func(t dataset.Traits) bool { return t.Transparent }, question) {

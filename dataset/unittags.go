@@ -1,0 +1,136 @@
+package dataset
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"unicode/utf8"
+
+	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// taggedFile is a file with its DICOM tags, which are empty for other formats.
+type taggedFile struct {
+	file string
+	codec.Tags
+}
+
+// unitTag is a DICOM tag whose values can be the units.
+type unitTag struct {
+	keyword, unit string
+	of            func(taggedFile) string
+}
+
+// unitTags begin with the widest.
+var unitTags = []unitTag{
+	{"PatientID", "patient", func(f taggedFile) string { return f.Patient }},
+	{"StudyInstanceUID", "study", func(f taggedFile) string { return f.Study }},
+	{"SeriesInstanceUID", "series", func(f taggedFile) string { return f.Series }},
+	{"SOPInstanceUID", "file", func(f taggedFile) string { return f.Instance }},
+}
+
+func (t unitTag) proposal() string {
+	return fmt.Sprintf("--unit-tag %s (data.unit_tag) makes a %s the unit", t.keyword, t.unit)
+}
+
+func readTags(l *layout.Listing, files []string) []taggedFile {
+	all := make([]taggedFile, len(files))
+	for i, tags := range inOrder(len(files), func(i int) (tags codec.Tags) {
+		if info, err := fs.Stat(l.FS, files[i]); err != nil || !info.Mode().IsRegular() {
+			return tags
+		}
+		if f, err := l.Open(files[i]); err == nil {
+			defer f.Close()
+			tags, _ = codec.ReadTags(f) // decoding it will say what is wrong
+		}
+		if !utf8.ValidString(tags.Patient) { // of another character set: different bytes stay different
+			tags.Patient = strconv.QuoteToASCII(tags.Patient)
+		}
+		tags.Patient = table.Clean(tags.Patient)
+		return tags
+	}) {
+		all[i] = taggedFile{files[i], tags}
+	}
+	return all
+}
+
+// byTag makes units of the DICOM files that share a tag's value. Its errors name none.
+func byTag(r roster, keyword string) (*Units, error) {
+	which := slices.IndexFunc(unitTags, func(t unitTag) bool { return t.keyword == keyword })
+	if which < 0 || r.source == nil {
+		return nil, errors.New("data.unit_tag must be PatientID, StudyInstanceUID, SeriesInstanceUID or SOPInstanceUID, and is for DICOM files in folders")
+	}
+	l, err := r.source.list(cmp.Or(r.split, Train))
+	if err != nil {
+		return nil, errChanged
+	}
+	defer l.Close()
+	c, files := newCollector(r.n), readTags(l, r.names)
+	for i, f := range files {
+		switch name := unitTags[which].of(f); {
+		case badUnitName(name) == "":
+			c.add(i, i, name, name)
+		case !r.unsure:
+			return nil, fmt.Errorf("there are images that are no DICOM files, or whose %s is empty or no text, so that data.unit_tag names no unit for them: move them away, or say whose each image is with data.units", keyword)
+		}
+	}
+	u := c.units()
+	if n, at := c.alike(); n > 0 && which == 0 { // nobody types a UID
+		u.remarks = append(u.remarks, fmt.Sprintf("data.unit_tag finds %s like an earlier one but for capitals, spaces, punctuation or zeros, such as those of %s and %s: %s",
+			terminal.Count(n, "PatientID"), r.names[at[0]], r.names[at[1]], asTwo))
+	}
+	u.remarks = append(u.remarks, aboutSharedTags(files, unitTags[:min(which, 2)], unitTags[which].of)...)
+	return u, nil
+}
+
+// aboutTags proposes a unit for files that are units of their own, or their series', though they share a tag.
+func aboutTags(l *layout.Listing, names []string) []string {
+	return aboutSharedTags(readTags(l, slices.DeleteFunc(slices.Clone(names), firstEnding.MatchString)), unitTags[:3], func(f taggedFile) string {
+		if l.Volumes && f.Series != "" {
+			return f.Series
+		}
+		return f.file
+	})
+}
+
+// aboutSharedTags speaks of the widest tag whose value several units share. One that has a single
+// value, as anonymisers leave it, is the last choice.
+func aboutSharedTags(files []taggedFile, tags []unitTag, unitOf func(taggedFile) string) (remarks []string) {
+	for _, tag := range tags {
+		first, again, example := map[string]taggedFile{}, map[string]bool{}, ""
+		for _, f := range files {
+			if other, ok := first[tag.of(f)]; ok && unitOf(other) != unitOf(f) {
+				again[unitOf(f)], example = true, cmp.Or(example, other.file+" and "+f.file)
+			} else if !ok && tag.of(f) != "" {
+				first[tag.of(f)] = f
+			}
+		}
+		if len(again) == 0 || len(first) == 1 && remarks != nil {
+			continue
+		}
+		remarks = []string{fmt.Sprintf("%s with the DICOM %s of an earlier one, such as %s: each is protected on its own, and the %s less than ε says; %s",
+			terminal.Count(len(again), "scan"), tag.keyword, example, tag.unit, tag.proposal())}
+		if len(first) > 1 {
+			break
+		}
+	}
+	return remarks
+}
+
+// proposeTag names the widest tag that all files of some series have, and not all with one value.
+func proposeTag(files []taggedFile) string {
+	for _, tag := range unitTags[:2] {
+		lacks := func(f taggedFile) bool { return tag.of(f) == "" }
+		differs := func(f taggedFile) bool { return tag.of(f) != tag.of(files[0]) }
+		if !slices.ContainsFunc(files, lacks) && slices.ContainsFunc(files, differs) {
+			return tag.proposal()
+		}
+	}
+	return unitTags[2].proposal()
+}
