@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -32,9 +33,16 @@ owner of the images alone; the config holds no count but the declared one.
 
 It stops where a few units would decide a setting, and where a run would waste its
 budget. Beside the config NAME.yaml it writes NAME.private.png, a contact sheet of
-real images as the run will see them: look at it, and do not share it.`,
+real images as the run will see them: look at it, and do not share it.
+
+Where tables or archives do not give the images' exact paths, it resolves them into
+NAME.manifest.private.csv, which a run then reads. With a config in the place of DIR
+it writes only that config's manifest again.`,
 		Args: oneArg("the folder of the images"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if isConfig(args[0]) {
+				return renewManifest(cmd, args[0])
+			}
 			if _, err := os.Lstat(out); !errors.Is(err, fs.ErrNotExist) && !force {
 				return terminal.Usage(fmt.Errorf("%s exists already; choose another with --out, or write over it with --force", out))
 			}
@@ -54,6 +62,7 @@ real images as the run will see them: look at it, and do not share it.`,
 			}
 			o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(out)
 			o.ContactSheet = strings.TrimSuffix(out, filepath.Ext(out)) + ".private.png"
+			o.Manifest = strings.TrimSuffix(filepath.Base(out), filepath.Ext(out)) + config.ManifestEnding
 			read, end := readingAlone()
 			o.Known.Read = read
 			draft, err := pipeline.NewDraft(cmd.Context(), args[0], o)
@@ -64,8 +73,8 @@ real images as the run will see them: look at it, and do not share it.`,
 			if err := writeNew(out, withSchema(out, draft.Content), force); err != nil {
 				return err
 			}
-			next := draft.Next(out)
-			if warning := new(siteFlags).aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !o.Public {
+			next := nextSteps(cmd, draft, out)
+			if warning := (&siteFlags{clusterFlags: environmentsCluster()}).aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !o.Public {
 				next += "\n" + warning + "\n"
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s\n%s", draft.Owner(), next)
