@@ -109,7 +109,7 @@ func badOption(format string, args ...any) error { return terminal.Usage(fmt.Err
 
 // formatFile is what a format writes into the folder.
 var formatFile = map[string]string{
-	FormatNPZ: npzFile, FormatFolder: imagesFolder, FormatGrid: gridFile, FormatRGB: rgbFile, FormatDPImageBench: benchFile,
+	FormatNPZ: npzFile, FormatFolder: imagesFolder, FormatGrid: gridFile, FormatRGB: rgbFile, FormatDPImageBench: benchFile, FormatParquet: parquetFile,
 }
 
 // Sample draws images from a fine-tuned model into a folder, or goes on with
@@ -226,7 +226,7 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	}
 	for _, f := range opts.Formats {
 		if _, ok := formatFile[f]; !ok {
-			return nil, badOption("--format %q is not known; choose some of %s, %s, %s, %s and %s", f, FormatNPZ, FormatFolder, FormatGrid, FormatRGB, FormatDPImageBench)
+			return nil, badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s and %s", f, FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatRGB, FormatDPImageBench)
 		}
 	}
 	s.Formats = slices.Compact(slices.Sorted(slices.Values(opts.Formats)))
