@@ -73,7 +73,7 @@ func EncodeManifest(all []Entry) []byte {
 func ReadManifest(file string, part Part) ([]Entry, error) {
 	content, err := disk.ReadRegular(file, table.MaxBytes)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("the manifest cannot be read: %w; %s", err, RenewManifest)
 	}
 	all, err := parseManifest(content, part)
 	if err != nil {
