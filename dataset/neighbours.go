@@ -1,15 +1,12 @@
 package dataset
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
-	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // CheckNeighbours refuses images unless each file's class, unit and split follow from its own path
@@ -80,19 +77,5 @@ func (o *Opened) aboutFolder(units *Units) []string {
 
 // aboutRelated tells of images that their files show to be of one person or one photograph.
 func aboutRelated(l *layout.Listing, names []string) []string {
-	all := append(survey.Copies(names), survey.UnitsInNames(l.Images)...)
-	first, again, example := map[string]string{}, 0, ""
-	for _, id := range patientIDs(l, slices.DeleteFunc(slices.Clone(names), firstEnding.MatchString)) {
-		if other, ok := first[id.name]; ok {
-			again++
-			example = cmp.Or(example, other+" and "+id.file)
-		} else if id.name != "" {
-			first[id.name] = id.file
-		}
-	}
-	if again > 0 {
-		all = append(all, fmt.Sprintf("%s with the DICOM PatientID of an earlier one, such as %s: each is protected on its own, and the patient less than ε says; data.unit_tag: PatientID (--unit-tag) makes a patient the unit",
-			terminal.Count(again, "image"), example))
-	}
-	return all
+	return slices.Concat(survey.Copies(names), survey.UnitsInNames(l.Images), aboutTags(l, names))
 }

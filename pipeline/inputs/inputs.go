@@ -59,8 +59,7 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 		return nil, err
 	}
 	s := Source(d, folder)
-	s.Kept, s.Read = r.Kept, r.Read
-	opened, err := s.Open(split)
+	opened, err := r.open(s, split)
 	if err != nil && d.Manifest != "" { // what it says of a file may have been corrected since
 		err = cmp.Or(s.CheckConflicts(split), err)
 	}
