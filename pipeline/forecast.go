@@ -7,10 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/privacy"
 )
 
 // The parts of a Forecast, which package forecast documents.
@@ -85,6 +87,8 @@ type ForecastRow struct {
 	Domain      string  `json:"data_domain,omitempty"` // the ledger's verdict
 	Verdict     verdict `json:"verdict"`
 	Advice      string  `json:"advice"`
+
+	Membership privacy.Membership `json:"membership_inference,omitempty"`
 }
 
 // PlanAhead forecasts a config at several ε. It opens no private file.
@@ -185,6 +189,9 @@ func (f *Forecast) row(r *runplan.Plan, o ForecastOptions) (ForecastRow, error) 
 	noise := forecast.NoiseOf(m, r.Spec.Finetune.Beta1)
 	var err error
 	if noise.Least, err = forecast.MinNoise(r); err != nil {
+		return row, err
+	}
+	if row.Membership, err = privacy.NewMembership(domain.Granted(r.Mechanisms), r.Adjacency()); err != nil {
 		return row, err
 	}
 	judged, advice := forecast.Judge(r, noise)

@@ -74,6 +74,9 @@ func (f *Forecast) Text() string {
 	same := !slices.ContainsFunc(f.Rows, func(r ForecastRow) bool { return r.Domain != domain })
 	for _, r := range f.Rows {
 		fmt.Fprintf(&b, "ε %g: %s%s\n", r.Epsilon, label(r), r.Advice)
+		if r.Membership != nil {
+			fmt.Fprintf(&b, "  the best possible test for one %s's presence %s\n", strings.TrimSuffix(f.counted(), "s"), r.Membership)
+		}
 		if !same && r.Domain != "" {
 			fmt.Fprintf(&b, "  %s\n", r.Domain)
 		}

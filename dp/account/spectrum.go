@@ -167,8 +167,13 @@ func (w window) roundoff() float64 {
 	r := math.Exp(-2 * w.tilt * w.spacing)
 	gap := -math.Expm1(-2 * w.tilt * w.spacing)
 	weights := math.Min(1/gap, w.spacing*w.spacing*(1+r)/(gap*gap*gap))
+	return w.transformError() * math.Sqrt(weights)
+}
+
+// transformError is roundoff for weights of norm one.
+func (w window) transformError() float64 {
 	e := 0x1p-53 * 20 * math.Log2(float64(w.size))
-	return (2*e + 0x1p-47) * math.Sqrt(weights)
+	return 2*e + 0x1p-47
 }
 
 // norm returns the Euclidean norm.

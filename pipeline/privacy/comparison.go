@@ -208,8 +208,11 @@ func replayTo(statement, ledgerPath string, entries int, head string) (then, now
 
 // epsilon checks a figure that other machines may compute with other last digits.
 func (v *Verification) epsilon(what string, stated, found float64) {
-	holds := stated == found || math.IsNaN(stated) && math.IsNaN(found) || !math.IsInf(found, 0) && math.Abs(stated-found) <= sameEpsilon*math.Abs(found)
-	v.Checks = append(v.Checks, Check{what, fmt.Sprintf("%.9g", stated), fmt.Sprintf("%.9g", found), holds})
+	v.Checks = append(v.Checks, Check{what, fmt.Sprintf("%.9g", stated), fmt.Sprintf("%.9g", found), sameFigure(stated, found)})
+}
+
+func sameFigure(stated, found float64) bool {
+	return stated == found || math.IsNaN(stated) && math.IsNaN(found) || !math.IsInf(found, 0) && math.Abs(stated-found) <= sameEpsilon*math.Abs(found)
 }
 
 func (c ComparisonCell) figures() string {

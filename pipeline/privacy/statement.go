@@ -34,6 +34,8 @@ type Statement struct {
 	// The same charges by Rényi DP alone: an independent upper bound.
 	RDPEpsilonGranted float64 `json:"rdp_epsilon_granted"`
 	RDPEpsilonSpent   float64 `json:"rdp_epsilon_spent"`
+	// Membership is of the granted charges; nil in the statements of releases up to 43d9c5f.
+	Membership Membership `json:"membership_inference,omitempty"`
 
 	// Kinds are those of the devices that could take part, where these are several.
 	Kinds []string `json:"kinds_of_device,omitempty"`
@@ -163,6 +165,7 @@ var (
 		"the workers and the coordinator that computed it are trusted, and so are the disks they kept the ledger on",
 		secretDestroyed,
 		"covers the spending that this ledger recorded; not other ledgers, copies or uses of the same images",
+		"does not cover look-alikes: the ledger recognises images by equal pixels alone, so a scaled, cropped or re-encoded copy, or another image of the same person, can be given a second budget",
 		"does not cover the settings, such as classes, colour, size and window, which the owner declared public",
 		"does not cover the fact that the images passed the input checks: unless the owner overruled these, no class is empty and the nominal size is roughly right",
 		"does not cover timing: who watched the machines work saw how long steps took",
@@ -218,6 +221,9 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 		return nil, err
 	}
 	if s.EpsilonSpent, s.RDPEpsilonSpent, err = epsilons(domain.Spent(run), s.Delta, d.Register.Adjacency); err != nil {
+		return nil, err
+	}
+	if s.Membership, err = NewMembership(domain.GrantedTo(run), domain.AccountantsAdjacency(d.Register.Adjacency)); err != nil {
 		return nil, err
 	}
 	for _, p := range run.Phases {

@@ -121,6 +121,23 @@ func TestStatementOfUnits(t *testing.T) {
 	}
 }
 
+func TestStatementSaysWhatTheBestTestFinds(t *testing.T) {
+	s := testStatement(t)
+	var err error
+	// μ = 2: Φ(2 - 2.326) = 0.3721 and Φ(2 - 3.090) = 0.1378.
+	if s.Membership, err = NewMembership([]account.Event{{SampleRate: 1, NoiseMultiplier: 1, Steps: 4}}, account.AddRemove); err != nil {
+		t.Fatal(err)
+	}
+	text, err := s.Markdown()
+	const want = "finds at most 37.3 % of members if it wrongly accuses 1 % of outsiders, and at most 13.8 % if it accuses 0.1 %"
+	if err != nil || !strings.Contains(string(text), want) || !strings.Contains(string(text), "by equal pixels alone") {
+		t.Errorf("%v\n%s", err, text)
+	}
+	if card := s.InShort(); !strings.Contains(card, want) || !strings.Contains(card, "one image, not one person") {
+		t.Error(card)
+	}
+}
+
 // A run on several kinds of device says so, and what follows; others say nothing.
 func TestStatementNamesSeveralKinds(t *testing.T) {
 	const said = "Workers with 2 kinds of device could take part (cpu-f32-2, cuda-sm90-bf16-256)"
@@ -218,7 +235,7 @@ func TestSchemaHasTheStatementsFields(t *testing.T) {
 	}
 	keys := func(m map[string]any) []string { return slices.Collect(maps.Keys(m)) }
 	compare("a statement", reflect.TypeFor[Statement](), slices.Collect(maps.Keys(schema.Properties)))
-	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "kinds_of_device", "files_sha256", "settings_declared_public")) // which are optional
+	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "kinds_of_device", "membership_inference", "files_sha256", "settings_declared_public")) // which are optional
 	compare("a phase", reflect.TypeFor[StatementPhase](), keys(schema.Properties["mechanisms"].Items.Properties))
 	domain := schema.Properties["domain"].Properties
 	compare("a domain", reflect.TypeFor[Domain](), keys(domain))

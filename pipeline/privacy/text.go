@@ -37,7 +37,10 @@ This run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}**
 was {{printf "%g" .EpsilonBudget}}{{if gt .EpsilonGranted .EpsilonBudget}}, **which charges counted after a restore exceed**{{end}}). Its ledger recorded charges that amount to ε = {{up .EpsilonSpent}}.
 
 In words: {{.InWords}}
-
+{{if .Membership}}
+These bounds are for this run alone, and come from the accountant's trade-off curve of the granted
+charges. By definition, {{.Definition}}
+{{end}}
 | | |
 |---|---|
 | adjacency | {{.Adjacency}} |
@@ -119,20 +122,40 @@ func (s *Statement) Protected() string {
 	return s.Unit
 }
 
-// InWords is what the statement promises, in one sentence.
+// InWords is what the statement promises, for a reader who does not know ε.
 func (s *Statement) InWords() string {
+	if s.Membership == nil {
+		return s.Definition()
+	}
+	question := "was in the data"
+	if s.Adjacency == ledger.ReplaceOne.String() {
+		question += ", rather than another one in its place"
+	}
+	return fmt.Sprintf("someone who has this folder, and even knows all the other images, wants to tell whether one %s %s. "+
+		"The best possible test %s. Guessing finds as large a share of members as it accuses of outsiders.", s.Protected(), question, s.Membership)
+}
+
+// Definition is what (ε, δ) means, in one sentence.
+func (s *Statement) Definition() string {
 	change := "been absent from the data (or been added)"
 	if s.Adjacency == ledger.ReplaceOne.String() {
 		change = "been exchanged for any other"
 	}
-	return fmt.Sprintf(`whatever is computed from this folder would have come out nearly as
-likely had any single %s %s: no
-probability changes by more than the factor e^ε, but for an event of probability δ.`, s.Protected(), change)
+	return fmt.Sprintf("had any single %s %s, the probability of anything that is computed from this folder "+
+		"would have changed by at most the factor e^ε, plus δ.", s.Protected(), change)
+}
+
+// UnitInWords says whom the promise protects.
+func (s *Statement) UnitInWords() string {
+	if s.Unit == ledger.UnitGroup.String() {
+		return "The unit of protection is all images of one unit, for example of one patient, however many they are."
+	}
+	return "The unit of protection is one image, not one person: someone with several images in the data is protected less."
 }
 
 // InShort is the promise for a page about something else, in Markdown.
 func (s *Statement) InShort() string {
-	text := fmt.Sprintf("(ε, δ)-differentially private with **ε = %s** at **δ = %g**:\n%s", Up(s.EpsilonGranted), s.Delta, s.InWords())
+	text := fmt.Sprintf("(ε, δ)-differentially private with **ε = %s** at **δ = %g**.\n%s\nIn words: %s", Up(s.EpsilonGranted), s.Delta, s.UnitInWords(), s.InWords())
 	if len(s.EarlierAdapters) > 0 {
 		text += "\nWhat earlier runs on private images spent, on whose models this one is built, **adds to this ε**."
 	}

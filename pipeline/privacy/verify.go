@@ -210,6 +210,7 @@ func (v *Verification) compare(stated, found *Statement) {
 	for _, e := range figures {
 		v.epsilon(e.what, e.stated, e.found)
 	}
+	v.compareMembership(stated.Membership, found.Membership)
 	v.words("accountant", stated.Accountant, found.Accountant)
 	v.words("adjacency", stated.Adjacency, found.Adjacency)
 	v.words("unit", stated.Unit, found.Unit)

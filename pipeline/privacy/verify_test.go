@@ -61,6 +61,19 @@ func TestVerifyStatement(t *testing.T) {
 	}
 }
 
+func TestVerifyAddsTheMembershipBoundsToAnEarlierStatement(t *testing.T) {
+	t.Parallel()
+	path, _, s := statedLedger(t)
+	want := s.Membership.String() + " (not in the statement)"
+	s.Membership = nil
+	content, err := s.JSON()
+	save(t, filepath.Dir(path), "privacy.json", content, err)
+	v, err := Verify(path, "")
+	if err != nil || !strings.Contains(v.Text(), want) || !strings.Contains(want, "finds at most") {
+		t.Errorf("%v, %+v", err, v)
+	}
+}
+
 // A field that somebody can change without a word from Verify is named as unchecked.
 func TestVerifyNamesWhatItCannotCheck(t *testing.T) {
 	t.Parallel()
@@ -103,6 +116,10 @@ func TestVerifyFindsEveryFalseClaim(t *testing.T) {
 			d := *s.Domain
 			d.Runs = nil
 			s.Domain = &d
+		},
+		"best membership test": func(s *Statement) {
+			s.Membership = slices.Clone(s.Membership)
+			s.Membership[1].TruePositiveRate *= 1 - 1e-6
 		},
 		"nominal number of units": func(s *Statement) { s.NominalSize++ },
 		"ε declared in the domain": func(s *Statement) {

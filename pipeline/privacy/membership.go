@@ -1,0 +1,65 @@
+package privacy
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dp/account"
+)
+
+// Membership says what ε means for membership inference: points of the accountant's trade-off curve.
+type Membership []MembershipBound
+
+// MembershipBound is the most that any test for one unit's presence finds of the members, if it
+// wrongly accuses no more than a given share of the others.
+type MembershipBound struct {
+	FalsePositiveRate float64 `json:"false_positive_rate"`
+	TruePositiveRate  float64 `json:"true_positive_rate"`
+}
+
+// NewMembership bounds the tests that wrongly accuse 1 % and 0.1 %.
+func NewMembership(events []account.Event, a account.Adjacency) (m Membership, _ error) {
+	curve, err := account.NewTradeOff(events, a)
+	if err != nil {
+		return nil, err
+	}
+	for _, fpr := range []float64{0.01, 0.001} {
+		m = append(m, MembershipBound{fpr, curve.TruePositiveRate(fpr)})
+	}
+	return m, nil
+}
+
+// Accused is the false positive rate in percent.
+func (b MembershipBound) Accused() string { return fmt.Sprintf("%.3g %%", 100*b.FalsePositiveRate) }
+
+// Found is the true positive rate in percent, rounded up.
+func (b MembershipBound) Found() string {
+	if b.TruePositiveRate < 0.1 {
+		return UpTo(2, 100*b.TruePositiveRate) + " %"
+	}
+	return UpTo(1, 100*b.TruePositiveRate) + " %"
+}
+
+// String continues a sentence whose subject is the best possible test.
+func (m Membership) String() string {
+	var parts []string
+	format := "finds at most %s of members if it wrongly accuses %s of outsiders"
+	for _, b := range m {
+		parts, format = append(parts, fmt.Sprintf(format, b.Found(), b.Accused())), "at most %s if it accuses %s"
+	}
+	return strings.Join(parts, ", and ")
+}
+
+// compareMembership also tells the bounds of a statement that has none.
+func (v *Verification) compareMembership(stated, found Membership) {
+	check := Check{"best membership test", stated.String(), found.String(), true}
+	if stated == nil {
+		check.Ledger += " (not in the statement)"
+	} else {
+		check.Holds = slices.EqualFunc(stated, found, func(s, f MembershipBound) bool {
+			return s.FalsePositiveRate == f.FalsePositiveRate && sameFigure(s.TruePositiveRate, f.TruePositiveRate)
+		})
+	}
+	v.Checks = append(v.Checks, check)
+}
