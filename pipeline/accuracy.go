@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
@@ -41,23 +41,15 @@ const accuracyNotice = "These figures are exact and outside ε: keep them as pri
 // ExactAccuracy measures the finished run of this config in opts.Out, for the owner of its images.
 // It charges nothing and writes nothing into the run's folder.
 func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.Observer) (*Accuracy, error) {
-	share := filepath.Join(opts.Out, "share")
-	if err := checkFinished(share, spec); err != nil {
-		return nil, err
-	}
-	resolved, err := runplan.Load(spec, cmp.Or(opts.Base, spec.Base))
+	r, err := finishedRun(spec, opts, obs)
 	if err != nil {
 		return nil, err
 	}
-	r := &run{Plan: resolved, opts: opts, dev: choice.Current(), obs: cmp.Or[watch.Observer](obs, watch.Quiet{})}
 	images, testedOn, err := r.imagesToTest()
 	if err != nil {
 		return nil, err
 	}
-	if err := r.checkShape("images", images); err != nil {
-		return nil, err
-	}
-	trained, err := r.sharedClassifier(ctx, share)
+	trained, err := r.openClassifier(ctx, opts.Classifier)
 	if err != nil {
 		return nil, err
 	}
@@ -71,66 +63,99 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 	return a, nil
 }
 
-// checkFinished refuses a share/ that is not that of a finished run with the config's settings.
-func checkFinished(share string, spec *config.RunSpec) error {
+// finishedRun refuses a folder that is not that of a finished run with the config's settings.
+func finishedRun(spec *config.RunSpec, opts RunOptions, obs watch.Observer) (*run, error) {
+	report, err := readReport(filepath.Join(opts.Out, "share"))
+	if err != nil {
+		return nil, err
+	}
+	if report.Settings != string(spec.Shareable()) {
+		return nil, fmt.Errorf("the run in %s had other settings than this config: give the config that it was made with", opts.Out)
+	}
+	resolved, err := runplan.Load(spec, cmp.Or(opts.Base, spec.Base))
+	if err != nil {
+		return nil, err
+	}
+	return &run{Plan: resolved, opts: opts, dev: choice.Current(), obs: cmp.Or[watch.Observer](obs, watch.Quiet{})}, nil
+}
+
+func readReport(share string) (*results.Report, error) {
 	path := filepath.Join(share, "report.json")
 	content, err := os.ReadFile(path)
 	if err != nil {
-		return fmt.Errorf("there is no finished run (%w): name its folder with --run", err)
+		return nil, fmt.Errorf("there is no finished run (%w): name its folder with --run", err)
 	}
-	var report results.Report
-	if err := json.Unmarshal(content, &report); err != nil {
-		return fmt.Errorf("%s is damaged: %w", path, err)
+	report := new(results.Report)
+	if err := json.Unmarshal(content, report); err != nil {
+		return nil, fmt.Errorf("%s is damaged: %w", path, err)
 	}
-	if report.Settings != string(spec.Shareable()) {
-		return fmt.Errorf("the run of %s had other settings than this config: give the config that it was made with", path)
-	}
-	return nil
+	return report, nil
 }
 
 // imagesToTest prefers real images that the run did not train on.
 func (r *run) imagesToTest() (_ dataset.Dataset, description string, _ error) {
 	r.obs.Stage("read the images")
-	test, err := r.reader().Test(r.Spec.Data, r.opts.Data)
-	if err == nil || r.Spec.Data.Split.HasTest() {
+	if test, err := r.testImages(); err != nil || test.Len() > 0 {
 		return test, "the data folder's test images", err
 	}
-	if err := r.openImages(); err != nil {
-		return nil, "", err
+	training, heldOut, err := r.splitImages()
+	if heldOut.Len() == 0 {
+		return training, "the training images, as the folder has no readable test images; new images may do worse", err
 	}
-	_, heldOut := r.Split(r.train, r.units)
-	if heldOut == nil || heldOut.Len() == 0 {
-		return r.train, "the training images, as the folder has no readable test images; new images may do worse", nil
+	return heldOut, "the images that the run held out of training", err
+}
+
+// testImages are the data folder's. There may be none, unless the config names some.
+func (r *run) testImages() (none evaluate.Subset, _ error) {
+	test, err := r.reader().Test(r.Spec.Data, r.opts.Data)
+	if err == nil {
+		return evaluate.Subset{Dataset: test, IDs: encoder.All(test)}, r.checkShape("test images", test)
 	}
-	images := evaluate.Subset{Dataset: r.train}
-	for unit := range heldOut.Len() {
-		for _, i := range heldOut.Images(unit) {
+	if r.Spec.Data.Split.HasTest() {
+		return none, err
+	}
+	return none, nil
+}
+
+// splitImages are those that the run trained on, and those that it held out.
+func (r *run) splitImages() (training, heldOut evaluate.Subset, err error) {
+	if err = r.openImages(); err != nil {
+		return training, heldOut, err
+	}
+	trained, held := r.Split(r.train, r.units)
+	return imagesOf(r.train, trained), imagesOf(r.train, held), r.checkShape("images", r.train)
+}
+
+// imagesOf are the images of some units; nil stands for none.
+func imagesOf(all dataset.Dataset, units *dataset.Units) evaluate.Subset {
+	images := evaluate.Subset{Dataset: all}
+	for unit := 0; units != nil && unit < units.Len(); unit++ {
+		for _, i := range units.Images(unit) {
 			images.IDs = append(images.IDs, int(i))
 		}
 	}
-	return images, "the images that the run held out of training", nil
+	return images
 }
 
-// sharedClassifier opens the classifier in share/. If the run kept none, it trains one on the
-// synthetic images there.
-func (r *run) sharedClassifier(ctx context.Context, share string) (task.Predictor, error) {
-	protocol, path := evaluate.Config(&r.Run, runtime.NumCPU()), filepath.Join(share, results.ClassifierFile)
+// openClassifier opens a file, or else the classifier in share/. If the run kept none, it trains one
+// on the synthetic images there.
+func (r *run) openClassifier(ctx context.Context, path string) (task.Predictor, error) {
+	share, own := filepath.Join(r.opts.Out, "share"), path == ""
+	path = cmp.Or(path, filepath.Join(share, results.ClassifierFile))
 	file, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) && r.Generative != nil {
-		r.obs.Stage("train a classifier on the synthetic images")
-		synthetic, err := dataset.Source{Kind: dataset.KindNPZ, Folder: share, Classes: r.Classes}.Open(dataset.Train)
-		if err != nil {
-			return nil, err
+	if errors.Is(err, fs.ErrNotExist) && own && r.Generative != nil {
+		var trained *evaluate.Result
+		if trained, err = fitToSamples(ctx, &r.Run, share, r.dev, r.obs); err == nil {
+			file = trained.File
 		}
-		return classifier.Train(ctx, r.dev, synthetic, protocol)
 	}
 	if err != nil {
 		return nil, err
 	}
-	network := task.Network{Network: protocol.Network, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
+	network := task.Network{Network: evaluate.Config(&r.Run, 1).Network, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
 	trained, err := cmp.Or[task.Opener](r.Opener, network).Open(file, r.dev, runtime.NumCPU())
 	if err != nil {
-		return nil, fmt.Errorf("%s is damaged: %w", path, err)
+		return nil, fmt.Errorf("%s is damaged, or no classifier for this run: %w", path, err)
 	}
 	return trained, nil
 }

@@ -104,8 +104,8 @@ func (l tapped) Apply(step uint64, noised []int32) error {
 	return l.Learner.Apply(step, noised)
 }
 
-// samplingTimes are the lines of a report that time the drawing of images from the released model.
-var samplingTimes = regexp.MustCompile(`(?m)^.*("sample":|"samples_per_second":|<td>sampl(e|ing)</td>).*$`)
+// samplingTimes are the lines of a report that time the drawing of images from the released model, and the training on them.
+var samplingTimes = regexp.MustCompile(`(?m)^.*("(sample|classifier)":|"samples_per_second":|<td>(sample|sampling|classifier)</td>).*$`)
 
 // Two runs whose learners get the same sums leave the same files, though the second has other
 // images, fewer of them, and none of one class.
@@ -180,7 +180,7 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 			must(t, err)
 			files := filesUnder(t, filepath.Join(o.Out, "share"))
 			delete(files, results.PageFile)
-			report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, 0, 0
+			report.History, report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, nil, 0, 0
 			files["report.json"], err = report.JSON()
 			must(t, errors.Join(err, os.RemoveAll(o.Out)))
 			return files

@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -69,10 +70,13 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 		g, ctx := errgroup.WithContext(ctx)
 		for i, t := range e.trainings {
 			c := evaluate.Config(&r.Run, 1)
-			c.Pool, c.Observe = fleetPool{workers}, func(step, _ int) {
+			c.Pool, c.Observe = fleetPool{workers}, func(step, all int) {
 				observing.Lock()
 				defer observing.Unlock()
 				progress.Done, steps[i] = progress.Done+step-steps[i], step
+				if t.Epochs > 0 { // it is the only one, and longer than planned
+					progress.Total = all
+				}
 				r.obs.Progress(progress)
 			}
 			if preloaded[t.Set] != nil || t.Set == evaluate.RealImages {
@@ -99,6 +103,30 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 		e.take[i](result)
 	}
 	return nil
+}
+
+// fitClassifier trains the first classifier until it fits the synthetic images. That costs only
+// time, whereas the score of an undertrained one would waste ε.
+func (r *run) fitClassifier(ctx context.Context) (trained *evaluate.Result, _ error) {
+	t := evaluate.Training{Set: syntheticImages, First: r.synthetic.Len(), Network: r.Spec.Evaluate.Classifiers[0], Score: evaluate.ScoreReport, Keep: true}
+	done := func() {}
+	if r.hasWorkers() { // see measureSampling
+		done = r.timings.Measure(stageClassifier)
+	}
+	for {
+		e := newEvaluation()
+		e.add(t, r.synthetic, func(result *evaluate.Result) { trained = result })
+		if err := r.trainClassifiers(ctx, e); err != nil {
+			return nil, err
+		}
+		if t.Epochs = evaluate.Longer(trained.Report, r.synthetic, r.Spec.Evaluate.Batch); t.Epochs == 0 {
+			if !r.replaced {
+				done()
+			}
+			return trained, nil
+		}
+		r.obs.Note(fmt.Sprintf("the classifier gets only %.1f %% of its synthetic training images right: training it again for %d epochs", 100**trained.Report.Fit, t.Epochs))
+	}
 }
 
 // fleetPool makes a classifier.Pool of a run's workers.

@@ -14,7 +14,6 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
@@ -282,11 +281,8 @@ func (r *run) classifierStage(ctx context.Context, m *model) error {
 	if err := r.loadSamples(ctx, m); err != nil {
 		return err
 	}
-	var trained *evaluate.Result
-	e := newEvaluation()
-	e.add(evaluate.Training{Set: syntheticImages, First: r.synthetic.Len(), Network: r.Spec.Evaluate.Classifiers[0], Score: evaluate.ScoreReport, Keep: true},
-		r.synthetic, func(t *evaluate.Result) { trained = t })
-	if err := r.trainClassifiers(ctx, e); err != nil {
+	trained, err := r.fitClassifier(ctx)
+	if err != nil {
 		return err
 	}
 	file, err := classifier.Annotate(trained.File, r.Classes, r.opts.TestSeed != nil)

@@ -3,6 +3,9 @@ package pipeline
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -10,6 +13,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -54,6 +58,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		return nil, err
 	}
 	out.AddTimes(rep, r.timings)
+	rep.History = r.history(view)
 	if err := out.Write(rep, statement); err != nil {
 		return nil, err
 	}
@@ -69,6 +74,48 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	return rep, r.folder.MarkDone(rundir.StageReport)
 }
 
+// term is raft's on a cluster, and else 0.
+func (r *run) term() uint64 {
+	if r.opts.Replica == nil {
+		return 0
+	}
+	return r.opts.Replica.Site().Node().Term()
+}
+
+// history is how long the run took, and what it survived.
+func (r *run) history(view ledger.View) *results.History {
+	own, _ := view.Run(ledger.RunID(r.identity.RunID))
+	h := &results.History{ChargesLost: own.BeyondSteps(), Restores: len(own.Restores)}
+	if r.opts.Replica == nil { // a coordinator also takes a job up again when it has not failed
+		h.Resumed = r.timings.Resumed
+	}
+	if began := r.timings.Began; !began.IsZero() {
+		h.Took, h.Elections = time.Since(began).Round(time.Second), int(max(r.term(), r.timings.Term)-r.timings.Term)
+	}
+	if r.workers != nil {
+		workers, _ := r.workers.Provide(crew.ThisTerm) // nil if this coordinator has just been deposed
+		if counted, ok := workers.(interface{ Losses() int }); ok {
+			h.WorkersLost = counted.Losses()
+		}
+	}
+	return h
+}
+
+// failure says what is wrong with synthetic images that show nothing, and nil of others. Whether training
+// is to blame is seen from the same model without it: a base alone draws nothing if it expects a mixture.
+func (r *run) failure(ctx context.Context, m *model, out *report.Run, before dataset.Dataset) (_ *results.Failure, err error) {
+	if results.Inspect(r.synthetic) == "" {
+		return nil, nil
+	}
+	if r.Spec.Mixture != nil {
+		untrained := phase.Ablation{Title: "images with an untrained adapter", Untrained: true, Files: slices.Collect(maps.Keys(m.files)), Images: min(100, r.synthetic.Len())}
+		if before, err = r.sampleAblation(ctx, m, untrained); err != nil {
+			return nil, err
+		}
+	}
+	return out.Failure(r.synthetic, before), nil
+}
+
 // judge fills in the accuracies and draws the pictures.
 func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *results.Report) error {
 	if r.Scored() {
@@ -80,11 +127,16 @@ func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *resu
 	if err := r.loadSamples(ctx, m); err != nil {
 		return err
 	}
-	before, err := r.sampleAblation(ctx, m, phase.Ablation{Title: "images before fine-tuning", Untrained: true, Images: r.BeforeImages()})
-	if err != nil {
+	var before dataset.Dataset
+	var err error
+	if n := r.BeforeImages(); n > 0 {
+		if before, err = r.sampleAblation(ctx, m, phase.Ablation{Title: "images before fine-tuning", Untrained: true, Images: n}); err != nil {
+			return err
+		}
+	}
+	if report.Failure, err = r.failure(ctx, m, out, before); err != nil {
 		return err
 	}
-	report.Failure = out.Failure(r.synthetic, before)
 	e := newEvaluation()
 	e.sets[syntheticImages] = r.synthetic
 	for _, name := range r.Spec.Evaluate.Classifiers[len(report.Classifiers):] { // but the one that was scored
@@ -114,7 +166,7 @@ func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *resu
 
 // describe draws the pictures and, for data declared public, compares with the real images.
 func (r *run) describe(ctx context.Context, m *model, out *report.Run, before dataset.Dataset, report *results.Report) error {
-	if err := out.DrawSamples(m.Generator, r.synthetic, before, report.Origins()); err != nil || !r.Spec.Data.Public {
+	if err := out.DrawSamples(m.Generator, r.synthetic, before, report); err != nil || !r.Spec.Data.Public {
 		return err
 	}
 	if err := out.DrawComparison(r.train, r.synthetic); err != nil {

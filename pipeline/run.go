@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
@@ -48,6 +49,7 @@ type RunOptions struct {
 	Base       string  // where the base lies that the config names; "" where it says
 	TestSeed   *uint64 // reproducible, public data only, not private
 	Demo       bool
+	Classifier string // a file of Retrain, which ExactAccuracy measures in place of the run's own
 	// OwnLedger gives a run on images declared public a throw-away ledger, as test mode does.
 	OwnLedger bool
 	LogJSON   bool // run.log holds JSON, an object a line
@@ -166,9 +168,11 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 	if r.timings, err = rundir.LoadTimings(r.folder); err != nil {
 		return nil, err
 	}
+	began := time.Now()
 	if err := r.prepare(ctx); err != nil {
 		return nil, err
 	}
+	r.timings.Start(began, r.term())
 	defer r.closeCoordinator()
 	if !r.folder.Done(rundir.StageFinetune) {
 		if err := r.finetuneStage(ctx); err != nil {

@@ -11,9 +11,35 @@ import (
 	"github.com/dploda/dploda/pipeline"
 )
 
+// finishedFlags name a finished run and its images.
+type finishedFlags struct {
+	output
+	opts pipeline.RunOptions
+}
+
+func (f *finishedFlags) register(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.opts.Out, "run", "", "the run's folder (default run/NAME for a config file NAME.yaml)")
+	cmd.Flags().StringVar(&f.opts.Data, "data", "", "folder of the images (default for private ones: $DPLODA_DATA_DIR)")
+	cmd.Flags().StringVar(&f.opts.State, "state", "", "the site's state folder, which caches decoded images (default $XDG_STATE_HOME/dploda)")
+	cmd.Flags().BoolVar(&f.json, "json", false, "print the figures as JSON")
+}
+
+// load reads the run's config, and completes the options by it.
+func (f *finishedFlags) load(cmd *cobra.Command, path string) (*config.RunSpec, error) {
+	spec, err := config.LoadRun(path)
+	if err != nil {
+		return nil, terminal.Usage(err)
+	}
+	f.opts.Out = cmp.Or(f.opts.Out, defaultOut(path))
+	f.opts.Data, f.opts.Base = f.dataFolder(cmd, f.opts.Data, spec.Data), disk.Find(spec.Base, spec.Data.Beside)
+	if err := f.downloadForRun(cmd, &f.opts.Base, &spec.Evaluate); err != nil {
+		return nil, err
+	}
+	return spec, f.downloadGuide(cmd, spec)
+}
+
 func newAccuracy() *cobra.Command {
-	var f output
-	var opts pipeline.RunOptions
+	var f finishedFlags
 	cmd := &cobra.Command{
 		Use:   "accuracy CONFIG",
 		Short: "Measure a finished run on the real images, exactly and outside ε",
@@ -23,17 +49,12 @@ one on the synthetic images. The figures have no noise and are not covered by ε
 the owner of the images alone. They are printed, and never written to share/.`,
 		Args: oneArg("the run's config file, for example run.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			spec, err := config.LoadRun(args[0])
+			spec, err := f.load(cmd, args[0])
 			if err != nil {
-				return terminal.Usage(err)
-			}
-			opts.Out = cmp.Or(opts.Out, defaultOut(args[0]))
-			opts.Data, opts.Base = f.dataFolder(cmd, opts.Data, spec.Data), disk.Find(spec.Base, spec.Data.Beside)
-			if err := f.downloadForRun(cmd, &opts.Base, &spec.Evaluate); err != nil {
 				return err
 			}
 			observer, end := newObserver(f.json)
-			accuracy, err := pipeline.ExactAccuracy(cmd.Context(), spec, opts, observer)
+			accuracy, err := pipeline.ExactAccuracy(cmd.Context(), spec, f.opts, observer)
 			end()
 			if err != nil {
 				return err
@@ -41,9 +62,7 @@ the owner of the images alone. They are printed, and never written to share/.`,
 			return f.show(cmd, accuracy, accuracy.Text())
 		},
 	}
-	cmd.Flags().StringVar(&opts.Out, "run", "", "the run's folder (default run/NAME for a config file NAME.yaml)")
-	cmd.Flags().StringVar(&opts.Data, "data", "", "folder of the images (default for private ones: $DPLODA_DATA_DIR)")
-	cmd.Flags().StringVar(&opts.State, "state", "", "the site's state folder, which caches decoded images (default $XDG_STATE_HOME/dploda)")
-	cmd.Flags().BoolVar(&f.json, "json", false, "print the figures as JSON")
+	f.register(cmd)
+	cmd.Flags().StringVar(&f.opts.Classifier, "classifier", "", "a file of 'dploda retrain', in place of the run's own classifier")
 	return cmd
 }

@@ -22,6 +22,8 @@ func addCommands(root *cobra.Command) {
 	add(computing(newSample()), "sample --run run/demo --n 1000 --seed 2 --out more")
 	add(computing(newExport()), "export --format diffusers --run run/demo --out exported")
 	add(computing(newAccuracy()), "accuracy run.yaml")
+	add(computing(newRetrain()), "retrain --run run/demo --n 20000 --out retrained")
+	add(newNearest(), "nearest run.yaml")
 	add(newInspect(), "inspect run/demo/share/adapter.safetensors", "inspect data pictures")
 
 	add = group(root, "Privacy")

@@ -20,7 +20,7 @@ func judged(t *testing.T, out string) string {
 	if err := json.Unmarshal(read(t, out, "share", "report.json"), &report); err != nil {
 		t.Fatal(err)
 	}
-	for _, key := range []string{"seconds", "images_per_second", "samples_per_second", "workers"} {
+	for _, key := range []string{"history", "seconds", "images_per_second", "samples_per_second", "workers"} {
 		delete(report, key)
 	}
 	content, err := json.MarshalIndent(report, "", " ")

@@ -232,6 +232,9 @@ func (g *Grid) protocol() (lines []string) {
 		}
 		say("Generators fine-tune the base %s for %d steps, adapters at rank %d, and draw %d images in %d steps of %s. These train %s for %d epochs.",
 			base, t.Steps, t.Rank, s.Sample.Images, s.Sample.Steps, s.Sample.Sampler, strings.Join(judges, " and "), s.Evaluate.Epochs)
+		if !s.Data.Public {
+			say("A scored classifier that does not fit its images by then is trained for longer.")
+		}
 		if t.FullSteps > 0 {
 			say("Full fine-tuning takes %d steps instead.", t.FullSteps)
 		}

@@ -186,6 +186,9 @@ func inspectPage(path string) (facts, error) {
 	if filepath.Base(path) == "comparison.html" {
 		return note("comparison-page", "a comparison as a page: "+html.UnescapeString(string(title[1]))+"; results.json beside it has its figures")(path)
 	}
+	if filepath.Base(path) == "nearest.html" {
+		return note("nearest-page", "the page of 'dploda nearest': it shows real images, and must stay private")(path)
+	}
 	about := "the report as a page: " + html.UnescapeString(string(title[1])) + "; report.json beside it has its figures"
 	return note("report-page", about)(path)
 }

@@ -43,3 +43,21 @@ func TestTheReportNamesAShortPhase(t *testing.T) {
 		}
 	}
 }
+
+func TestAdviceNamesWhatIsFreeFirst(t *testing.T) {
+	for want, c := range map[string]Classifier{
+		"dploda retrain --run run/a --n 20000":   {TrainedImages: 900, Epochs: 80, Fit: new(1.0)},
+		"dploda retrain --run run/a --epochs 22": {TrainedImages: 18_000, Epochs: 1},
+		"the images are the likely cause":        {TrainedImages: 18_000, Epochs: 20, Fit: new(0.99)},
+	} {
+		r := &Report{Score: NewScore(50, 50, 1), SyntheticImages: c.TrainedImages / 9 * 10, Classifiers: []*Classifier{&c}}
+		r.Score.Chance = 0.5
+		text := r.Summary("run/a")
+		if free, costly := strings.Index(text, want), strings.Index(text, "costs ε again"); free < 0 || costly < free {
+			t.Errorf("want %q first:\n%s", want, text)
+		}
+		if r.Direct = true; strings.Contains(r.Summary("run/a"), "dploda retrain") {
+			t.Error("a run without images is told to train on them")
+		}
+	}
+}

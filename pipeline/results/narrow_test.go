@@ -23,7 +23,7 @@ const narrowFaults = `(() => {
 			if (range.getClientRects().length > 1) found.push("broken: " + word[0]);
 		}
 	}
-	for (const e of document.images) if (!e.naturalWidth || e.width < e.naturalWidth) found.push("shrunk: " + e.alt);
+	for (const e of document.images) if (!e.naturalWidth || e.width < Math.max(80, e.naturalWidth)) found.push("shrunk: " + e.alt);
 	if (document.documentElement.scrollWidth > 390) found.push("the page is too wide");
 	return found;
 })()`
@@ -32,6 +32,8 @@ func TestReportOnAPhone(t *testing.T) {
 	testtier.Need(t, "opens a browser")
 	r, s := hostileReport(t, true)
 	r.Device = "device cpu-f32-4 (avx2), 2 cores, with 3 worker processes"
+	r.Gallery = NewGallery(noiseOf(t, 36*len(hostile), 32, hostile), 36)
+	r.Parts, r.History = []Part{{"mixture", 4}, {"finetune", 6}}, &History{WorkersLost: 1}
 	var picture bytes.Buffer
 	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 1032, 634))); err != nil {
 		t.Fatal(err)

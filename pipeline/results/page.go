@@ -37,6 +37,7 @@ func Style() template.CSS { return template.CSS(style) }
 var pageTemplate = template.Must(template.New(PageFile).Funcs(template.FuncMap{
 	"style":   Style,
 	"up":      privacy.Up,
+	"upTo":    privacy.UpTo,
 	"power":   Power,
 	"rate":    terminal.Rate,
 	"percent": percent,
@@ -136,6 +137,19 @@ func (r *Report) HTML(statement *privacy.Statement, pictures map[string][]byte) 
 		return nil, fmt.Errorf("write the report's page: %w", err)
 	}
 	return b.Bytes(), nil
+}
+
+// Usefulness is the headline figure in a few words.
+func (p page) Usefulness() string {
+	switch s := p.Score; {
+	case s != nil && s.Balanced():
+		return percent(*s.ByClass.BalancedAccuracy) + " balanced accuracy on real images"
+	case s != nil && s.Accuracy != nil:
+		return percent(*s.Accuracy) + " accuracy on real images"
+	case p.ClassifierAccuracy != nil:
+		return percent(*p.ClassifierAccuracy) + " accuracy on real images"
+	}
+	return "not measured on real images"
 }
 
 // rows are the accuracies, ours first.

@@ -87,11 +87,12 @@ func elements(t *testing.T, content []byte) (found []string, text string) {
 func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 	known := map[string]bool{"html": true, "head": true, "meta": true, "title": true, "style": true, "body": true, "h1": true, "h2": true, "section": true,
 		"p": true, "b": true, "bdi": true, "figure": true, "figcaption": true, "img": true, "div": true, "table": true, "tr": true, "th": true, "td": true,
-		"small": true, "ul": true, "li": true, "details": true, "summary": true, "pre": true, "svg": true, "polyline": true, "span": true}
+		"small": true, "ul": true, "li": true, "details": true, "summary": true, "pre": true, "svg": true, "polyline": true, "span": true, "a": true, "h3": true}
 	for _, public := range []bool{false, true} {
 		r, s := hostileReport(t, public)
-		const want = 2 // the samples, and the curve or the confusion matrix
-		if public {    // the page draws the curve by itself
+		r.Gallery = NewGallery(noiseOf(t, len(hostile), 4, hostile), 1)
+		want := len(hostile) + 2 // the samples, and the curve or the confusion matrix
+		if public {              // the page draws the curve by itself
 			line := charts.Curve{X: []float64{1, 2}, Y: []float64{1, 0}}
 			r.Loss = LossChart(line, line)
 		}
@@ -109,6 +110,7 @@ func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 				t.Errorf("there is an element %s", e)
 			case name == "src" && strings.HasPrefix(value, "data:image/png;base64,"):
 				pictured++
+			case name == "href" && strings.HasPrefix(value, "#"):
 			case attribute && (name == "src" || name == "href" || strings.HasPrefix(name, "on") || strings.Contains(value, "evil")):
 				t.Errorf("there is an attribute %s", e)
 			}
@@ -199,7 +201,7 @@ func TestOneIsNoPlural(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if want := "<p>The mean of each class, released in 1 round; alone this would cost ε = 1.5000 of the above.</p>"; !strings.Contains(string(content), want) {
+	if want := "<p>The mean of each class, released in 1 round.</p>"; !strings.Contains(string(content), want) {
 		t.Errorf("the page lacks %q", want)
 	}
 	if text := r.Summary("run"); !strings.Contains(text, "sampling, 1 worker\n") {

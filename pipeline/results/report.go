@@ -27,6 +27,11 @@ type Report struct {
 	EpsilonBudget float64  `json:"epsilon_budget"`
 	Delta         float64  `json:"delta"`
 
+	// Parts are the private phases, in their order; none in test mode.
+	Parts []Part `json:"parts,omitempty"`
+	// History is absent in releases up to 43d9c5f.
+	History *History `json:"history,omitempty"`
+
 	// Direct says that the run trained a classifier on the images themselves, and made none.
 	Direct bool `json:"direct,omitempty"`
 	// Score is there where some units were held out for a noisy count.
@@ -99,6 +104,22 @@ type Report struct {
 
 	// Loss is the training's curve for the page, which else shows the picture of it.
 	Loss charts.Chart `json:"-"`
+	// Gallery is the page's synthetic images.
+	Gallery *Gallery `json:"-"`
+}
+
+// Part is what one private phase would cost by itself.
+type Part struct {
+	Name         string  `json:"name"`
+	EpsilonAlone float64 `json:"epsilon_alone"`
+}
+
+// SumOfParts is what the phases would cost if their ε added up.
+func (r *Report) SumOfParts() (sum float64) {
+	for _, p := range r.Parts {
+		sum += p.EpsilonAlone
+	}
+	return sum
 }
 
 // Phase is what a private phase says of itself.
@@ -132,6 +153,8 @@ type Classifier struct {
 	// ChosenEpoch, from 1, is the one whose weights were taken: the best on the
 	// held-out synthetic images or, by evaluate.choose, the last.
 	ChosenEpoch int `json:"chosen_epoch"`
+	// Fit is its accuracy on up to 1,000 of the images that it was trained on; absent in releases up to 43d9c5f.
+	Fit *float64 `json:"fit,omitempty"`
 	// HeldOut is on the synthetic images that it was not trained on: a figure of
 	// released images alone, which tells how well they agree with themselves.
 	HeldOut *Scores `json:"held_out_synthetic,omitempty"`
@@ -231,7 +254,7 @@ func (r *Report) SharedSummary(runDir string) string {
 		fmt.Fprintf(&b, "%s: %s\n  %s\n", r.Name, r.Failure.Headline(), r.Failure.Advice())
 	}
 	r.summariseScore(line)
-	if advice := r.Advice(); advice != "" {
+	if advice := r.advice(runDir); advice != "" {
 		fmt.Fprintf(&b, "  %s\n", advice)
 	}
 	if r.EpsilonSpent != nil {
@@ -289,11 +312,20 @@ func (r *Report) SharedSummary(runDir string) string {
 		speed += terminal.Rate(r.SamplesPerSec) + " images/s sampling, "
 	}
 	line("speed", "%s%s", speed, terminal.Count(r.Workers, "worker"))
+	if h := r.History; h != nil && h.Took > 0 {
+		line("took", "%s", h.Took)
+	}
+	if h := r.History; h != nil && h.Survived() != "" {
+		line("survived", "%s", h.Survived())
+	}
 	line("to share", "%s", runDir+"/share")
 	if f := r.Frechet; f != nil {
 		line("Fréchet distance", "%.4g, of real images %.4g, in the features of %s", f.Distance, f.RealDistance, f.Features)
 	}
 	line("look at", "%s", runDir+"/share/report.html")
+	if !r.Direct {
+		line("look for copies", "dploda nearest CONFIG --run %s", terminal.Quote(runDir))
+	}
 	if !r.TestMode {
 		line("privacy statement", "%s", runDir+"/share/PRIVACY.md")
 	}

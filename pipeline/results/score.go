@@ -8,6 +8,9 @@ import (
 // ClassifierFile is the classifier in share/, of a run that trains one directly or has one scored.
 const ClassifierFile = "classifier.safetensors"
 
+// RetrainedFile is that of `dploda retrain`. The statement has the hash of another file under the name above.
+const RetrainedFile = "retrained.safetensors"
+
 // Score is the noisy count of the held-out units that the run's classifier gets right and wrong.
 // A unit of several images counts with the share of them.
 type Score struct {
@@ -129,35 +132,3 @@ func (s *Score) poor() bool {
 	}
 	return s.Accuracy != nil && constant > 0 && *s.Accuracy < (1+constant)/2
 }
-
-// Advice says what to do about a score that is inconclusive or poor; else "".
-func (s *Score) Advice() string {
-	switch {
-	case s.inconclusive():
-		return "This does not show that the run learned anything: only the largest class has enough held-out units to be measured. " + ownerCanMeasure
-	case s.poor():
-		return "That is poor. Another run, which costs ε again, can do better with more images a class or fewer classes, a larger ε, " +
-			"images cropped to what tells the classes apart, or a base made from public images like yours (docs/planning.md)."
-	case s.Balanced() && *s.ByClass.BalancedAccuracy-2*s.ByClass.Error < s.ByClass.halfway():
-		return "The noise is too large to rule out a poor result. " + ownerCanMeasure
-	}
-	return ""
-}
-
-const ownerCanMeasure = "The owner of the images can get exact figures with 'dploda accuracy', outside ε."
-
-// Advice says how to read the run's score, or the lack of one; "" if there is nothing to add.
-func (r *Report) Advice() string {
-	switch s := r.Score; {
-	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
-		return ownerCanMeasure
-	case s == nil:
-		return ""
-	case len(r.EndedShort) > 0 && s.poor() && !s.inconclusive():
-		return "That is poor, and the phase that ended short may be the cause."
-	}
-	return r.Score.Advice()
-}
-
-// Unmeasured reports that the run has no accuracy on real images, noisy or exact.
-func (r *Report) Unmeasured() bool { return r.Score == nil && r.ClassifierAccuracy == nil }

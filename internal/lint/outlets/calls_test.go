@@ -26,6 +26,13 @@ var allowedCalls = map[string]string{
 	`pipeline: s.Observer.Stage(name)`:                   "passes on what is listed here",
 	`pipeline: s.log.Info("stage ended", "stage", s.name, "seconds", math.Round(10*time.Since(s.began).Seconds())/10)`: "whole stages, in run.log, which has timestamps and stays with the owner",
 
+	// After a run.
+	`pipeline: obs.Progress(watch.Progress{Stage: "classifier", Done: step, Total: steps, Unit: "steps"})`: "counts steps on synthetic images",
+	`pipeline: r.obs.Stage("search the nearest real images")`:                                              noImages,
+
+	// A classifier that does not fit yet.
+	`pipeline: r.obs.Note(fmt.Sprintf("the classifier gets only %.1f %% of its synthetic training images right: training it again for %d epochs", 100**trained.Report.Fit, t.Epochs))`: "of synthetic images",
+
 	// A pre-training on a cluster.
 	`pipeline/pretraining: log.Error("failed", "error", err)`:                                                                  "of a pre-training, on public images",
 	`pipeline/pretraining: log.Info("begin", "name", spec.Name, "version", buildinfo.Version, "device", choice.Description())`: setting,
@@ -196,7 +203,7 @@ var allowedCalls = map[string]string{
 	`pipeline/compare: obs.Note(fmt.Sprintf("%s failed: %v", c.Spec.Name, err))`:                           freeText,
 	`pipeline/compare: obs.Note(fmt.Sprintf("cell %d of %d: %s", begun, left, c.Spec.Name))`:               setting,
 	`cmd/dploda: observer.Stage("read the images")`:                                                        noImages,
-	`pipeline: r.obs.Stage("train a classifier on the synthetic images")`:                                  noImages,
+	`pipeline: obs.Stage("train a classifier on the synthetic images")`:                                    noImages,
 	`pipeline: r.obs.Stage("read the images")`:                                                             noImages,
 	`pipeline: r.obs.Stage("sample " + what)`:                                                              noImages,
 	`pipeline: r.obs.Stage("train classifiers")`:                                                           noImages,

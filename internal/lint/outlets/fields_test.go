@@ -233,6 +233,7 @@ var fields = map[string]map[string]string{
 		"Score string":   setting,
 		"Hard bool":      setting,
 		"Keep bool":      setting,
+		"Epochs int":     "by the fit to synthetic images",
 	},
 	// The header of numbers on their way round the ring; the numbers follow it.
 	"internal/wire.Chunk": {
@@ -533,6 +534,17 @@ var fields = map[string]map[string]string{
 		"BaseHash string":                  "the hash of a public model",
 		"Settings string":                  setting,
 		"Loss charts.Chart":                released,
+		"Gallery *Gallery":                 "of synthetic images",
+		"Parts []Part":                     "functions of the ledger's charges",
+		"History *History":                 "a results.History",
+	},
+	"pipeline/results.History": {
+		"Took time.Duration": "in no file unless the data are public: TestOnlyTheOwnerIsToldHowLongAPrivateRunTook",
+		"Resumed int":        version,
+		"Elections int":      version,
+		"WorkersLost int":    member,
+		"ChargesLost int":    counter,
+		"Restores int":       counter,
 	},
 	"pipeline/results.Classifier": {
 		"Name string":       setting,
@@ -541,6 +553,7 @@ var fields = map[string]map[string]string{
 		"TrainedImages int": "of synthetic images",
 		"Epochs int":        setting,
 		"ChosenEpoch int":   "by synthetic images",
+		"Fit *float64":      "on synthetic images",
 		"HeldOut *Scores":   "on synthetic images",
 		"Test *Scores":      declared,
 	},
@@ -620,6 +633,7 @@ var fields = map[string]map[string]string{
 		"Thumbnail []int":         setting,
 		"Files map[string]string": "the hashes of what was released",
 		"Autoencoder string":      "the hash of a public network",
+		"Encoder string":          "the hash of a public network",
 		"Mixture *Starts":         "a results.Starts",
 		"Image []int":             setting,
 		"Teacher *Teaching":       "a results.Teaching",

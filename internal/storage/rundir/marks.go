@@ -54,6 +54,10 @@ type Timings struct {
 	// Partial are stages of which Seconds lacks a part: it is being measured, or was when
 	// the process was killed.
 	Partial map[string]bool `json:"partial,omitempty"`
+	// Began is zero in runs that a release up to 43d9c5f began. Term is raft's at that time, on a cluster.
+	Began   time.Time `json:"began,omitzero"`
+	Term    uint64    `json:"term,omitempty"`
+	Resumed int       `json:"resumed,omitempty"`
 }
 
 // TimingsFile is where they are kept.
@@ -76,6 +80,16 @@ func LoadTimings(folder *Folder) (*Timings, error) {
 		return nil, fmt.Errorf("%s is damaged; remove it: it has no seconds", folder.Path(TimingsFile))
 	}
 	return t, nil
+}
+
+// Start records that a process takes the run up.
+func (t *Timings) Start(at time.Time, term uint64) {
+	if t.folder.Done(MarkAdmitted) {
+		t.Resumed++
+	} else {
+		t.Began, t.Term = at, term
+	}
+	t.write()
 }
 
 // Known are the times of the stages that were measured as a whole.

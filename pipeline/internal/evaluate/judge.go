@@ -56,6 +56,9 @@ func (j *judge) classify(ctx context.Context, network classifier.Network, images
 		Name: string(network), Network: network.Describe(), Parameters: trained.Parameters(),
 		Epochs: c.Epochs, ChosenEpoch: trained.Epoch, TrainedImages: images.Len() - len(trained.HeldOut),
 	}
+	if r.Fit, err = measureFit(ctx, trained, images); err != nil {
+		return nil, err
+	}
 	if len(trained.HeldOut) > 0 {
 		heldOut := Subset{images, trained.HeldOut}
 		predicted, err := trained.Predict(ctx, heldOut)

@@ -40,8 +40,9 @@ type Training struct {
 	First   int    `json:"first"` // so many images of it at most
 	Network string `json:"network,omitempty"`
 	Score   string `json:"score"`
-	Hard    bool   `json:"hard,omitempty"` // without the set's soft labels
-	Keep    bool   `json:"keep,omitempty"` // the result has the classifier's file
+	Hard    bool   `json:"hard,omitempty"`   // without the set's soft labels
+	Keep    bool   `json:"keep,omitempty"`   // the result has the classifier's file
+	Epochs  int    `json:"epochs,omitempty"` // from Longer; 0: the config's
 }
 
 // JSON names the training, and its images, to a worker.
@@ -110,6 +111,9 @@ func (in *Inputs) train(ctx context.Context, what Training, c classifier.Config)
 	images, err := in.images(what)
 	if err != nil {
 		return nil, err
+	}
+	if what.Epochs > 0 {
+		c = lengthened(c, what.Epochs)
 	}
 	j, result := &judge{test: in.Test, config: c}, new(Result)
 	if what.Keep {

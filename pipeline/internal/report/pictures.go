@@ -33,6 +33,9 @@ func (r *Run) writePage(report *results.Report, statement *privacy.Statement) er
 		}
 		pictures[name] = content
 	}
+	if r.Spec.Mixture != nil && report.Origins().Drawn == report.SyntheticImages {
+		delete(pictures, results.SamplesFile) // it shows nothing but a part of the gallery
+	}
 	content, err := report.HTML(statement, pictures)
 	if err != nil {
 		return err
@@ -40,11 +43,18 @@ func (r *Run) writePage(report *results.Report, statement *privacy.Statement) er
 	return r.Folder.WriteFile(filepath.Join("share", results.PageFile), content)
 }
 
-// DrawSamples writes share/samples.png: no private image is in it.
-func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, origins results.Origins) error {
-	grid := images.Grid{
-		Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: synthetic.Classes(), Scale: 2,
-		Panels: []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, nil)}},
+// galleryImages of a class fill whole rows of the page, on a phone too.
+const galleryImages = 36
+
+// DrawSamples writes share/samples.png, and gives the report its gallery. No private image is in them.
+func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, report *results.Report) error {
+	origins := report.Origins()
+	report.Gallery = results.NewGallery(synthetic, galleryImages)
+	grid := images.Grid{Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: synthetic.Classes(), Scale: 2}
+	columns := 2 * sampler.GridColumns
+	if r.Spec.Mixture == nil {
+		columns = sampler.GridColumns
+		grid.Panels = []images.Panel{{Title: "before fine-tuning", Rows: rowsOf(before, columns, nil)}}
 	}
 	others, distilled := r.afterTitle(), func(i int) bool { return m.Origin(i) == results.OriginDistilled }
 	if origins.Public > 0 && origins.Drawn > 0 {
@@ -53,8 +63,8 @@ func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Datase
 		others += ": public images, the surest"
 	}
 	for _, panel := range []images.Panel{
-		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(synthetic, distilled)},
-		{Title: others, Rows: rowsOf(synthetic, func(i int) bool { return !distilled(i) })},
+		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(synthetic, columns, distilled)},
+		{Title: others, Rows: rowsOf(synthetic, columns, func(i int) bool { return !distilled(i) })},
 	} {
 		if len(slices.Concat(panel.Rows...)) > 0 {
 			grid.Panels = append(grid.Panels, panel)
@@ -64,10 +74,14 @@ func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Datase
 }
 
 func (r *Run) afterTitle() string {
+	title := fmt.Sprintf("epsilon = %g", r.Spec.Privacy.Epsilon)
 	if r.TestMode {
-		return "after (test mode, not private)"
+		title = "test mode, not private"
 	}
-	return fmt.Sprintf("after, epsilon = %g", r.Spec.Privacy.Epsilon)
+	if r.Spec.Mixture == nil {
+		return "after, " + title
+	}
+	return title
 }
 
 // DrawComparison writes private/compare.png: real images beside synthetic
@@ -76,25 +90,25 @@ func (r *Run) DrawComparison(train, synthetic dataset.Dataset) error {
 	grid := images.Grid{
 		Title: fmt.Sprintf("%s: real beside synthetic", r.Spec.Name), RowLabels: synthetic.Classes(), Scale: 2,
 		Panels: []images.Panel{
-			{Title: "real", Rows: rowsOf(train, nil)},
-			{Title: "synthetic", Rows: rowsOf(synthetic, nil)},
+			{Title: "real", Rows: rowsOf(train, sampler.GridColumns, nil)},
+			{Title: "synthetic", Rows: rowsOf(synthetic, sampler.GridColumns, nil)},
 		},
 	}
 	return grid.Write(r.Folder.Private("compare.png"))
 }
 
 // rowsOf takes the first images of each class that are shown; nil shows all.
-func rowsOf(d dataset.Dataset, shown func(i int) bool) [][]images.Image {
+func rowsOf(d dataset.Dataset, columns int, shown func(i int) bool) [][]images.Image {
 	classes := len(d.Classes())
 	rows := make([][]images.Image, classes)
 	c, h, w := d.Shape()
 	for i, full := 0, 0; i < d.Len() && full < classes; i++ {
 		k := d.Label(i)
-		if len(rows[k]) == sampler.GridColumns || shown != nil && !shown(i) {
+		if len(rows[k]) == columns || shown != nil && !shown(i) {
 			continue
 		}
 		rows[k] = append(rows[k], images.Image{C: c, H: h, W: w, Pix: d.Image(i)})
-		if len(rows[k]) == sampler.GridColumns {
+		if len(rows[k]) == columns {
 			full++
 		}
 	}

@@ -4,6 +4,7 @@ package report
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 
@@ -107,7 +108,7 @@ func (r *Run) AddPhases(ctx context.Context, outcome phase.Outcome) error {
 	run, _ := r.Ledger.Run(r.ID) // known: the statement was made of it
 	for _, p := range r.Phases {
 		o := outcome
-		if !r.TestMode && p != r.Trainer {
+		if !r.TestMode {
 			alone := slices.DeleteFunc(slices.Clone(run.Phases), func(v ledger.PhaseView) bool {
 				return !slices.ContainsFunc(p.About().Mechanisms, func(m plan.Mechanism) bool { return m.Phase == v.Mechanism.Phase })
 			})
@@ -116,6 +117,7 @@ func (r *Run) AddPhases(ctx context.Context, outcome phase.Outcome) error {
 				return err
 			}
 			o.EpsilonAlone = &cost.Epsilon
+			o.Report.Parts = append(o.Report.Parts, results.Part{Name: p.About().Name, EpsilonAlone: cost.Epsilon})
 		}
 		if err := p.Report(ctx, &o); err != nil {
 			return err
@@ -149,6 +151,9 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	}
 	for _, p := range r.Phases {
 		s.Describe(p.About().Releases, p.About().Assumes...)
+	}
+	if r.Encoder != nil {
+		s.Describe("", fmt.Sprintf("holds only if the public encoder (DINOv2, sha256 %s) has not learned from the private images", r.Encoder.Hash))
 	}
 	if n := r.Spec.Sample.Images; g != nil {
 		origins := results.CountOrigins(n, g.Count(results.OriginDistilled, n), g.Credit(n))

@@ -30,7 +30,7 @@ func (r *Plan) checkSampling() error {
 // BaseGenerator samples these classes with the config's settings. It has no adapter and no
 // prototypes yet.
 func (r *Plan) BaseGenerator(dev device.Device, classes []string, key draws.Key, threads int) *sampler.Generator {
-	return &sampler.Generator{Base: r.Base, Times: r.Generative.Times(), Classes: classes, Settings: r.Spec.Sample, Key: key, Threads: threads, Device: dev}
+	return &sampler.Generator{Base: r.Base, Encoder: r.Encoder, Times: r.Generative.Times(), Classes: classes, Settings: r.Spec.Sample, Key: key, Threads: threads, Device: dev}
 }
 
 // minPerClass is how many images a public class has at least, for a classifier to learn it.
@@ -56,10 +56,13 @@ func (r *Plan) WithPublicClasses(g *sampler.Generator) *sampler.Generator {
 }
 
 // BeforeImages is how many images the report draws without fine-tuning: a baseline's training set,
-// or else only those that its picture shows.
+// or else only those that its picture shows. Without its mixture a run would draw grey squares.
 func (r *Plan) BeforeImages() int {
 	if r.Baselines() {
 		return r.BaselineImages()
+	}
+	if r.Spec.Mixture != nil {
+		return 0
 	}
 	shape := r.Base.Codec().Image
 	return min(r.BaselineImages(), len(r.Classes)*images.Shown(sampler.GridColumns, shape.H, shape.W))

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/pipeline"
+)
+
+func newNearest() *cobra.Command {
+	var f finishedFlags
+	var samples string
+	cmd := &cobra.Command{
+		Use:   "nearest CONFIG",
+		Short: "Check whether a finished run copied training images, on a private page",
+		Long: `nearest finds the nearest training image of every synthetic image, and writes the page
+private/nearest.html into the run's folder: suspected copies and the closest pairs, their distances
+beside those to held-out images, and real beside synthetic images by class. The page shows real
+images and is not covered by ε, so it is for their owner alone. It never removes an image from share/:
+the gaps would reveal the real ones.`,
+		Args: oneArg("the run's config file, for example run.yaml"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			spec, err := f.load(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			observer, end := newObserver(f.json)
+			found, err := pipeline.FindNearest(cmd.Context(), spec, f.opts, samples, observer)
+			end()
+			if err != nil {
+				return err
+			}
+			return f.show(cmd, found, found.Text())
+		},
+	}
+	f.register(cmd)
+	cmd.Flags().StringVar(&samples, "samples", "", "a folder of 'dploda sample', in place of the run's own images")
+	return cmd
+}

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+func newRetrain() *cobra.Command {
+	const mostEpochs = 10_000 // as in a config
+	var f output
+	var opts pipeline.RetrainOptions
+	var images int
+	cmd := &cobra.Command{
+		Use:   "retrain --run RUN --out DIR",
+		Short: "Train a finished run's classifier again, on more images or for longer, at no cost in ε",
+		Long: `retrain trains the run's classifier until it fits the synthetic images, and writes it to
+DIR/retrained.safetensors. With --n it first draws that many images into DIR, as 'dploda sample'
+does. It reads the run's share/ alone and changes nothing there, so it costs no privacy.`,
+		Args: noArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if opts.Files.Run == "" || opts.Out == "" {
+				return terminal.Usage(errors.New("retrain needs a finished run and a folder for the classifier: give --run RUN and --out DIR"))
+			}
+			if cmd.Flags().Changed("epochs") && (opts.Epochs < 1 || opts.Epochs > mostEpochs) {
+				return terminal.Usage(fmt.Errorf("--epochs must be 1 to %d, not %d", mostEpochs, opts.Epochs))
+			}
+			if opts.Images = given(cmd, "n", &images); opts.Images == nil {
+				f.unused(cmd, "without --n no image is drawn", "base")
+				opts.Files.Base = ""
+			}
+			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return pipeline.Retrain(cmd.Context(), opts, obs) })
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&opts.Files.Run, "run", "", "a run's folder, or its share/ wherever it was copied (required)")
+	flags.StringVar(&opts.Out, "out", "", "folder for the classifier and the images (required)")
+	flags.IntVar(&images, "n", 0, "draw so many images and train on them (default: train on the run's own)")
+	flags.IntVar(&opts.Epochs, "epochs", 0, "train for at least so many epochs (default the run's)")
+	flags.StringVar(&opts.Files.Base, "base", "", "with --n: the base that the run was built on (default: the run's, or a shipped one)")
+	flags.BoolVar(&f.json, "json", false, "print the summary (and progress) as JSON")
+	return cmd
+}

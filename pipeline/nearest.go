@@ -1,0 +1,75 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/pipeline/internal/nearest"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// Nearest is a finished run's synthetic images held against the real ones. It is as private as they
+// are, and no ε covers it.
+type Nearest struct {
+	Notice string `json:"notice"`
+	Page   string `json:"page"`
+	*nearest.Comparison
+}
+
+const nearestNotice = "The page shows real images, and these figures are exact and outside ε: keep both private. " +
+	"Do not remove synthetic images because of them: the gaps would reveal the real ones."
+
+// FindNearest writes private/nearest.html for the finished run of this config in opts.Out. samples is
+// a folder of `dploda sample`, or "" for the run's own images. It charges nothing, and leaves share/ as it is.
+func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, samples string, obs watch.Observer) (*Nearest, error) {
+	r, err := finishedRun(spec, opts, obs)
+	if err != nil {
+		return nil, err
+	}
+	if r.Generative == nil {
+		return nil, errors.New("the run trained a classifier and made no images: there is nothing to compare")
+	}
+	var sets nearest.Sets
+	if sets.Synthetic, err = openSamples(cmp.Or(samples, filepath.Join(opts.Out, "share")), r.Classes); err != nil {
+		return nil, err
+	}
+	r.obs.Stage("read the images")
+	if sets.Training, sets.HeldOut, err = r.splitImages(); err != nil {
+		return nil, err
+	}
+	if test, err := r.testImages(); err != nil {
+		return nil, err
+	} else if test.Len() > 0 {
+		sets.HeldOut = test
+	}
+	if err := r.checkShape("synthetic images", sets.Synthetic); err != nil {
+		return nil, err
+	}
+	if sets.Training.Len() == 0 {
+		return nil, errors.New("the run trained on none of these images: name its data folder with --data")
+	}
+	r.obs.Stage("search the nearest real images")
+	comparison, err := nearest.Compare(ctx, sets)
+	if err != nil {
+		return nil, err
+	}
+	page, err := comparison.HTML(spec.Name)
+	if err != nil {
+		return nil, err
+	}
+	n := &Nearest{nearestNotice, filepath.Join(opts.Out, "private", "nearest.html"), comparison}
+	if err := disk.MakePrivate(filepath.Dir(n.Page)); err != nil { // a fetched run has none
+		return nil, err
+	}
+	return n, disk.Replace(n.Page, page, 0o600)
+}
+
+// Text is the result for a terminal.
+func (n *Nearest) Text() string {
+	return fmt.Sprintf("%s\n\n%s.\n%s\nLook at %s\n", n.Notice, n.Verdict(), n.Baseline(), n.Page)
+}

@@ -1,0 +1,90 @@
+package results
+
+import (
+	"fmt"
+
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// leastFit is the share of its training images that a classifier gets right if it fits them.
+const leastFit = 0.98
+
+// Underfits reports that the classifier gets too many of its own training images wrong. Of an
+// earlier release's classifier this is not known.
+func (c *Classifier) Underfits() bool { return c.Fit != nil && *c.Fit < leastFit }
+
+const (
+	// plentyOfImages is what `init` draws. More teach a classifier little more.
+	plentyOfImages = 20_000
+	// plentySeen is how many images a classifier has seen, in all epochs, when more training adds little.
+	plentySeen = 100_000
+)
+
+const (
+	ownerCanMeasure = "The owner of the images can get exact figures with 'dploda accuracy', outside ε."
+	anotherRun      = "Another run, which costs ε again, can do better with more images a class or fewer classes, a larger ε, " +
+		"images cropped to what tells the classes apart, or a base made from public images like yours (docs/planning.md)."
+)
+
+// Advice says what to do about a score that is inconclusive or poor; else "". That of a Report
+// knows the classifier, too.
+func (s *Score) Advice() string {
+	switch {
+	case s.inconclusive():
+		return "This does not show that the run learned anything: only the largest class has enough held-out units to be measured. " + ownerCanMeasure
+	case s.poor():
+		return "That is poor. " + anotherRun
+	case s.Balanced() && *s.ByClass.BalancedAccuracy-2*s.ByClass.Error < s.ByClass.halfway():
+		return "The noise is too large to rule out a poor result. " + ownerCanMeasure
+	}
+	return ""
+}
+
+// Advice says how to read the run's score, or the lack of one; "" if there is nothing to add.
+func (r *Report) Advice() string { return r.advice("RUN") }
+
+// advice names the run's folder in its commands.
+func (r *Report) advice(runDir string) string {
+	switch s := r.Score; {
+	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
+		return ownerCanMeasure
+	case s == nil:
+		return ""
+	case !s.poor() || s.inconclusive():
+		return s.Advice()
+	case r.Failure != nil:
+		return "That is poor, because " + r.Failure.Headline() + "."
+	}
+	costly := anotherRun
+	if len(r.EndedShort) > 0 {
+		costly = "The phase that ended short may be to blame."
+	}
+	if r.Direct || len(r.Classifiers) == 0 {
+		return "That is poor. " + costly
+	}
+	cause, flags := r.diagnose(r.Classifiers[0])
+	if flags == "" {
+		return fmt.Sprintf("That is poor, and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)
+	}
+	return fmt.Sprintf("That is poor, but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'. "+
+		"The owner can measure the result with 'dploda accuracy CONFIG --classifier retrained/%s'. Only if that is poor, too, is the generator to blame. %s",
+		cause, terminal.Quote(runDir), flags, RetrainedFile, costly)
+}
+
+// diagnose says how the classifier was trained, and which flags of `dploda retrain` would train a better one, if any.
+func (r *Report) diagnose(c *Classifier) (cause, flags string) {
+	cause = fmt.Sprintf("it was trained for %s on %d synthetic images", terminal.Count(c.Epochs, "epoch"), c.TrainedImages)
+	if c.Fit != nil {
+		cause += fmt.Sprintf(" and gets %s of them right", percent(*c.Fit))
+	}
+	switch trained := max(1, c.TrainedImages); {
+	case r.SyntheticImages <= plentyOfImages/4:
+		return cause + ", but so few images teach little", fmt.Sprintf("--n %d", plentyOfImages)
+	case c.Epochs*trained < plentySeen:
+		return cause + ", but that is a short training", fmt.Sprintf("--epochs %d", max(2*c.Epochs, 4*plentySeen/trained))
+	}
+	return cause, ""
+}
+
+// Unmeasured reports that the run has no accuracy on real images, noisy or exact.
+func (r *Report) Unmeasured() bool { return r.Score == nil && r.ClassifierAccuracy == nil }

@@ -1,0 +1,47 @@
+package results
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/model/draws"
+)
+
+// noiseOf are n colour images that cannot be compressed, of the classes in turn.
+func noiseOf(t *testing.T, n, side int, classes []string) *dataset.Memory {
+	s, pixels, labels := draws.New(draws.SeedKey(1, "noise")).Stream(0, 0, draws.Noise), make([]uint8, n*3*side*side), make([]uint16, n)
+	for i := range pixels {
+		pixels[i] = uint8(s.Intn(256))
+	}
+	for i := range labels {
+		labels[i] = uint16(i % len(classes))
+	}
+	d, err := dataset.NewMemory(3, side, side, classes, pixels, labels)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestAGalleryOfManyClassesHasFewerOfEach(t *testing.T) {
+	g, size := NewGallery(noiseOf(t, 600, 64, strings.Split("abcdefghijklmnopqrst", "")), 30), 0
+	for _, c := range g.Classes {
+		if len(c.Images) != len(g.Classes[0].Images) || len(c.Images) < 12 {
+			t.Errorf("class %s has %d images", c.Name, len(c.Images))
+		}
+		for _, address := range c.Images {
+			size += len(address)
+		}
+	}
+	if size > galleryBytes*11/10 {
+		t.Errorf("%d bytes", size)
+	}
+}
+
+func TestLargeImagesAreShownAsJPEG(t *testing.T) {
+	g := NewGallery(noiseOf(t, 1, 300, []string{"a", "empty"}), 36)
+	if g.Small || !strings.HasPrefix(string(g.Classes[0].Images[0]), "data:image/jpeg") || g.Classes[1].Images != nil {
+		t.Errorf("%.60v", g)
+	}
+}

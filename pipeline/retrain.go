@@ -1,0 +1,146 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/internal/evaluate"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/pipeline/sampling"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// RetrainOptions say which run's classifier is trained again, and how.
+type RetrainOptions struct {
+	Files  sampling.SharedFiles // Run, and Base if images are drawn
+	Out    string
+	Images *int // so many are drawn into Out; nil: the run's own are read
+	Epochs int  // the least; 0: the run's
+}
+
+// Retrained is a classifier that was trained after its run.
+type Retrained struct {
+	File string `json:"file"`
+	*results.Classifier
+}
+
+// Retrain trains a finished run's classifier again until it fits the synthetic images. It reads
+// share/ alone, and so costs no ε.
+func Retrain(ctx context.Context, opts RetrainOptions, obs watch.Observer) (*Retrained, error) {
+	share := opts.Files.Run
+	if disk.Exists(share, "share") {
+		share = filepath.Join(share, "share")
+	}
+	report, run, err := readShared(share)
+	if err != nil {
+		return nil, err
+	}
+	run.Spec.Evaluate.Epochs = cmp.Or(opts.Epochs, run.Spec.Evaluate.Epochs)
+	from := share
+	if opts.Images != nil {
+		from = opts.Out
+		formats := []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid}
+		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Formats: formats}, obs)
+	} else {
+		err = os.MkdirAll(opts.Out, 0o755)
+	}
+	if err != nil {
+		return nil, err
+	}
+	trained, err := fitToSamples(ctx, run, from, choice.Current(), obs)
+	if err != nil {
+		return nil, err
+	}
+	file, err := classifier.Annotate(trained.File, run.Classes, report.TestMode)
+	if err != nil {
+		return nil, err
+	}
+	r := &Retrained{filepath.Join(opts.Out, results.RetrainedFile), trained.Report}
+	return r, disk.Write(r.File, file)
+}
+
+// readShared returns what a share/ says of its run: the classes, and the settings of the classifier.
+func readShared(share string) (*results.Report, *phase.Run, error) {
+	report, err := readReport(share)
+	if err != nil {
+		return nil, nil, err
+	}
+	if report.Direct {
+		return nil, nil, fmt.Errorf("the run of %s made no images: its classifier learned from the private ones, and training it again takes a new run", share)
+	}
+	var settings struct {
+		Seed     uint64          `yaml:"seed"`
+		Evaluate config.Evaluate `yaml:"evaluate"`
+	}
+	if err := yaml.Unmarshal([]byte(report.Settings), &settings); err != nil {
+		return nil, nil, fmt.Errorf("the settings in the report of %s are damaged: %w", share, err)
+	}
+	path := filepath.Join(share, sampler.AdapterFile)
+	header, _, err := adapter.ReadHeader(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	recipe, err := results.ParseRecipe(header.Sampling)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s %w", path, err)
+	}
+	if len(recipe.Classes) < 2 {
+		return nil, nil, fmt.Errorf("the run of %s has one class: there is nothing to classify", share)
+	}
+	return report, &phase.Run{Spec: &config.RunSpec{Seed: settings.Seed, Evaluate: settings.Evaluate}, Classes: recipe.Classes}, nil
+}
+
+// openSamples reads the synthetic images of a share/ or of `dploda sample`, without their soft labels.
+func openSamples(folder string, classes []string) (*dataset.Opened, error) {
+	return dataset.Source{Kind: dataset.KindNPZ, Folder: folder, Images: []string{samplesFile}, Classes: classes}.Open(dataset.Train)
+}
+
+// fitToSamples trains the run's first classifier in this process, on the synthetic images in a folder.
+func fitToSamples(ctx context.Context, run *phase.Run, folder string, dev device.Device, obs watch.Observer) (*evaluate.Result, error) {
+	obs.Stage("train a classifier on the synthetic images")
+	opened, err := openSamples(folder, run.Classes)
+	if err != nil {
+		return nil, err
+	}
+	layout := images.Layout{Images: opened.Len(), Classes: run.Classes}
+	layout.C, layout.H, layout.W = opened.Shape()
+	soft, err := images.ReadNPZ(filepath.Join(folder, samplesFile), layout, func([]uint8) error { return nil })
+	synthetic := dataset.Dataset(opened)
+	if err == nil && soft != nil {
+		synthetic, err = dataset.NewSoft(opened.Memory, slices.Collect(slices.Chunk(soft, len(run.Classes))))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, samplesFile), err)
+	}
+	c := evaluate.Config(run, runtime.NumCPU())
+	c.Pool = &classifier.Worker{Device: dev, Threads: c.Threads}
+	c.Observe = func(step, steps int) {
+		obs.Progress(watch.Progress{Stage: "classifier", Done: step, Total: steps, Unit: "steps"})
+	}
+	return evaluate.Fit(ctx, synthetic, c)
+}
+
+// Summary is the result for a terminal.
+func (r *Retrained) Summary() string {
+	return fmt.Sprintf("%s: trained for %s on %s, and gets %.1f %% of them right. It cost no ε.\n"+
+		"The run's score is not of this classifier. The owner of the images can measure it, outside ε:\n  dploda accuracy CONFIG --classifier %[1]s\n",
+		r.File, terminal.Count(r.Epochs, "epoch"), terminal.Count(r.TrainedImages, "synthetic image"), 100**r.Fit)
+}
