@@ -31,6 +31,8 @@ type ForecastOptions struct {
 	Cluster  *Cluster      // nil: none
 	Measure  time.Duration // measure this machine for about so long; 0: not at all
 	State    string        // the site's state folder, "" the default one
+	// Ledger, unless nil, is asked in place of State.
+	Ledger *ClusterLedger
 }
 
 // Forecast is what a config would cost and give at several ε, before any private
@@ -206,7 +208,12 @@ func (f *Forecast) row(r *runplan.Plan, o ForecastOptions) (ForecastRow, error) 
 			row.OtherSigma = with.Training().NoiseMultiplier()
 		}
 	}
-	preview, err := previewDomain(r, o.State)
+	var preview *DomainPreview
+	if o.Ledger != nil {
+		preview, err = o.Ledger.preview(r)
+	} else {
+		preview, err = previewDomain(r, o.State)
+	}
 	if err != nil {
 		return row, err
 	}

@@ -29,7 +29,8 @@ func newPlan() *cobra.Command {
 this machine and on a cluster, the memory, and a sentence of advice. Steps and
 batch stay those of the config; the noise is calibrated to each ε. It measures
 this machine for about 10 seconds on random images. Of private files it opens the
-unit file alone, and tells the owner how many units there are.
+unit file alone, and tells the owner how many units there are. With DPLODA_CLUSTER set
+and without --state, it asks that cluster's ledger whether the run would be admitted.
 
 What the figures mean: docs/planning.md.`,
 		Args: oneArg("the config file, for example examples/mnist.yaml"),
@@ -61,7 +62,9 @@ What the figures mean: docs/planning.md.`,
 			if err := f.downloadGuide(cmd, spec); err != nil {
 				return err
 			}
-			o.State = f.state
+			if o.State = f.state; f.state == "" {
+				o.Ledger = environmentsLedger(cmd, spec)
+			}
 			if spec.Data.Public {
 				f.unused(cmd, noDomain, "state")
 			}

@@ -59,6 +59,9 @@ func (t *Tracker) Progress(p watch.Progress) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.pace.see(t.run.Progress, p, time.Now())
+	if waited := terminal.Harmless(t.run.Progress.Waiting); p.Waiting != t.run.Progress.Waiting { // the note goes with its cause
+		t.run.Notes = slices.DeleteFunc(t.run.Notes, func(note LogLine) bool { return note.Text == waited })
+	}
 	t.run.Progress = p
 }
 

@@ -208,11 +208,21 @@ func replayTo(statement, ledgerPath string, entries int, head string) (then, now
 
 // epsilon checks a figure that other machines may compute with other last digits.
 func (v *Verification) epsilon(what string, stated, found float64) {
-	v.Checks = append(v.Checks, Check{what, fmt.Sprintf("%.9g", stated), fmt.Sprintf("%.9g", found), sameFigure(stated, found)})
+	v.Checks = append(v.Checks, Check{what, orNull("%.9g", stated, noFigure), orNull("%.9g", found, noFigure), sameFigure(stated, found)})
 }
 
 func sameFigure(stated, found float64) bool {
 	return stated == found || math.IsNaN(stated) && math.IsNaN(found) || !math.IsInf(found, 0) && math.Abs(stated-found) <= sameEpsilon*math.Abs(found)
+}
+
+const noFigure = "none: runs after the first charge pass the filter, which holds the budget"
+
+// orNull formats x, which is NaN where a statement has null.
+func orNull(format string, x float64, null string) string {
+	if math.IsNaN(x) {
+		return null
+	}
+	return fmt.Sprintf(format, x)
 }
 
 func (c ComparisonCell) figures() string {

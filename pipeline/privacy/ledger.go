@@ -58,7 +58,7 @@ type openFacts struct {
 func DescribeLedger(view ledger.View) (*Ledger, error) {
 	f := &Ledger{Entries: view.Entries, Head: view.Head.String(), Domains: []*Domain{}, Runs: []ledgerRunFacts{}}
 	for _, d := range view.Domains {
-		facts, err := DescribeDomain(view, d)
+		facts, err := ShowDomain(view, d)
 		if err != nil {
 			return nil, err
 		}

@@ -316,7 +316,8 @@ func (f *Domain) budget() string {
 
 // figures is the filter in one line. Its parts are quotients of the ledger's integers.
 func (f Filter) figures() string {
-	return fmt.Sprintf("order %s, in use %t, full %t, %v used, %v spent, %v left", f.Order, f.InUse, f.Full, f.Used.number(), f.Spent.number(), f.Left)
+	return fmt.Sprintf("order %s, in use %t, full %t, %s used, %s spent, %v left", f.Order, f.InUse, f.Full,
+		orNull("%v", f.Used.number(), "more than all"), orNull("%v", f.Spent.number(), "more than all"), f.Left)
 }
 
 // domainFigures is a domain with its runs in one line, but for the ε spent,
@@ -326,7 +327,7 @@ func domainFigures(f *Domain) string {
 		return "none"
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s, %s of data", f.Summary(), terminal.Count(f.Versions, "version"))
+	fmt.Fprintf(&b, "%s, images attached %s", f.Summary(), terminal.Count(f.Versions, "time")) // by each run, changed or not
 	for _, r := range f.Revisions {
 		fmt.Fprintf(&b, ", revised to ε %v (%s)", r.Epsilon, r.Reason)
 	}

@@ -350,6 +350,8 @@ var fields = map[string]map[string]string{
 		"Notes []string":     freeText,
 		"Attempt *Attempt":   "an api.Attempt",
 		"Lost []LostWorker":  "an api.LostWorker each",
+		"Away []string":      member,
+		"Machines bool":      member,
 		"Reserve *Reserve":   "an api.Reserve",
 	},
 	"coordinator/api.ImageCheck": {
@@ -407,8 +409,10 @@ var fields = map[string]map[string]string{
 		"Rate float64":    "the nominal batch over time, smoothed over 20 steps: TestMeterTellsNothingOfSingleSteps",
 		"Left float64":    "the rate, turned round",
 		"Waiting string":  "says how many workers there are",
+		"Order int":       noImages,
 	},
 	"coordinator/api.Job": {
+		"Config string":                 setting,
 		"Job jobs.ID":                   "random",
 		"Name string":                   setting,
 		"Kind jobs.Kind":                setting,
