@@ -43,6 +43,9 @@ var jsonKinds = []struct {
 	{[]string{"results_sha256", "cells"}, func(path string, _ []byte) (facts, error) {
 		return note("comparison-statement", "the privacy statement of a comparison; check it with 'dploda ledger verify'")(path)
 	}},
+	{[]string{"format", "sample", "evaluate"}, func(path string, _ []byte) (facts, error) {
+		return note("devices", "the kinds of device that drew a stage's images and trained its classifiers")(path)
+	}},
 	{[]string{"peft_type", "target_modules"}, func(path string, _ []byte) (facts, error) {
 		return note("peft-config", "how PEFT attaches the adapter beside it")(path)
 	}},

@@ -148,7 +148,7 @@ func (s *Statement) Definition() string {
 // UnitInWords says whom the promise protects.
 func (s *Statement) UnitInWords() string {
 	if s.Unit == ledger.UnitGroup.String() {
-		return "The unit of protection is all images of one unit, for example of one patient, however many they are."
+		return "The unit of protection is all images of one unit, such as a patient or a scan: someone with several units in the data is protected less."
 	}
 	return "The unit of protection is one image, not one person: someone with several images in the data is protected less."
 }
