@@ -30,6 +30,9 @@ var allowedCalls = map[string]string{
 	`pipeline: obs.Progress(watch.Progress{Stage: "classifier", Done: step, Total: steps, Unit: "steps"})`: "counts steps on synthetic images",
 	`pipeline: r.obs.Stage("search the nearest real images")`:                                              noImages,
 
+	// More images than the hub takes in a folder.
+	`pipeline/sampling: obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, draw them with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))`: "a constant sentence",
+
 	// A classifier that does not fit yet.
 	`pipeline: r.obs.Note(fmt.Sprintf("the classifier gets only %.1f %% of its synthetic training images right: training it again for %d epochs", 100**trained.Report.Fit, t.Epochs))`: "of synthetic images",
 
