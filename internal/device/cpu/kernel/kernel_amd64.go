@@ -363,6 +363,15 @@ func summed6x1AVX512(a *summedArgs)
 func summed6x2AVX512(a *summedArgs)
 
 //go:noescape
+func summed8x1AVX512(a *summedArgs)
+
+//go:noescape
+func summed8x2AVX512(a *summedArgs)
+
+//go:noescape
+func summed8x3AVX512(a *summedArgs)
+
+//go:noescape
 func winogradGradientAVX512(a *winogradGradientArgs)
 
 //go:noescape
@@ -400,6 +409,24 @@ func int16Product6x1AVX512(a *summedArgs)
 
 //go:noescape
 func int16Product6x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product8x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product8x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Product8x3AVX512(a *summedArgs)
+
+//go:noescape
+func int16Added8x1AVX512(a *summedArgs)
+
+//go:noescape
+func int16Added8x2AVX512(a *summedArgs)
+
+//go:noescape
+func int16Added8x3AVX512(a *summedArgs)
 
 //go:noescape
 func toInt16AVX512(a *toInt16Args)
@@ -756,6 +783,12 @@ func summedAVX512(rows, cols int, a *summedArgs) {
 		summed6x1AVX512(a)
 	case [2]int{6, 2}:
 		summed6x2AVX512(a)
+	case [2]int{8, 1}:
+		summed8x1AVX512(a)
+	case [2]int{8, 2}:
+		summed8x2AVX512(a)
+	case [2]int{8, 3}:
+		summed8x3AVX512(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}
@@ -787,6 +820,25 @@ func int16ProductAVX512(rows, cols int, a *summedArgs) {
 		int16Product6x1AVX512(a)
 	case [2]int{6, 2}:
 		int16Product6x2AVX512(a)
+	case [2]int{8, 1}:
+		int16Product8x1AVX512(a)
+	case [2]int{8, 2}:
+		int16Product8x2AVX512(a)
+	case [2]int{8, 3}:
+		int16Product8x3AVX512(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func int16AddedAVX512(rows, cols int, a *summedArgs) {
+	switch [2]int{rows, cols} {
+	case [2]int{8, 1}:
+		int16Added8x1AVX512(a)
+	case [2]int{8, 2}:
+		int16Added8x2AVX512(a)
+	case [2]int{8, 3}:
+		int16Added8x3AVX512(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}

@@ -2,19 +2,21 @@ package main
 
 import "fmt"
 
-// int16s writes the kernels of a quantized kernel.TiledConv.
+// int16s writes the kernels of a quantized kernel.TiledConv and kernel.Dense.
 func (t *target) int16s() {
 	for rows := 1; rows <= 6; rows++ {
 		for groups := 1; groups <= t.width/32; groups++ {
 			t.summedProduct("int16Product", rows, groups)
 		}
 	}
+	t.denseTiles("int16Product")
+	t.denseTiles("int16Added")
 	t.toInt16()
 }
 
 // multiplyPairs adds the products of two registers' pairs of int16 to acc.
-func (t *target) multiplyPairs(a, b, acc, free string) {
-	if t == avx512 {
+func (t *target) multiplyPairs(family, a, b, acc, free string) {
+	if t == avx512 && family == "int16Product" {
 		t.p("VPDPWSSD %s, %s, %s", a, b, acc)
 		return
 	}

@@ -9,18 +9,27 @@ func (t *target) summed() {
 			t.summedProduct("summed", rows, groups)
 		}
 	}
+	t.denseTiles("summed")
 	t.winogradGradient()
 	if t == avx2 {
 		t.transpose()
 	}
 }
 
+// denseTiles are those of kernel.Dense.
+func (t *target) denseTiles(family string) {
+	for groups := 1; groups <= 3 && t == avx512; groups++ {
+		t.summedProduct(family, 8, groups)
+	}
+}
+
 // summedProduct writes tiles of rows by groups of 16 output channels. Each lane of a run
 // loads two registers of the gradient, or one, and multiplies them by an input of each row.
 // R8 addresses a tile's inputs and R9 its results, AX and DX a run's inputs and gradients.
-// In the family int16Product, both factors are pairs, and end with their step sizes.
+// In the families int16Product and int16Added, both factors are pairs, and end with their step
+// sizes. The latter does without VNNI.
 func (t *target) summedProduct(family string, rows, groups int) {
-	quantized := family == "int16Product"
+	quantized := family != "summed"
 	t.begin(family, fmt.Sprintf("%s%dx%d", family, rows, groups), fmt.Sprintf("[2]int{%d, %d}", rows, groups), "summedArgs")
 	n := groups * 64 / t.width // registers of a row
 	acc := func(i, j int) string { return t.v(i*n + j) }
@@ -30,7 +39,14 @@ func (t *target) summedProduct(family string, rows, groups int) {
 		if t.width < 64 || j == 0 {
 			return fmt.Sprintf("%d(%s)", off+j*t.width, base)
 		}
-		return fmt.Sprintf("%d(%s)(%s*1)", off, base, step)
+		return fmt.Sprintf("%d(%s)(%s*%d)", off, base, step, j)
+	}
+	// Tiles of 8 rows lack a register: R11 is seven rows of inputs until the results are stored.
+	place := func(base string, row int) string {
+		if row < 6 {
+			return place(base, row)
+		}
+		return fmt.Sprintf("(%s)(%s)", base, []string{"SI*2", "R11*1"}[row-6])
 	}
 	for _, f := range []struct{ field, register string }{
 		{"x", "R8"}, {"dst", "R9"}, {"xRow", "BX"}, {"dyGroup", "R10"}, {"dstGroup", "R11"}, {"tiles", "R12"},
@@ -55,7 +71,13 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	t.p("MOVQ R9, AX")
 	for range rows {
 		t.p("PREFETCHT0 (AX)")
+		for j := 1; j < n && rows > 6; j++ {
+			t.p("PREFETCHT0 %s", part(j, 0, "AX", "R11"))
+		}
 		t.p("ADDQ summedArgs_dstRow(DI), AX")
+	}
+	if rows > 6 {
+		t.p("LEAQ (BX)(SI*2), R11")
 	}
 	for i := range rows * n {
 		t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(i))
@@ -75,7 +97,7 @@ func (t *target) summedProduct(family string, rows, groups int) {
 			t.p("VBROADCASTSS %d%s, %s", 4*lane, place("AX", i), x)
 			for j := range n {
 				if quantized {
-					t.multiplyPairs(gradient(j), x, acc(i, j), gradient(n+1-i%2))
+					t.multiplyPairs(family, gradient(j), x, acc(i, j), gradient(n+1-i%2))
 				} else {
 					t.p("VFMADD231PS %s, %s, %s", gradient(j), x, acc(i, j))
 				}
@@ -124,6 +146,9 @@ func (t *target) summedProduct(family string, rows, groups int) {
 				t.p("VMULPS %s, %[2]s, %[2]s", part(j, 0, "DX", "R10"), acc(i, j))
 			}
 		}
+	}
+	if rows > 6 {
+		t.p("MOVQ summedArgs_dstGroup(DI), R11")
 	}
 	t.p("CMPB summedArgs_accumulate(DI), $0")
 	t.p("JEQ store")

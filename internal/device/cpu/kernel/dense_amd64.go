@@ -1,0 +1,23 @@
+package kernel
+
+import "golang.org/x/sys/cpu"
+
+// multiplyDense is multiplyCut for a multiple of 8 rows and up to 3 groups. With AVX-512 such a tile
+// takes a sixth fewer instructions than those of summedTile.
+func (a *summedArgs) multiplyDense(rows, groups int, lines *ahead) {
+	if active != avx512 {
+		a.multiplyCut(cutRows(rows), groups, lines)
+		return
+	}
+	const tile = 8
+	a.tiles = rows / tile
+	lines.share(a)
+	switch {
+	case !a.quantized:
+		summedAVX512(tile, groups, a)
+	case cpu.X86.HasAVX512VNNI:
+		int16ProductAVX512(tile, groups, a)
+	default:
+		int16AddedAVX512(tile, groups, a)
+	}
+}
