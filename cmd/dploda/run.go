@@ -94,6 +94,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 	}
 	notes := newOwnerNotes(f.json, observer, spec.Data, f.out)
 	watched.tell(&opts, notes)
+	busy := gpuShare()
 	report, err := pipeline.Run(cmd.Context(), spec, opts, watched)
 	watched.end(err)
 	end()
@@ -110,6 +111,8 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 		return nil
 	case err != nil:
 		return notes.redact(err)
+	case busy != nil && !spec.Workers.Processes: // whose work this process does not see
+		f.note(cmd, fmt.Sprintf("the GPU was busy for %.0f%% of the run", 100*busy()))
 	}
 	return f.show(cmd, report, report.Summary(f.out))
 }

@@ -27,6 +27,7 @@ type options struct {
 	small     bool
 	seconds   float64
 	python    string
+	dploda    string
 
 	stages []stage
 	json   string
@@ -78,6 +79,7 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&o.small, "small", false, "tiny networks and batches: a test of gpucheck, whose figures mean nothing")
 	f.Float64Var(&o.seconds, "seconds", 3, "least `TIME` of a measurement")
 	f.StringVar(&o.python, "python", "python3", "the Python `PROGRAM` that may have torch")
+	f.StringVar(&o.dploda, "dploda", "", "the `PROGRAM` for the whole run, a GPU build (default: dploda beside gpucheck, or in the PATH)")
 	f.StringVar(&o.json, "json", "", "write everything to this `FILE`, again after each check")
 	f.StringVar(&o.child, "child", "", "")
 	only := f.String("only", "", "run these `STAGES` alone, as in find,speed")

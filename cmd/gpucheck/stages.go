@@ -35,6 +35,7 @@ var stages = []stage{
 	{"speed", "images a second of fine-tuning, pre-training and sampling", 5 * time.Minute, time.Minute, false, speedChecks},
 	{"kernels", "each op's share of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},
 	{"torch", "the same work in PyTorch, where it is installed", 5 * time.Minute, 3 * time.Minute, false, torchChecks},
+	{"run", "a short whole run by dploda, and the GPU's busy share", 3 * time.Minute, 3 * time.Minute, false, runChecks},
 }
 
 // testbed is what the checks of one process share.

@@ -1,5 +1,7 @@
 package device
 
+import "time"
+
 // A Closer is an Executable with memory that Go's collector does not count.
 type Closer interface {
 	// Close frees that of the executable and of its streams, none of which may be running. They
@@ -28,4 +30,10 @@ func Fit(d Device, examples int) Device {
 		return f.Fit(examples)
 	}
 	return d
+}
+
+// A Timed is a Device that computes beside the processor.
+type Timed interface {
+	// Busy is for how long it has had work since it was opened.
+	Busy() time.Duration
 }

@@ -32,7 +32,7 @@ type Worker struct {
 
 type stepperKey struct {
 	Spec
-	threads, slot int
+	lanes, threads, slot int
 }
 
 // Size implements Pool.
@@ -54,6 +54,17 @@ func (w *Worker) Do(ctx context.Context, body []byte) ([]byte, error) {
 		r.states, err = w.train(ctx, p)
 	}
 	return marshal(&r), err
+}
+
+// Close frees the device's memory of the compiled networks. The next piece compiles them again.
+func (w *Worker) Close() {
+	for _, s := range w.steppers {
+		device.Close(s.exe)
+	}
+	for _, c := range w.classifiers {
+		device.Close(c.exe)
+	}
+	w.steppers, w.classifiers = nil, nil
 }
 
 // open decodes a piece and loads the images that it only names.
@@ -100,11 +111,12 @@ func (w *Worker) train(ctx context.Context, p *piece) ([]state, error) {
 	if !p.Replicated {
 		threads = max(threads, w.SerialThreads)
 	}
+	dev := device.Fit(w.Device, p.Batch)
 	steppers := make([]*stepper, min(len(p.Shards), w.Device.Streams(threads)))
 	for slot := range steppers {
-		key := stepperKey{p.Spec, max(1, threads/len(steppers)), slot}
+		key := stepperKey{p.Spec, dev.Lanes(), max(1, threads/len(steppers)), slot}
 		if w.steppers[key] == nil {
-			s, err := newStepper(w.Device, p.Spec, key.threads)
+			s, err := newStepper(dev, p.Spec, key.threads)
 			if err != nil {
 				return nil, err
 			}

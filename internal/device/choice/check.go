@@ -72,6 +72,7 @@ func takeStep(d device.Device, examples int) ([]float32, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer device.Close(exe)
 	for _, p := range list.Params() {
 		if err := exe.SetParam(p.Name, wave(p.Len(), len(p.Name), 0.5)); err != nil {
 			return nil, err

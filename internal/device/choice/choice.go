@@ -125,7 +125,7 @@ func (d *Device) String() string {
 
 // Open opens what was chosen. "auto" is the first GPU, if this binary can use one and
 // it computes rightly, and else the processor in float32.
-func (c Choice) Open() (*Device, error) { return c.open(openGPU) }
+func (c Choice) Open() (*Device, error) { return c.open(opener(c, "")) }
 
 // openedGPU is a GPU's device, and what the driver calls the GPU.
 type openedGPU struct {

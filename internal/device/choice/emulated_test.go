@@ -3,6 +3,7 @@
 package choice
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cuda"
@@ -38,5 +39,17 @@ func TestAT4IsTaken(t *testing.T) {
 	d, err := Choice{name: "cuda", batch: 2}.open(func(c Choice) (openedGPU, error) { return openOn(table, c) })
 	if err != nil || d.Kind() != "cuda-sm75-f32-simt-2" || d.uuid == "" {
 		t.Errorf("%v, %v", d, err)
+	}
+}
+
+// TestAFaultInTheSelfCheckLeavesTheFallback: within this process it would end every later use of the GPU.
+func TestAFaultInTheSelfCheckLeavesTheFallback(t *testing.T) {
+	c := Choice{name: "cuda", batch: 2}
+	for faulty, want := range map[string]string{"": "cuda-sm90a-bf16-2", "_bf16": "cuda-sm90-f32-simt-2"} {
+		t.Setenv("DPLODA_EMULATION_FAULTY", faulty)
+		d, err := c.open(opener(c, emulation.Library(t)))
+		if err != nil || d.Kind() != want || strings.Contains(d.String(), "CUDA_ERROR_LAUNCH_FAILED") != (faulty != "") {
+			t.Errorf("with faults in %q: %v, %v", faulty, d, err)
+		}
 	}
 }

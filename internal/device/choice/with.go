@@ -10,12 +10,18 @@ import (
 // canUseGPU says that a missing GPU is worth a word.
 const canUseGPU = true
 
-func openGPU(c Choice) (openedGPU, error) {
-	t, err := driver.Open("")
-	if err != nil {
-		return openedGPU{}, err
+// opener is the way to the GPU of a person's choice, by a driver's library; "" looks for that.
+func opener(chosen Choice, library string) func(Choice) (openedGPU, error) {
+	return func(c Choice) (openedGPU, error) {
+		t, err := driver.Open(library)
+		if err == nil && chosen.precision == "" && c.precision != fallbackPrecision {
+			err = tryApart(t, c)
+		}
+		if err != nil {
+			return openedGPU{}, err
+		}
+		return openOn(t, c)
 	}
-	return openOn(t, c)
 }
 
 func openOn(t *driver.Table, c Choice) (openedGPU, error) {

@@ -56,9 +56,9 @@ func (c *compiler) place() {
 			heads[o.P], heads[o.DP] = o.Heads, o.Heads
 		}
 	}
-	sizes, steered := make([]int, len(c.list.Shapes)), steeredOnly(c.list)
+	sizes, steered, sequences := make([]int, len(c.list.Shapes)), steeredOnly(c.list), sequences(c.list)
 	for v, s := range c.list.Shapes {
-		l := &layout{Shape: s, format: c.format(s), rows: s.H * s.W, stride: 8 * octets(s.C)}
+		l := &layout{Shape: s, format: c.format(s, sequences[device.Value(v)]), rows: s.H * s.W, stride: 8 * octets(s.C)}
 		if n := heads[device.Value(v)]; n > 0 {
 			l.rows, l.stride = n*s.H, 8*octets(s.W)
 		}
@@ -76,8 +76,8 @@ func (c *compiler) place() {
 }
 
 // format keeps vectors in float32: they are small, and losses are among them.
-func (c *compiler) format(s device.Shape) format {
-	if c.gpu.Precision != BFloat16 || s.H*s.W == 1 {
+func (c *compiler) format(s device.Shape, sequence bool) format {
+	if c.gpu.Precision != BFloat16 || s.H*s.W == 1 && !sequence {
 		return float32Format
 	}
 	return bfloat16Format
@@ -87,6 +87,9 @@ func (c *compiler) layout(v device.Value) *layout { return c.layouts[v] }
 
 // step returns nil for an op that it does not know.
 func (c *compiler) step(op device.Op) step {
+	if s := c.tokenStep(op); s != nil {
+		return s
+	}
 	switch o := op.(type) {
 	case *device.Convolution:
 		return c.convolution(o)

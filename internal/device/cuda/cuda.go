@@ -14,7 +14,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
@@ -61,10 +60,12 @@ type gpu struct {
 	about   driver.GPU
 	context driver.Context
 	module  driver.Module
-	groups  bool         // wide products run by groups of warps
-	wrong   error        // why not, where the GPU has them
-	kernels sync.Map     // of kernel, by name
-	streams atomic.Int64 // bytes that this process's streams take
+	batch   int   // lanes of a stream: those of the Options, unless Fit gave fewer
+	groups  bool  // wide products run by groups of warps
+	wrong   error // why not, where the GPU has them
+	busy    *busyClock
+	kernels *sync.Map     // of kernel, by name
+	streams *atomic.Int64 // bytes that this process's streams take
 }
 
 // New opens a GPU. It stays open until the process ends.
@@ -79,7 +80,7 @@ func New(t *driver.Table, o Options) (device.Device, error) {
 	if o.GPU < 0 || o.GPU >= len(all) {
 		return nil, fmt.Errorf("cuda: there is no GPU %d; this machine has %d", o.GPU, len(all))
 	}
-	d := &gpu{Options: o, driver: t, about: all[o.GPU]}
+	d := &gpu{Options: o, batch: o.Lanes, driver: t, about: all[o.GPU], kernels: new(sync.Map), streams: new(atomic.Int64), busy: new(busyClock)}
 	switch has := Precisions(d.about); {
 	case has == nil:
 		return nil, fmt.Errorf("cuda: %s has compute capability %d.%d; 7.0 or newer is needed", d.about.Name, d.about.Major, d.about.Minor)
@@ -113,10 +114,17 @@ func (d *gpu) Kind() string {
 	if d.groups {
 		units = "a" // as NVIDIA's compilers call it
 	}
-	return fmt.Sprintf("cuda-sm%d%d%s-%s-%d", d.about.Major, d.about.Minor, units, d.Precision, d.Lanes())
+	return fmt.Sprintf("cuda-sm%d%d%s-%s-%d", d.about.Major, d.about.Minor, units, d.Precision, d.Options.Lanes)
 }
 
-func (d *gpu) Lanes() int { return d.Options.Lanes }
+func (d *gpu) Lanes() int { return d.batch }
+
+// Fit implements [device.Fitter]. Lanes come in eights, so that passes and the parts of sums can divide them.
+func (d *gpu) Fit(examples int) device.Device {
+	fitted := *d
+	fitted.batch = min(d.batch, (max(examples, 1)+7)/8*8)
+	return &fitted
+}
 
 // mostStreams are those of a worker: the processor fills one while the GPU computes the other.
 const mostStreams = 2
@@ -173,29 +181,4 @@ func (d *gpu) function(name string, shared int) (driver.Function, error) {
 		return nil
 	})
 	return k.function, err
-}
-
-// allocate returns memory that is freed when owner is no longer used.
-func allocate[T any](d *gpu, owner *T, bytes int64) (driver.Address, error) {
-	var at driver.Address
-	try := func() (err error) {
-		at, err = d.driver.Allocate(max(bytes, 1))
-		return err
-	}
-	err := d.alone(try)
-	// Memory of earlier owners may wait for their cleanups, which run on goroutines of
-	// their own and take tens of milliseconds for a large piece.
-	for wait := 10 * time.Millisecond; err != nil && wait < time.Second; wait *= 2 {
-		runtime.GC()
-		time.Sleep(wait)
-		err = d.alone(try)
-	}
-	if err != nil {
-		return 0, fmt.Errorf("cuda: %w", err)
-	}
-	runtime.AddCleanup(owner, func(at driver.Address) {
-		// The process ends, or the GPU is lost: nobody needs to know.
-		_ = d.alone(func() error { return d.driver.Free(at) })
-	}, at)
-	return at, nil
 }

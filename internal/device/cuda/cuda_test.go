@@ -158,7 +158,7 @@ func (s *stream) Poison() {
 		at    driver.Address
 		bytes int64
 	}{{s.arena, s.plan.arena}, {s.scratch, s.plan.scratch}} {
-		nan, err := newTransfer(&stream{executable: s.executable}, int(m.bytes))
+		nan, err := newTransfer(s.executable.newStream(nil), int(m.bytes))
 		s.check(err)
 		for i := range nan.host {
 			nan.host[i] = 0xff

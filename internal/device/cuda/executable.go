@@ -3,6 +3,8 @@ package cuda
 import (
 	"fmt"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/dploda/dploda/internal/device"
@@ -28,6 +30,11 @@ type executable struct {
 	set       []bool // by parameter
 	names     map[string]device.ParamID
 	upload    *stream // has no arena: it brings parameters to the GPU
+
+	held      *holding
+	mu        sync.Mutex // of ofStreams
+	ofStreams []*holding
+	closed    atomic.Bool
 }
 
 // slot is a value's place in the memory through which the host gives and takes:
@@ -74,13 +81,14 @@ func newExecutable(plans []*compiler) (*executable, error) {
 		largest = max(largest, len(table)/4)
 	}
 	var err error
-	if e.weights, err = allocate(c.gpu, e, c.store.size); err != nil {
+	e.held = hold(c.gpu, e)
+	if e.weights, err = e.held.allocate(c.store.size); err != nil {
 		return nil, err
 	}
-	if e.order, err = allocate(c.gpu, e, 4*int64(len(order))); err != nil {
+	if e.order, err = e.held.allocate(4 * int64(len(order))); err != nil {
 		return nil, err
 	}
-	e.upload = &stream{executable: e}
+	e.upload = e.newStream(nil)
 	if err := e.upload.open(4*largest, 0); err != nil {
 		return nil, err
 	}
@@ -99,6 +107,9 @@ func newExecutable(plans []*compiler) (*executable, error) {
 
 // send copies data to the GPU and runs what then puts into the stream.
 func (e *executable) send(to driver.Address, data []byte, then func(*stream)) error {
+	if e.closed.Load() {
+		return errClosed
+	}
 	u := e.upload
 	copy(u.in.host, data)
 	return u.run(func() {
@@ -173,11 +184,15 @@ func (e *executable) Memory() device.Memory {
 }
 
 func (e *executable) NewStream() (device.Stream, error) {
+	if e.closed.Load() {
+		return nil, errClosed
+	}
 	plan, err := e.choosePlan()
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{executable: e, plan: plan, stale: newStaleInputs(e)}
+	s := e.newStream(plan)
+	s.stale = newStaleInputs(e)
 	for _, m := range []struct {
 		at    *driver.Address
 		bytes int64
@@ -194,8 +209,12 @@ func (e *executable) NewStream() (device.Stream, error) {
 			return nil, err
 		}
 	}
-	e.streams.Add(s.taken)
-	runtime.AddCleanup(s, func(bytes int64) { e.streams.Add(-bytes) }, s.taken)
+	all, taken := e.streams, s.taken
+	all.Add(taken)
+	s.held.add(func() error {
+		all.Add(-taken)
+		return nil
+	})
 	s.ZeroGradient()
 	if err := s.capture(nil); err != nil {
 		return nil, err

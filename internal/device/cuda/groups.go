@@ -54,6 +54,7 @@ func (d *gpu) trial() ([]float32, error) {
 	if err != nil {
 		return nil, err
 	}
+	defer device.Close(e)
 	if err := e.SetParam("w", spread(out*in*9, 0.1)); err != nil {
 		return nil, err
 	}

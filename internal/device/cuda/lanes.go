@@ -49,6 +49,9 @@ func (s *stream) laneGradient(lane int) driver.Address {
 
 // ZeroGradient also forgets what was summed of it.
 func (s *stream) ZeroGradient() {
+	if s.executable.closed.Load() {
+		return
+	}
 	defer runtime.KeepAlive(s)
 	err := s.run(func() {
 		s.check(s.driver().Clear(s.cuda, s.gradient, 4*s.executable.gradientSize()))
@@ -119,7 +122,9 @@ func (s *stream) SquaredNorms(dst []float64) error {
 		launch(s, "squared_norms", [3]int{n, 1, 1}, 256*8, s.lanesArgs(n, 0))
 		s.check(s.driver().CopyOut(s.cuda, s.lanes.out.at, s.lanes.out.gpu, int64(8*n)))
 	})
-	copy(dst, numbers[float64](s.lanes.out.host, n))
+	if err == nil {
+		copy(dst, numbers[float64](s.lanes.out.host, n))
+	}
 	return err
 }
 
@@ -137,9 +142,9 @@ func (s *stream) Accumulate(n int, scale []float64, limitSq uint64, sum []int32,
 	if n == 0 {
 		return nil
 	}
-	copy(numbers[float64](s.lanes.in.host, n), scale)
 	out := s.lanes.out
 	if err := s.run(func() {
+		copy(numbers[float64](s.lanes.in.host, n), scale)
 		s.check(s.driver().CopyIn(s.cuda, s.lanes.in.gpu, s.lanes.in.at, int64(8*n)))
 		launch(s, "quantize", [3]int{n, 1, 1}, 256*8, s.lanesArgs(n, limitSq))
 		launch(s, "integers", blocks(len(sum)), 0, s.lanesArgs(n, limitSq))

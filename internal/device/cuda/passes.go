@@ -2,8 +2,6 @@ package cuda
 
 import (
 	"fmt"
-	"runtime"
-	"time"
 
 	"github.com/dploda/dploda/internal/device"
 )
@@ -60,8 +58,7 @@ func (e *executable) choosePlan() (*compiler, error) {
 	}
 	fits := func(c *compiler) bool { return memoryShare*c.bytes() <= free-e.resident() }
 	if !fits(e.plans[0]) {
-		runtime.GC() // unused streams hold their memory until their cleanups have run
-		time.Sleep(50 * time.Millisecond)
+		reclaim()
 		if free, err = e.freeMemory(); err != nil {
 			return nil, err
 		}

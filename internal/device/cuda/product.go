@@ -128,7 +128,9 @@ func straight(columns int) tile {
 	return widest
 }
 
-var widest = tile{"nn", 128, 128, 128}
+// widest takes 96 KiB of shared memory, so that most GPUs run one block on a multiprocessor. It has
+// two warps for each scheduler, of which one can multiply while the other waits.
+var widest = tile{"nn", 128, 128, 256}
 
 // mixed is for a second operand that is transposed.
 var mixed = tile{"nt", 128, 64, 128}

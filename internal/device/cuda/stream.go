@@ -17,7 +17,8 @@ type stream struct {
 	cuda       driver.Stream
 	in, out    transfer // what the host gives and takes
 	stale      staleInputs
-	newOutputs bool  // the host does not have those of the last Run
+	newOutputs bool // the host does not have those of the last Run
+	held       *holding
 	taken      int64 // bytes of the GPU's memory
 	arena      driver.Address
 	gradient   driver.Address // [lanes][P] per example, [P] summed
@@ -47,9 +48,8 @@ func (s *stream) open(incoming, outgoing int) (err error) {
 	}); err != nil {
 		return err
 	}
-	runtime.AddCleanup(s, func(c driver.Stream) {
-		_ = d.alone(func() error { return d.driver.DestroyStream(c) }) // as in allocate
-	}, s.cuda)
+	queue := s.cuda
+	s.held.add(func() error { return d.driver.DestroyStream(queue) })
 	if s.in, err = newTransfer(s, incoming); err != nil {
 		return err
 	}
@@ -66,15 +66,14 @@ func newTransfer(s *stream, bytes int) (t transfer, err error) {
 		return t, err
 	}
 	clear(t.host)
-	runtime.AddCleanup(s, func(host []byte) {
-		_ = d.alone(func() error { return d.driver.FreeHost(host) }) // as in allocate
-	}, t.host)
+	host := t.host
+	s.held.add(func() error { return d.driver.FreeHost(host) })
 	t.gpu, err = s.allocate(int64(bytes))
 	return t, err
 }
 
 func (s *stream) allocate(bytes int64) (driver.Address, error) {
-	at, err := allocate(s.executable.gpu, s, bytes)
+	at, err := s.held.allocate(bytes)
 	if err != nil {
 		return 0, s.executable.fitting(err, s)
 	}
@@ -98,6 +97,11 @@ func (s *stream) take() error {
 
 // run puts the work of f into the stream and waits for it.
 func (s *stream) run(f func()) error {
+	if s.executable.closed.Load() {
+		return errClosed
+	}
+	s.executable.busy.add(1)
+	defer s.executable.busy.add(-1)
 	err := s.executable.do(func() error {
 		f()
 		s.check(s.driver().Synchronize(s.cuda))
@@ -159,9 +163,7 @@ func (s *stream) capture(mark func(event int)) error {
 		}
 		s.graph = graph
 		d := s.executable.gpu
-		runtime.AddCleanup(s, func(g driver.Graph) {
-			_ = d.alone(func() error { return d.driver.DestroyGraph(g) }) // as in allocate
-		}, graph)
+		s.held.add(func() error { return d.driver.DestroyGraph(graph) })
 		return nil
 	})
 }
@@ -214,7 +216,11 @@ func (s *stream) index(i device.Index, lane int) driver.Address {
 	return s.in.gpu + driver.Address(s.executable.indexes[s.executable.list.Indexes[i].Name].offset+4*lane)
 }
 
+// checkLane comes before the host's memory of a lane is touched.
 func (s *stream) checkLane(lane int) error {
+	if s.executable.closed.Load() {
+		return errClosed
+	}
 	if n := s.executable.Lanes(); lane < 0 || lane >= n {
 		return fmt.Errorf("cuda: lane %d is not in [0, %d)", lane, n)
 	}

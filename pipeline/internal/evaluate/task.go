@@ -31,7 +31,12 @@ func (t *Task) SetParameters(state []byte) (err error) {
 }
 
 // Drop implements worker.Dropper.
-func (t *Task) Drop() { t.pool, t.sets, t.test = nil, nil, nil }
+func (t *Task) Drop() {
+	if t.pool != nil {
+		t.pool.Close()
+	}
+	t.pool, t.sets, t.test = nil, nil, nil
+}
 
 // Do implements worker.Doer.
 func (t *Task) Do(ctx context.Context, body []byte) ([]byte, error) {

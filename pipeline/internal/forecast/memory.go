@@ -5,6 +5,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
@@ -83,6 +84,7 @@ func workerMemory(r *runplan.Plan) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
+	defer device.Close(exe)
 	var cache int64 // one phase's at a time
 	for _, p := range r.Phases {
 		cache = max(cache, p.Forecast().CacheBytes)

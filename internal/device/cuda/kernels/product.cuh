@@ -204,7 +204,7 @@ __device__ inline void multiply(const Product &a) {
 // transposed, the numbers are rows and columns. The general ones take
 // every operand.
 #define PRODUCTS(suffix, Format)                                                                                                    \
-    KERNEL(product_nn_128x128_##suffix, 128, Product) { multiply<Warps<Format, false, false, 2, 2, 4, 8>, window, plain>(a); }              \
+    KERNEL(product_nn_128x128_##suffix, 256, Product) { multiply<Warps<Format, false, false, 2, 4, 4, 4>, window, plain>(a); }              \
     KERNEL(product_nn_128x64_##suffix, 128, Product) { multiply<Warps<Format, false, false, 2, 2, 4, 4>, window, plain>(a); }               \
     KERNEL(product_nn_128x16_##suffix, 256, Product) { multiply<Warps<Format, false, false, 8, 1, 1, 2>, window, plain>(a); }               \
     KERNEL(product_nt_128x64_##suffix, 128, Product) { multiply<Warps<Format, false, true, 2, 2, 4, 4>, plain, plain>(a); }                 \

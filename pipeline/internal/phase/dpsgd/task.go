@@ -3,6 +3,7 @@
 package dpsgd
 
 import (
+	"math"
 	"runtime/debug"
 
 	"github.com/dploda/dploda/dp/plan"
@@ -20,17 +21,17 @@ type Task struct {
 
 // NewTask compiles a list. setup loads the weights and says how examples are fed.
 func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func() (*device.OpList, error), setup func(*task.Gradient, *device.OpList) error) (*Task, error) {
-	t := new(Task)
+	t, dev := new(Task), fitted(w.Device, spec)
 	t.compile = func() error {
 		list, err := build()
 		if err != nil {
 			return err
 		}
 		g := &task.Gradient{
-			Mechanism: m, Lanes: w.Device.Lanes(), Data: w.Data, Units: w.Units, Absent: AbsentShare(spec.Finetune), Copies: spec.Finetune.Copies,
+			Mechanism: m, Lanes: dev.Lanes(), Data: w.Data, Units: w.Units, Absent: AbsentShare(spec.Finetune), Copies: spec.Finetune.Copies,
 			Threads: w.Device.Streams(w.Threads), Loaders: device.Loaders(w.Device, w.Threads), MicroBatch: spec.Workers.MicroBatch,
 		}
-		if g.Executable, err = w.Device.Compile(list); err != nil {
+		if g.Executable, err = dev.Compile(list); err != nil {
 			return err
 		}
 		if err := setup(g, list); err != nil {
@@ -43,6 +44,13 @@ func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func
 		return err
 	}
 	return t, t.compile()
+}
+
+// fitted has lanes for a Poisson sample of three deviations above the nominal batch. A larger one
+// takes another group.
+func fitted(dev device.Device, spec *config.RunSpec) device.Device {
+	batch := spec.Finetune.Batch
+	return device.Fit(dev, max(batch+int(3*math.Sqrt(float64(batch))), spec.Workers.MicroBatch))
 }
 
 // SetParameters implements worker.Task.
@@ -69,6 +77,7 @@ func (t *Task) Speed() float64 {
 // Drop implements worker.Dropper.
 func (t *Task) Drop() {
 	if t.Gradient != nil {
+		device.Close(t.Executable)
 		t.Gradient = nil
 		debug.FreeOSMemory()
 	}

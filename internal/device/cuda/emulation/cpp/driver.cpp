@@ -226,6 +226,8 @@ API cuLaunchKernel(const emulation::Kernel *k, unsigned x, unsigned y, unsigned 
     std::vector<char> args((char *)params[0], (char *)params[0] + k->args);
     return put(s, [=] {
         if (launches++ >= setting("LAUNCHES", 1ll << 62)) return (int)LAUNCH_FAILED;
+        const char *faulty = getenv("DPLODA_EMULATION_FAULTY"); // a part of some kernels' names
+        if (faulty && *faulty && strstr(k->name, faulty)) return (int)LAUNCH_FAILED;
         emulation::launch(*k, {x, y, z}, threads, shared, args.data());
         return (int)OK;
     });

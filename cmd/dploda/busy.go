@@ -1,0 +1,18 @@
+package main
+
+import (
+	"time"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/choice"
+)
+
+// gpuShare returns what tells for which share of the time from now on the GPU has had work; nil without a GPU.
+func gpuShare() func() float64 {
+	gpu, ok := choice.Current().(device.Timed)
+	if !ok {
+		return nil
+	}
+	began, before := time.Now(), gpu.Busy()
+	return func() float64 { return float64(gpu.Busy()-before) / float64(time.Since(began)) }
+}
