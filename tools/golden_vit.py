@@ -35,7 +35,7 @@ def write_golden(folder: pathlib.Path, shapes: Sequence[tuple[int, int, int]], l
     model = transformers.AutoModel.from_pretrained(folder, dtype=torch.float32).eval().requires_grad_(False)
     preprocessor = folder / "preprocessor_config.json"
     pixels = json.loads(preprocessor.read_text()) if preprocessor.exists() else IMAGENET
-    tensors = {}
+    tensors: dict[str, torch.Tensor] = {}
     for i, (channels, height, width) in enumerate(shapes):
         x = interpolate(2 * torch.rand(1, channels, 9, 9) - 1, (height, width), mode="bilinear").requires_grad_()
         y = features(model, x, layers, pixels)

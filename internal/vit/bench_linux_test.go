@@ -42,7 +42,7 @@ func BenchmarkBesidePyTorch(b *testing.B) {
 	}()
 	m := must(vit.Load(strings.TrimSpace(must(answers.ReadString('\n'))(b))))(b)
 	family := func(kind string) string { return kind[:strings.LastIndex(kind, "-")] }
-	for _, side := range []int{112, 56} {
+	for _, side := range []int{112, 84, 56} {
 		for _, kind := range slices.CompactFunc(cpu.Kinds(), func(x, y string) bool { return family(x) == family(y) }) {
 			b.Run(fmt.Sprintf("%d/%s", side, kind), func(b *testing.B) {
 				dev := must(cpu.OfKind(kind))(b)

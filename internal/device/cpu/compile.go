@@ -179,7 +179,7 @@ func (c *compiler) step(op device.Op) step {
 	if s := c.tokenStep(op); s != nil {
 		return s
 	}
-	if steers(op) {
+	if device.Steers(op) {
 		return c.steering(op)
 	}
 	switch o := op.(type) {

@@ -11,18 +11,10 @@ import (
 
 // The steering ops take one example at a time, whose channels fit the cache.
 
-func steers(op device.Op) bool {
-	switch op.(type) {
-	case *device.Texture, *device.TextureBackward, *device.Crop, *device.CropBackward, *device.Match, *device.Momentum, *device.Step:
-		return true
-	}
-	return false
-}
-
 // layOutByExample lays the examples of a value one after another, if only steering ops use it.
 func (c *compiler) layOutByExample(l *device.OpList) {
 	for v, ops := range users(l.Ops) {
-		if !slices.ContainsFunc(ops, func(op device.Op) bool { return !steers(op) }) {
+		if !slices.ContainsFunc(ops, func(op device.Op) bool { return !device.Steers(op) }) {
 			n := c.layout(v)
 			n.example = (n.Len() + lanes - 1) / lanes * lanes
 			n.size = n.example * lanes

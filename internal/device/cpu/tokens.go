@@ -79,7 +79,8 @@ func eachPatch(s *stream, tokens, image *layout, size, skip int, f func(e kernel
 
 func (c *compiler) dense(o *device.Dense) step {
 	y, x := c.layout(o.Y), c.layout(o.X)
-	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16}
+	// Processors with bfloat16 have VNNI, which is as fast as their pairs and more exact.
+	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16 || c.bf16 != nil}
 	w, bias, addend := c.store.reserve(packing{param: o.W, dense: d, transposed: o.Transposed}, d.PackedLen()), c.raw(o.Bias), &layout{}
 	if o.Addend != device.NoValue {
 		addend = c.layout(o.Addend)

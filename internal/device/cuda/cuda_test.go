@@ -92,7 +92,7 @@ func TestOthersDuringACapture(t *testing.T) {
 	}
 	faulty.EndCapture = func(s driver.Stream) (driver.Graph, error) {
 		go func() {
-			_, err := newTransfer(&stream{executable: &executable{gpu: d.(*gpu)}}, 1)
+			_, err := newTransfer((&executable{gpu: d.(*gpu)}).newStream(nil), 1)
 			others <- err
 		}()
 		go func() {
