@@ -296,6 +296,12 @@ class Containers(Case):
         self.assertEqual(sheet(16 * colour.astype(">u2"), window="0..4080"), rgb)
         self.assertEqual(sheet(np.concatenate([colour, np.full_like(colour[..., :1], 255)], axis=-1).transpose(0, 3, 1, 2) / 255), rgb)
 
+    def test_a_volume_in_two_files_stays_whole(self) -> None:
+        for name in "scan.1.hdr", "scan.1.img.gz":
+            (self.work / name).write_text(name)
+        self.assertEqual(staging.link(self.work / "scan.1.hdr", self.work / "0").read_text(), "scan.1.img.gz")
+        self.assertEqual((self.work / "0.hdr").read_text(), "scan.1.hdr")
+
     @needs("torch")
     def test_torch(self) -> None:
         import torch

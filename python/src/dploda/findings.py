@@ -11,10 +11,11 @@ ABOUT_PEOPLE = {
     "file names suggest": f"{IN_NAMES}. unit_pattern= makes part of the name the unit, as \"UNIT_slice*\" does; then let nominal_size count people",
     "several images have the same value": f"a column of the table seems to name people with several images each: {LESS_THAN_EPSILON}. Pass it as unit_column=, {COUNT_PEOPLE}",
     "the array .* is not used": f"an array seems to say whose each image is: {LESS_THAN_EPSILON}. Pass it as unit_array=, {COUNT_PEOPLE}",
-    "PatientID of an earlier one": f"DICOM files share a PatientID: {LESS_THAN_EPSILON}. Pass unit_tag=\"PatientID\", {COUNT_PEOPLE}",
 }
 
 SENTENCES = {
+    r"DICOM \w+ of an earlier one|are of one series": "DICOM files of one patient, study or series are not one unit, so a person is protected less than ε says: "
+                                                     f"pass unit_tag=\"PatientID\" (or StudyInstanceUID, SeriesInstanceUID), {COUNT_PEOPLE}",
     "to an earlier one of the same class": "some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample",
     "augmented copy": "some files are called like augmented copies of others: ε holds for each copy on its own. Remove the copies",
     "under different labels": "some images are there more than once, pixel for pixel, under different labels: correct the labels",
@@ -37,16 +38,20 @@ SENTENCES = {
     "files? cannot be used|no image that can be|is truncated|is damaged|such files|no images of a known kind":
         "there are files that are damaged, or no images in a format that is read: remove them, or pass data__unusable=\"leave_out\"",
     "bits a channel|need a window": "images with more than 8 bits a channel need a window: pass window=, such as \"0..4095\" or \"0.5%..99.5%\"",
-    "Hounsfield": "CT values in Hounsfield units need a window for the tissue: pass window=, such as \"-160..240\"",
+    "look like Hounsfield": "the values look like Hounsfield units, and get a window for soft tissue: window=\"-1350..150\" is for lungs, \"-450..1050\" for bone",
+    "whether the images are CT": "a few units would decide whether the images are CT: pass window=, such as \"-160..240\" for soft tissue",
+    "several volumes .*only the first": "some NIfTI files hold several volumes, and only the first is read",
+    "several channels|vectors that are not RGB|may hold channels": "there are files with channels that are not RGB: save one channel, or convert them to RGB",
+    "get margins": "most images get margins, which the run would learn to draw: fill=True fills the frame and crops the centre",
     "data.transform.window must": "window= takes two whole numbers such as \"0..4095\", two percentiles such as \"0.5%..99.5%\", \"minmax\" or \"dicom\"",
     "transparent pixels": "there are transparent pixels: pass background=\"white\" or \"black\"",
     "whether the synthetic images are in colour": "a few units would decide whether the images are in colour: pass channels=\"grey\" or \"rgb\"",
     "the size of the synthetic images": "a few units would decide the size of the images: pass resize=\"HEIGHTxWIDTH\"",
-    "data.slices|--slices": "there are volumes or stacks: slices= says how many slices of each are read",
+    "^(?!.*are of one series).*(data.slices|--slices)": "there are volumes or stacks: slices= says how many slices of each are read",
     "is no class of data.class_names|labels beyond": "a folder or a label is not in class_names: declare it, or leave it out with ignore=",
     "no folder for each class|folders within folders|folder within a class": "the folders do not show which images have which class: pass paths=, such as \"CLASS/*/*\", or table=",
     "no such table|has no column": "the table, or a column of it, is not there: check table=, image=, label= and unit_column=",
-    "masks": "masks may lie among the images: leave them out with ignore=",
+    "masks": "masks may lie among the images: remove them, or leave them out of a folder with ignore=",
     "^ *not used: ": "some files in the folder are not used",
     "would count twice": "a file is there twice through a link, so it would count twice: remove the link",
     "do not match data.unit_pattern": "some file names do not match unit_pattern=, which must cover the extension too",

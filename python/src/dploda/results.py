@@ -53,7 +53,7 @@ class Budget:
     domain: str
     epsilon: float  # of all runs together
     delta: float | None  # None until the domain is registered, unless it was given
-    epsilon_spent: float | None  # None once several runs compose through the Rényi filter
+    epsilon_spent: float | None  # of several runs, as the Rényi filter counts them; None if it has no bound
     fraction_left: float  # of the filter, from 0 to 1; what is left is no difference of ε
     runs: int
 

@@ -79,12 +79,18 @@ def link(source: Path, stem: Path) -> Path:
     source = source.expanduser().absolute()
     if not (os.path.isfile(source) and os.access(source, os.R_OK)):
         raise FileNotFoundError("a path names no readable file; relative paths start at the working directory")
-    path = stem.with_suffix("".join(source.suffixes[-2:]) if source.suffix == ".gz" else source.suffix)
-    try:
-        path.symlink_to(source)
-    except OSError:  # Windows lets few users make links
-        shutil.copyfile(source, path)
-    return path
+    suffix = "".join(source.suffixes[-2:]) if source.suffix == ".gz" else source.suffix
+    suffixes = [suffix]
+    if suffix.lower().removesuffix(".gz") in (".img", ".hdr"):  # one volume in several files, of which the program opens the first
+        parts = (".IMG", ".HDR", ".MAT") if suffix[1].isupper() else (".img", ".hdr", ".mat")
+        suffixes = [part + gz for part in parts for gz in ("", ".gz") if os.path.isfile(str(source).removesuffix(suffix) + part + gz)] or suffixes
+    for each in suffixes:
+        original = str(source).removesuffix(suffix) + each
+        try:
+            stem.with_suffix(each).symlink_to(original)
+        except OSError:  # Windows lets few users make links
+            shutil.copyfile(original, stem.with_suffix(each))
+    return stem.with_suffix(suffixes[0])
 
 
 def digest(root: Path, contents: bool) -> str:
