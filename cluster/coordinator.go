@@ -89,6 +89,7 @@ type node struct {
 	outside    atomic.Pointer[error] // see outsider
 	admitting  sync.Mutex            // one machine at a time
 	changing   sync.Map              // replica's id → *sync.Mutex, see lockReplica
+	shared     sync.Map              // replica's id → the progress that it was given last, see shareProgress
 	attempt    attempt
 	heard      answers // by one that leads
 	health     health

@@ -123,6 +123,7 @@ const (
 
 // shareProgress gives the coordinators in reach what this one is about to show as the leader.
 func (n *node) shareProgress(ctx context.Context, p api.Progress) {
+	p.Waiting, p.Rate, p.Left = "", 0, 0 // these are this coordinator's alone
 	body, err := json.Marshal(p)
 	if _, leads := n.site.Leads(); !leads || err != nil {
 		return
@@ -132,7 +133,7 @@ func (n *node) shareProgress(ctx context.Context, p api.Progress) {
 	var sending sync.WaitGroup
 	defer sending.Wait()
 	for _, server := range n.site.Node().Servers() {
-		if server.ID == n.site.Node().ID() || !server.Reachable {
+		if last, _ := n.shared.Load(server.ID); server.ID == n.site.Node().ID() || !server.Reachable || last == string(body) {
 			continue
 		}
 		sending.Go(func() {
@@ -142,6 +143,7 @@ func (n *node) shareProgress(ctx context.Context, p api.Progress) {
 			}
 			if answer, err := n.port.Client("").Do(r); err == nil { // else it hears of it with the next one
 				answer.Body.Close()
+				n.shared.Store(server.ID, string(body))
 			}
 		})
 	}
