@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
@@ -67,6 +69,9 @@ func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device)
 			if w.Step != nil {
 				earlier[w.Name] = w
 			}
+		}
+		if own := p.About().Mechanisms; len(works) == len(own) { // one for each; else the first takes longest
+			works = works[max(0, slices.IndexFunc(own, func(o plan.Mechanism) bool { return o.Phase == name })):]
 		}
 		if m.Phase == name && len(works) > 0 && earlier[works[0].Name].Step != nil {
 			step, err := earlier[works[0].Name].Step(ctx, t.PublicWorker(images, dev, 1))
