@@ -1,7 +1,6 @@
 package domain
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"github.com/dploda/dploda/dp/ledger"
@@ -10,7 +9,7 @@ import (
 // TryFinish takes a run to its end on a copy of a ledger, without a crash: that is the least which
 // a run after it will find spent.
 func TryFinish(trial *ledger.Machine, id ledger.RunID) error {
-	for n := uint64(1); ; n++ {
+	for {
 		r, ok := trial.Run(id)
 		if !ok {
 			return fmt.Errorf("the ledger does not know run %s", id)
@@ -18,15 +17,14 @@ func TryFinish(trial *ledger.Machine, id ledger.RunID) error {
 		if r.Closed || r.Complete() {
 			return nil
 		}
-		var fresh [16]byte // real nonces and ids are random
-		binary.LittleEndian.PutUint64(fresh[:], n)
-		if err := Try(trial, nextEntry(r, trial.Head(), fresh)); err != nil {
+		if err := Try(trial, nextEntry(r, trial.Head())); err != nil {
 			return err
 		}
 	}
 }
 
-func nextEntry(r ledger.RunView, prev ledger.Hash, fresh [16]byte) ledger.Entry {
+func nextEntry(r ledger.RunView, prev ledger.Hash) ledger.Entry {
+	fresh := [16]byte(prev[:16]) // no nonce or charge is named like it
 	id, p, open := r.Admit.Run, r.Phases[r.Current()], r.Open
 	switch {
 	case open != nil && open.Charged:
