@@ -29,8 +29,8 @@ type level struct {
 const (
 	// gramPixels are summed by one block. The order of the sum follows from the image's size alone.
 	gramPixels = 1024
-	// matricesSharedBytes hold two matrices, or a tile of texture_gram.
-	matricesSharedBytes = 2 * 4 * texture.WhiteningSize
+	// matricesSharedBytes hold two of the widest matrices, with a number more in each row.
+	matricesSharedBytes = 2 * 4 * 64 * 65
 	globalChannels      = texture.Globals + texture.Anisotropies
 )
 

@@ -8,7 +8,7 @@ namespace textures {
 const int bands = 16, tones = 6, responses = bands + tones, oriented = 8, globals = 4, anisotropies = 2;
 const int magnitude_at = bands, contrast_at = magnitude_at + bands, tone_at = contrast_at + 1, global_at = tone_at + tones;
 const int position_at = global_at + globals + anisotropies, inherited_at = position_at + 7;
-const int most_channels = 64;
+const int most_channels = 64, shared_row = most_channels + 1; // rows of odd length spread over the banks
 const float min_contrast = 0.01f, flatness = 0.05f, peak_weight = 5, root_of_two = 1.41421356f;
 
 struct Level {
@@ -54,21 +54,48 @@ __device__ inline void each_source(int global, F f) {
         if (band / 2 % 2 == global - globals) f(magnitude_at + band, band < oriented / 2 ? 1.0f : -1.0f);
 }
 
-// whiten replaces the matrix at the start of shared memory by W·it·W, with room for another behind it.
-__device__ inline void whiten(const Level &a) {
-    const int n = a.channels;
-    float *matrix = (float *)shared_memory, *half = matrix + n * n;
-    const auto multiply = [&](float *product, const float *x, const float *y) {
-        __syncthreads();
-        for (int i = threadIdx.x; i < n * n; i += 256) {
-            float sum = 0;
-            for (int k = 0; k < n; k++) sum += x[i / n * n + k] * y[k * n + i % n];
-            product[i] = sum;
+// Square is a block's product of a side of up to most_channels, of which each thread has 4x4 elements.
+struct Square {
+    int n, row, column;
+    float sum[4][4];
+    __device__ inline explicit Square(int n) : n(n), row(threadIdx.x / 16), column(threadIdx.x % 16), sum{} {}
+    // add adds x·yᵀ for two matrices of n rows and so many columns in shared memory.
+    __device__ inline void add(const float *x, const float *y, int columns) {
+        for (int k = 0; k < columns; k++) {
+            float u[4], v[4];
+#pragma unroll
+            for (int i = 0; i < 4; i++) u[i] = x[min(row + 16 * i, n - 1) * shared_row + k], v[i] = y[min(column + 16 * i, n - 1) * shared_row + k];
+#pragma unroll
+            for (int i = 0; i < 4; i++)
+#pragma unroll
+                for (int j = 0; j < 4; j++) sum[i][j] += u[i] * v[j];
         }
-    };
-    multiply(half, a.whitening, matrix);
-    multiply(matrix, half, a.whitening);
+    }
+    // each calls f with the row, the column and the value of this thread's elements.
+    template <class F>
+    __device__ inline void each(F f) const {
+#pragma unroll
+        for (int i = 0; i < 4; i++)
+#pragma unroll
+            for (int j = 0; j < 4; j++)
+                if (row + 16 * i < n && column + 16 * j < n) f(row + 16 * i, column + 16 * j, sum[i][j]);
+    }
+};
+
+// whitened is W·m·W for a symmetric matrix m of the given elements. Shared memory holds W and the other factor.
+template <class F>
+__device__ inline Square whitened(const Level &a, F element) {
+    const int n = a.channels;
+    float *w = (float *)shared_memory, *m = w + most_channels * shared_row;
+    for (int i = threadIdx.x; i < n * n; i += 256) w[i / n * shared_row + i % n] = a.whitening[i], m[i / n * shared_row + i % n] = element(i / n, i % n);
     __syncthreads();
+    Square left(n), both(n);
+    left.add(w, m, n);
+    __syncthreads();
+    left.each([&](int row, int column, float v) { m[row * shared_row + column] = v; });
+    __syncthreads();
+    both.add(m, w, n);
+    return both;
 }
 
 // packed is the place of an element in the upper triangle of a symmetric matrix of side n.
@@ -126,41 +153,32 @@ KERNEL(texture_means, 256, Level) {
     for (int p = threadIdx.x; p < a.area(); p += 256) a.features.set(global_at + blockIdx.x, p, sum / a.area());
 }
 
-// texture_gram has a block for each part, which sums every parts-th tile of pixels. A thread has 4x4 elements.
+// texture_gram has a block for each part, which sums every parts-th tile of pixels.
 KERNEL(texture_gram, 256, Level) {
-    const int tile = 64, n = a.channels, row = threadIdx.x / 16, column = threadIdx.x % 16;
-    float(*x)[tile + 1] = (float(*)[tile + 1])shared_memory, sum[4][4] = {}; // rows of odd length spread over the banks
+    const int tile = shared_row - 1, n = a.channels;
+    float *x = (float *)shared_memory;
+    Square gram(n);
     for (int first = blockIdx.x * tile; first < a.area(); first += a.parts * tile) {
         const int pixels = min(tile, a.area() - first);
-        for (int i = threadIdx.x; i < most_channels * tile; i += 256)
-            if (const int c = i / tile, p = i % tile; p < pixels) x[c][p] = c < n ? a.features.get(c, first + p) : 0;
+        for (int i = threadIdx.x; i < n * pixels; i += 256) x[i / pixels * shared_row + i % pixels] = a.features.get(i / pixels, first + i % pixels);
         __syncthreads();
-        for (int p = 0; p < pixels; p++)
-#pragma unroll
-            for (int i = 0; i < 4; i++)
-#pragma unroll
-                for (int j = 0; j < 4; j++) sum[i][j] += x[row + 16 * i][p] * x[column + 16 * j][p];
+        gram.add(x, x, pixels);
         __syncthreads();
     }
-#pragma unroll
-    for (int i = 0; i < 4; i++)
-#pragma unroll
-        for (int j = 0; j < 4; j++)
-            if (row + 16 * i < n && column + 16 * j < n) a.matrices.set(blockIdx.x, (row + 16 * i) * n + column + 16 * j, sum[i][j]);
+    gram.each([&](int row, int column, float v) { a.matrices.set(blockIdx.x, row * n + column, v); });
 }
 
 // texture_whiten has one block, which adds the parts up, and whitens and packs their matrix.
 KERNEL(texture_whiten, 256, Level) {
     const int n = a.channels;
-    float *matrix = (float *)shared_memory;
-    for (int i = threadIdx.x; i < n * n; i += 256) {
+    const Square white = whitened(a, [&](int row, int column) {
         float sum = 0;
-        for (int part = 0; part < a.parts; part++) sum += a.matrices.get(part, i);
-        matrix[i] = sum / a.area();
-    }
-    whiten(a);
-    for (int i = threadIdx.x; i < n * n; i += 256)
-        if (const int row = i / n, column = i % n; row <= column) a.statistics.set(packed(row, column, n), 0, (row == column ? 1 : root_of_two) * matrix[i]);
+        for (int part = 0; part < a.parts; part++) sum += a.matrices.get(part, row * n + column);
+        return sum / a.area();
+    });
+    white.each([&](int row, int column, float v) {
+        if (row <= column) a.statistics.set(packed(row, column, n), 0, (row == column ? 1 : root_of_two) * v);
+    });
 }
 
 // texture_peaks has a block for each peaked channel.
@@ -171,13 +189,10 @@ KERNEL(texture_peaks, 256, Level) {
 // texture_whiten_backward leaves the matrix that takes a pixel's features to their gradient.
 KERNEL(texture_whiten_backward, 256, Level) {
     const int n = a.channels;
-    float *matrix = (float *)shared_memory;
-    for (int i = threadIdx.x; i < n * n; i += 256) {
-        const int row = min(i / n, i % n), column = max(i / n, i % n);
-        matrix[i] = (row == column ? 2 : root_of_two) / a.area() * a.statistics.get(packed(row, column, n), 0);
-    }
-    whiten(a);
-    for (int i = threadIdx.x; i < n * n; i += 256) a.matrices.set(0, i, matrix[i]);
+    const Square white = whitened(a, [&](int row, int column) {
+        return (row == column ? 2 : root_of_two) / a.area() * a.statistics.get(packed(min(row, column), max(row, column), n), 0);
+    });
+    white.each([&](int row, int column, float v) { a.matrices.set(0, row * n + column, v); });
 }
 
 // texture_gram_backward sets the features' gradient, 16 channels of a pixel by a thread.
