@@ -16,7 +16,7 @@ const (
 	// Time goes to images until there are enoughImages, then to the steps of steering, and then to images again.
 	// Fewer than minImages teach too little to be worth the encoder.
 	minImages, enoughImages = 1000, 2000
-	maxEncoderSteps         = 96
+	maxEncoderSteps         = 48
 	// minEncoderCost is the least that the encoder multiplies the time of steering by, on any device.
 	minEncoderCost = 1.5
 )

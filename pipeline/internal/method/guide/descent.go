@@ -89,3 +89,8 @@ func (t *training) tally(sums []float32) {
 		}
 	}
 }
+
+// skill is how many more answers were right than a guess's, in a step of the finished descent. The first has no weights yet.
+func (t *training) skill() float32 {
+	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[meanStage]-1))
+}

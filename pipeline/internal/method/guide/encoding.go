@@ -35,17 +35,18 @@ const maxView = 84
 func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
 	e := &encoding{
 		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
-		Pass: pass{Steps: config.DefaultGuide().EncoderSteps, Rate: 0.04, Momentum: 0.8, Peaks: 0.02}, Gain: 1.5, Classifier: 3, Temperature: 2.3,
-		Smoothing: device.Smoothing{Blur: 0.7, ChromaBlur: 1, Chroma: 0.4, CoarseBlur: 3, Coarse: 4, Window: 4, Epsilon: 1},
+		Pass: pass{Steps: config.DefaultGuide().EncoderSteps, Rate: 0.055, Momentum: 0.8, Peaks: 0.02}, Gain: 2.3, Classifier: 3, Temperature: 2.3,
+		// The encoder's gradient is largest on flat ground, where it would leave specks if it were sharper or less evened out.
+		Smoothing: device.Smoothing{Blur: 1.2, ChromaBlur: 1.5, Chroma: 0.35, CoarseBlur: 3, Coarse: 3, Window: 2, Epsilon: 0.2},
 	}
 	for quarter := range 5 {
 		e.Layers = append(e.Layers, max(1, encoder.Layers*quarter/4))
 	}
 	e.Layers = slices.Compact(e.Layers)
-	area := math.Sqrt(float64(image.H * image.W))
-	zoom := min(maxView/area, maxMagnification)
-	for axis, side := range [2]int{image.H, image.W} {
-		e.Size[axis] = encoder.Patch * max(1, int(math.Round(zoom*float64(side)/float64(encoder.Patch))))
+	side := math.Sqrt(float64(image.H * image.W))
+	zoom := min(maxView/side, maxMagnification)
+	for axis, length := range [2]int{image.H, image.W} {
+		e.Size[axis] = encoder.Patch * max(1, int(math.Round(zoom*float64(length)/float64(encoder.Patch))))
 	}
 	return e
 }
@@ -58,7 +59,7 @@ func (e *encoding) dim() int { return (len(e.Layers) + 1) * e.Width }
 func (e *encoding) valid() bool {
 	const maxLayers, maxWidth = 64, 1 << 12
 	s := e.Smoothing
-	return min(len(e.Layers), e.Width, e.Size[0], e.Size[1]) >= 1 && len(e.Layers) <= maxLayers && e.Width <= maxWidth && max(e.Size[0], e.Size[1]) <= maxMagnification*maxSide+maxSide &&
+	return min(len(e.Layers), e.Width, e.Size[0], e.Size[1]) >= 1 && len(e.Layers) <= maxLayers && e.Width <= maxWidth && max(e.Size[0], e.Size[1]) <= maxMagnification*maxSide &&
 		e.MinZoom > 0 && e.MinZoom <= 1 && e.Pass.Steps <= maxSteps && e.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.CoarseBlur, s.Window) >= minBlur
 }
 

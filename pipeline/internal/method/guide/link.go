@@ -79,7 +79,7 @@ func (l link) Compile(g *sampler.Generator) (_ sampler.Steering, err error) {
 	if l.Encoder != nil {
 		p.encoded = compile(l.image(), l.Encoder.Pass, l.models)
 	}
-	if l.enlarges() {
+	if l.enlarges() && s.Enlarge.Steps > 0 {
 		p.enlarged = compile(l.image(), s.Enlarge, textures)
 	}
 	return p, err

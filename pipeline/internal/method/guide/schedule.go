@@ -96,7 +96,7 @@ func (s *schedule) Encode() ([]byte, error) {
 	r := &release{s.settings, []*model{first.model}}
 	r.Steering = steeringFor(linalg.Dot(first.shares, first.noise))
 	if r.Encoder != nil && last.informative() {
-		r.models, r.Steering.Enlarge = append(r.models, last.model), polish
+		r.models, r.Steering.Enlarge = append(r.models, last.model), polishFor(first.skill(), last.skill())
 	} else {
 		r.Encoder = nil
 	}

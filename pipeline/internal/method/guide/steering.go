@@ -58,7 +58,17 @@ func steeringFor(noise float32) steering {
 }
 
 // polish takes the place of Enlarge after an encoder's pass, and removes the specks that this leaves.
-var polish = pass{Steps: 8, Rate: 0.02, Momentum: 0.75, Peaks: 0.02}
+var polish = pass{Steps: 10, Rate: 0.03, Momentum: 0.8, Peaks: 0.02}
+
+// polishFor takes the skills of both classifiers. Where textures tell clearly less than the encoder, moving toward
+// them would undo more than it mends.
+func polishFor(textures, encoder float32) pass {
+	const clearly = 1.1
+	if encoder > clearly*textures {
+		return pass{}
+	}
+	return polish
+}
 
 // smoothing is that of the texture's gradient.
 func (s steering) smoothing() device.Smoothing {
