@@ -29,6 +29,7 @@ def measure(data: pathlib.Path, folder: pathlib.Path, args: argparse.Namespace) 
         budget, files = ("--epsilon", args.epsilon, "--delta", 1e-5), list(data.glob("train/*/*"))
         nominal = len({f.name.split("_")[0] for f in files}) if args.grouped else round(len(files), -2)
         flags = ["--unit-pattern", "UNIT_*"] * args.grouped + ["--size", args.size] * (args.size != 32)
+        flags += ["--hours", args.hours] * bool(args.hours) + ["--fill"] * args.fill
         dploda("init", data, "--name", "suite", "--nominal-size", nominal, *budget, *flags, "--out", "init.yaml", "--force")
         dploda("domain", "register", "suite", *budget, "--unit", "group" if args.grouped else "image")
         (folder / "init.yaml").rename(config)
@@ -44,11 +45,14 @@ def main() -> None:
     parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each run, with a sheet of its pictures")
     parser.add_argument("--epsilon", type=float, default=10)
     parser.add_argument("--size", type=int, default=32)
+    parser.add_argument("--hours", type=float, help="init's flag, which buys the encoder")
+    parser.add_argument("--fill", action="store_true", help="init's flag")
     parser.add_argument("--images", type=int, help="draws only so many, and shortens the run's own classifier; the judge reads 4000")
     parser.add_argument("--grouped", action="store_true", help="a file's name begins with its unit, such as a patient, and _")
     parser.add_argument("--dploda", default="dploda", help="the program: a name on the PATH, or an absolute path")
     args = parser.parse_args()
-    variant = f"{args.epsilon:g}-{args.size}-{args.images or 'all'}" + "-grouped" * args.grouped
+    variant = f"{args.epsilon:g}-{args.size}-{args.images or 'all'}" + "-grouped" * args.grouped + "-filled" * args.fill
+    variant += f"-{args.hours:g}h" if args.hours else ""
     rows = {data.name: measure(data.resolve(), args.out / f"{data.name}-{variant}", args) for data in args.collections}
     print("| | cnn | probe | distance | reverse |\n|---|---|---|---|---|")
     for name, r in rows.items():
