@@ -69,4 +69,7 @@ func TestWorkersDieWhileTheyDrawAndJudge(t *testing.T) {
 	if want, got := judged(t, golden), judged(t, out); got != want {
 		t.Errorf("another report:\n%s\nwant\n%s", got, want)
 	}
+	if !strings.Contains(string(read(t, out, "share", "report.html")), "lost worker") {
+		t.Error("the report names no lost worker")
+	}
 }
