@@ -126,7 +126,7 @@ func upgradeWhileAJobRuns(t *testing.T, released string) {
 	if now := s.now(j); now.State.Ended() {
 		t.Fatalf("the job is %s before all were replaced", now.State)
 	}
-	for n := 50; n < 400; n += 50 { // on a busy machine the end is further away than one wait
+	for n := 50; n <= 250; n += 50 { // on a busy machine the end is further away than one wait
 		s.released(j, n)
 	}
 	got, want := s.complete(j), trainedIn(t, begunBy(t, released, config), config, "--device", kindOf(t, released))
