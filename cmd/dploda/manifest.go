@@ -22,7 +22,7 @@ func isConfig(arg string) bool {
 func renewManifest(cmd *cobra.Command, file string) (err error) {
 	cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) {
 		if flag.Changed {
-			err = terminal.Usage(fmt.Errorf("--%s is for a folder: of %s only the manifest is written again", flag.Name, file))
+			err = terminal.Usage(fmt.Errorf("%s is not a folder, nor an archive that is read as one, so --%s does not apply: to write a config's manifest again, give no flags", file, flag.Name))
 		}
 	})
 	if err != nil {
