@@ -81,7 +81,7 @@ func TestWorkersThatDoNotFit(t *testing.T) {
 	data := s.images(20)
 	good := s.worker("w1", "")
 	s.eventually("w1 is ready", func() bool { return s.workerText("w1") == "ready: " })
-	j := s.submit(data, absolute(t, testBase), 60)
+	j := s.submitWorkers(jobs.ID{60, 1}, data, absolute(t, testBase), 60, singleKind)
 	s.eventually("the job runs on w1", func() bool {
 		if now := s.job(j.Job); now.State.Ended() {
 			t.Fatalf("the job is %s: %s", now.State, now.Text)

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
+	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
 )
@@ -35,6 +36,7 @@ type fakeCluster struct {
 
 	mu       sync.Mutex
 	machine  jobs.Machine
+	ledger   ledger.Machine
 	leader   int // index in replicas, -1 without one
 	blobs    map[[32]byte][]byte
 	progress *api.Progress
@@ -196,7 +198,11 @@ func (r *fakeReplica) RemoveReplica(_ context.Context, id string) error {
 	}
 	return nil
 }
-func (r *fakeReplica) Ledger() []byte { return ledger.Export(nil) }
+func (r *fakeReplica) Ledger() []byte {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return ledger.Export(r.ledger.Events())
+}
 
 func (*fakeReplica) Began(jobs.ID, jobs.Hash) bool                        { return false }
 func (r *fakeReplica) Register(context.Context, api.NewDomain) error      { return nil }
@@ -341,6 +347,11 @@ func TestPublicRunsLeaveThePrivateFolderAlone(t *testing.T) {
 		args []string
 	}{{"", []string{config}}, {"/public", []string{config, "--data", "/public"}}, {private, []string{"testdata/private.yaml"}}} {
 		f := newFakeCluster(t)
+		f.mu.Lock()
+		err := domain.Try(&f.ledger, domain.Register("patients", ledger.Budget{EpsilonMicro: 10e6, DeltaNumerator: 1, DeltaExponent: 5}, 0, ledger.UnitImage, ledger.AddRemove))
+		if f.mu.Unlock(); err != nil {
+			t.Fatal(err)
+		}
 		if code, _, stderr := f.run(append([]string{"submit"}, tc.args...)...); code != 0 {
 			t.Fatal(stderr)
 		}

@@ -209,7 +209,7 @@ func TestPrivateRunOnACluster(t *testing.T) {
 		t.Error(code, stdout, stderr)
 	}
 	code, _, stderr := o.run("submit", tinyThere(t, "private.yaml"), "--data", data, "--wait", "--again", "--name", "second", "--out", t.TempDir())
-	if want := "the run cannot be admitted"; code != 1 || !strings.Contains(stderr, want) || !strings.Contains(o.ok("status"), want) {
+	if want := "the budget of the data domain does not allow this run"; code != 1 || !strings.Contains(stderr, want) || strings.Contains(o.ok("jobs"), "second") {
 		t.Errorf("a run beyond the budget: %d %s", code, stderr)
 	}
 	o.until("all replicas", func(s api.Status) bool {
