@@ -87,7 +87,7 @@ split. A run's config may then stand in the place of DIR.`,
 	cmd.Flags().StringVar(&units.Units, "units", "", "also check the table that says whose each image is, as data.units does")
 	cmd.Flags().StringVar(&units.UnitColumn, "unit-column", "", "the table's column that names the units (data.unit_column)")
 	cmd.Flags().IntVar(&units.UnitFolder, "unit-folder", 0, "check units that are folders: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
-	cmd.Flags().StringVar(&units.UnitTag, "unit-tag", "", "PatientID: check units that are the patients of DICOM files (data.unit_tag)")
+	cmd.Flags().StringVar(&units.UnitTag, "unit-tag", "", "check units that are the values of this DICOM tag, such as PatientID (data.unit_tag)")
 	cmd.Flags().StringVar(&units.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
 	cmd.Flags().StringVar(&units.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	layoutFlags(cmd.Flags(), &known)
