@@ -23,12 +23,15 @@ const (
 	rowGroupImages = 100
 )
 
+// parquetRow has optional columns, since datasets ignores the stored features of required ones.
 type parquetRow struct {
-	Image struct {
-		Bytes []byte `parquet:"bytes,plain"`
-		Path  string `parquet:"path"` // names the origin too, unless all images are drawn
-	} `parquet:"image"`
-	Label int64 `parquet:"label"`
+	Image *parquetImage `parquet:"image"`
+	Label *int64        `parquet:"label"`
+}
+
+type parquetImage struct {
+	Bytes []byte `parquet:"bytes,optional,plain"`
+	Path  string `parquet:"path,optional"` // names the origin too, unless all images are drawn
 }
 
 // writeParquet stores the images that each hands to its argument.
@@ -49,8 +52,9 @@ func writeParquet(path string, l images.Layout, each func(add func(image []uint8
 			if err != nil {
 				return err
 			}
-			row := parquetRow{Label: int64(l.Label(i))}
-			if row.Image.Bytes, row.Image.Path = bytes.Clone(png), fmt.Sprintf("%06d.png", i); l.Origin != nil {
+			label := int64(l.Label(i))
+			row := parquetRow{&parquetImage{bytes.Clone(png), fmt.Sprintf("%06d.png", i)}, &label}
+			if l.Origin != nil {
 				row.Image.Path = l.Origin(i) + "-" + row.Image.Path
 			}
 			i++

@@ -27,7 +27,7 @@ func TestParquetHoldsTheFoldersImages(t *testing.T) {
 		t.Fatal(len(rows), err)
 	}
 	for _, row := range rows {
-		file, err := os.ReadFile(filepath.Join(opts.Out, imagesFolder, report.Classes[row.Label], row.Image.Path))
+		file, err := os.ReadFile(filepath.Join(opts.Out, imagesFolder, report.Classes[*row.Label], row.Image.Path))
 		if err != nil || !bytes.Equal(file, row.Image.Bytes) {
 			t.Fatal(row.Image.Path, err)
 		}
