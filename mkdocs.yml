@@ -66,6 +66,7 @@ nav:
   - Methods:
       - mixture.md
       - guide.md
+      - encoder.md
       - direct.md
       - other-methods.md
       - compare.md
