@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 	"sync"
 
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/vit"
@@ -91,6 +92,7 @@ func (t *guideTask) newSource(of *training) (*source, error) {
 // Drop implements worker.Dropper.
 func (t *guideTask) Drop() {
 	if s := t.source; s != nil {
+		device.Close(s.Executable)
 		s.codes.Drop()
 		if s.encoded != nil {
 			s.encoded.Drop()
