@@ -218,7 +218,7 @@ func TestPrivateRunOnACluster(t *testing.T) {
 				return false
 			}
 		}
-		return o.last().State == jobs.FailedEnd
+		return o.last().State == jobs.Completed
 	})
 	keys := func() (found []string) {
 		for _, name := range []string{"c1", "c2", "c3"} {
