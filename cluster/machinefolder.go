@@ -23,6 +23,9 @@ import (
 // certs, coordinator and worker take.
 type MachineFolder string
 
+// InMachineFolder follows advice about a new --state, and says what that is in a MachineFolder.
+const InMachineFolder = replica.InMachineFolder
+
 // Authority is the folder of the authority, on the first machine.
 func (f MachineFolder) Authority() string { return filepath.Join(string(f), "authority") }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/page"
@@ -73,7 +72,7 @@ func (n *node) catchesUp() bool {
 // has just started.
 func (n *node) recall(j jobs.Job) {
 	view := n.site.View()
-	run, _ := view.Run(ledger.RunID(j.Run))
+	run, _ := view.Run([16]byte(j.Run))
 	for i, phase := range slices.Backward(run.Phases) {
 		if phase.Charges == 0 {
 			continue
@@ -205,11 +204,14 @@ func (o *observer) Stage(name string) {
 		log = o.n.jobLog(o.j.Job)
 	}
 	log.Info("stage", "job", o.j.Job.Short(), "stage", name)
-	run, _ := o.n.site.View().Run(ledger.RunID(o.j.Job))
-	if i := slices.IndexFunc(run.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == name }); i >= 0 {
-		o.mu.Lock()
-		o.phase = 1 + i
-		o.mu.Unlock()
+	run, _ := o.n.site.View().Run([16]byte(o.j.Job))
+	for i, p := range run.Phases {
+		if p.Mechanism.Phase == name {
+			o.mu.Lock()
+			o.phase = 1 + i
+			o.mu.Unlock()
+			break
+		}
 	}
 	o.n.show(&api.Progress{Job: o.j.Job, Name: o.j.Name, Stage: name, Order: o.order()})
 	o.page.Stage(name)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/wire"
 )
@@ -35,7 +34,7 @@ func newReplicas() *cobra.Command {
 				if err := c.RemoveReplica(cmd.Context(), args[0]); err != nil {
 					return err
 				}
-				return remove.show(cmd, map[string]string{"removed": args[0]}, fmt.Sprintf("replica %s is removed; with a new --state folder it may join again%s\n", args[0], replica.InMachineFolder))
+				return remove.show(cmd, map[string]string{"removed": args[0]}, fmt.Sprintf("replica %s is removed; with a new --state folder it may join again%s\n", args[0], cluster.InMachineFolder))
 			}), &remove, replicaIDs),
 		newReaddress())
 	return cmd
