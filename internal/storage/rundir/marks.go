@@ -82,14 +82,14 @@ func LoadTimings(folder *Folder) (*Timings, error) {
 	return t, nil
 }
 
-// Start records that a process takes the run up.
+// Start records that a process takes the run up. A new run writes nothing yet: if it is refused, its folder must stay free for another config.
 func (t *Timings) Start(at time.Time, term uint64) {
 	if t.folder.Done(MarkAdmitted) {
 		t.Resumed++
+		t.write()
 	} else {
 		t.Began, t.Term = at, term
 	}
-	t.write()
 }
 
 // Known are the times of the stages that were measured as a whole.
