@@ -86,7 +86,8 @@ func (t *training) setTexturePrior() error {
 		return err
 	}
 	mean := make([]float32, t.dim)
-	if err := eachImage(func(features []float32) { kernel.AddScaled(mean, 1.0/priorImages, features) }); err != nil {
+	err := eachImage(func(features []float32) { kernel.AddScaled(mean, 1.0/priorImages, features) })
+	if err != nil {
 		return err
 	}
 	t.recentre(t.structure.Symmetric(mean), 0)
