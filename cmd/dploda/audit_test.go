@@ -12,9 +12,9 @@ import (
 // The whole audit passes, with a real process killed; every day its quick parts do,
 // without the attack on a whole training.
 func TestAudit(t *testing.T) {
-	t.Parallel()
 	args, want := []string{"audit", "--json"}, audit.Parts
 	if !testtier.Full(t) {
+		t.Parallel() // beside clusters, the whole audit gets too little of a small machine
 		args, want = append(args, "--quick", "--part", "AB"), "AB"
 	}
 	code, stdout, stderr := run(t, args...)

@@ -23,7 +23,8 @@ const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
 var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.FewCanaries}, Variants: []phase.Method{
-	{Audit: auditedEncoder, Attack: audit.Attack{Name: name + "-encoder", Design: audit.FewCanaries}},
+	// The tiny encoder has too few features to tell many canaries apart in one sum.
+	{Audit: auditedEncoder, Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
 }}
 
 type guide struct {
