@@ -8,12 +8,15 @@ type Guide struct {
 	Steps int `yaml:"steps"`
 	// Encoder is a pre-trained DINOv2 whose features steer too: hf:OWNER/NAME or a folder. It must not have seen the private images.
 	Encoder string `yaml:"encoder,omitempty"`
-	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy.
+	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
 }
 
 // DefaultGuide is the section before its keys are read, if there is one.
-func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48, EncoderSteps: 24} }
+func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
+
+// DefaultEncoderSteps is what an encoder_steps of 0 means.
+const DefaultEncoderSteps = 24
 
 // MinGuideSteps has a step for each stage of the training, and a second for the means.
 const MinGuideSteps = 5
@@ -22,8 +25,8 @@ func (r *RunSpec) checkGuide(c *checker) {
 	g := r.Guide
 	c.require("guide.share", g.Share > 0 && g.Share < 1, "must lie between 0 and 1, not %v", g.Share)
 	c.within("guide.steps", g.Steps, MinGuideSteps, 1000)
-	c.within("guide.encoder_steps", g.EncoderSteps, 1, 1000)
-	c.require("guide.encoder_steps", g.Encoder != "" || g.EncoderSteps == DefaultGuide().EncoderSteps, "has no effect without guide.encoder")
+	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)
+	c.require("guide.encoder_steps", g.Encoder != "" || g.EncoderSteps == 0, "has no effect without guide.encoder")
 }
 
 func (r *RunSpec) checkThumbnail(c *checker) {

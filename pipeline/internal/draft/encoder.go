@@ -56,10 +56,10 @@ func (d *draft) withEncoder(ctx context.Context, without *forecast.Hours) (*draf
 		tooShort(least)
 		return nil, nil
 	}
-	guide.EncoderSteps, encoded.settings.Sample.Images = cost.spend(d.Hours, guide.EncoderSteps, d.settings.Sample.Images)
+	guide.EncoderSteps, encoded.settings.Sample.Images = cost.spend(d.Hours, config.DefaultEncoderSteps, d.settings.Sample.Images)
 	encoded.notes = append(encoded.notes, fmt.Sprintf("the guide uses DINOv2 (facebook/dinov2-small, 88 MB, downloaded), which must not have seen your images; %s images take %d steps each, in about %s",
 		terminal.Grouped(encoded.settings.Sample.Images), guide.EncoderSteps,
-		forecast.FormatHours(cost.hours(encoded.settings.Sample.Images, float64(guide.EncoderSteps)/float64(d.settings.Guide.EncoderSteps)))))
+		forecast.FormatHours(cost.hours(encoded.settings.Sample.Images, float64(guide.EncoderSteps)/config.DefaultEncoderSteps))))
 	return &encoded, encoded.fitToNoise(ctx)
 }
 

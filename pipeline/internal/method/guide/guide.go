@@ -61,8 +61,8 @@ func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 	if r.Encoder != nil {
 		s.Encoder = newEncoding(r.Encoder, s.image())
 	}
-	if r.Encoder != nil && r.Spec.Guide != nil {
-		s.Encoder.Pass.Steps = r.Spec.Guide.EncoderSteps
+	if g := r.Spec.Guide; r.Encoder != nil && g != nil && g.EncoderSteps > 0 {
+		s.Encoder.Pass.Steps = g.EncoderSteps
 	}
 	return s
 }

@@ -38,7 +38,7 @@ func textured(class int, random *draws.Stream) []float32 {
 }
 
 func guideAt(epsilon float64, steps int) config.RunSpec {
-	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Guide: &config.Guide{Share: 0.5, Steps: steps, EncoderSteps: 24}}
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Guide: &config.Guide{Share: 0.5, Steps: steps}}
 }
 
 func decoded(t *testing.T, file []byte) *release {
