@@ -183,6 +183,8 @@ def tiff(a: Any, **how: Any) -> bytes:
 
 
 def other_tiffs() -> None:
+    dimensions = (b"X", CT.shape[2]), (b"Y", CT.shape[1]), (b"Ch", len(CT))
+    fluoview = (bytes(284) + b"".join(name.ljust(16, b"\0") + size.to_bytes(84, "little") for name, size in dimensions)).ljust(1450, b"\0")
     slices = {"axes": "ZYX"}
     unsigned = (CT.astype(int) + 32768).astype("u2")
     for name, file, want in [
@@ -210,6 +212,7 @@ def other_tiffs() -> None:
         ("imagej channels", tiff(channels, imagej=True), "channels"),
         ("ome without elements", tiff(CT, metadata=None, description='<ome:OME><ome:Pixels SizeC="2" SizeZ="2"/></ome:OME>'), "channels"),
         ("scanimage", tiff(CT, metadata=None, software="SI.hChannels.channelSave = [1;2]"), "channels"),
+        ("fluoview", tiff(CT, metadata=None, extratags=[(34361, "B", len(fluoview), fluoview, True)]), "channels"),
         ("volumetric", tiff(CT, volumetric=True), "a page for each plane"),
         ("imagej curve", tiff(unsigned, imagej=True, metadata={**slices, "cf": 1, "c0": 0, "c1": 1, "c2": 1}), "calibration"),
     ]:

@@ -63,6 +63,7 @@ const (
 	tiffThumbnail    = 513   // where its JPEG file lies
 	tiffDepth        = 32997 // SGI's
 	tiffSTKPlanes    = 33629 // MetaMorph's UIC2, with a value for each plane
+	tiffFluoView     = 34361 // Olympus's MM_Header
 	tiffRaw          = 50706
 )
 

@@ -7,11 +7,12 @@ import (
 	"errors"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
 
-// stackLayout is what ImageJ, OME, tifffile, MetaMorph, ScanImage and PerkinElmer say of a file's planes.
+// stackLayout is what ImageJ, OME, tifffile, MetaMorph, ScanImage, FluoView and PerkinElmer say of a file's planes.
 type stackLayout struct {
 	// planes follow each other from start, with size bytes each, under a single page; 0: each has its own page.
 	planes, start, size int
@@ -93,6 +94,9 @@ func (d directory) describe(content []byte, order binary.ByteOrder, room *int) (
 			s.ambiguous = errChannelPages
 		}
 	}
+	if slices.ContainsFunc(d.texts(content, order, tiffFluoView, room), func(header []byte) bool { return fluoViewChannels(header, order) > samples }) {
+		s.ambiguous = errChannelPages
+	}
 	if e := d.entry(order, tiffSTKPlanes); e != nil {
 		s.planes, s.pageless = int(order.Uint32(e[4:])), true
 	}
@@ -100,6 +104,20 @@ func (d directory) describe(content []byte, order binary.ByteOrder, room *int) (
 		s.planes, s.pageless = int(depth), true
 	}
 	return s
+}
+
+// fluoViewChannels reads a header's ten dimensions, each of which begins with its name and its size.
+func fluoViewChannels(header []byte, order binary.ByteOrder) (channels int) {
+	const first, stride, nameLen = 284, 100, 16
+	for at := first; at < first+10*stride && at < len(header); at += stride {
+		var dimension [nameLen + 4]byte // the header's trailing zeros may be cut off
+		copy(dimension[:], header[at:])
+		name, _, _ := strings.Cut(string(dimension[:nameLen]), "\x00")
+		if strings.EqualFold(name, "Ch") || strings.EqualFold(name, "Wavelength") {
+			channels = max(channels, int(int32(order.Uint32(dimension[nameLen:]))))
+		}
+	}
+	return channels
 }
 
 // plainPixels is where a page's pixels lie, if they are uncompressed and in one piece; else size is 0.
