@@ -60,9 +60,9 @@ func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: steeringFor(0)}
 	if r.Encoder != nil {
 		s.Encoder = newEncoding(r.Encoder, s.image())
-	}
-	if g := r.Spec.Guide; r.Encoder != nil && g != nil && g.EncoderSteps > 0 {
-		s.Encoder.Pass.Steps = g.EncoderSteps
+		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
+			s.Encoder.Pass.Steps = g.EncoderSteps
+		}
 	}
 	return s
 }
