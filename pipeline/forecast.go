@@ -90,7 +90,7 @@ type ForecastRow struct {
 	Verdict     verdict `json:"verdict"`
 	Advice      string  `json:"advice"`
 
-	Membership privacy.Membership `json:"membership_inference,omitempty"`
+	Membership *privacy.Membership `json:"membership_inference,omitempty"` // a pointer keeps rows comparable
 }
 
 // PlanAhead forecasts a config at several ε. It opens no private file.
@@ -193,7 +193,8 @@ func (f *Forecast) row(r *runplan.Plan, o ForecastOptions) (ForecastRow, error) 
 	if noise.Least, err = forecast.MinNoise(r); err != nil {
 		return row, err
 	}
-	if row.Membership, err = privacy.NewMembership(domain.Granted(r.Mechanisms), r.Adjacency()); err != nil {
+	row.Membership = new(privacy.Membership)
+	if *row.Membership, err = privacy.NewMembership(domain.Granted(r.Mechanisms), r.Adjacency()); err != nil {
 		return row, err
 	}
 	judged, advice := forecast.Judge(r, noise)
