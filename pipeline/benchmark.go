@@ -26,6 +26,9 @@ type benchmarkTask struct {
 	*runplan.Plan
 	dev     device.Device
 	threads int
+	// measured are speeds on empty lanes, from before the worker joined. Each answers its phase's first
+	// benchmark, so that the others need not wait for a slow worker's micro-batch.
+	measured map[string]float64
 }
 
 // benchmarkTime is how long the work is repeated at least.
@@ -36,6 +39,10 @@ func (benchmarkTask) SetParameters([]byte) error { return errors.New("a benchmar
 
 // Do implements worker.Doer: see wire.BenchmarkPhase. It times one thread or stream.
 func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
+	if speed, ok := t.measured[string(name)]; ok {
+		delete(t.measured, string(name))
+		return formatSpeed(speed), nil
+	}
 	dev := &watchedDevice{Device: t.dev}
 	step, serial, err := t.step(ctx, string(name), dev)
 	if err != nil {
@@ -52,8 +59,10 @@ func (t benchmarkTask) Do(ctx context.Context, name []byte) ([]byte, error) {
 	default:
 		speed *= float64(t.threads)
 	}
-	return strconv.AppendFloat(nil, speed, 'g', 3, 64), err
+	return formatSpeed(speed), err
 }
+
+func formatSpeed(speed float64) []byte { return strconv.AppendFloat(nil, speed, 'g', 3, 64) }
 
 // step is the work of the phase with a mechanism of this name.
 func (t benchmarkTask) step(ctx context.Context, name string, dev device.Device) (_ *bench.Step, serial bool, _ error) {

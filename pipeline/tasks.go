@@ -42,10 +42,8 @@ type taskFactory struct {
 
 // tasks are a worker's, by phase.
 func (f *taskFactory) tasks() (map[string]worker.Task, error) {
-	tasks := map[string]worker.Task{
-		phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask(),
-		wire.BenchmarkPhase: benchmarkTask{Plan: f.Plan, dev: f.dev, threads: f.threads},
-	}
+	benchmark := benchmarkTask{Plan: f.Plan, dev: f.dev, threads: f.threads, measured: map[string]float64{}}
+	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask(), wire.BenchmarkPhase: benchmark}
 	training, heldOut := f.Split(f.data, f.units)
 	var earlier []worker.Task
 	for p, m := range f.Releases() {
@@ -60,6 +58,7 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 		t, err := p.Task(m, w)
 		if gradient, ok := t.(*dpsgd.Task); ok && err == nil {
 			err = gradient.Measure()
+			benchmark.measured[m.Phase] = gradient.Speed()
 		}
 		if err != nil {
 			return nil, err

@@ -57,14 +57,15 @@ func (c *Core) benchmark() []Effect {
 
 func (c *Core) benchmarked(e Benchmarked) {
 	c.busy = false
+	cost := e.Seconds // of the next ones; a worker may have known its first answer
 	for name, speed := range e.Speeds {
 		if _, asked := c.benchmarks.speeds[name]; asked && speed > 0 {
-			c.benchmarks.speeds[name] = speed
+			c.benchmarks.speeds[name], cost = speed, max(cost, float64(c.lanes(c.kinds[name]))/speed)
 		}
 	}
 	steps := float64(c.phase().Mechanism.Steps + c.phase().Mechanism.Reserve) // where nothing is known, never again
 	if _, seconds := c.fastest(c.kindsOf(c.active())); seconds > 0 {
-		steps = min(steps, e.Seconds/(benchmarkShare*seconds))
+		steps = min(steps, cost/(benchmarkShare*seconds))
 	}
 	c.benchmarks.due = max(c.benchmarks.due, c.plans+max(benchmarkEvery, int(steps)))
 }

@@ -53,7 +53,10 @@ func phaseTime(t *testing.T, batch, steps int, at func(step int) []machine) (sec
 		for _, e := range c.benchmark() {
 			answer := Benchmarked{Speeds: map[string]float64{}}
 			for _, name := range e.(Benchmark).Workers {
-				answer.Speeds[name], answer.Seconds = machines[name].speed, max(answer.Seconds, machines[name].takes(1))
+				answer.Speeds[name] = machines[name].speed
+				if step > 0 { // a worker measures DP-SGD before it joins
+					answer.Seconds = max(answer.Seconds, machines[name].takes(1))
+				}
 			}
 			c.benchmarked(answer)
 			seconds += answer.Seconds
@@ -80,16 +83,14 @@ var fleets = [][]machine{
 	append(slices.Repeat([]machine{processor}, 24), gpu, slow, slowKind),
 }
 
-// TestNoWorkerSlowsAPhaseDown by more than 5 %. A short phase may lose more, for it waits once for
-// the worker's benchmark.
+// TestNoWorkerSlowsAPhaseDown by more than 5 %, not even one as short as the default's.
 func TestNoWorkerSlowsAPhaseDown(t *testing.T) {
-	for _, batch := range []int{200, 512, 4096} {
-		steps := min(500, 600_000/batch)
+	for batch, steps := range map[int]int{96: 24, 200: 500, 512: 500, 4096: 146} {
 		for _, fleet := range fleets {
 			before := phaseTime(t, batch, steps, func(int) []machine { return fleet })
 			for _, added := range []machine{processor, gpu, slow, slowKind} {
 				more := append(slices.Clone(fleet), added)
-				if after := phaseTime(t, batch, steps, func(int) []machine { return more }); after > max(1.05*before, 1.001*before+added.takes(1)) {
+				if after := phaseTime(t, batch, steps, func(int) []machine { return more }); after > 1.05*before {
 					t.Errorf("batch %d: %v take %.1f s, and with %v %.1f s", batch, fleet, before, added, after)
 				}
 			}

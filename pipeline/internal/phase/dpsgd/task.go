@@ -3,6 +3,7 @@
 package dpsgd
 
 import (
+	"cmp"
 	"math"
 	"runtime/debug"
 
@@ -17,6 +18,7 @@ import (
 type Task struct {
 	*task.Gradient
 	compile func() error
+	speed   float64 // when it was last dropped
 }
 
 // NewTask compiles a list. setup loads the weights and says how examples are fed.
@@ -59,24 +61,23 @@ func (t *Task) SetParameters(state []byte) error {
 		if err := t.compile(); err != nil {
 			return err
 		}
-		if err := t.Measure(); err != nil {
-			return err
-		}
 	}
 	return t.Gradient.SetParameters(state)
 }
 
-// Speed implements worker.Measurer.
+// Speed implements worker.Measurer. A task that is compiled again keeps its speed until steps have measured it: on a
+// slow device, measuring it first would outlast the coordinator's wait for the parameters to load.
 func (t *Task) Speed() float64 {
 	if t.Gradient == nil {
-		return 0
+		return t.speed
 	}
-	return t.Gradient.Speed()
+	return cmp.Or(t.Gradient.Speed(), t.speed)
 }
 
 // Drop implements worker.Dropper.
 func (t *Task) Drop() {
 	if t.Gradient != nil {
+		t.speed = t.Speed()
 		device.Close(t.Executable)
 		t.Gradient = nil
 		debug.FreeOSMemory()
