@@ -17,7 +17,6 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
-	"regexp"
 	"runtime/pprof"
 	"slices"
 	"strconv"
@@ -72,7 +71,7 @@ func measure() (err error) {
 		if one, err = start(folder, strings.Split(*cores, ",")[0], 1); err != nil {
 			return err
 		}
-		if err := printKernels(folder); err != nil {
+		if err := printShares(folder); err != nil {
 			return err
 		}
 	}
@@ -159,15 +158,32 @@ func coordinate(ctx context.Context, folder string) error {
 	return err
 }
 
-// printKernels counts the samples whose stack passes through the package of the kernels.
-func printKernels(folder string) error {
-	top, err := exec.Command("go", "tool", "pprof", "-top", "-nodefraction=0", `-focus=internal/device/cpu/kernel\.`, filepath.Join(folder, "coordinator.pprof")).CombinedOutput()
-	share := regexp.MustCompile(`([\d.]+)% of (\S+) total`).FindSubmatch(top)
-	if err != nil || share == nil {
-		return fmt.Errorf("go tool pprof gives no share (%v): %s", err, top)
+// These match a frame in the stack of a profile's sample.
+const (
+	kernelFrame  = `internal/device/cpu/kernel\.`
+	opListFrame  = `internal/device/cpu\.\(\*stream\)\.Run$`
+	readingFrame = `dploda/dataset[./]|dploda/pipeline/inputs\.`
+)
+
+// printShares says how much of the processor time is in the kernels, and how much a GPU would take over.
+func printShares(folder string) error {
+	var failed error
+	percent := func(filters ...string) float64 {
+		arguments := slices.Concat([]string{"tool", "pprof", "-top", "-nodefraction=0"}, filters, []string{filepath.Join(folder, "coordinator.pprof")})
+		top, err := exec.Command("go", arguments...).CombinedOutput()
+		_, summary, _ := strings.Cut(string(top), "accounting for ")
+		var seconds string
+		var share float64
+		if _, scanErr := fmt.Sscanf(summary, "%s %g%%", &seconds, &share); err != nil || scanErr != nil {
+			failed = fmt.Errorf("go tool pprof gives no share (%v): %s", err, top)
+		}
+		return share
 	}
-	fmt.Printf("%s %% of the processor time, %s, is in the kernels\n", share[1], share[2])
-	return nil
+	kernels, opLists, reading := percent("-focus="+kernelFrame), percent("-focus="+opListFrame), percent("-focus="+readingFrame)
+	if failed == nil {
+		fmt.Printf("%.1f %% of the processor time is in the kernels, and %.1f %% reads files; of the rest, %.1f %% is in op lists\n", kernels, reading, 100*opLists/(100-reading))
+	}
+	return failed
 }
 
 func printProcesses(folder string) error {
