@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
@@ -102,14 +102,14 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 		case r.Base != base && r.Classifier == nil: // the audit took a base of its own, without conditions
 			r.Base, r.Phases = base, nil
 			must(t, r.Add(prototypes.Method))
-		case m.enlarged && (audit.name == "guide" || audit.name == "format4"):
+		case m.enlarged && (audit.name == "guide" || audit.name == "mixture"):
 			general, err := pretrained.Load(pretrained.General)
 			must(t, err)
 			r.Base, err = general.ForThumbnails(base.Traits.Image[:], []int{modeSide / 2, modeSide / 2})
 			must(t, err)
 			// The guide then has all its statistics, and its first steps take half of the units.
 			r.Spec.Data.NominalSize, r.Spec.Privacy.Epsilon, r.Phases = 3000, 80, nil
-		case audit.name == "mixture" || audit.name == "format4" && !m.latent:
+		case audit.name == "format3" || audit.name == "mixture" && !m.latent:
 			r.Spec.Mixture.Components, r.Phases = m.components, nil
 		default:
 			return nil
@@ -131,7 +131,7 @@ func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 		for _, v := range s.method.Variants {
 			t.Run(v.Attack.Name, func(t *testing.T) { test(t, newSpecimen(t, v)) })
 		}
-		if !full && s.name != "mixture" {
+		if !full && s.name != "format3" {
 			return
 		}
 		for _, m := range modes {
@@ -145,7 +145,7 @@ func TestModesChooseTheMixturesRegistration(t *testing.T) {
 	t.Parallel()
 	for _, m := range []mode{posed, rotated} {
 		for _, grouped := range []bool{false, true} {
-			s := m.specimen(t, newSpecimen(t, mixture.Method))
+			s := m.specimen(t, newSpecimen(t, format3.Method))
 			fit := s.learners(t)[0].(*phase.Fit)
 			for _, r := range s.releases(t, s.populate(t, grouped), cpu.New()) {
 				must(t, fit.Apply(uint64(r.step), r.sum))

@@ -10,7 +10,6 @@ import (
 	"runtime/debug"
 	"slices"
 
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/wire"
@@ -98,8 +97,7 @@ func (t *sampleTask) SetParameters(state []byte) error {
 // Drop implements worker.Dropper.
 func (t *sampleTask) Drop() {
 	if t.compiled != nil {
-		device.Close(t.compiled.Denoiser.Adapted)
-		device.Close(t.compiled.Denoiser.Base)
+		t.compiled.Close()
 		t.compiled = nil
 		debug.FreeOSMemory()
 	}

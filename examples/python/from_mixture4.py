@@ -1,1 +1,1 @@
-../../pipeline/internal/method/mixture/format4/mixture4.py
+../../pipeline/internal/method/mixture/mixture4.py

@@ -34,5 +34,5 @@ func (r *RunSpec) checkThumbnail(c *checker) {
 	c.require("thumbnail", len(t) == 2 && len(r.Image) == 3 && min(t[0], t[1]) > 0 && t[0] <= r.Image[1] && t[1] <= r.Image[2],
 		"must be a height and a width within those of the key image, not %v", t)
 	c.require("thumbnail", r.Guide != nil, "needs the section guide, which enlarges the thumbnails")
-	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format == LayoutMixture), "goes with neither a teacher nor a mixture of format 3")
+	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format == MixtureFormat), "goes with neither a teacher nor a mixture of format 3")
 }

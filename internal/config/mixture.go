@@ -17,8 +17,8 @@ type Mixture struct {
 // DefaultMixture is the section before its keys are read, if there is one.
 func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 3} }
 
-// LayoutMixture is the mixture.format that goes with a guide.
-const LayoutMixture = 4
+// MixtureFormat is the mixture.format that init writes. Without the key, a config has the frozen format 3.
+const MixtureFormat = 4
 
 // MaxMixtureNoise bounds mixture.noise.
 const MaxMixtureNoise = 100
@@ -26,7 +26,7 @@ const MaxMixtureNoise = 100
 func (r *RunSpec) checkMixture(c *checker) {
 	m := r.Mixture
 	c.require("mixture.share", m.Share > 0 && m.Share < 1, "must lie between 0 and 1, not %v", m.Share)
-	c.require("mixture.format", m.Format == 0 || m.Format == 3 || m.Format == LayoutMixture, "must be 3 or 4, not %d", m.Format)
+	c.require("mixture.format", m.Format == 0 || m.Format == 3 || m.Format == MixtureFormat, "must be 3 or 4, not %d", m.Format)
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)
 	c.require("finetune.time_range", len(r.Finetune.TimeRange) == 0 || r.Finetune.TimeRange[0] == 0,

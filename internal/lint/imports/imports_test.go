@@ -223,6 +223,9 @@ func check(t *testing.T, rel, path string) {
 		if ours && namesAPhase(rel, target) {
 			t.Errorf("%s imports the phase %s: the run walks runplan.Methods, and names none", rel, target)
 		}
+		if ours && callsKernels(pkg, target) {
+			t.Errorf("%s imports %s: work on images goes into op lists, which any device runs; small vectors are for internal/numeric", rel, target)
+		}
 		if !ours {
 			checkOutside(t, rel, pkg, imported)
 		}
@@ -288,11 +291,21 @@ func namesAPhase(file, target string) bool {
 	return ok && !within(file, methods+name) && file != "pipeline/internal/runplan/phases.go" && file != "pipeline/internal/draft/methods.go" && !strings.HasSuffix(file, "/compat.go")
 }
 
+// callsKernels reports that a part of a run, such as a method, bypasses the device.
+func callsKernels(pkg, target string) bool {
+	return within(pkg, "pipeline") && within(target, "internal/device/cpu") && target != "internal/device/cpu"
+}
+
 // TestLayersCanFail proves that the check refuses what it should.
 func TestLayersCanFail(t *testing.T) {
 	for _, file := range []string{"pipeline/run.go", "pipeline/internal/sampler/draw.go", "pipeline/internal/method/clusters/link.go"} {
 		if !namesAPhase(file, "pipeline/internal/method/teacher") {
 			t.Errorf("%s may import a method", file)
+		}
+	}
+	for _, target := range []string{"internal/device/cpu/kernel", "internal/device/cpu/steering"} {
+		if !callsKernels("pipeline/internal/method/guide", target) {
+			t.Errorf("a method may import %s", target)
 		}
 	}
 	for _, c := range []struct {

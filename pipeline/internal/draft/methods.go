@@ -5,7 +5,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
@@ -45,7 +45,7 @@ func (d *draft) enlarges() bool {
 func withGuide(r *phase.Run) (maxNoise float64) {
 	const maxContrast = 0.7 // of an image from -1 to 1
 	s := r.Spec
-	s.Mixture, s.Guide = &config.Mixture{Format: config.LayoutMixture, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
+	s.Mixture, s.Guide = &config.Mixture{Format: config.MixtureFormat, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
 	// The larger ε is, the more nearly shares add up.
 	scale := math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1)
 	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
@@ -60,7 +60,7 @@ func withoutGuide(r *phase.Run) (maxNoise float64) {
 	const maxSpread = 1.0 / 3 // of a component, for a signal of 1
 	s := r.Spec
 	s.Mixture = config.DefaultMixture()
-	if mixture.Components(r) >= manyComponents {
+	if format3.Components(r) >= manyComponents {
 		s.Mixture.Noise /= 2
 	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 512, 100, 0.9

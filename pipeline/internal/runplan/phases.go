@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/finetune"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format4"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/method/teacher"
@@ -21,8 +21,8 @@ import (
 
 // Methods is the registry of all that reads private images, in the order in which runs take it.
 var Methods = []phase.Method{
+	format3.Method,
 	mixture.Method,
-	format4.Method,
 	guide.Method,
 	prototypes.Method,
 	teacher.Method,

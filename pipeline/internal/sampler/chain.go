@@ -51,6 +51,8 @@ type Steering interface {
 	Prepare(context.Context, []Cohort) error
 	// Finish replaces what the network drew by images of the full size.
 	Finish(context.Context, []Cohort) error
+	// Close frees the device's memory.
+	Close()
 }
 
 // A Cohort is images from -1 to 1.

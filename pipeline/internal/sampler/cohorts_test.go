@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -26,10 +26,12 @@ func (mixer) Start(c *Compiled, r *diffusion.Request, random *draws.Draws) {
 
 func (m mixer) Compile(*Generator) (Steering, error) { return m, nil }
 
+func (mixer) Close() {}
+
 func (mixer) Prepare(_ context.Context, cohorts []Cohort) error {
 	for _, c := range cohorts {
 		for i, image := range c.Images {
-			kernel.Combine(image, 0.5, image, 0.3/float32(1+c.Class), c.Images[(i+1)%len(c.Images)])
+			linalg.WeightedSum(image, 0.5, image, 0.3/float32(1+c.Class), c.Images[(i+1)%len(c.Images)])
 		}
 	}
 	return nil

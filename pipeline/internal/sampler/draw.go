@@ -64,6 +64,15 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 	return c, err
 }
 
+// Close frees the device's memory of the network and the steering.
+func (c *Compiled) Close() {
+	device.Close(c.Denoiser.Adapted)
+	device.Close(c.Denoiser.Base)
+	if c.steering != nil {
+		c.steering.Close()
+	}
+}
+
 // batchGroups is how many groups of lanes each thread samples between two barriers: enough to
 // hide the wait, and too few for the requests to take much memory.
 const batchGroups = 64

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 )
 
@@ -23,6 +23,12 @@ func (c Container) Encode(settings any, tensors []safetensors.Tensor) ([]byte, e
 		return nil, err
 	}
 	return safetensors.Encode(tensors, map[string]string{"dploda." + c.Kind: c.Version, keySettings: string(text)})
+}
+
+// Holds reports whether a file has the container's kind and version.
+func (c Container) Holds(content []byte) bool {
+	_, metadata, _ := safetensors.Decode(content) // Decode tells what is wrong with a damaged one
+	return metadata["dploda."+c.Kind] == c.Version
 }
 
 // Decode reads the settings, and then fills the tensors that allocate returns. allocate returns nil if the
@@ -44,7 +50,7 @@ func (c Container) Decode(content []byte, settings any, allocate func(values int
 	}
 	for _, want := range tensors {
 		i := slices.IndexFunc(stored, func(t safetensors.Tensor) bool { return t.Name == want.Name && slices.Equal(t.Dims, want.Dims) })
-		if i < 0 || copy(want.Data, stored[i].Data) != len(want.Data) || !kernel.Clamp(want.Data, 1e9) {
+		if i < 0 || copy(want.Data, stored[i].Data) != len(want.Data) || !linalg.Clamp(want.Data, 1e9) {
 			return fmt.Errorf("it is damaged: it lacks a tensor %s of %v numbers", want.Name, want.Dims)
 		}
 	}

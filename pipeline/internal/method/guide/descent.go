@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
@@ -41,13 +40,13 @@ func (t *training) gradient(dst []float32, images []uint32, touch func(from, to 
 		weight := weight * float32(len(images)) / float32(len(counts)*counts[r.label(int(i))])
 		logits := t.Logits(r.input, r.cached(int(i)))
 		for k, share := range t.shares {
-			logits[k] += kernel.Log(share)
+			logits[k] += linalg.Log(share)
 		}
 		residuals := logistic.Residual(logits, r.label(int(i)))
 		linalg.Scale(residuals, 1/max(linalg.Norm(residuals), clipNorm))
 		for k, v := range residuals {
 			if from, to := k*len(r.input), (k+1)*len(r.input); linalg.Abs(v) > minResidual {
-				kernel.AddScaled(dst[from:to], weight*v, r.input)
+				linalg.AddScaled(dst[from:to], weight*v, r.input)
 				touch(from, to)
 			}
 		}
@@ -72,13 +71,13 @@ func (t *training) batch() float32 {
 func (t *training) descend(gradient []float32) {
 	total, left := float32(t.mechanism.Steps-t.ends[meanStage]), float32(t.mechanism.Steps-int(t.step))
 	rate := min(maxRate*float32(t.classes)/t.batch(), logitNoise*(1-momentum)/(t.sigma()*linalg.Sqrt(total)))
-	kernel.Combine(t.velocity, momentum, t.velocity, 1, gradient)
-	kernel.AddScaled(t.Weights, rate*min(1, cooldown*left/total), t.velocity)
+	linalg.WeightedSum(t.velocity, momentum, t.velocity, 1, gradient)
+	linalg.AddScaled(t.Weights, rate*min(1, cooldown*left/total), t.velocity)
 }
 
 // tally decides which classes the classifier knows.
 func (t *training) tally(sums []float32) {
-	kernel.AddScaled(t.tallies, 1, sums)
+	linalg.AddScaled(t.tallies, 1, sums)
 	steps := float32(int(t.step) + 1 - t.ends[meanStage])
 	answers, visits := steps*t.batch()/float32(validationEvery*t.classes), max(1, steps*float32(t.mechanism.SampleRate()))
 	for k, share := range t.shares {

@@ -1,6 +1,8 @@
 package guide
 
 import (
+	"slices"
+
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/safetensors"
@@ -62,23 +64,39 @@ func (r *release) tensors() (tensors []safetensors.Tensor) {
 	return tensors
 }
 
+// blursName is the tensor of steering.Blurs. Release 43d9c5f, which may share a cluster with this one, ignores an
+// unknown tensor but refuses an unknown setting.
+const blursName = "blurs"
+
+// storedBlurs returns the blurs of a file. Those of that release have none, and steered with 2 and 1.
+func storedBlurs(content []byte) (blurs [2]float32) {
+	tensors, _, _ := safetensors.Decode(content) // the container tells what is wrong with a damaged file
+	i := slices.IndexFunc(tensors, func(t safetensors.Tensor) bool { return t.Name == blursName })
+	if i < 0 {
+		return [2]float32{2, 1}
+	}
+	copy(blurs[:], tensors[i].Data)
+	return blurs
+}
+
 // Format 4 is format 3 with an encoder. The texture statistics' channels and levels belong to the format.
 var format3, format4 = sampler.Container{Kind: name, Version: "3"}, sampler.Container{Kind: name, Version: "4"}
 
 func (r *release) encode() ([]byte, error) {
+	container, blurs := format3, r.Steering.Blurs[:]
 	if r.Encoder != nil {
-		return format4.Encode(r.settings, r.tensors())
+		container = format4
 	}
-	return format3.Encode(r.settings, r.tensors())
+	return container.Encode(r.settings, append(r.tensors(), safetensors.Tensor{Name: blursName, Dims: []int{len(blurs)}, Data: blurs}))
 }
 
 func decode(content []byte) (r *release, _ error) {
 	const minClassValues = 1000 // a class takes more values than that
 	container := format3
-	if _, metadata, _ := safetensors.Decode(content); metadata["dploda."+name] == format4.Version {
+	if format4.Holds(content) {
 		container = format4
 	}
-	var s settings
+	s := settings{Steering: steering{Blurs: storedBlurs(content)}}
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
 		if !s.valid() || s.Classes > values/minClassValues || s.Encoder != nil && s.Classes*s.Encoder.dim() > values {
 			return nil

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/resample"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -104,6 +104,14 @@ func (p *passes) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
 	return err
 }
 
+func (p *passes) Close() {
+	for _, o := range []*optimizer{p.prepare, p.finish, p.encoded, p.enlarged} {
+		if o != nil {
+			device.Close(o.Executable)
+		}
+	}
+}
+
 // enlarge interpolates thumbnails, and adds the grain from which their detail grows.
 func (p *passes) enlarge(c sampler.Cohort) {
 	shape := p.image()
@@ -113,7 +121,7 @@ func (p *passes) enlarge(c sampler.Cohort) {
 		resample.Scale(scaler, c.Images[i], thumbnail)
 		c.Random.Normals(grain)
 		for plane := range slices.Chunk(c.Images[i], len(grain)) {
-			kernel.AddScaled(plane, p.Steering.Grain, grain)
+			linalg.AddScaled(plane, p.Steering.Grain, grain)
 		}
 	}
 }

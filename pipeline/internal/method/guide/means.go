@@ -3,7 +3,6 @@ package guide
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
@@ -20,21 +19,21 @@ func (t *training) setMeans(e clipped.Means) {
 	for k, difference := range differences {
 		var mean []float32
 		mean, noises[k] = e.Mean(k, k+1)
-		kernel.Combine(difference, 1, mean, -1, pooled)
+		linalg.WeightedSum(difference, 1, mean, -1, pooled)
 	}
 	t.denoiseUnbiased(differences, noises)
 	t.structure.Denoise([][]float32{pooled}, []float32{pooledNoise})
 
 	restore := slices.Clone(t.emphasis) // its inverse
 	if t.pyramid != nil {
-		kernel.Multiply(restore, t.gains, t.emphasis)
+		linalg.Multiply(restore, t.gains, t.emphasis)
 	}
-	kernel.Multiply(t.Pooled, pooled, restore)
+	linalg.Multiply(t.Pooled, pooled, restore)
 	clear(t.Relevance)
 	for k, mean := range differences {
-		kernel.Multiply(mean, mean, restore)
-		kernel.AddMultiplied(t.Relevance, linalg.Scaled(t.shares[k], mean), mean)
-		kernel.AddScaled(mean, 1, t.Pooled)
+		linalg.Multiply(mean, mean, restore)
+		linalg.AddMultiplied(t.Relevance, linalg.Scaled(t.shares[k], mean), mean)
+		linalg.AddScaled(mean, 1, t.Pooled)
 		t.noise[k] = noises[k] * linalg.Sum(restore) / float32(t.dim)
 	}
 	t.setRelevance()

@@ -3,7 +3,6 @@ package guide
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
@@ -101,8 +100,8 @@ func (m *model) tensors() (tensors []safetensors.Tensor) {
 // standardise writes the features of an image's statistics.
 func (m *model) standardise(features, statistics []float32) []float32 {
 	copy(features, statistics)
-	kernel.AddScaled(features, -1, m.centre)
-	kernel.Multiply(features, features, m.gains)
+	linalg.AddScaled(features, -1, m.centre)
+	linalg.Multiply(features, features, m.gains)
 	return features
 }
 

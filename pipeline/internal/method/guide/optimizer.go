@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
@@ -151,7 +150,7 @@ func store(s device.Stream, members []member) error {
 		if err := s.Output(imageName, lane, m.image); err != nil {
 			return err
 		}
-		if !kernel.Clamp(m.image, 1) {
+		if !linalg.Clamp(m.image, 1) {
 			return fmt.Errorf("the guide %w", diffusion.ErrNotNumbers)
 		}
 	}
@@ -165,17 +164,17 @@ func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
 	centred := func(image []float32) []float32 {
 		x := slices.Clone(image)
 		for plane := range slices.Chunk(x, area) {
-			kernel.AddScaled(plane, -linalg.Sum(plane), uniform)
+			linalg.AddScaled(plane, -linalg.Sum(plane), uniform)
 		}
 		return x
 	}
 	for _, image := range images {
-		kernel.AddScaled(common, 1, centred(image))
+		linalg.AddScaled(common, 1, centred(image))
 	}
 	linalg.Scale(common, 1/linalg.Norm(common))
 	for _, image := range images {
 		x := centred(image)
-		kernel.AddScaled(x, -linalg.Inner(x, common), common)
+		linalg.AddScaled(x, -linalg.Inner(x, common), common)
 		spreads = append(spreads, linalg.Norm(x)/linalg.Sqrt(float32(len(x))))
 	}
 	return spreads

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
@@ -36,7 +36,7 @@ func (p predictor) Predict(ctx context.Context, images classifier.Images) (predi
 			}
 			input := make([]float32, logistic.Inputs(e.model.dim))
 			for i, s := range statistics {
-				kernel.AddScaled(logits[i*classes:][:classes], 1, e.model.Logits(input, e.model.standardise(s, s)))
+				linalg.AddScaled(logits[i*classes:][:classes], 1, e.model.Logits(input, e.model.standardise(s, s)))
 			}
 		}
 		for i := range n {

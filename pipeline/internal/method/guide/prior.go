@@ -8,7 +8,6 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
@@ -37,9 +36,9 @@ func deadLeaves(s device.Shape, random *draws.Stream) []float32 {
 	random.Normals(grain)
 	amplitude := linalg.Exp(float32(random.Uniform(-6, -3)))
 	for plane := range slices.Chunk(image, area) {
-		kernel.AddScaled(plane, amplitude, grain)
+		linalg.AddScaled(plane, amplitude, grain)
 	}
-	kernel.Clamp(image, 1)
+	linalg.Clamp(image, 1)
 	return image
 }
 
@@ -86,14 +85,14 @@ func (t *training) setTexturePrior() error {
 		return err
 	}
 	mean := make([]float32, t.dim)
-	err := eachImage(func(features []float32) { kernel.AddScaled(mean, 1.0/priorImages, features) })
+	err := eachImage(func(features []float32) { linalg.AddScaled(mean, 1.0/priorImages, features) })
 	if err != nil {
 		return err
 	}
 	t.recentre(t.structure.Symmetric(mean), 0)
 	return eachImage(func(features []float32) {
-		kernel.MultiplySign(features, features, features)
-		kernel.AddScaled(t.deviations, 1.0/priorImages, features)
+		linalg.Rectify(features)
+		linalg.AddScaled(t.deviations, 1.0/priorImages, features)
 		t.totals.Radius += float32(linalg.Norm(features) / priorImages)
 	})
 }

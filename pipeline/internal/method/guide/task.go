@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -161,7 +161,7 @@ func (r *reader) exact(i int) []float32 {
 func (r *reader) quantised(i int) []uint8 {
 	return r.codes.Get(i, func() []uint8 {
 		features, codes := r.exact(i), make([]uint8, len(r.features))
-		kernel.Clamp(features, 127*quantum)
+		linalg.Clamp(features, 127*quantum)
 		for j, v := range features {
 			codes[j] = uint8(float32(v*(1/quantum)) + 128.5)
 		}

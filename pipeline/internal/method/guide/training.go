@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/model/classifier"
@@ -153,15 +152,15 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 		t.gradient(dst, images, touch, r)
 	case stage == meanStage:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-			kernel.AddMultiplied(row(r.label(i)), t.emphasis, r.cached(i))
+			linalg.AddMultiplied(row(r.label(i)), t.emphasis, r.cached(i))
 		})
 	default:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
 			features := r.exact(i)
 			if stage == deviationStage {
-				kernel.MultiplySign(features, features, features)
+				linalg.Rectify(features)
 			}
-			kernel.AddScaled(row(0), 1, features)
+			linalg.AddScaled(row(0), 1, features)
 		})
 	}
 }

@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
@@ -26,12 +25,12 @@ func (t *training) recentre(mean []float32, noise float32) {
 	for _, b := range t.blocks {
 		if n, sure := b.Side, symmetric[b.From:b.To]; n > 0 { // large eigenvalues are surer than single values
 			linalg.Pack(sure, linalg.Shrink(linalg.Unpack(sure, n), make([]float32, n*n), n, eigenNoise*noise), n)
-			kernel.AddScaled(t.centre[b.From:b.To], 1, sure)
-			kernel.AddScaled(mean[b.From:b.To], -1, sure)
+			linalg.AddScaled(t.centre[b.From:b.To], 1, sure)
+			linalg.AddScaled(mean[b.From:b.To], -1, sure)
 		}
 	}
 	t.structure.Denoise([][]float32{mean}, []float32{noise})
-	kernel.AddScaled(t.centre, 1, mean)
+	linalg.AddScaled(t.centre, 1, mean)
 
 	// A symmetric whitening keeps the statistics' structure.
 	symmetric, scratch := t.structure.Symmetric(t.centre), make([]float32, 2*texture.WhiteningSize)
@@ -67,9 +66,9 @@ func (t *training) setGains(deviations []float32, noise float32) (stretch float3
 	// Errors in textures count without the gains. Their sum is least when the features are weighted by the gains' inverse roots.
 	linalg.Fill(t.emphasis, 1)
 	if t.pyramid != nil {
-		kernel.InverseSqrt(t.emphasis, 1, t.gains, 0)
+		linalg.InverseSqrt(t.emphasis, t.gains)
 	}
-	kernel.Multiply(deviations, deviations, t.gains)
-	kernel.Multiply(deviations, deviations, t.emphasis)
+	linalg.Multiply(deviations, deviations, t.gains)
+	linalg.Multiply(deviations, deviations, t.emphasis)
 	return linalg.Norm(deviations) / before
 }

@@ -5,7 +5,6 @@ package clipped
 import (
 	"math"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
@@ -73,11 +72,11 @@ func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to in
 	factor := 1 / max(ratio, 1)
 	for _, row := range rows {
 		share := row[m.Width] / n
-		kernel.Combine(row, valueWeight*factor/(n*m.Radius), row, 0, row)
+		linalg.WeightedSum(row, valueWeight*factor/(n*m.Radius), row, 0, row)
 		row[m.Width], row[m.Width+1] = factorWeight*factor*share, shareWeight*share
 	}
 	end := Dim(m.Groups, m.Width)
-	dst[end-2], dst[end-1] = unitWeight, logNormWeight*min(kernel.Log(max(m.Margin*ratio, 1/math.E)), 1)
+	dst[end-2], dst[end-1] = unitWeight, logNormWeight*min(linalg.Log(max(m.Margin*ratio, 1/math.E)), 1)
 	touch(end-2, end)
 }
 
@@ -85,7 +84,7 @@ func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to in
 func (m Means) Add(sum []float32) {
 	for group := range m.Groups {
 		total, row := m.row(m.Rows, group), m.row(sum, group)
-		kernel.AddScaled(total[:m.Width], m.Radius/valueWeight, row[:m.Width])
+		linalg.AddScaled(total[:m.Width], m.Radius/valueWeight, row[:m.Width])
 		total[m.Width] += row[m.Width] / factorWeight
 		total[m.Width+1] += row[m.Width+1] / shareWeight
 	}
@@ -107,7 +106,7 @@ func (m Means) UnitsNoise() float32 { return m.Sigma / (shareWeight * linalg.Sqr
 func (m Means) Mean(from, to int) (mean []float32, noise float32) {
 	mean = make([]float32, m.Width+2)
 	for group := from; group < to; group++ {
-		kernel.AddScaled(mean, 1, m.row(m.Rows, group))
+		linalg.AddScaled(mean, 1, m.row(m.Rows, group))
 	}
 	sigma := float32(m.Sigma * linalg.Sqrt(float32(to-from)))
 	weight := max(mean[m.Width], 2*sigma*linalg.Sqrt(m.Steps)/factorWeight, 1e-3) // a smaller one is noise

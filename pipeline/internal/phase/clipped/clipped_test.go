@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
@@ -63,7 +62,7 @@ func TestMeansFindTheRadius(t *testing.T) {
 					sum[i] = m.Sigma * float32(r.NormFloat64())
 				}
 				for u := range units {
-					kernel.AddScaled(sum, 1, vector(t, m, images, func() int { return u % 2 }, func() float32 { return size*float32(1-u%2*2) + float32(r.NormFloat64()) }))
+					linalg.AddScaled(sum, 1, vector(t, m, images, func() int { return u % 2 }, func() float32 { return size*float32(1-u%2*2) + float32(r.NormFloat64()) }))
 				}
 				m.Add(sum)
 			}

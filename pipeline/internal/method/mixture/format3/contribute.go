@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/fmath"
 )
@@ -116,7 +115,7 @@ func (m *Mixture) add(dst []float32, o observation, class int) (from, to int) {
 	from = k * m.residualBlock()
 	block := dst[from:][:m.residualBlock()]
 	low := slices.Clone(features[:m.Frequencies])
-	kernel.AddScaled(low, -1, m.mean(k)[:m.Frequencies])
+	linalg.AddScaled(low, -1, m.mean(k)[:m.Frequencies])
 	logRadius := fmath.Log(float64(linalg.Sqrt(linalg.Dot(low, low))/m.radii[k]) + 1e-6)
 	linalg.Clip(r, 1)
 	for j, v := range r {

@@ -1,7 +1,6 @@
 package format3
 
 import (
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/dct"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/fmath"
@@ -74,7 +73,7 @@ func (g *grid) pairs() [orientations][2]int {
 func (g *grid) differences(dst, plane []float32) {
 	n := (g.h - 1) * g.w
 	for o, pair := range g.pairs() {
-		kernel.Combine(dst[o*n:][:n-1], 1, plane[pair[0]:][:n-1], -1, plane[pair[1]:][:n-1])
+		linalg.WeightedSum(dst[o*n:][:n-1], 1, plane[pair[0]:][:n-1], -1, plane[pair[1]:][:n-1])
 		dst[o*n+n-1] = 0
 	}
 }
@@ -150,8 +149,8 @@ func (f *filter) correction(plane []float32) []float32 {
 	clear(f.change)
 	n := (f.h - 1) * f.w
 	for o, pair := range f.pairs() {
-		kernel.AddScaled(f.change[pair[0]:][:n-1], edgeRate, flux[o*n:][:n-1])
-		kernel.AddScaled(f.change[pair[1]:][:n-1], -edgeRate, flux[o*n:][:n-1])
+		linalg.AddScaled(f.change[pair[0]:][:n-1], edgeRate, flux[o*n:][:n-1])
+		linalg.AddScaled(f.change[pair[1]:][:n-1], -edgeRate, flux[o*n:][:n-1])
 	}
 	return f.change
 }
@@ -196,7 +195,7 @@ func (e edges) match(brightness, target []float32, steps int, smooth bool) {
 	fine, coarse := newFilter(e.fine, target, smooth), newFilter(e.coarse, target[e.fine.features():], smooth)
 	for range steps {
 		change := coarse.correction(fine.halve(brightness))
-		kernel.AddScaled(brightness, 1, fine.correction(brightness))
+		linalg.AddScaled(brightness, 1, fine.correction(brightness))
 		for y := range 2 * coarse.h {
 			row, half := brightness[y*fine.w:][:2*coarse.w], change[y/2*coarse.w:]
 			for x := range row {

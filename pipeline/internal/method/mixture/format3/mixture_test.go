@@ -10,7 +10,6 @@ import (
 	"gonum.org/v1/gonum/mat"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
@@ -112,7 +111,7 @@ func TestSamplesHaveTheClassesModesTexturesAndColours(t *testing.T) {
 // distance is the root mean square of the difference between two vectors.
 func distance(a, b []float32) float64 {
 	d := slices.Clone(a)
-	kernel.AddScaled(d, -1, b)
+	linalg.AddScaled(d, -1, b)
 	return float64(linalg.Sqrt(linalg.Dot(d, d) / float32(len(d))))
 }
 

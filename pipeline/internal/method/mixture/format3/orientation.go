@@ -1,7 +1,6 @@
 package format3
 
 import (
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
@@ -50,13 +49,13 @@ func (m *Mixture) isotropic() bool {
 	var layoutChange, edgeChange, variance float32
 	for k := 0; k < m.total(); k += m.Components {
 		brightness := m.idct.Apply(m.scatter(m.mean(k))[:m.area()])
-		kernel.AddScaled(brightness, -1, quarterTurn(brightness, side))
+		linalg.AddScaled(brightness, -1, quarterTurn(brightness, side))
 		layoutChange += linalg.Dot(brightness, brightness)
 		variance += float32(m.radii[k] * m.radii[k])
 		edges := m.group(m.mean(k), edgeGroup)
 		for o := range orientations { // they change places in pairs
 			change := quarterTurn(edges[o*cells:], m.Cells)
-			kernel.AddScaled(change, -1, edges[(o^1)*cells:][:cells])
+			linalg.AddScaled(change, -1, edges[(o^1)*cells:][:cells])
 			edgeChange += linalg.Dot(change, change) / float32(orientations*cells*m.Classes)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
@@ -96,7 +95,7 @@ func (s Spec) matchPalette(planes, target []float32) {
 	for q := range knots {
 		knots[q] += float32(gap * (float32(2*q-n+1) / 2))
 	}
-	kernel.Combine(shifts, 1, target, -1, shifts)
+	linalg.WeightedSum(shifts, 1, target, -1, shifts)
 	for i, brightness := range planes[:area] {
 		above, _ := slices.BinarySearch(knots, brightness)
 		first, second, share := max(above-1, 0), min(above, n-1), float32(0)

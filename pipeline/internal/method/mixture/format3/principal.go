@@ -3,7 +3,6 @@ package format3
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 )
@@ -19,10 +18,10 @@ func principal(matrix []float32, n, count int, floor float32) (values, vectors [
 	for range iterations {
 		for i := range rank {
 			row := basis[i*n:][:n]
-			kernel.Combine(row, shift, row, 1, linalg.Combine(matrix, row))
+			linalg.WeightedSum(row, shift, row, 1, linalg.Combine(matrix, row))
 			for range 2 { // once loses orthogonality in float32
 				if i > 0 {
-					kernel.AddScaled(row, -1, linalg.Combine(basis[:i*n], linalg.Apply(basis[:i*n], row)))
+					linalg.AddScaled(row, -1, linalg.Combine(basis[:i*n], linalg.Apply(basis[:i*n], row)))
 				}
 				linalg.Scale(row, 1/linalg.Sqrt(linalg.Dot(row, row)))
 			}

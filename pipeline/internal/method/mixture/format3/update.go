@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
 )
@@ -42,7 +41,7 @@ func (m *Mixture) Update(round int, sum []float32) error {
 			m.replaceSmall(round)
 		}
 	default:
-		kernel.AddScaled(m.pending, 1, sum)
+		linalg.AddScaled(m.pending, 1, sum)
 		if !last {
 			return nil
 		}
@@ -111,7 +110,7 @@ func (m *Mixture) findColours(sum []float32) {
 	c := m.Shape[0]
 	moments := make([]float32, linalg.Triangle(c))
 	for k := 0; k < m.total(); k += m.Components {
-		kernel.AddScaled(moments, 1, sum[(k+1)*m.residualBlock()-len(moments):][:len(moments)])
+		linalg.AddScaled(moments, 1, sum[(k+1)*m.residualBlock()-len(moments):][:len(moments)])
 	}
 	_, vectors := linalg.Eigen(linalg.Unpack(moments, c), c)
 	if vectors[0] < 0 { // brightness keeps its order
@@ -231,7 +230,7 @@ func (m *Mixture) shrinkMeans() {
 		classMean := linalg.Combine(m.means[first*f:][:m.Components*f], shares)
 		for k := first; k < first+m.Components; k++ {
 			outside := m.residual(classMean, k)
-			kernel.AddScaled(outside, -1, linalg.Apply(m.basis, linalg.Combine(m.basis, outside)))
+			linalg.AddScaled(outside, -1, linalg.Apply(m.basis, linalg.Combine(m.basis, outside)))
 			noise := m.sigma / (residualWeight * m.count(k))
 			linalg.Scale(outside, min(1, noise*noise*float32(f-m.Directions)/(linalg.Dot(outside, outside)+1e-12)))
 			m.move(m.mean(k), outside)
@@ -254,7 +253,7 @@ func (m *Mixture) findFactors(sigma float32) {
 		linalg.Scale(mean, 1/(biasCoordinate*m.count(k)))
 		scatters[k] = make([]float32, d*d)
 		for i := range d {
-			kernel.Combine(scatters[k][i*d:][:d], 1, moments[i*(d+1):][:d], -m.count(k)*mean[i], mean)
+			linalg.WeightedSum(scatters[k][i*d:][:d], 1, moments[i*(d+1):][:d], -m.count(k)*mean[i], mean)
 		}
 		for i, w := range whitening {
 			mean[i] /= w
@@ -265,7 +264,7 @@ func (m *Mixture) findFactors(sigma float32) {
 		covariance = make([]float32, d*d)
 		var units float32
 		for k := first; k < first+n; k++ {
-			kernel.AddScaled(covariance, 1, scatters[k])
+			linalg.AddScaled(covariance, 1, scatters[k])
 			units += m.count(k)
 		}
 		linalg.Scale(covariance, 1/units)

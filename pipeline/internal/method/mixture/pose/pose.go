@@ -2,7 +2,6 @@
 package pose
 
 import (
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/dct"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
@@ -80,7 +79,7 @@ func Register(thumb, template []float32) (a Affine, explained float32) {
 	for step := range poseSteps {
 		residual := Centred(a.Warp(thumb, thumbSide, thumbSide))
 		gain := min(max(linalg.Dot(residual, template)/energy, 0), maxContrast)
-		kernel.AddScaled(residual, -gain, template)
+		linalg.AddScaled(residual, -gain, template)
 		prior := linalg.Dot(residual, residual) + 1e-4
 		if step == 0 {
 			first = prior

@@ -1,1 +1,1 @@
-mixture: {components: 2}
+mixture: {format: 4, components: 2}

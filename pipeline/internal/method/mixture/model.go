@@ -1,4 +1,4 @@
-package format4
+package mixture
 
 import (
 	"cmp"
@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -83,7 +83,7 @@ func (m *model) sample(class int, random *draws.Stream) (image []float32, contra
 	}
 	features, z := slices.Clone(m.mean(k)), make([]float32, m.Varying)
 	random.Normals(z)
-	kernel.AddRows(features[:m.Varying], z, m.factor(k))
+	linalg.AddRows(features[:m.Varying], z, m.factor(k))
 	return m.image(features)
 }
 

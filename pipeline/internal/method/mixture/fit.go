@@ -1,4 +1,4 @@
-package format4
+package mixture
 
 import (
 	"math"
@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/model/draws"
@@ -72,7 +71,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 		totals: clipped.Totals{Radius: firstRadius, Rows: make([]float32, s.dim())},
 	}
 	for k := range s.total() {
-		f.mean(k)[f.C] = contrastWeight * kernel.Log(firstContrast)
+		f.mean(k)[f.C] = contrastWeight * linalg.Log(firstContrast)
 	}
 	f.Fields = append(f.totals.Fields(), &f.step, f.templates, f.means)
 	return f
@@ -109,12 +108,12 @@ func (f *fit) contribute(dst []float32, images []uint32, touch func(from, to int
 	f.estimator(kind).Contribute(dst, phase.Subsample(images, maxImages, int(f.step)), touch, func(image int, row func(int) []float32) {
 		features, class := observe(image)
 		k := f.nearest(features, class, residual[:f.Varying])
-		kernel.Combine(residual, 1, features, -1, f.mean(k))
+		linalg.WeightedSum(residual, 1, features, -1, f.mean(k))
 		switch kind {
 		case templateStage:
-			kernel.AddScaled(row(class), 1, residual)
+			linalg.AddScaled(row(class), 1, residual)
 		case meanStage:
-			kernel.AddScaled(row(k), 1, residual)
+			linalg.AddScaled(row(k), 1, residual)
 		case covarianceStage:
 			linalg.AddOuter(row(k), residual[:f.Varying])
 		}
@@ -125,7 +124,7 @@ func (f *fit) contribute(dst []float32, images []uint32, touch func(from, to int
 func (f *fit) nearest(features []float32, class int, scratch []float32) (best int) {
 	least := float32(math.Inf(1))
 	for k := class * f.Components; k < (class+1)*f.Components; k++ {
-		kernel.Combine(scratch, 1, features[:f.Varying], -1, f.mean(k)[:f.Varying])
+		linalg.WeightedSum(scratch, 1, features[:f.Varying], -1, f.mean(k)[:f.Varying])
 		if distance := linalg.Inner(scratch, scratch); distance < least {
 			best, least = k, distance
 		}
@@ -165,9 +164,9 @@ func (f *fit) updateMeans(e clipped.Means) {
 	means, noises := make([][]float32, e.Groups), make([]float32, e.Groups)
 	for g := range means {
 		means[g], noises[g] = e.Mean(g, g+1)
-		kernel.AddScaled(means[g], 1, f.mean(g*stride))
+		linalg.AddScaled(means[g], 1, f.mean(g*stride))
 		weight := 1 / (noises[g] + 1e-12) // in proportion to its units
-		kernel.AddScaled(pooled, weight, means[g])
+		linalg.AddScaled(pooled, weight, means[g])
 		precision += weight
 	}
 	linalg.Scale(pooled, 1/precision)
@@ -178,11 +177,11 @@ func (f *fit) updateMeans(e clipped.Means) {
 	bands.Ends = append(bands.Ends, f.Features)
 	bands.Denoise([][]float32{pooled}, []float32{linalg.Sqrt(float32(e.Groups)) / precision})
 	for _, mean := range means {
-		kernel.AddScaled(mean, -1, pooled)
+		linalg.AddScaled(mean, -1, pooled)
 	}
 	bands.Denoise(means, noises)
 	for k := range f.total() {
-		kernel.Combine(f.mean(k), 1, pooled, 1, means[k/stride])
+		linalg.WeightedSum(f.mean(k), 1, pooled, 1, means[k/stride])
 	}
 }
 
@@ -198,7 +197,7 @@ func (f *fit) split() {
 	random, z := draws.New(draws.SeedKey(0, name)).Stream(0, 0, draws.Init), make([]float32, min(splitFeatures, f.Varying))
 	for k := range f.total() {
 		random.Normals(z)
-		kernel.AddScaled(f.mean(k)[:len(z)], 1e-3, z)
+		linalg.AddScaled(f.mean(k)[:len(z)], 1e-3, z)
 	}
 }
 

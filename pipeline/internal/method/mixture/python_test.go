@@ -1,4 +1,4 @@
-package format4
+package mixture
 
 import (
 	"bytes"

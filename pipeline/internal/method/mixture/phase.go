@@ -1,6 +1,7 @@
-// Package format4 is the phase that releases a mixture of Gaussians over the layout of each class's images,
+// Package mixture is the phase that releases a mixture of Gaussians over the layout of each class's images,
 // once their light, contrast and pose are taken out. It knows no textures: those are the guide's.
-package format4
+// It writes format 4 of the file. Package format3 is the frozen earlier method.
+package mixture
 
 import (
 	"context"
@@ -25,10 +26,10 @@ const (
 	maxBatch = 16_000
 )
 
-// Method registers the phase. Package mixture opens the files of both formats.
-var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.FewCanaries}}
+// Method registers the phase, and the file of both formats.
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.FewCanaries}}
 
-type gaussians struct {
+type mixturePhase struct {
 	phase.Info
 	spec spec
 	run  *phase.Run
@@ -36,7 +37,7 @@ type gaussians struct {
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
-	if c == nil || c.Format != config.LayoutMixture {
+	if c == nil || c.Format != config.MixtureFormat {
 		return nil, nil
 	}
 	if !phase.DrawsPixels(r.Base) {
@@ -46,7 +47,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 }
 
 func calibrate(r *phase.Run) (phase.Phase, error) {
-	p, c := &gaussians{run: r}, r.Spec.Mixture
+	p, c := &mixturePhase{run: r}, r.Spec.Mixture
 	epsilon := c.Share * r.Spec.Privacy.Epsilon
 	m, err := r.Subsampled(name, epsilon, steps, maxBatch, func(signal float64) int {
 		p.spec = choose(r.Base.Thumbnails().Codec().Image, len(r.Classes), c.Components, signal*math.Sqrt(steps))
@@ -62,7 +63,7 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 	return p, err
 }
 
-func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	f, data := newFit(p.spec, m), w.Thumbnails(p.run.Base)
 	cache := phase.NewCache[float32](data.Len(), 4*f.Features)
 	observe := func(i int) ([]float32, int) {
@@ -81,14 +82,14 @@ func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error)
 	}}, nil
 }
 
-func (p *gaussians) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
+func (p *mixturePhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
 	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }
 
-func (p *gaussians) Report(_ context.Context, o *phase.Outcome) error {
+func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {
 	o.Report.Phases[name] = &results.Phase{Summary: "Each image starts from a sample of " + p.spec.String() + ".", EpsilonAlone: o.EpsilonAlone}
 	return nil
 }
@@ -104,7 +105,7 @@ type details struct {
 	Sigma   float64 `json:"noise_multiplier"`
 }
 
-func (p *gaussians) Forecast() phase.Forecast {
+func (p *mixturePhase) Forecast() phase.Forecast {
 	m, s := p.Mechanisms[0], p.run.Spec
 	return phase.Forecast{
 		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %s a class in %d directions",
@@ -122,6 +123,6 @@ func (p *gaussians) Forecast() phase.Forecast {
 
 // audited keeps all steps, since each stage sums another vector.
 func audited(r *phase.Run, _ int) error {
-	r.Spec.Mixture = &config.Mixture{Format: config.LayoutMixture, Share: 0.3, Components: 2}
+	r.Spec.Mixture = &config.Mixture{Format: config.MixtureFormat, Share: 0.3, Components: 2}
 	return r.Add(phase.Method{New: calibrate})
 }

@@ -1,4 +1,4 @@
-package format4
+package mixture
 
 import (
 	"math"
@@ -10,7 +10,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -20,7 +19,7 @@ import (
 var square = device.Shape{C: 1, H: 16, W: 16}
 
 func at(epsilon float64, components int) config.RunSpec {
-	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Format: config.LayoutMixture, Share: 0.5, Components: components}}
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Format: config.MixtureFormat, Share: 0.5, Components: components}}
 }
 
 func decoded(t *testing.T, file []byte) *model {
@@ -54,7 +53,7 @@ func lightAndShift(image []float32) (light, shift float64) {
 
 func rmsDifference(a, b []float32) float32 {
 	d := slices.Clone(a)
-	kernel.AddScaled(d, -1, b)
+	linalg.AddScaled(d, -1, b)
 	return linalg.Norm(d) / linalg.Sqrt(float32(len(d)))
 }
 
@@ -96,7 +95,7 @@ func TestSamplesHaveTheLightThePosesAndAFineMean(t *testing.T) {
 			return blob(light-0.4, random.Normal())
 		}
 		image := slices.Repeat([]float32{float32(light)}, len(board))
-		kernel.AddScaled(image, 1, board)
+		linalg.AddScaled(image, 1, board)
 		return image
 	})
 	m := decoded(t, phasetest.Fit(t, Method, at(20, 1), data, nil))
@@ -106,7 +105,7 @@ func TestSamplesHaveTheLightThePosesAndAFineMean(t *testing.T) {
 		image, _ := m.sample(0, random)
 		lights[i], shifts[i] = lightAndShift(image)
 		image, _ = m.sample(1, random)
-		kernel.AddScaled(mean, 1.0/n, image)
+		linalg.AddScaled(mean, 1.0/n, image)
 	}
 	for name, ratio := range map[string]float64{
 		"the mean light": stat.Mean(lights, nil) / -0.4, "the light's deviation": stat.StdDev(lights, nil) / 0.15, "the shifts' deviation": stat.StdDev(shifts, nil),
@@ -129,7 +128,7 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 			if step++; err != nil || f.Finish() != (step > 13) {
 				t.Fatalf("after step %d it is usable: %v (%v)", step, f.Finish(), err)
 			}
-			if image, contrast := decoded(t, file).sample(len(data.Classes())-1, phasetest.Random(1)); !kernel.Clamp(image, 1) || !(contrast > 0) {
+			if image, contrast := decoded(t, file).sample(len(data.Classes())-1, phasetest.Random(1)); !linalg.Clamp(image, 1) || !(contrast > 0) {
 				t.Fatalf("after step %d a sample is %v", step, image)
 			}
 		})

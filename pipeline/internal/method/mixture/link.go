@@ -1,4 +1,4 @@
-package format4
+package mixture
 
 import (
 	_ "embed"
@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -15,8 +16,7 @@ import (
 //go:embed mixture4.py
 var module []byte
 
-// Format reads the file.
-var Format = sampler.Format{File: file, Open: open, Describe: describe}
+var format = sampler.Format{File: file, Open: open, Describe: describe}
 
 // link starts images from the samples of a mixture.
 type link struct {
@@ -25,6 +25,9 @@ type link struct {
 }
 
 func open(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+	if !container.Holds(content) {
+		return format3.Format.Open(g, recipe, content)
+	}
 	m, err := decode(content)
 	if err != nil || recipe.Mixture == nil {
 		return nil, err
@@ -36,6 +39,9 @@ func open(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler
 }
 
 func describe(content []byte) (string, error) {
+	if !container.Holds(content) {
+		return format3.Format.Describe(content)
+	}
 	m, err := decode(content)
 	if err != nil {
 		return "", err

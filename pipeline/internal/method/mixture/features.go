@@ -1,11 +1,10 @@
-package format4
+package mixture
 
 import (
 	"cmp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/numeric/dct"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
@@ -75,11 +74,11 @@ func (t *transform) features(image, template []float32) []float32 {
 		features, plane[0] = append(features, plane[0]/linalg.Sqrt(float32(t.area()))), 0
 	}
 	contrast := linalg.Sqrt(linalg.Inner(coefficients, coefficients)/float32(t.area()) + minContrast*minContrast)
-	features = append(append(features, kernel.Log(contrast)), a[:]...)
+	features = append(append(features, linalg.Log(contrast)), a[:]...)
 	for _, i := range t.order {
 		features = append(features, coefficients[i]/contrast)
 	}
-	kernel.Multiply(features, features, t.weights)
+	linalg.Multiply(features, features, t.weights)
 	return features
 }
 
@@ -113,7 +112,7 @@ func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
 // outlines is a thumbnail of the luma without its lowest frequencies, whose shadows would mislead registration.
 func (t *transform) outlines(coefficients []float32) []float32 {
 	luma := make([]float32, t.area())
-	kernel.Multiply(luma, coefficients[:len(luma)], t.highPass)
+	linalg.Multiply(luma, coefficients[:len(luma)], t.highPass)
 	return t.thumbnail.Apply(t.idct.Apply(luma))
 }
 
@@ -138,6 +137,6 @@ func (t *transform) image(features []float32) (image []float32, contrast float32
 	}
 	coefficients, contrast := t.coefficients(features)
 	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.Apply(coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })
-	kernel.Clamp(image, 1)
+	linalg.Clamp(image, 1)
 	return image, contrast
 }

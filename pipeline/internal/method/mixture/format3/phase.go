@@ -1,6 +1,4 @@
-// Package mixture is the phase that releases a mixture of Gaussians for each class. Diffusion
-// starts from its samples.
-package mixture
+package format3
 
 import (
 	"cmp"
@@ -14,11 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format4"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
@@ -26,27 +20,12 @@ import (
 
 const name = "mixture"
 
-// Method registers the phase of format 3, and the file of both formats.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name}}
+// Method registers the phase. Package mixture opens the files of both formats.
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: name}}
 
-var format = sampler.Format{
-	File: format3.File,
-	Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
-		return formatOf(content).Open(g, recipe, content)
-	},
-	Describe: func(content []byte) (string, error) { return formatOf(content).Describe(content) },
-}
-
-func formatOf(content []byte) sampler.Format {
-	if _, metadata, _ := safetensors.Decode(content); metadata["dploda.mixture"] == "4" {
-		return format4.Format
-	}
-	return format3.Format
-}
-
-type gaussians struct {
+type mixturePhase struct {
 	phase.Info
-	spec format3.Spec
+	spec Spec
 	run  *phase.Run
 }
 
@@ -55,27 +34,27 @@ type gaussians struct {
 const minBatch, maxBatch = 10_000, 100_000
 
 // design is the mixture and its mechanism for rounds of so many units, which cost epsilon in all.
-func design(r *phase.Run, epsilon float64, batch int) (spec format3.Spec, m plan.Mechanism, err error) {
+func design(r *phase.Run, epsilon float64, batch int) (spec Spec, m plan.Mechanism, err error) {
 	q := float64(batch) / float64(r.Spec.Nominal())
-	z, err := account.Calibrate(epsilon, r.Spec.Privacy.Delta, q, format3.Rounds+phase.SmallReserve, nil, r.Adjacency())
+	z, err := account.Calibrate(epsilon, r.Spec.Privacy.Delta, q, Rounds+phase.SmallReserve, nil, r.Adjacency())
 	if err != nil {
 		return spec, m, fmt.Errorf("calibrate the noise to ε %g: %w", epsilon, err)
 	}
 	codec := r.Base.Codec()
-	spec = format3.Choose(cmp.Or(codec.Latent, codec.Image), len(r.Classes), r.Spec.Mixture.Components, batch, z*format3.Norm)
+	spec = Choose(cmp.Or(codec.Latent, codec.Image), len(r.Classes), r.Spec.Mixture.Components, batch, z*Norm)
 	spec.Latent = r.Base.Autoencoder != nil
 	if err := spec.Validate(); err != nil {
 		return spec, m, err
 	}
 	m, err = plan.New(plan.Spec{
 		Phase: name, SampleRate: q, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
-		ClipNorm: format3.Norm, Dim: spec.Dim(), Steps: format3.Rounds, Reserve: phase.SmallReserve,
+		ClipNorm: Norm, Dim: spec.Dim(), Steps: Rounds, Reserve: phase.SmallReserve,
 	})
 	return spec, m, err
 }
 
 // largestDesign is that of the largest batch that has one.
-func largestDesign(r *phase.Run, epsilon float64) (format3.Spec, plan.Mechanism, error) {
+func largestDesign(r *phase.Run, epsilon float64) (Spec, plan.Mechanism, error) {
 	batch := min(r.Spec.Nominal(), maxBatch)
 	spec, m, err := design(r, epsilon, batch)
 	for err != nil && batch > minBatch { // a smaller sum leaves each unit a finer grid
@@ -87,7 +66,7 @@ func largestDesign(r *phase.Run, epsilon float64) (format3.Spec, plan.Mechanism,
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
-	if c == nil || c.Format == config.LayoutMixture {
+	if c == nil || c.Format == config.MixtureFormat {
 		return nil, nil
 	}
 	epsilon := c.Share * r.Spec.Privacy.Epsilon
@@ -96,24 +75,24 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, fmt.Errorf("mixture: %w", err)
 	}
 	n := r.BaselineImages()
-	return &gaussians{run: r, spec: spec, Info: phase.Info{
-		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: format3.File,
-		Releases: format3.File + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
+	return &mixturePhase{run: r, spec: spec, Info: phase.Info{
+		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: File,
+		Releases: File + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' poses, straightness, low frequencies, texture and edge amplitudes and palettes; drawn images start from these",
 		Ablations: []phase.Ablation{
 			{Images: n, Hard: true, Row: results.Ablation{
 				TrainedOn: fmt.Sprintf("%d of them", n), Meaning: "As many as in the rows below: from the mixture, drawn by the adapted network."}},
-			{Title: "from the mixture, without adapters", Files: []string{format3.File}, Untrained: true, Images: n, Row: results.Ablation{
+			{Title: "from the mixture, without adapters", Files: []string{File}, Untrained: true, Images: n, Row: results.Ablation{
 				TrainedOn: fmt.Sprintf("%d images, the mixture and the frozen base", n), Meaning: "Without a gradient step: what fine-tuning adds stands against it."}},
 		},
 	}}, nil
 }
 
-func (p *gaussians) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	return blocks(format3.New(p.spec, phase.Sigma(m)), m, w), nil
+func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+	return blocks(New(p.spec, phase.Sigma(m)), m, w), nil
 }
 
-func blocks(fit *format3.Mixture, m plan.Mechanism, w *phase.Worker) *task.Blocks {
-	cache := format3.NewCache(fit, w.Data.Len())
+func blocks(fit *Mixture, m plan.Mechanism, w *phase.Worker) *task.Blocks {
+	cache := NewCache(fit, w.Data.Len())
 	return &task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, SetState: cache.SetState, Contribute: func(dst []float32, i int) (from, to int) {
 		return cache.Contribute(dst, i, w.Data.Label(i), func() []float32 {
 			if w.Latents != nil {
@@ -124,13 +103,13 @@ func blocks(fit *format3.Mixture, m plan.Mechanism, w *phase.Worker) *task.Block
 	}}
 }
 
-func (p *gaussians) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
-	return &phase.Fit{Estimator: format3.New(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
+func (p *mixturePhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
+	return &phase.Fit{Estimator: New(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}, nil
 }
 
-func (p *gaussians) Report(_ context.Context, o *phase.Outcome) error {
+func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {
 	summary := "Each image starts from a sample of its class's Gaussian."
 	if n := p.spec.Components; n > 1 {
 		summary = fmt.Sprintf("Each image starts from a sample of one of its class's %d Gaussians.", n)
@@ -141,12 +120,12 @@ func (p *gaussians) Report(_ context.Context, o *phase.Outcome) error {
 
 // details is what `dploda plan --json` says.
 type details struct {
-	format3.Spec
+	Spec
 	Epsilon float64 `json:"epsilon"` // alone, its reserve included
 	Sigma   float64 `json:"noise_multiplier"`
 }
 
-func (p *gaussians) Forecast() phase.Forecast {
+func (p *mixturePhase) Forecast() phase.Forecast {
 	m := p.Mechanisms[0]
 	n := int(math.Round(m.SampleRate() * float64(p.run.Spec.Nominal())))
 	return phase.Forecast{
@@ -155,8 +134,8 @@ func (p *gaussians) Forecast() phase.Forecast {
 		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
 		ClassSignal: float64(n) / float64(p.spec.Classes) / m.NoiseMultiplier(),
 		// The first round is timed. Later ones sum more, but find the features cached.
-		Work: []phase.Work{{Name: name, Images: n * format3.Rounds, Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
-			return phase.Step(blocks(format3.New(p.spec, phase.Sigma(m)), m, w), m, w.Data.Len()/4), nil
+		Work: []phase.Work{{Name: name, Images: n * Rounds, Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+			return phase.Step(blocks(New(p.spec, phase.Sigma(m)), m, w), m, w.Data.Len()/4), nil
 		}}},
 	}
 }

@@ -1,0 +1,1 @@
+mixture: {components: 2}
