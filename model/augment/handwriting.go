@@ -155,3 +155,5 @@ func thicken(img []float32, shape device.Shape, radius float64) {
 		}
 	}
 }
+
+func between(a, b, f float32) float32 { return a + float32(f*(b-a)) }

@@ -68,12 +68,13 @@ var layers = map[string][]string{
 	// Models are op lists and mathematics; no DP, ranks or files of a run.
 	"dataset/drawn":              {"dataset", "model/fmath"},
 	"internal/numeric/resample":  {"internal/device"},
+	"internal/numeric/warp":      {"internal/device/cpu/kernel"},
 	"internal/numeric/linalg":    {"internal/device/cpu/kernel", "model/fmath"},
 	"internal/numeric/logistic":  {"internal/device/cpu/kernel", "internal/numeric/linalg"},
 	"internal/numeric/shrinkage": {"internal/device/cpu/kernel", "internal/numeric/linalg"},
 	"internal/numeric/dct":       {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise":  {"internal/numeric/dct", "internal/device", "model", "worker/task"},
-	"model":                      {"internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
+	"model":                      {"internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
 	"internal/vit":               {"model/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
 	"model/pretrained": {"model", "internal/vit", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},

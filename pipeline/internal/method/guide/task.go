@@ -16,13 +16,6 @@ import (
 // quantum is the step of cached features, whose mean absolute value is below 1.
 const quantum = 1.0 / 6
 
-var dequantised = func() (values [256]float32) {
-	for i := range values {
-		values[i] = float32(i-128) * quantum
-	}
-	return values
-}()
-
 // prefetchImages bounds the statistics that wait in memory for their units' turn.
 const prefetchImages = 1024
 
@@ -170,12 +163,8 @@ func (r *reader) quantised(i int) []uint8 {
 }
 
 func (r *reader) cached(i int) []float32 {
-	codes := r.quantised(i)
-	features := r.features[:len(codes)]
-	for j, code := range codes {
-		features[j] = dequantised[code]
-	}
-	return features
+	linalg.Dequantize(r.features, r.quantised(i), quantum)
+	return r.features
 }
 
 // hash depends on no other image.
