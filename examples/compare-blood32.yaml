@@ -1,4 +1,4 @@
-# The paper's claims on blood cells of 32x32 pixels. --dry-run prints the time.
+# dploda's default and the paper's claims, on blood cells of 32x32 pixels. --dry-run prints the time.
 #   dploda compare examples/compare-blood32.yaml --data DIR
 name: blood32
 data:
@@ -7,7 +7,7 @@ data:
   class_names: [basophil, eosinophil, erythroblast, immature-granulocyte, lymphocyte, monocyte, neutrophil, platelet]
   nominal_size: 13674
 base: builtin:general
-methods: [direct, loda, lora, full]
+methods: [default, direct, loda, lora, full]
 epsilons: [1, 10]
 shares: [0.1, 1]
 seeds: 1

@@ -1,4 +1,4 @@
-# The paper's claims on MNIST. A generator takes a quarter of an hour of one core; --dry-run prints the time.
+# dploda's default and the paper's claims, on MNIST. A generator takes a quarter of an hour of one core; --dry-run prints the time.
 #   dploda compare examples/compare-mnist.yaml --data DIR
 name: mnist
 data:
@@ -7,7 +7,7 @@ data:
   class_names: ["0", "1", "2", "3", "4", "5", "6", "7", "8", "9"]
   nominal_size: 60000
 base: builtin:omniglot
-methods: [direct, loda, lora, full]
+methods: [default, direct, loda, lora, full]
 epsilons: [1, 10]
 shares: [0.1, 1]
 seeds: 1

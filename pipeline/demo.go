@@ -11,6 +11,8 @@ import (
 var (
 	//go:embed demo.yaml
 	demoConfig []byte
+	//go:embed demo-unguided.yaml
+	unguidedDemoConfig []byte
 	//go:embed prototypes.yaml
 	prototypesConfig []byte
 )
@@ -36,12 +38,16 @@ func DemoSpecIn(folder string) (*config.RunSpec, error) {
 	if err != nil {
 		return DemoSpec()
 	}
+	unguided, err := config.ParseRun("demo-unguided.yaml", unguidedDemoConfig, os.LookupEnv)
+	if err != nil {
+		return DemoSpec()
+	}
 	longer := *last
 	longer.Finetune.Steps = 85
 	first := longer
 	first.Sample.Steps = 12
 	first.Evaluate.Epochs, first.Evaluate.Batch, first.Evaluate.LearningRate = 9, 64, 1e-3
-	for _, earlier := range []*config.RunSpec{last, &longer, &first} {
+	for _, earlier := range []*config.RunSpec{unguided, last, &longer, &first} {
 		if begun.Hash() == earlier.Hash() {
 			return earlier, nil
 		}

@@ -1,11 +1,11 @@
-# What `dploda demo` runs: the method that `dploda init` writes, at a fifth of its length.
+# What `dploda demo` runs: the settings that `dploda init` writes, with fewer synthetic images and a shorter classifier.
 name: demo
 data:
   kind: drawn-private
   public: true # drawn by code: real images may be shown, exact accuracies printed
-  train_images: 15000
+  train_images: 6000
   test_images: 2000
-  nominal_size: 15000
+  nominal_size: 6000
   seed: 11
 base: builtin:general
 image: [1, 28, 28]
@@ -13,29 +13,34 @@ privacy:
   epsilon: 10
   delta: 1e-5
 mixture:
-  components: 6
-  noise: 1.5
+  format: 4
+  share: 0.45
+  noise: 0.4
+guide:
+  share: 0.78
 adapter:
   kind: loda
   rank: 4
   alpha: 4
   targets: [conv]
 finetune:
-  batch: 192
-  steps: 40
-  learning_rate: 0.03
-  final_learning_rate: 0.003
+  batch: 96
+  steps: 24
+  learning_rate: 0.013
+  final_learning_rate: 0.0013
   beta1: 0.8
-  ema: 0.8
-  time_range: [0, 0.5]
+  ema: 0.7
+  time_range: [0, 0.29]
+  time_power: 1.25
 sample:
-  images: 2000
+  images: 1600
   sampler: ddpm
-  steps: 3
+  steps: 1
 evaluate:
-  epochs: 5
+  epochs: 8
   batch: 32
   learning_rate: 2e-3
+  augment_skip: 0.5
   features: builtin:demo
 workers:
   count: 2

@@ -6,7 +6,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/pipeline/internal/draft"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
@@ -38,10 +41,35 @@ func TestDemoIsARealTask(t *testing.T) {
 	if spent := *report.EpsilonSpent; spent <= 0 || spent > report.EpsilonBudget {
 		t.Errorf("ε %.4f of %g", spent, report.EpsilonBudget)
 	}
-	for _, name := range []string{"samples.png", "samples.npz", "images", sampling.AdapterFile, sampling.MixtureFile, "privacy.json", "PRIVACY.md", "report.json"} {
+	for _, name := range []string{"samples.png", "samples.npz", "images", sampling.AdapterFile, sampling.MixtureFile, "guide.safetensors", "privacy.json", "PRIVACY.md", "report.json"} {
 		if _, err := os.Stat(filepath.Join(out, "share", name)); err != nil {
 			t.Error(err)
 		}
+	}
+}
+
+func TestTheDemoIsWhatInitWrites(t *testing.T) {
+	t.Parallel()
+	demo, err := DemoSpec()
+	must(t, err)
+	r, err := runplan.Load(demo, demo.Base)
+	must(t, err)
+	recommended, err := DemoSpec()
+	must(t, err)
+	must(t, draft.Recommend(recommended, r.Base))
+	if demo.Hash() != recommended.Hash() {
+		t.Errorf("the demo is\n%s\nand init would write\n%s", demo.Resolved(), recommended.Resolved())
+	}
+}
+
+func TestADemoWithoutAGuideStaysTheSameRun(t *testing.T) {
+	t.Parallel()
+	begun, err := config.ParseRun("demo.yaml", unguidedDemoConfig, nil)
+	must(t, err)
+	folder := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600))
+	if spec, err := DemoSpecIn(folder); err != nil || spec.Hash() != begun.Hash() {
+		t.Errorf("error %v, or it goes on as\n%s", err, spec.Resolved())
 	}
 }
 

@@ -1,4 +1,4 @@
-# The demo of the releases. Their run folders go on with it, and `audit` and `bench` start from it.
+# The demo of the first two releases. Their run folders go on with it, and `audit` and `bench` start from it.
 name: demo
 data:
   kind: drawn-private

@@ -81,26 +81,54 @@ def frechet(a: Tensor, b: Tensor) -> int:
     return round(float((a.mean(0) - b.mean(0)).square().sum() + A.square().sum() + B.square().sum() - 2 * torch.linalg.svdvals(A @ B.T).sum()))
 
 
-parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-parser.add_argument("share", type=pathlib.Path)
-parser.add_argument("data", type=pathlib.Path)
-parser.add_argument("--side", type=int, default=32)
-parser.add_argument("--sheet", help="writes real beside synthetic images")
-args = parser.parse_args()
-z = np.load(args.share / "samples.npz")
-names = [str(n) for n in z["class_names"]]
-some = np.random.default_rng(0).permutation(len(z["arr_1"]))[:4000]
-drawn = tensor((Image.fromarray(i.squeeze()) for i in z["arr_0"][some]), args.side), torch.tensor(z["arr_1"][some])
-train, test = real(args.data / "train", names, len(some), args.side), real(args.data / "test", names, 2000, args.side)
-encoder = timm.create_model("mobilenetv3_small_100.lamb_in1k", pretrained=True).eval().to(memory_format=torch.channels_last)
-held, out = features(encoder, test[0][:1000]), {}
-for kind, (x, y) in {"synthetic": drawn, "real": train}.items():
-    score, f = cnn(x, y, len(names)), features(encoder, x[:1500])
-    out[kind] = {"cnn": score(*test), "probe": probe(f, y[:1500], held, test[1][:1000]), "distance": frechet(f, held)}
-if args.sheet:
+def synthetic(share: pathlib.Path, side: int) -> tuple[tuple[Tensor, Tensor], list[str]]:
+    z = np.load(share / "samples.npz")
+    some = np.random.default_rng(0).permutation(len(z["arr_1"]))[:4000]
+    images = tensor((Image.fromarray(i.squeeze()) for i in z["arr_0"][some]), side)
+    return (images, torch.tensor(z["arr_1"][some])), [str(n) for n in z["class_names"]]
+
+
+def sheet(sets: list[tuple[Tensor, Tensor]], side: int) -> Image.Image:
+    """Has a row for each of the first classes, with each set's first images side by side."""
+    columns = 12 // len(sets)
     rows = [
-        torch.cat([i for x, y in (train, drawn) for i in at(x[(y == c).nonzero()[:, 0].repeat(6)[:6]], 96)], 2)
-        for c in train[1].unique()[:12]
+        torch.cat([i for x, y in sets for i in at(x[(y == c).nonzero()[:, 0].repeat(columns)[:columns]], side)], 2)
+        for c in sets[0][1].unique()[:12]
     ]
-    Image.fromarray(((torch.cat(rows, 1) + 1) * 127.5).byte().permute(1, 2, 0).numpy()).save(args.sheet)
-print(json.dumps({**out, "reverse": score(*drawn)}))
+    return Image.fromarray(((torch.cat(rows, 1) + 1) * 127.5).byte().permute(1, 2, 0).numpy())
+
+
+class Judge:
+    """Holds what n real images teach, so that it can judge several sets of n synthetic ones."""
+
+    def __init__(self, data: pathlib.Path, names: list[str], n: int, side: int) -> None:
+        self.classes = len(names)
+        self.train, self.test = real(data / "train", names, n, side), real(data / "test", names, 2000, side)
+        self.encoder = timm.create_model("mobilenetv3_small_100.lamb_in1k", pretrained=True).eval().to(memory_format=torch.channels_last)
+        self.held = features(self.encoder, self.test[0][:1000])
+        self.real, self.reverse = self.figures(*self.train)
+
+    def figures(self, x: Tensor, y: Tensor) -> tuple[dict[str, float], Callable[[Tensor, Tensor], float]]:
+        score, f = cnn(x, y, self.classes), features(self.encoder, x[:1500])
+        return {"cnn": score(*self.test), "probe": probe(f, y[:1500], self.held, self.test[1][:1000]), "distance": frechet(f, self.held)}, score
+
+    def __call__(self, x: Tensor, y: Tensor) -> dict[str, object]:
+        return {"synthetic": self.figures(x, y)[0], "real": self.real, "reverse": self.reverse(x, y)}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("share", type=pathlib.Path)
+    parser.add_argument("data", type=pathlib.Path)
+    parser.add_argument("--side", type=int, default=32)
+    parser.add_argument("--sheet", help="writes real beside synthetic images")
+    args = parser.parse_args()
+    drawn, names = synthetic(args.share, args.side)
+    judge = Judge(args.data, names, len(drawn[1]), args.side)
+    if args.sheet:
+        sheet([judge.train, drawn], 96).save(args.sheet)
+    print(json.dumps(judge(*drawn)))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,63 +1,165 @@
-"""Runs init's settings on public collections, as if they were private, and prints one table.
+"""Runs init's settings on public collections as if they were private, and writes the manual's results.
 
-    python tools/suite.py --images 4000 --out suite DATA/signs DATA/malaria ...
+    python tools/suite.py DATA --out suite [ROW...]
 
-Each collection has train/CLASS/* and test/CLASS/*. judge.py explains the figures, and says what it
-needs; those of real images are in brackets. The same command resumes.
+DATA has a folder for each collection, with train/CLASS/* and test/CLASS/*; docs/results/README.md names them. Each row
+leaves a record, and perhaps a picture, in docs/results/suite. `go run ./tools/results` then makes the tables of these.
+The same command resumes. judge.py explains the figures, and says what it needs.
 """
 
 import argparse
+import dataclasses
+import hashlib
 import json
 import os
 import pathlib
+import resource
+import shutil
 import subprocess
 import sys
 from typing import Any
 
+import judge
+from safetensors import safe_open
+from safetensors.torch import load_file, save_file
 
-def measure(data: pathlib.Path, folder: pathlib.Path, args: argparse.Namespace) -> dict[str, Any]:
-    result, config = folder / "judge.json", folder / "run.yaml"
-    if result.exists():
-        return json.loads(result.read_text())
-    folder.mkdir(parents=True, exist_ok=True)
-    overrides = {"DPLODA_SAMPLE_IMAGES": str(args.images), "DPLODA_EVALUATE_EPOCHS": "1"} if args.images else {}
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+RECORDS = ROOT / "docs/results/suite"
+PARTS = ("adapters", "network", "guide", "mixture")
 
-    def dploda(*words: object, **env: str) -> None:
-        subprocess.run([args.dploda, *map(str, words), "--state", "state"], cwd=folder, env=os.environ | env, stdout=sys.stderr, check=True)
 
-    if not config.exists():
-        budget, files = ("--epsilon", args.epsilon, "--delta", 1e-5), list(data.glob("train/*/*"))
-        nominal = len({f.name.split("_")[0] for f in files}) if args.grouped else round(len(files), -2)
-        flags = ["--unit-pattern", "UNIT_*"] * args.grouped + ["--size", args.size] * (args.size != 32)
-        flags += ["--hours", args.hours] * bool(args.hours) + ["--fill"] * args.fill
-        dploda("init", data, "--name", "suite", "--nominal-size", nominal, *budget, *flags, "--out", "init.yaml", "--force")
-        dploda("domain", "register", "suite", *budget, "--unit", "group" if args.grouped else "image")
-        (folder / "init.yaml").rename(config)
-    dploda("run", config.name, "--out", "run", "--page", "off", **overrides)
-    judge = [sys.executable, str(pathlib.Path(__file__).with_name("judge.py")), "--side", str(args.size)]
-    result.write_bytes(subprocess.check_output([*judge, folder / "run" / "share", data, "--sheet", folder / "sheet.png"]))
-    return json.loads(result.read_text())
+@dataclasses.dataclass
+class Row:
+    collection: str
+    title: str
+    images: int | None = 2000  # None: as many as init writes
+    epsilon: float = 10
+    size: int = 32
+    flags: tuple[str, ...] = ()
+    patients: bool = False  # a file's name begins with its patient and _
+    without: tuple[str, ...] = ()  # the parts that are left out in turn
+    picture: str = ""  # "synthetic", or "both" where real images may be shown too
+
+
+# Enough hours for any machine to get the encoder. The number of images, and so the time, is the row's.
+ENCODER = ("--hours", "4")
+ENCODER_STEPS = 24
+ROWS = {
+    "malaria": Row("malaria", "malaria cells"),
+    "malaria-patients": Row("malaria", "malaria cells, with 160 patients as units", patients=True),
+    "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
+    "histology": Row("histology", "histology"),
+    "brain": Row("brain", "brain tumours in MRI"),
+    "steel": Row("steel", "defects of steel", images=1440),
+    "boards": Row("boards", "defects of circuit boards", picture="both"),
+    "leaves": Row("leaves", "leaves", without=PARTS[:3]),
+    "signs": Row("signs", "traffic signs"),
+    "eurosat": Row("eurosat", "satellite images (EuroSAT)", picture="both"),
+    "flowers": Row("flowers", "flowers", flags=("--fill",)),
+    "faces": Row("faces", "facial expressions", without=PARTS[:3]),
+    "cifar10": Row("cifar10", "photographs (CIFAR-10)"),
+    "fashion-mnist": Row("fashion-mnist", "clothes (Fashion-MNIST)", picture="both"),
+    "mnist": Row("mnist", "digits (MNIST)"),
+    "blood-epsilon1": Row("blood", "blood cells at ε = 1", epsilon=1),
+    "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
+    "blood-whole": Row("blood", "blood cells, all of init's images", images=None),
+    "flowers128": Row("flowers", "flowers", 480, size=128, flags=("--fill",)),
+    "flowers128-encoder": Row("flowers", "flowers, with the encoder", 480, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
+    "histology128": Row("histology", "histology", 512, size=128),
+    "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
+    "brain128": Row("brain", "brain tumours in MRI", 512, size=128),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER),
+}
+
+
+def call(program: str, folder: pathlib.Path, *words: object, **env: str) -> float:
+    """Returns the processor seconds that the command took."""
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    subprocess.run([program, *map(str, words)], cwd=folder, env=os.environ | env | {"XDG_STATE_HOME": str(folder)}, stdout=sys.stderr, check=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+
+
+def configure(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
+    """Writes the config and registers its domain, once."""
+    files = list(data.glob("train/*/*"))
+    units = len({f.name.split("_")[0] for f in files}) if row.patients else len(files)
+    budget = ["--epsilon", f"{row.epsilon:g}", "--delta", "1e-5"]
+    flags = ["--nominal-size", str(round(units, -1 if row.patients else -2)), *budget, *row.flags]
+    flags += ["--unit-pattern", "UNIT_*"] * row.patients + ["--size", str(row.size)] * (row.size != 32)
+    if not (folder / "run.yaml").exists():
+        call(program, folder, "init", data, "--name", "suite", *flags, "--out", "init.yaml", "--force")
+        call(program, folder, "domain", "register", "suite", *budget, "--unit", "group" if row.patients else "image")
+        (folder / "init.yaml").rename(folder / "run.yaml")
+    overrides = {"DPLODA_SAMPLE_IMAGES": str(row.images)} if row.images else {}
+    if ENCODER[0] in row.flags:
+        overrides["DPLODA_GUIDE_ENCODER_STEPS"] = str(ENCODER_STEPS)
+    return {"units": units, "init": " ".join(flags), "overrides": overrides}
+
+
+def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Path:
+    """Draws the run's images again from a copy of its model that lacks a part. Its ε is not passed on to the others."""
+    share, model = folder / "run/share", folder / f"model-without-{part}"
+    model.mkdir(exist_ok=True)
+    for name in {"mixture", "guide"} - {part}:
+        shutil.copy(share / f"{name}.safetensors", model)
+    tensors, metadata = load_file(share / "adapter.safetensors"), safe_open(share / "adapter.safetensors", "pt").metadata()
+    recipe = json.loads(metadata["dploda.sampling"])
+    if part == "adapters":
+        base = load_file(ROOT / "model/pretrained/builtin/general/diffusion_pytorch_model.safetensors")
+        for name, tensor in tensors.items():
+            tensor[:] = base["class_embedding.weight"][-1] if "class_embedding" in name else 0  # its row for no label
+    elif part == "network":
+        recipe["mixture"]["noise"] = 0
+    elif part == "guide":
+        del recipe["files"]
+    else:
+        del recipe["mixture"]
+        recipe["sample"]["steps"] = 3  # from pure noise
+    save_file(tensors, model / "adapter.safetensors", metadata | {"dploda.sampling": json.dumps(recipe)})
+    call(program, folder, "sample", "--adapter", model / "adapter.safetensors", "--format", "npz", "--out", f"without-{part}")
+    return folder / f"without-{part}"
+
+
+def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
+    row, spent = ROWS[name], folder / "processor-seconds"
+    settings = configure(program, row, data, folder)
+    if not spent.exists():
+        spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", **settings["overrides"])))
+    drawn, classes = judge.synthetic(folder / "run/share", row.size)
+    verdict = judge.Judge(data, classes, len(drawn[1]), row.size)
+    judge.sheet([verdict.train, drawn], max(row.size, 64)).save(folder / "sheet.png")
+    if row.picture:
+        judge.sheet([verdict.train, drawn] if row.picture == "both" else [drawn], max(row.size, 64)).save(RECORDS / f"{name}.jpg", quality=88)
+    without = {part: verdict.figures(*judge.synthetic(sample_without(program, part, folder), row.size)[0])[0] for part in row.without}
+    report = json.loads((folder / "run/share/report.json").read_text())
+    return {
+        "title": row.title, **settings, "judged": len(drawn[1]), **verdict(*drawn), "without": without,
+        "epsilon_spent": report["epsilon_spent"], "score": (report.get("score") or {}).get("accuracy"),
+        "processor_seconds": round(float(spent.read_text())), "device": report["device"],
+    }
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("collections", nargs="+", type=pathlib.Path)
-    parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each run, with a sheet of its pictures")
-    parser.add_argument("--epsilon", type=float, default=10)
-    parser.add_argument("--size", type=int, default=32)
-    parser.add_argument("--hours", type=float, help="init's flag, which buys the encoder")
-    parser.add_argument("--fill", action="store_true", help="init's flag")
-    parser.add_argument("--images", type=int, help="draws only so many, and shortens the run's own classifier; the judge reads 4000")
-    parser.add_argument("--grouped", action="store_true", help="a file's name begins with its unit, such as a patient, and _")
-    parser.add_argument("--dploda", default="dploda", help="the program: a name on the PATH, or an absolute path")
-    args = parser.parse_args()
-    variant = f"{args.epsilon:g}-{args.size}-{args.images or 'all'}" + "-grouped" * args.grouped + "-filled" * args.fill
-    variant += f"-{args.hours:g}h" if args.hours else ""
-    rows = {data.name: measure(data.resolve(), args.out / f"{data.name}-{variant}", args) for data in args.collections}
-    print("| | cnn | probe | distance | reverse |\n|---|---|---|---|---|")
-    for name, r in rows.items():
-        cells = (f"{r['synthetic'][key]} ({r['real'][key]})" for key in ("cnn", "probe", "distance"))
-        print("|", " | ".join([name, *cells, str(r["reverse"])]), "|")
+    parser.add_argument("data", type=pathlib.Path)
+    parser.add_argument("rows", nargs="*", default=list(ROWS), help="all by default: " + " ".join(ROWS))
+    parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each build and row, with a sheet of its pictures")
+    parser.add_argument("--dploda", default="dploda", help="the program")
+    args = parser.parse_intermixed_args()
+    if unknown := set(args.rows) - set(ROWS):
+        parser.error(f"there is no row {min(unknown)}")
+    program = pathlib.Path(shutil.which(args.dploda) or sys.exit(f"{args.dploda} is not installed")).resolve()
+    build = hashlib.sha256(program.read_bytes()).hexdigest()[:16]
+    RECORDS.mkdir(exist_ok=True)
+    for name in args.rows:
+        folder, record = args.out.resolve() / build / name, RECORDS / f"{name}.json"
+        if not record.exists() or json.loads(record.read_text())["build"] != build:
+            folder.mkdir(parents=True, exist_ok=True)
+            figures = measure(str(program), name, (args.data / ROWS[name].collection).resolve(), folder)
+            record.write_text(json.dumps({"build": build, **figures}, indent=1, ensure_ascii=False) + "\n")
+    if set(args.rows) == set(ROWS):  # the tables refuse records of several builds
+        subprocess.run(["go", "run", "./tools/results"], cwd=ROOT, check=True)
 
 
 if __name__ == "__main__":

@@ -14,8 +14,8 @@ type CompareSpec struct {
 	// Base is the public model that every generator fine-tunes.
 	Base    string         `yaml:"base"`
 	Privacy ComparePrivacy `yaml:"privacy"`
-	// Methods lists the methods to compare: direct, or one of loda, lora and full. These three may be followed by +mixture
-	// or +prototypes, and then by +teacher or +public-images.
+	// Methods lists the methods to compare: default, which is the generator that `dploda init` writes; direct; or one of loda,
+	// lora and full. These three may be followed by +mixture or +prototypes, and then by +teacher or +public-images.
 	Methods []string `yaml:"methods"`
 	// Epsilons lists the values of ε to compare. Each is the whole budget of one run.
 	Epsilons []float64 `yaml:"epsilons"`
@@ -77,7 +77,7 @@ type Training struct {
 
 // Method is a way to a private classifier.
 type Method struct {
-	Kind       string // MethodDirect, or an adapter.kind
+	Kind       string // MethodDirect, MethodDefault, or an adapter.kind
 	Mixture    bool
 	Prototypes bool
 	Teacher    bool
@@ -87,7 +87,10 @@ type Method struct {
 // MethodDirect trains a classifier on the images themselves.
 const MethodDirect = "direct"
 
-// ParseMethod reads direct; or loda, lora or full, then +mixture or +prototypes, then +teacher or
+// MethodDefault is the generator that init writes. It takes nothing from the section training.
+const MethodDefault = "default"
+
+// ParseMethod reads default or direct; or loda, lora or full, then +mixture or +prototypes, then +teacher or
 // +public-images.
 func ParseMethod(name string) (m Method, ok bool) {
 	rest, teacher := strings.CutSuffix(name, "+teacher")
@@ -98,7 +101,7 @@ func ParseMethod(name string) (m Method, ok bool) {
 	if m.Kind, m.Prototypes = strings.CutSuffix(rest, "+prototypes"); !m.Prototypes {
 		m.Kind, m.Mixture = strings.CutSuffix(rest, "+mixture")
 	}
-	return m, name == MethodDirect || slices.Contains([]string{"loda", "lora", "full"}, m.Kind)
+	return m, name == MethodDefault || name == MethodDirect || slices.Contains([]string{"loda", "lora", "full"}, m.Kind)
 }
 
 // mostCells bounds a comparison: each of its settings takes a second to calibrate.
@@ -149,6 +152,10 @@ func (s *CompareSpec) Run(m Method) *RunSpec {
 		return &r
 	}
 	r.Base, r.Sample, r.Evaluate = s.Base, s.Sample, s.Evaluate
+	if m.Kind == MethodDefault {
+		r.fill()
+		return &r
+	}
 	r.Adapter.Kind, r.Adapter.Rank, r.Adapter.Alpha = m.Kind, t.Rank, float64(t.Rank)
 	r.Finetune.Steps, r.Finetune.TimeRange = t.Steps, t.TimeRange
 	if m.Kind == "full" && t.FullSteps > 0 {
@@ -166,7 +173,7 @@ func (s *CompareSpec) Validate() error {
 	c.name("name", s.Name)
 	for _, name := range s.Methods {
 		_, ok := ParseMethod(name)
-		c.require("methods", ok, "holds %q; a method is direct, or loda, lora or full, followed if you like by +mixture or +prototypes, and then by +teacher or +public-images", name)
+		c.require("methods", ok, "holds %q; a method is default, direct, or loda, lora or full, followed if you like by +mixture or +prototypes, and then by +teacher or +public-images", name)
 	}
 	checkAxis(&c, "methods", s.Methods)
 	checkNumbers(&c, "epsilons", s.Epsilons, 1000)

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -155,6 +156,21 @@ func TestTheRuleIsOneForAllMethods(t *testing.T) {
 			(r.Teacher != nil) != (strings.Contains(method, "teacher") || strings.Contains(method, "public")) {
 			t.Errorf("%s:\n%s", method, r.Resolved())
 		}
+	}
+}
+
+func TestTheDefaultHasItsOwnGeneratorAndTheSameClassifier(t *testing.T) {
+	t.Parallel()
+	spec := parsed(t, "methods: [direct]", "methods: [default]\nbase: builtin:general\nsample: {images: 70}\nevaluate: {epochs: 3}", "direct_steps: 2", "steps: 7, rank: 9")
+	base, err := pretrained.Load(spec.Base)
+	must(t, err)
+	r, err := byRule(spec, base, Setting{config.MethodDefault, 10, 1}, false)
+	must(t, err)
+	if r.Guide == nil || r.Mixture == nil || r.Mixture.Format != config.MixtureFormat || r.Finetune.Steps == 7 || r.Adapter.Rank == 9 || r.Sample.Images != 70 || r.Evaluate.Epochs != 3 {
+		t.Errorf("the cell's config is\n%s", r.Resolved())
+	}
+	if _, err := pipeline.NewQuote(r, spec.Base); err != nil {
+		t.Error(err)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/pipeline/internal/draft"
 )
 
 // Setting is a point of the grid; each of its seeds is a cell.
@@ -29,9 +30,9 @@ const ample = 60_000
 // directLossBound is a little above the loss of guessing among ten classes.
 const directLossBound = 3
 
-// byRule is the run of a setting, but for its seed and name. Nothing in it depends on the method
-// but what is trained, the scale of the rate and the steps that the file gives it. base is nil
-// where no method has one.
+// byRule is the run of a setting, but for its seed and name. The default has its own settings. Of the
+// others, nothing depends on the method but what is trained, the scale of the rate and the steps that the
+// file gives it. base is nil where no method has one.
 func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool) (_ *config.RunSpec, err error) {
 	m, _ := config.ParseMethod(s.Method)
 	r := c.Run(m)
@@ -39,6 +40,12 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 	if scored {
 		score := c.Score
 		r.Score = &score
+	}
+	if m.Kind == config.MethodDefault {
+		if err := draft.Recommend(r, base); err != nil {
+			return r, err
+		}
+		return r, r.Validate()
 	}
 	f, n := &r.Finetune, r.Nominal()
 	f.Batch = max(1, min(c.Training.Batch, n/3))

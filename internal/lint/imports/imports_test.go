@@ -163,7 +163,6 @@ var layers = map[string][]string{
 	"tools":                 {},
 	"tools/profile":         {"pipeline", "internal/config"},
 	"tools/results":         {"internal/display/charts"},
-	"tools/samplers":        {"pipeline/inputs", "pipeline/results", "pipeline/sampling", "model", "dataset", "internal"},
 }
 
 // TestImportDirections reads every non-test Go file and checks its imports

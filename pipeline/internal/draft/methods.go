@@ -4,28 +4,42 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
+// Recommend gives a config the generator that init would write, and keeps its sample.images, evaluate and score.
+func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
+	images, evaluate := spec.Sample.Images, spec.Evaluate
+	if err := recommend(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data)}, spec.Data.Grouped()); err != nil {
+		return err
+	}
+	spec.Sample.Images, spec.Evaluate = images, evaluate
+	return fitToNoise(spec, func() (*runplan.Plan, error) { return runplan.New(spec, base) })
+}
+
+// recommendScore adds a score where the units allow one. Its images depend on the units in the folder's test split.
+func recommendScore(r *phase.Run, testUnits int) { r.Spec.Score = score.Recommended(r, testUnits) }
+
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples
-// a guide and the adapters refine, and a score where the units allow one. It fills in r.Spec, which run.yaml.tmpl
-// prints, from public values alone: the base, the number of classes, the nominal size and (ε, δ).
-// Only the choice of the score's images depends on the units in the folder's test split.
-func recommend(r *phase.Run, testUnits int, grouped bool) error {
+// a guide and the adapters refine. It fills in r.Spec, which run.yaml.tmpl prints, from public values
+// alone: the base, the number of classes, the nominal size and (ε, δ).
+func recommend(r *phase.Run, grouped bool) error {
 	s, choose := r.Spec, withoutGuide
 	if guide.Fits(r) {
 		choose = withGuide
 	}
-	s.Adapter = config.Adapter{Kind: "loda", Rank: 4, Alpha: 4, Targets: []string{"conv"}}
-	s.Finetune = config.Finetune{Copies: 1, Clip: 1e-3, Beta1: 0.8, TimePower: 1.25}
+	a, f := &s.Adapter, &s.Finetune
+	a.Kind, a.Rank, a.Alpha, a.Targets = "loda", 4, 4, []string{"conv"}
+	f.Copies, f.Clip, f.Beta1, f.TimePower = 1, 1e-3, 0.8, 1.25
 	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8, Augment: true}
 	maxTime, err := diffusionTime(r, choose(r))
-	s.Score = score.Recommended(r, testUnits)
 
-	f := &s.Finetune
 	batch := max(1, min(f.Batch, s.Nominal()/3))
 	if grouped { // each copy takes another of a unit's images
 		f.Copies = min(f.Batch/batch, maxCopies)

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -16,9 +17,11 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 // chooseSettings sets all that does not describe the images.
 func (d *draft) chooseSettings() error {
 	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
-	if err := recommend(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}, d.testUnits, d.grouping != dataset.Grouping{}); err != nil {
+	r := &phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}
+	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
+	recommendScore(r, d.testUnits)
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
 	return nil
 }
@@ -27,20 +30,24 @@ func (d *draft) boundImages(images int) int {
 	return max(min(images, maxSampleBytes/d.base.Codec().Size()/100*100), 10*len(d.found.Classes))
 }
 
-// fitToNoise chooses what depends on the calibrated noise of DP-SGD.
 func (d *draft) fitToNoise(ctx context.Context) error {
-	r, err := d.plan()
+	return cmp.Or(fitToNoise(&d.settings, d.plan), ctx.Err())
+}
+
+// fitToNoise chooses what depends on the calibrated noise of DP-SGD. plan is that of s as it stands.
+func fitToNoise(s *config.RunSpec, plan func() (*runplan.Plan, error)) error {
+	r, err := plan()
 	if err != nil {
 		return err
 	}
-	at, err := r.AtEpsilon(d.Epsilon)
+	at, err := r.AtEpsilon(s.Privacy.Epsilon)
 	// At a very large δ the phases compose to more than usual.
-	if s := &d.settings; errors.As(err, new(*runplan.NoRoomError)) && s.Guide != nil && s.Guide.Share > 0.2 {
+	if errors.As(err, new(*runplan.NoRoomError)) && s.Guide != nil && s.Guide.Share > 0.2 {
 		s.Mixture.Share, s.Guide.Share = s.Mixture.Share/2, s.Guide.Share/2
-		return d.fitToNoise(ctx)
+		return fitToNoise(s, plan)
 	}
 	if err == nil { // else the forecast says why there is no such run
-		fitLearningRate(&d.settings.Finetune, at.Training().NoiseMultiplier())
+		fitLearningRate(&s.Finetune, at.Training().NoiseMultiplier())
 	}
-	return ctx.Err()
+	return nil
 }

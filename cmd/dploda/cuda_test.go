@@ -1,0 +1,174 @@
+//go:build cuda && linux
+
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"image"
+	"image/color"
+	"image/png"
+	"math"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/internal/device/cuda/emulation"
+	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+const (
+	stripesSide = 8
+	// The tolerances are distances of a GPU's results in float32 from the processor's, relative to their norms.
+	statisticsTolerance = 1e-3
+	// A hash of an image's rounded features decides whether it validates the classifier, so the last bit moves some images.
+	classifierTolerance = 0.1
+	// Steering follows signs and extremes. On the processor alone, a change of 1e-5 in the guide can move images by 0.08.
+	imagesTolerance = 0.3
+)
+
+// TestADefaultRunOnAGPU takes the config that init writes, shortened, through the emulation
+// and through the processor. The test seed gives both the same samples and noise.
+func TestADefaultRunOnAGPU(t *testing.T) {
+	drivers, folder := t.TempDir(), t.TempDir()
+	check(t, os.Symlink(emulation.Library(t), filepath.Join(drivers, "libcuda.so.1")))
+	t.Setenv("LD_LIBRARY_PATH", drivers)
+	config := filepath.Join(folder, "run.yaml")
+	succeed(t, "init", stripes(t), "--public", "--epsilon", "50", "--base", stripesBase(t), "--out", config)
+	text := string(read(t, config))
+	for _, edit := range [][2]string{
+		{`(?m)^guide:$`, "guide:\n  steps: 24"},
+		{`(?m)^(finetune:\n  batch:) \d+(.*\n  steps:) \d+`, "$1 12$2 3"},
+		{`(?m)^(sample:\n  images:) \d+`, "$1 32"},
+		{`(?m)^  epochs: \d+`, "  epochs: 1\n  baselines: false"},
+		{`(?m)^  format: 4`, "$0"},
+	} {
+		pattern := regexp.MustCompile(edit[0])
+		if !pattern.MatchString(text) {
+			t.Fatalf("the config has no %s:\n%s", pattern, text)
+		}
+		text = pattern.ReplaceAllString(text, edit[1])
+	}
+	check(t, os.WriteFile(config, []byte(text), 0o600))
+
+	share := func(name, device, kind string) string {
+		out := filepath.Join(folder, name)
+		var report results.Report
+		check(t, json.Unmarshal([]byte(succeed(t, "run", config, "--out", out, "--device", device, "--test-seed", "1", "--json")), &report))
+		t.Logf("%s: %v", report.Device, report.Seconds)
+		if !strings.Contains(report.Device, kind) || report.Steps != 3 || report.ClassifierAccuracy == nil || strings.Contains(report.Phases["guide"].Summary, "chance") {
+			t.Errorf("%s: %d steps on %s, accuracy %v. %s", name, report.Steps, report.Device, report.ClassifierAccuracy, report.Phases["guide"].Summary)
+		}
+		return filepath.Join(out, "share")
+	}
+	want, got := share("processor", "cpu", "cpu-f32"), share("gpu", "cuda:0,batch=16,precision=f32-simt", "cuda-")
+	for _, file := range []string{"mixture.safetensors", "guide.safetensors", "adapter.safetensors"} {
+		ours, _, err := safetensors.Read(filepath.Join(got, file))
+		check(t, err)
+		theirs, _, err := safetensors.Read(filepath.Join(want, file))
+		check(t, err)
+		worst := 0.0
+		for i, tensor := range theirs {
+			d, tolerance := relativeDistance(ours[i].Data, tensor.Data), statisticsTolerance
+			if file == "guide.safetensors" && tensor.Name == "weights" {
+				tolerance = classifierTolerance
+			}
+			if worst = max(worst, d); !(d <= tolerance) {
+				t.Errorf("%s: %s is off by %.2g of its norm", file, tensor.Name, d)
+			}
+		}
+		t.Logf("%s is off by at most %.2g", file, worst)
+	}
+	ours, theirs := drawnPixels(t, got), drawnPixels(t, want)
+	const one = 3 * stripesSide * stripesSide
+	d, between := relativeDistance(ours, theirs), relativeDistance(ours[one:], theirs[:len(theirs)-one])
+	t.Logf("the images are off by %.2g, and differ from the next by %.2g", d, between)
+	if len(ours) != 32*one || !(d <= imagesTolerance) || between < 2*imagesTolerance {
+		t.Errorf("%d images do not match the processor's", len(ours)/one)
+	}
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func succeed(t *testing.T, args ...string) (stdout string) {
+	t.Helper()
+	code, stdout, stderr := run(t, args...)
+	if code != 0 {
+		t.Fatalf("%v: exit code %d\n%s", args, code, stderr)
+	}
+	return stdout
+}
+
+func relativeDistance(got, want []float32) float64 {
+	off, whole := 0.0, math.SmallestNonzeroFloat64
+	for i, w := range want {
+		off, whole = math.Hypot(off, float64(got[i]-w)), math.Hypot(whole, float64(w))
+	}
+	return off / whole
+}
+
+// drawnPixels are those of all synthetic images, from -1 to 1.
+func drawnPixels(t *testing.T, share string) (pixels []float32) {
+	paths, err := filepath.Glob(filepath.Join(share, "images", "*", "*.png"))
+	check(t, err)
+	for _, path := range paths {
+		m, err := png.Decode(bytes.NewReader(read(t, path)))
+		check(t, err)
+		for i := range stripesSide * stripesSide {
+			r, g, b, _ := m.At(i%stripesSide, i/stripesSide).RGBA()
+			for _, v := range []uint32{r, g, b} {
+				pixels = append(pixels, 2*float32(v)/math.MaxUint16-1)
+			}
+		}
+	}
+	return pixels
+}
+
+// stripes writes a folder of noisy images, striped across in one class and down in the other.
+func stripes(t *testing.T) string {
+	folder, random := t.TempDir(), draws.New(draws.SeedKey(1, "stripes")).Stream(0, 0, draws.Noise)
+	for _, split := range []string{"train", "test"} {
+		for axis, class := range []string{"across", "down"} {
+			check(t, os.MkdirAll(filepath.Join(folder, split, class), 0o700))
+			for n := range map[string]int{"train": 128, "test": 8}[split] {
+				m := image.NewRGBA(image.Rect(0, 0, stripesSide, stripesSide))
+				for i := range stripesSide * stripesSide {
+					at := [2]int{i / stripesSide, i % stripesSide}
+					level := func() uint8 { return uint8(60 + (at[axis]+n)/2%2*80 + random.Intn(60)) }
+					m.Set(at[1], at[0], color.RGBA{level(), level(), level(), 255})
+				}
+				var file bytes.Buffer
+				check(t, png.Encode(&file, m))
+				check(t, os.WriteFile(filepath.Join(folder, split, class, fmt.Sprintf("%d.png", n)), file.Bytes(), 0o600))
+			}
+		}
+	}
+	return folder
+}
+
+// stripesBase has random weights, and is small enough for the emulation.
+func stripesBase(t *testing.T) string {
+	c := unet.Defaults()
+	c.SampleHeight, c.SampleWidth, c.InChannels, c.OutChannels, c.NumClassEmbeds = stripesSide, stripesSide, 3, 3, 3
+	c.BlockOutChannels, c.LayersPerBlock, c.NormNumGroups = []int{8, 8}, 1, 4
+	c.DownBlockTypes, c.UpBlockTypes = []string{"DownBlock2D", "DownBlock2D"}, []string{"UpBlock2D", "UpBlock2D"}
+	b, err := unet.NewBase(c, draws.New(draws.SeedKey(1, "stripes base")))
+	check(t, err)
+	folder := filepath.Join(t.TempDir(), "base")
+	check(t, b.Save(folder))
+	traits := fmt.Sprintf(`{"format": 1, "image": [3, %d, %[1]d], "unshuffle": 1, "prediction_type": "v_prediction",
+		"beta_schedule": "squaredcos_cap_v2", "num_train_timesteps": 1000, "public_data": "none"}`, stripesSide)
+	check(t, os.WriteFile(filepath.Join(folder, "dploda.json"), []byte(traits), 0o600))
+	return folder
+}
