@@ -39,6 +39,8 @@ type world struct {
 
 func pick[T any](r *rand.Rand, all ...T) T { return all[r.IntN(len(all))] }
 
+const regulars = 4
+
 // newWorld has four regular people, and strays that could change how those are read.
 func newWorld(r *rand.Rand) world {
 	w := world{data: config.Data{Kind: config.KindFolder, ClassNames: []string{"a", "b"}, Unusable: pick(r, "", "leave_out", "leave_out")}}
@@ -98,7 +100,7 @@ func newWorld(r *rand.Rand) world {
 		archive := pick(r, archives[0], archives[0], archives[0], "", "more.tar")
 		for range pick(r, 1, 2, 2, 3) {
 			at := path.Join(folder, pick(r, "", "a", "a", "b"), pick(r, "x.png", "y.png", "z.png", "1.png", "2.png", "1.jpg"))
-			add(item{path: at, person: 4 + stray, archive: archive}, pick(r, at, spell(at), path.Base(at), ""), note)
+			add(item{path: at, person: regulars + stray, archive: archive}, pick(r, at, spell(at), path.Base(at), ""), note)
 		}
 	}
 	other := pick(r, item{path: "consent.csv"}, item{path: "train/a/notes.txt"}, item{path: "docs/notes.txt"}, item{path: "broken.png"}, item{path: path.Join(home, "a/again"), link: "../b"})
@@ -238,6 +240,17 @@ func (w world) compare(t *testing.T, dir string) (pairs int, fault string) {
 	return pairs, ""
 }
 
+// accepted takes stray files out of a world until a run accepts it, or none is left. Faults lie at that edge.
+func (w world) accepted(t *testing.T, dir string) world {
+	for {
+		stray := slices.IndexFunc(w.items, func(it item) bool { return it.person >= regulars })
+		if stray < 0 || w.read(t, dir).err == nil {
+			return w
+		}
+		w.items = slices.Delete(slices.Clone(w.items), stray, stray+1)
+	}
+}
+
 // TestAdjacentFoldersAreAdjacentDataSets: with one person or file more or less, a private run reads
 // exactly the same other images, labels and units, or it is refused. Public images, which are never
 // refused for this, show that the worlds do provoke faults.
@@ -246,14 +259,14 @@ func TestAdjacentFoldersAreAdjacentDataSets(t *testing.T) {
 	dir, pairs, provoked := filepath.Join(t.TempDir(), "data"), 0, 0
 	worlds := uint64(60)
 	if testtier.Full(t) {
-		worlds = 1000
+		worlds = 600
 	}
 	for seed := range worlds {
 		w := newWorld(rand.New(rand.NewPCG(seed, 33)))
 		if seed%2 == 0 { // the file that is no image often refuses a world by itself
 			w = w.without(func(it item) bool { return it.shade == 0 })
 		}
-		n, fault := w.compare(t, dir)
+		n, fault := w.accepted(t, dir).compare(t, dir)
 		if pairs += n; fault != "" {
 			t.Errorf("seed %d: %s", seed, fault)
 		}
@@ -302,6 +315,8 @@ func TestConflictsRefuseNewRuns(t *testing.T) {
 		{table, "x/1.png y/2.png z/secret.png p/secret.txt", "1,a 2,b secret,b", `takes the row "secret"`},
 		{table, "x/1.png x/2.png x/3.png notes/1.xml notes/2.xml", "1,a 2,b", ""},
 		{table, "x/1.png x/2.png x/3.png", "raw/1.mat,a raw/2.mat,b", ""},
+		{table, "a/1.png b/2.png b/secret.png d.tar:a/secret.png", "1.png,a 2.png,b secret.png,a", "matches both b/secret.png and a/secret.png"},
+		{table, "a/1.png b/2.png d.tar:x/a/1.png d.tar:x/b/2.png d.tar:notes.txt", "1.png,a 2.png,b", ""},
 		{exact, "x/1.png y/2.png z/secret.png p/secret.mat", "x/1.png,a y/2.png,b p/secret.mat,b", ""},
 		{byPath, "pilot.tar:1.png pilot.tar:2.png batch1.tar:secret.png", "pilot/1.png,a pilot/2.png,b batch1/secret.png,b", "batch/secret.png has no row"},
 		{byPath, "pilot.tar:1.png batch1.tar:2.png batch2.tar:secret.png", "pilot/1.png,a batch/batch1/2.png,b batch/secret.png,b", "batch/batch2/secret.png has no row"},

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/datadir"
@@ -62,6 +63,7 @@ type checker struct {
 // sharedRows finds a row that fits an image of the listing and, at least as well, one outside it.
 // That matters where an image may lack a row, since it would then get another image's.
 func (c checker) sharedRows() (err error) {
+	unread := sync.OnceValue(c.unreadMembers)
 	for _, t := range c.listing.tables {
 		if !c.LeaveOut && !t.test && c.part == Train {
 			continue
@@ -76,7 +78,8 @@ func (c checker) sharedRows() (err error) {
 				all = append(all, f.Path)
 			}
 		}
-		if len(all) == own {
+		inFolders := len(all)
+		if all = append(all, unread()...); len(all) == own {
 			continue
 		}
 		both, outside := NewMatcher(all, nil), NewMatcher(all[own:], nil)
@@ -87,15 +90,44 @@ func (c checker) sharedRows() (err error) {
 			}
 			other := "images in other folders"
 			switch i := outside.Find(t.cells[row]); {
-			case i == None && slices.Max(images) < own, i >= 0 && !isImage(c.dir, all[own+i]):
+			case i == None && slices.Max(images) < own, i >= 0 && own+i < inFolders && !isImage(c.dir, all[own+i]):
 				return
 			case i >= 0:
 				other = all[own+i]
 			}
-			err = fmt.Errorf("one row of %s matches both %s and %s: put the folders in front of the names in the table, or name the folder that is not needed in data.ignore", t.file, all[inside], other)
+			err = fmt.Errorf("one row of %s matches both %s and %s: put the folders in front of the names in the table, or name the folder or archive that is not needed in data.ignore", t.file, all[inside], other)
 		})
 	}
 	return err
+}
+
+// unreadMembers are the images in archives that lie beside folders, and were not unpacked there.
+func (c checker) unreadMembers() (members []string) {
+	t := c.dir
+	if c.Archives != "" || c.Table.Match == Exact {
+		return nil
+	}
+	if _, mounted := t.FS.(archive.FS); mounted {
+		return nil
+	}
+	if t.FS = archive.MountAlone(c.dir); t.FS == nil {
+		return nil
+	}
+	defer t.Close()
+	unpacked, tails := map[string]bool{}, map[string]bool{}
+	for _, f := range c.images {
+		unpacked[folded(f.Path)] = true
+		for tail := range tailsOf(folded(f.Path)) {
+			tails[tail] = true
+		}
+	}
+	for _, f := range t.ImagesAmong(t.ReadableFiles()) {
+		at := folded(f.Path)
+		if !tails[at] && !slices.ContainsFunc(slices.Collect(tailsOf(at)), func(tail string) bool { return unpacked[tail] }) && isImage(t, f.Path) {
+			members = append(members, f.Path)
+		}
+	}
+	return members
 }
 
 // links finds an image or archive that symbolic links lead to by two paths.
