@@ -95,6 +95,7 @@ nav:
       - Reporting a fault: security.md
   - Results:
       - results/README.md
+      - results/paper.md
       - performance.md
       - results/cluster.md
   - Internals:

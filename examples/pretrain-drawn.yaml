@@ -1,4 +1,4 @@
-# The public base of `dploda demo`: a small U-Net on drawn characters.
+# builtin:demo, a small U-Net on drawn characters.
 #   dploda pretrain examples/pretrain-drawn.yaml --out base
 name: drawn-characters
 seed: 1

@@ -46,7 +46,7 @@ ENCODER = ("--hours", "4")
 ENCODER_STEPS = 24
 ROWS = {
     "malaria": Row("malaria", "malaria cells"),
-    "malaria-patients": Row("malaria", "malaria cells, with 160 patients as units", patients=True),
+    "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
     "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
     "histology": Row("histology", "histology"),
     "brain": Row("brain", "brain tumours in MRI"),

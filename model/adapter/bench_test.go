@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/model/unet"
 )
 
-// demo is the network of `dploda demo`: 28x28 images folded to 14x14.
+// demo is the network of builtin:demo: 28x28 images folded to 14x14.
 var demo = unet.Config{
 	SampleHeight: 14, SampleWidth: 14, InChannels: 5, OutChannels: 4,
 	DownBlockTypes: []string{"DownBlock2D", "AttnDownBlock2D"}, UpBlockTypes: []string{"AttnUpBlock2D", "UpBlock2D"},

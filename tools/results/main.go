@@ -1,7 +1,9 @@
 // Command results writes the accuracies and curves of the README and the manual from the runs' reports.
 //
-//	cp RUN/share/report.json docs/results/default/NAME.json
+//	cp RUN/share/report.json docs/results/claims/SET/NAME.json
 //	go run ./tools/results
+//
+// A comment `<!-- suite FORM: ROW ROW … -->` is followed by a table of those records of tools/suite.py.
 //
 // A link whose text is a percentage, and whose target is a report, gets that report's accuracy. A JSON
 // pointer names another figure than the classifier's: report.json#/real_accuracy.
@@ -16,8 +18,9 @@ import (
 // outputs are the files that are written, from the repository's root, and what makes each.
 var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"README.md":                             fill,
+	"docs/direct.md":                        fill,
 	"docs/results/README.md":                fill,
-	"docs/performance.md":                   fill,
+	"docs/results/paper.md":                 fill,
 	"docs/results/claims/mnist/steps.svg":   drawCurves,
 	"docs/results/claims/blood32/steps.svg": drawCurves,
 }

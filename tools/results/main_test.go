@@ -48,6 +48,23 @@ func TestFillFollowsPointers(t *testing.T) {
 	}
 }
 
+func TestTablesAreOfOneBuild(t *testing.T) {
+	root := fstest.MapFS{
+		recordsFolder + "a.json": {Data: []byte(`{"build": "1", "title": "A", "synthetic": {"cnn": 1, "probe": 2, "distance": 3}, "without": {"guide": {"cnn": 4}}}`)},
+		recordsFolder + "b.json": {Data: []byte(`{"build": "2"}`)},
+	}
+	const comment = "<!-- suite parts: a -->\n\n"
+	want := comment + "| set | drawn with | cnn | probe | distance |\n|---|---|---|---|---|\n| A | all parts | 1.0 | 2.0 | 3 |\n|  | no guide | 4.0 | 0.0 | 0 |\n\ntext\n"
+	if got, err := fillTables(root, []byte(comment+"| old |\n\ntext\n")); err != nil || string(got) != want {
+		t.Errorf("got %q, %v", got, err)
+	}
+	for _, rows := range []string{"parts: a b", "parts: c", "other: a"} {
+		if _, err := fillTables(root, []byte("<!-- suite "+rows+" -->\n\n")); err == nil {
+			t.Errorf("%s is accepted", rows)
+		}
+	}
+}
+
 func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
 	got, err := curve(fstest.MapFS{
 		"loda.json":           {Data: []byte(`{"steps": 140, "classifier_accuracy": 0.5}`)},

@@ -1,0 +1,53 @@
+"""bench_steering.py SHARE: processor time of `dploda sample` beside that of its steering alone in PyTorch, in turns on one thread.
+
+SHARE is that of a run with a guide and without an encoder. It needs torch and safetensors, and dploda on the PATH.
+"""
+
+import json
+import os
+import pathlib
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+
+import torch
+from safetensors import safe_open
+from safetensors.torch import load_file
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "pipeline/internal/method/guide"))
+from guide import Guide
+
+TURNS, IMAGES = 3, 128
+
+
+def ours(share: pathlib.Path) -> float:
+    """Seconds an image, with the start of the program, the mixture and the network."""
+    with tempfile.TemporaryDirectory() as out:
+        before = os.times()
+        subprocess.run(["dploda", "sample", "--run", share, "--n", str(IMAGES), "--threads", "1", "--format", "npz", "--out", out], check=True, capture_output=True)
+        after = os.times()
+    return (after.children_user + after.children_system - before.children_user - before.children_system) / IMAGES
+
+
+def theirs(guide: Guide, shape: list[int]) -> float:
+    starts, classes = torch.rand(shape) - 0.5, torch.zeros(shape[0], dtype=torch.long)
+    before = time.process_time()
+    guide.finish(guide.prepare(starts, classes), classes, torch.randn)
+    return (time.process_time() - before) / len(starts)
+
+
+def main(share: pathlib.Path) -> None:
+    torch.set_num_threads(1)
+    settings = json.loads(safe_open(share / "guide.safetensors", "pt").metadata()["dploda.settings"])
+    guide, shape = Guide(load_file(share / "guide.safetensors"), settings), [settings["steering"]["cohort"], settings["image"][0], *settings["thumbnail"]]
+    theirs(guide, shape)  # warm-up
+    pairs = [(ours(share), theirs(guide, shape)) for _ in range(TURNS)]
+    dploda, pytorch, ratio = (statistics.median(values) for values in zip(*((a, b, b / a) for a, b in pairs), strict=True))
+    print(f"an image takes {1000 * dploda:.0f} ms in dploda, and its steering {1000 * pytorch:.0f} ms in PyTorch {torch.__version__}: {ratio:.1f} times as long")
+
+
+if len(sys.argv) != 2:
+    sys.exit(__doc__)
+main(pathlib.Path(sys.argv[1]))

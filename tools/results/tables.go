@@ -1,0 +1,94 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"regexp"
+	"strings"
+)
+
+const recordsFolder = "docs/results/suite/"
+
+// A record is a row of tools/suite.py.
+type record struct {
+	Build, Title    string
+	Units, Judged   int
+	Synthetic, Real figures
+	Reverse         float64
+	Without         map[string]figures
+	Seconds         float64 `json:"processor_seconds"`
+}
+
+type figures struct{ CNN, Probe, Distance float64 }
+
+func (f figures) cells() string { return fmt.Sprintf("%.1f | %.1f | %.0f", f.CNN, f.Probe, f.Distance) }
+
+// A form is a table's columns, and the rows that a record has in it.
+type form struct {
+	columns string
+	rows    func(record) []string
+}
+
+var forms = map[string]form{
+	"short": {"set | CNN on synthetic images | on real ones | pre-trained network on synthetic images | on real ones", func(r record) []string {
+		return []string{fmt.Sprintf("%s | %.0f %% | %.0f %% | %.0f %% | %.0f %%", r.Title, r.Synthetic.CNN, r.Real.CNN, r.Synthetic.Probe, r.Real.Probe)}
+	}},
+	"full": {"set | units | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
+		s, real := r.Synthetic, r.Real
+		return []string{fmt.Sprintf("%s | %d | %d | %.1f (%.1f) | %.1f (%.1f) | %.0f (%.0f) | %.1f | %.0f",
+			r.Title, r.Units, r.Judged, s.CNN, real.CNN, s.Probe, real.Probe, s.Distance, real.Distance, r.Reverse, r.Seconds/60)}
+	}},
+	"parts": {"set | drawn with | cnn | probe | distance", func(r record) []string {
+		rows := []string{r.Title + " | all parts | " + r.Synthetic.cells()}
+		for _, part := range []string{"adapters", "network", "guide", "mixture"} {
+			if f, ok := r.Without[part]; ok {
+				rows = append(rows, " | no "+part+" | "+f.cells())
+			}
+		}
+		return rows
+	}},
+}
+
+var table = regexp.MustCompile(`<!-- suite (\w+): ([\w -]+) -->\n\n(?:\|.*\n)*`)
+
+// fillTables writes each table of a page anew. All its records must be of one build.
+func fillTables(root fs.FS, text []byte) ([]byte, error) {
+	var build string
+	var failed error
+	text = table.ReplaceAllFunc(text, func(old []byte) []byte {
+		parts := table.FindStringSubmatch(string(old))
+		f, ok := forms[parts[1]]
+		if !ok {
+			failed = errors.Join(failed, fmt.Errorf("there is no form of table %q", parts[1]))
+			return old
+		}
+		comment, _, _ := bytes.Cut(old, []byte("\n"))
+		out := fmt.Appendf(nil, "%s\n\n| %s |\n|%s\n", comment, f.columns, strings.Repeat("---|", strings.Count(f.columns, "|")+1))
+		for _, name := range strings.Fields(parts[2]) {
+			r, err := readRecord(root, name)
+			if err == nil && build != "" && r.Build != build {
+				err = fmt.Errorf("%s is of another build than the row before it: run tools/suite.py", name)
+			}
+			build, failed = r.Build, errors.Join(failed, err)
+			for _, row := range f.rows(r) {
+				out = fmt.Appendf(out, "| %s |\n", row)
+			}
+		}
+		return out
+	})
+	return text, failed
+}
+
+func readRecord(root fs.FS, name string) (r record, _ error) {
+	content, err := fs.ReadFile(root, recordsFolder+name+".json")
+	if err != nil {
+		return r, err
+	}
+	if err := json.Unmarshal(content, &r); err != nil {
+		return r, fmt.Errorf("record %s: %w", name, err)
+	}
+	return r, nil
+}
