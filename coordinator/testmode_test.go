@@ -68,7 +68,10 @@ func TestBothModesWaitForAllCoordinators(t *testing.T) {
 	first, second := c.replicas[0], c.replicas[1]
 	noisy := newTrial(t, nil, 2, 3)
 	noisy.id.ID = ledger.RunID{9}
-	open := func() error {
+	open := func() error { // either may win an election, also after the restart
+		if _, leads := second.site.Leads(); leads {
+			_ = second.site.Node().TransferLeadership(first.site.Node().ID(), time.Second)
+		}
 		ctx, end := context.WithTimeout(t.Context(), 2*time.Second)
 		defer end()
 		c, err := Open(ctx, Options{StateDir: first.dir, Site: first.site, Run: noisy.id, Fleet: Only(noisy.fleet), Arithmetic: "toy"})
@@ -78,9 +81,6 @@ func TestBothModesWaitForAllCoordinators(t *testing.T) {
 		return err
 	}
 	c.until("an early version is in the way", func() bool {
-		if _, leads := second.site.Leads(); leads {
-			_ = second.site.Node().TransferLeadership(first.site.Node().ID(), time.Second)
-		}
 		err := open()
 		return err != nil && strings.HasSuffix(err.Error(), "which does not know "+BothModes+": upgrade it first (this one runs dploda v0.3.0)")
 	})
