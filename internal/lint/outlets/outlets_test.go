@@ -234,7 +234,7 @@ var (
 
 // innocent are receivers with functions of these names: packages of mathematics,
 // and package testing's in what tests share.
-var innocent = []string{"math", "fmath", "kernel", "floatbits", "t"}
+var innocent = []string{"math", "fmath", "kernel", "linalg", "floatbits", "t"}
 
 // calls are the calls that log or show something, as "package: call".
 func (p *program) calls(report func(string, ...any)) map[string]bool {
