@@ -1,8 +1,6 @@
 package guide
 
 import (
-	"slices"
-
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/safetensors"
@@ -64,30 +62,22 @@ func (r *release) tensors() (tensors []safetensors.Tensor) {
 	return tensors
 }
 
-// blursName is the tensor of steering.Blurs. Release 43d9c5f, which may share a cluster with this one, ignores an
-// unknown tensor but refuses an unknown setting.
-const blursName = "blurs"
-
-// storedBlurs returns the blurs of a file. Those of that release have none, and steered with 2 and 1.
-func storedBlurs(content []byte) (blurs [2]float32) {
-	tensors, _, _ := safetensors.Decode(content) // the container tells what is wrong with a damaged file
-	i := slices.IndexFunc(tensors, func(t safetensors.Tensor) bool { return t.Name == blursName })
-	if i < 0 {
-		return [2]float32{2, 1}
-	}
-	copy(blurs[:], tensors[i].Data)
-	return blurs
-}
+// format3Blurs stand where a file has no key blurs. Format 3 leaves it out at these values, so that a run of release
+// 43d9c5f resumes to the same bytes, and that release reads the file in a cluster that is being upgraded.
+var format3Blurs = [2]float64{2, 1}
 
 // Format 4 is format 3 with an encoder. The texture statistics' channels and levels belong to the format.
 var format3, format4 = sampler.Container{Kind: name, Version: "3"}, sampler.Container{Kind: name, Version: "4"}
 
 func (r *release) encode() ([]byte, error) {
-	container, blurs := format3, r.Steering.Blurs[:]
 	if r.Encoder != nil {
-		container = format4
+		return format4.Encode(r.settings, r.tensors())
 	}
-	return container.Encode(r.settings, append(r.tensors(), safetensors.Tensor{Name: blursName, Dims: []int{len(blurs)}, Data: blurs}))
+	s := r.settings
+	if s.Steering.Blurs == format3Blurs {
+		s.Steering.Blurs = [2]float64{}
+	}
+	return format3.Encode(s, r.tensors())
 }
 
 func decode(content []byte) (r *release, _ error) {
@@ -96,7 +86,7 @@ func decode(content []byte) (r *release, _ error) {
 	if format4.Holds(content) {
 		container = format4
 	}
-	s := settings{Steering: steering{Blurs: storedBlurs(content)}}
+	s := settings{Steering: steering{Blurs: format3Blurs}}
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
 		if !s.valid() || s.Classes > values/minClassValues || s.Encoder != nil && s.Classes*s.Encoder.dim() > values {
 			return nil

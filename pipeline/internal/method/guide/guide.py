@@ -16,7 +16,7 @@ INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hand
 PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
 MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
-EARLIER_BLURS = torch.tensor([2.0, 1.0])  # of files without the tensor blurs
+FORMAT3_BLURS = 2, 1  # where the file has no key blurs
 BIAS_INPUT = 0.2
 IMAGENET_MEAN, IMAGENET_STD = torch.tensor([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]]).reshape(2, 3, 1, 1)
 
@@ -202,7 +202,7 @@ class Guide(Model):
 
     def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float) -> Tensor:
         """Follows the texture's gradient and, given randn for its crops, the encoder's."""
-        coarse_blur, window = self.tensors.get("blurs", EARLIER_BLURS).tolist()
+        coarse_blur, window = self.steering.get("blurs", FORMAT3_BLURS)
         s = {"coarse_blur": coarse_blur, "window": window, **self.steering}
         rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
         for step in range(steps):

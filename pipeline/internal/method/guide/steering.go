@@ -27,8 +27,8 @@ type steering struct {
 	ChromaBlur float64 `json:"chroma_blur"`
 	Chroma     float32 `json:"chroma"`
 	Coarse     float32 `json:"coarse"`
-	// Blurs are those of the low frequencies and of the second moment. The file has them as a tensor, see blursName.
-	Blurs [2]float32 `json:"-"`
+	// Blurs are those of the low frequencies and of the second moment.
+	Blurs [2]float64 `json:"blurs,omitzero"`
 	// As in Adam. The second moment is an average over about Memory steps.
 	Memory  int     `json:"memory"`
 	Epsilon float32 `json:"epsilon"`
@@ -54,7 +54,7 @@ func steeringFor(noise float32) steering {
 		Enlarge: pass{Steps: 36, Rate: 0.06, Momentum: 0.87, Peaks: 0.02},
 
 		Cohort: 16, Grain: 0.015, Maps: 0.3, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
-		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25, Coarse: 1.5, Blurs: [2]float32{2, 1},
+		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25, Coarse: 1.5, Blurs: [2]float64{2, 1},
 		Memory: 5, Epsilon: 0.1, MinSpread: 0.1,
 	}
 }
@@ -74,9 +74,7 @@ func polishFor(textures, encoder float32) pass {
 
 // smoothing is that of the texture's gradient.
 func (s steering) smoothing() device.Smoothing {
-	return device.Smoothing{
-		Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: float64(s.Blurs[0]), Coarse: s.Coarse, Window: float64(s.Blurs[1]), Epsilon: s.Epsilon,
-	}
+	return device.Smoothing{Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: s.Blurs[0], Coarse: s.Coarse, Window: s.Blurs[1], Epsilon: s.Epsilon}
 }
 
 const (
@@ -86,6 +84,6 @@ const (
 )
 
 func (s steering) valid() bool {
-	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, float64(min(s.Blurs[0], s.Blurs[1]))) >= minBlur &&
+	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.Blurs[0], s.Blurs[1]) >= minBlur &&
 		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= maxSteps
 }

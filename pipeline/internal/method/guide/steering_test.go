@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -162,6 +163,21 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 			steeredCohort(t, m, m.Classes-1, func() []float32 { return phase.Levels(data.Image(0)) })
 		})
 	})
+}
+
+func TestAFileKeepsItsBlurs(t *testing.T) {
+	t.Parallel()
+	for _, blurs := range [][2]float64{format3Blurs, {3, 0.5}} {
+		r := newRelease(settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0)})
+		r.Steering.Blurs = blurs
+		file, err := r.encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if s := decoded(t, file).Steering.smoothing(); [2]float64{s.CoarseBlur, s.Window} != blurs || bytes.Contains(file, []byte("blurs")) == (blurs == format3Blurs) {
+			t.Errorf("%v become %+v, or the file has the wrong keys", blurs, s)
+		}
+	}
 }
 
 // The settings are fuzzed, since changes at random places of a file would nearly all hit its tensors.
