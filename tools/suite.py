@@ -45,30 +45,21 @@ class Row:
 ENCODER = ("--hours", "4")
 ENCODER_STEPS = 24
 ROWS = {
-    "malaria": Row("malaria", "malaria cells"),
     "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
     "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
     "histology": Row("histology", "histology"),
     "brain": Row("brain", "brain tumours in MRI"),
     "steel": Row("steel", "defects of steel", images=1440),
-    "boards": Row("boards", "defects of circuit boards", picture="both"),
     "leaves": Row("leaves", "leaves", without=PARTS[:3]),
-    "signs": Row("signs", "traffic signs"),
     "eurosat": Row("eurosat", "satellite images (EuroSAT)", picture="both"),
     "flowers": Row("flowers", "flowers", flags=("--fill",)),
     "faces": Row("faces", "facial expressions", without=PARTS[:3]),
-    "cifar10": Row("cifar10", "photographs (CIFAR-10)"),
-    "fashion-mnist": Row("fashion-mnist", "clothes (Fashion-MNIST)", picture="both"),
-    "mnist": Row("mnist", "digits (MNIST)"),
-    "blood-epsilon1": Row("blood", "blood cells at ε = 1", epsilon=1),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
     "blood-whole": Row("blood", "blood cells, all of init's images", images=None),
     "flowers128": Row("flowers", "flowers", 480, size=128, flags=("--fill",)),
     "flowers128-encoder": Row("flowers", "flowers, with the encoder", 480, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
     "histology128": Row("histology", "histology", 512, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
-    "brain128": Row("brain", "brain tumours in MRI", 512, size=128),
-    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER),
 }
 
 
