@@ -81,6 +81,20 @@ func cubic(x float64) float64 {
 	return 0
 }
 
+// weigh applies taps to four rows.
+func weigh[T uint8 | float32](t taps, rows *[4][]T) [4]float64 {
+	n := len(t.weights)
+	a, b, c, d := rows[0][t.first:][:n], rows[1][t.first:][:n], rows[2][t.first:][:n], rows[3][t.first:][:n]
+	var sumA, sumB, sumC, sumD float64
+	for j, w := range t.weights {
+		sumA += float64(w * float64(a[j]))
+		sumB += float64(w * float64(b[j]))
+		sumC += float64(w * float64(c[j]))
+		sumD += float64(w * float64(d[j]))
+	}
+	return [4]float64{sumA, sumB, sumC, sumD}
+}
+
 // Scale sets dst [C][H][W] to the scaled pixels, which may overshoot their range.
 func Scale[T uint8 | float32](r *Scaler, dst []float32, pixels []T) {
 	from, to := r.From, r.To
@@ -90,16 +104,17 @@ func Scale[T uint8 | float32](r *Scaler, dst []float32, pixels []T) {
 		}
 		return
 	}
-	between, sums := make([]float32, from.H*to.W), make([]float64, to.W)
+	between, sums := make([]float32, (from.H+3)*to.W), make([]float64, to.W)
 	for c := range from.C {
-		for row := range from.H {
-			in, out := pixels[(c*from.H+row)*from.W:][:from.W], between[row*to.W:][:to.W]
+		for first := 0; first < from.H; first += 4 { // so that the additions of four sums overlap
+			var in [4][]T
+			for i := range in {
+				in[i] = pixels[(c*from.H+min(first+i, from.H-1))*from.W:][:from.W]
+			}
 			for x, t := range r.columns {
-				var sum float64
-				for j, p := range in[t.first:][:len(t.weights)] {
-					sum += float64(t.weights[j] * float64(p))
+				for i, sum := range weigh(t, &in) {
+					between[(first+i)*to.W+x] = float32(sum)
 				}
-				out[x] = float32(sum)
 			}
 		}
 		for y, t := range r.rows {
