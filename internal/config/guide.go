@@ -2,6 +2,8 @@ package config
 
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 type Guide struct {
+	// Format is 4 for a guide that knows several looks of a class, where the units pay for them. Without the key it is 3, unless there is an encoder.
+	Format int `yaml:"format,omitempty"`
 	// Share sets the guide's noise, so that the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
 	// Steps is the number of noised sums. A little over half of them give the statistics, and the others train the classifier.
@@ -11,6 +13,9 @@ type Guide struct {
 	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
 }
+
+// GuideFormat is the one that `dploda init` writes.
+const GuideFormat = 4
 
 // DefaultGuide is the section before its keys are read, if there is one.
 func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
@@ -23,6 +28,7 @@ const MinGuideSteps = 5
 
 func (r *RunSpec) checkGuide(c *checker) {
 	g := r.Guide
+	c.require("guide.format", g.Format == 0 || g.Format == GuideFormat, "must be 4 or left out, not %d", g.Format)
 	c.require("guide.share", g.Share > 0 && g.Share < 1, "must lie between 0 and 1, not %v", g.Share)
 	c.within("guide.steps", g.Steps, MinGuideSteps, 1000)
 	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)

@@ -44,21 +44,22 @@ type CropBackward struct {
 	Accumulate  bool
 }
 
-// Match sets D to where the statistics X should move, so that their cohort has the mean of its class
-// and a classifier recognises each member. It is the one op in which lanes influence each other, so a list
+// Match sets D to where the statistics X should move, so that a cohort's members with one target have that mean,
+// and a classifier recognises each. It is the one op in which lanes influence each other, so a list
 // that has it must never see private images.
 //
 // A member's features are f = (X - Centre)·Gains. Where X is shorter than Centre, it stands for the last values,
 // and the first features are Pooled's. Then
 //
-//	m = (Means[class] - the cohort's mean of f)·Metric
+//	m = (Means[target] - the mean of f over the members with that target)·Metric
 //	D = (m + min(Classifier·(1 - p), 1)·‖m‖·g/‖g‖)·Gains
 //
 // for the probability p of the class, by the [logistic.Classifier] at Temperature, and the gradient g of log p by f. Where
 // Known[class] is 0, g is left out. Skews apply last. Lanes beyond the last whole cohort get zeros.
 type Match struct {
-	D, X  Value
-	Class Index // the same throughout a cohort
+	D, X   Value
+	Class  Index // the same throughout a cohort
+	Target Index
 	*Matching
 }
 
@@ -66,7 +67,7 @@ type Match struct {
 type Matching struct {
 	Cohort                                   int     // so many consecutive lanes
 	Centre, Gains, Metric, Pooled, Relevance ParamID // [feature]
-	Means, Weights, Known                    ParamID // [class, feature], [class, input], [class]
+	Means, Weights, Known                    ParamID // [target, feature], [class, input], [class]
 	Classifier, Temperature                  float32
 	Skews                                    []Skew
 }
@@ -123,20 +124,20 @@ func (b *Builder) Crop(x, box Value, height, width int) Value {
 }
 
 // Match is where the statistics x {n,1,1} should move.
-func (b *Builder) Match(x Value, class Index, m Matching) Value {
+func (b *Builder) Match(x Value, class, target Index, m Matching) Value {
 	n, dim, classes := b.Shape(x).Len(), b.dims(m.Centre, 1)[0], b.index(class).N
 	b.checkShape("statistics", x, Shape{min(n, dim), 1, 1})
 	for _, p := range []ParamID{m.Centre, m.Gains, m.Metric, m.Pooled, m.Relevance} {
 		b.checkConstant(p, dim)
 	}
-	b.checkConstant(m.Means, classes, dim)
+	b.checkConstant(m.Means, b.index(target).N, dim)
 	b.checkConstant(m.Weights, classes, logistic.Inputs(dim))
 	b.checkConstant(m.Known, classes)
 	if m.Cohort < 1 || slices.ContainsFunc(m.Skews, func(s Skew) bool { return s.At < 0 || s.At >= n }) {
 		b.fail("a match needs a cohort, and skews within its %d statistics", n)
 	}
 	d := b.value(b.Shape(x))
-	return b.record(d, &Match{D: d, X: x, Class: class, Matching: &m})
+	return b.record(d, &Match{D: d, X: x, Class: class, Target: target, Matching: &m})
 }
 
 // Momentum updates the inputs m.Velocity and m.Variance, which keep their values from one Run to the next.

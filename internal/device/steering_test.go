@@ -39,7 +39,8 @@ func (s steered) match(x Value, features int, change func(*Matching)) Value {
 	if change != nil {
 		change(&m)
 	}
-	return s.Match(x, s.Index("class", 3), m)
+	class := s.Index("class", 3)
+	return s.Match(x, class, class, m)
 }
 
 // A pullback's ops stand where it was recorded, between what gives its gradient and what takes its result.

@@ -235,30 +235,36 @@ func matchCases() (cases []SteeringCase) {
 }
 
 func checkMatch(t T, dev device.Device, name string, statistics, features int, m device.Matching) {
+	const targets = 4
 	known := []float32{1, 0, 1}
 	f := recorded(t, dev, name, func(b *device.Builder) {
 		m.Centre, m.Gains, m.Metric = b.Param("Centre", false, features), b.Param("Gains", false, features), b.Param("Metric", false, features)
 		m.Pooled, m.Relevance, m.Known = b.Param("Pooled", false, features), b.Param("Relevance", false, features), b.Param("Known", false, len(known))
-		m.Means, m.Weights = b.Param("Means", false, len(known), features), b.Param("Weights", false, len(known), logistic.Inputs(features))
-		b.Output("d", b.Match(b.Input("x", device.Shape{C: statistics, H: 1, W: 1}), b.Index("class", len(known)), m))
+		m.Means, m.Weights = b.Param("Means", false, targets, features), b.Param("Weights", false, len(known), logistic.Inputs(features))
+		b.Output("d", b.Match(b.Input("x", device.Shape{C: statistics, H: 1, W: 1}), b.Index("class", len(known)), b.Index("target", targets), m))
 	})
 	f.params["Known"], f.params["Weights"] = known, newGenerator(name).normal(len(f.params["Weights"]), 1)
 	s, whole := f.compile(t, f.list), dev.Lanes()-dev.Lanes()%m.Cohort
 	f.setAll(t, s)
 	for run := range known { // so that even a single cohort has each class
 		class := func(lane int) int { return (lane/m.Cohort + run) % len(known) }
+		target := func(lane int) int { return (run*lane*lane/3 + 1) % targets } // one for all at first
 		for lane := range dev.Lanes() {
 			must(t, s.SetIndex("class", lane, class(lane)))
+			must(t, s.SetIndex("target", lane, target(lane)))
 		}
 		poison(s)
 		must(t, s.Run())
 		for first := 0; first < whole; first += m.Cohort {
-			var cohort [][]float64
-			for _, e := range f.examples[first:][:m.Cohort] {
-				cohort = append(cohort, widen(e.inputs)["x"])
+			lanes, statistics := map[int][]int{}, map[int][][]float64{} // by target
+			for lane := first; lane < first+m.Cohort; lane++ {
+				k := target(lane)
+				lanes[k], statistics[k] = append(lanes[k], lane), append(statistics[k], widen(f.examples[lane].inputs)["x"])
 			}
-			for member, want := range matched(m, widen(f.params), class(first), cohort) {
-				compare(t, fmt.Sprintf("lane %d in class %d", first+member, class(first)), f.output(t, s, "d", first+member), want, Float32.Forward)
+			for k, members := range lanes {
+				for i, want := range matched(m, widen(f.params), class(first), k, statistics[k]) {
+					compare(t, fmt.Sprintf("lane %d in class %d", members[i], class(first)), f.output(t, s, "d", members[i]), want, Float32.Forward)
+				}
 			}
 		}
 		for lane := whole; lane < dev.Lanes(); lane++ {
@@ -284,6 +290,9 @@ func checkMomentum(t T, dev device.Device, name string, shape device.Shape) {
 	m := device.Momentum{
 		Decay: 0.8, Gain: 0.6,
 		Smoothing: device.Smoothing{Blur: 0.45, ChromaBlur: 0.6, Chroma: 0.25, CoarseBlur: 2, Coarse: 1.5, Window: 1, Epsilon: 0.1},
+	}
+	if shape.H == 1 {
+		m.Coarse = 0 // which a device may skip
 	}
 	f := recorded(t, dev, name, func(b *device.Builder) {
 		m.Velocity, m.Variance = b.Input("velocity", shape), b.Input("variance", device.Shape{C: 1, H: shape.H, W: shape.W})

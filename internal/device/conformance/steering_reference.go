@@ -139,8 +139,8 @@ func whitenedGram(features tensor, whitening []float64) (packed []float64) {
 	return packed
 }
 
-// matched is a [device.Match] of a cohort's statistics. p has its parameters by the names of their fields.
-func matched(m device.Matching, p map[string][]float64, class int, cohort [][]float64) (directions [][]float64) {
+// matched is a [device.Match] of the statistics of a cohort's members with one target. p has its parameters by the names of their fields.
+func matched(m device.Matching, p map[string][]float64, class, target int, cohort [][]float64) (directions [][]float64) {
 	dim := len(p["Centre"])
 	first := dim - len(cohort[0])
 	var features [][]float64
@@ -153,7 +153,7 @@ func matched(m device.Matching, p map[string][]float64, class int, cohort [][]fl
 		}))
 	}
 	mismatch := vector(dim, func(j int) float64 {
-		return (p["Means"][class*dim+j] - meanOf(vector(len(cohort), func(i int) float64 { return features[i][j] }))) * p["Metric"][j]
+		return (p["Means"][target*dim+j] - meanOf(vector(len(cohort), func(i int) float64 { return features[i][j] }))) * p["Metric"][j]
 	})
 	logProbability := func(f []float64) float64 {
 		input := vector(dim, func(j int) float64 { return (f[j] - p["Pooled"][j]) * p["Relevance"][j] })

@@ -135,7 +135,7 @@ func (c *compiler) match(o *device.Match) step {
 			for member := range o.Cohort {
 				m.Set(member, x.read(s, first+member))
 			}
-			m.Match(s.indexes[o.Class][first], d.Len(), func(member int, direction []float32) { d.load(s, first+member, direction) })
+			m.Match(s.indexes[o.Class][first], s.indexes[o.Target][first:][:o.Cohort], d.Len(), func(member int, direction []float32) { d.load(s, first+member, direction) })
 		}
 		for lane := whole; lane < lanes; lane++ {
 			d.update(s, lane, func(direction []float32) { clear(direction) })

@@ -45,11 +45,11 @@ func (c *compiler) steering(op device.Op) step {
 }
 
 type matchArgs struct {
-	x                                                                           tensor
-	d, mismatch, input, logits, residual, ascent                                planesArgs
-	row, centre, gains, metric, pooled, relevance, means, weights, known, skews driver.Address
-	features, first, inputs, classes, cohort, whole                             int32
-	classifier, temperature                                                     float32
+	x                                                                                   tensor
+	d, mismatch, input, logits, residual, ascent                                        planesArgs
+	row, target, centre, gains, metric, pooled, relevance, means, weights, known, skews driver.Address
+	features, first, inputs, classes, cohort, whole                                     int32
+	classifier, temperature                                                             float32
 }
 
 func (w *workspace) match(o *device.Match) {
@@ -61,7 +61,7 @@ func (w *workspace) match(o *device.Match) {
 	w.steps = append(w.steps, func(s *stream) {
 		args := matchArgs{
 			w.layout(o.X).of(s), d.of(s), mismatch.of(s), input.of(s), logits.of(s), residual.of(s), ascent.of(s),
-			s.index(o.Class, s.first), s.raw(o.Centre), s.raw(o.Gains), s.raw(o.Metric), s.raw(o.Pooled), s.raw(o.Relevance),
+			s.index(o.Class, s.first), s.index(o.Target, s.first), s.raw(o.Centre), s.raw(o.Gains), s.raw(o.Metric), s.raw(o.Pooled), s.raw(o.Relevance),
 			s.raw(o.Means), s.raw(o.Weights), s.raw(o.Known), s.table(skews),
 			int32(features), int32(features - d.C), int32(inputs), int32(classes), int32(o.Cohort), int32(whole), o.Classifier, o.Temperature,
 		}

@@ -23,7 +23,8 @@ func compileSteering(t *testing.T) *executable {
 	b, number := device.NewBuilder(), device.Shape{C: 1, H: 1, W: 1}
 	x, velocity, each := b.Input("x", steeredShape), b.Input("velocity", steeredShape), b.Param("each", false, p.Dim)
 	statistics := b.Texture(x, p, b.Param("whitening", false, 1, texture.WhiteningSize))
-	d := b.Match(statistics, b.Index("class", classes), device.Matching{
+	class := b.Index("class", classes)
+	d := b.Match(statistics, class, class, device.Matching{
 		Cohort: 3, Classifier: 3, Temperature: 1, Centre: each, Gains: each, Metric: each, Pooled: each, Relevance: each,
 		Means: b.Param("means", false, classes, p.Dim), Weights: b.Param("weights", false, classes, logistic.Inputs(p.Dim)), Known: b.Param("known", false, classes),
 	})

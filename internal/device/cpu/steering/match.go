@@ -42,18 +42,28 @@ func (m *Matcher) Set(member int, statistics []float32) {
 	kernel.Multiply(own, own, t.Gains[first:])
 }
 
-// Match calls out with the last n values of each member's direction, which the next call overwrites.
-func (m *Matcher) Match(class, n int, out func(member int, direction []float32)) {
+// Match takes each member's target. It calls out with the last n values of each one's direction, which the next call overwrites.
+func (m *Matcher) Match(class int, targets []int, n int, out func(member int, direction []float32)) {
+	groups := map[int][]int{}
+	for member, target := range targets {
+		groups[target] = append(groups[target], member)
+	}
+	for target, members := range groups {
+		m.matchGroup(class, target, members, n, out)
+	}
+}
+
+func (m *Matcher) matchGroup(class, target int, members []int, n int, out func(member int, direction []float32)) {
 	t, dim := m.targets, len(m.mismatch)
-	copy(m.mismatch, t.Means[class*dim:])
-	for _, features := range m.features {
-		kernel.AddScaled(m.mismatch, -1/float32(len(m.features)), features)
+	copy(m.mismatch, t.Means[target*dim:])
+	for _, member := range members {
+		kernel.AddScaled(m.mismatch, -1/float32(len(members)), m.features[member])
 	}
 	kernel.Multiply(m.mismatch, m.mismatch, t.Metric)
-	for member, features := range m.features {
+	for _, member := range members {
 		copy(m.direction, m.mismatch)
 		if t.Known[class] != 0 {
-			m.addAscent(features, class)
+			m.addAscent(m.features[member], class)
 		}
 		kernel.Multiply(m.direction, m.direction, t.Gains)
 		own := m.direction[dim-n:]

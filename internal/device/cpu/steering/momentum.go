@@ -38,7 +38,9 @@ func (p *Preconditioner) smooth(gradient []float32) []float32 {
 		kernel.AddScaled(plane, -1, p.luma)
 		kernel.Combine(plane, p.op.Chroma, p.chroma.Apply(p.blurred, plane), 1, p.luma)
 	}
-	kernel.AddScaled(d, p.op.Coarse, p.coarse.Apply(p.blurred, d))
+	if p.op.Coarse != 0 {
+		kernel.AddScaled(d, p.op.Coarse, p.coarse.Apply(p.blurred, d))
+	}
 	kernel.Combine(d, linalg.Sqrt(float32(len(d)))/linalg.Norm(d), d, 0, d)
 	return d
 }

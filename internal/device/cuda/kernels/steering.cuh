@@ -17,7 +17,7 @@ struct Match {
     Tensor x;
     Planes d;
     Planes mismatch, input, logits, residual, ascent; // vectors of each example
-    const int *row;                                   // each example's class
+    const int *row, *target;                          // each example's class, and its row of the means
     const float *centre, *gains, *metric, *pooled, *relevance, *means, *weights, *known;
     const float *skews; // [statistic][up, down]
     int features;
@@ -31,12 +31,14 @@ struct Match {
     __device__ inline float feature(int example, int j) const { return j < first ? pooled[j] : (get(x, example, j - first) - centre[j]) * gains[j]; }
 };
 
-// match_means sets the mismatch of each example's cohort.
+// match_means sets the mismatch of each example, and of those in its cohort that share its target.
 KERNEL(match_means, 256, Match) {
     each_item(a.features, [&](int j) {
-        float sum = 0;
-        for (int member = 0; member < a.cohort; member++) sum += a.feature(a.leader() + member, j);
-        a.mismatch.set(j, 0, (a.means[(i64)a.own_class() * a.features + j] - sum / a.cohort) * a.metric[j]);
+        const int target = a.target[blockIdx.y];
+        float sum = 0, members = 0;
+        for (int example = a.leader(); example < a.leader() + a.cohort; example++)
+            if (a.target[example] == target) sum += a.feature(example, j), members++;
+        a.mismatch.set(j, 0, (a.means[(i64)target * a.features + j] - sum / members) * a.metric[j]);
     });
 }
 

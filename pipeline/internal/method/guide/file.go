@@ -12,11 +12,15 @@ type settings struct {
 	Image     [3]int `json:"image"`
 	Thumbnail [2]int `json:"thumbnail"`
 	texture.Depth
-	Classes  int      `json:"classes"`
-	Steering steering `json:"steering"`
+	Classes int `json:"classes"`
+	// Components are those of each class that have means of their own; 0 if it has only one mean.
+	Components int      `json:"components,omitempty"`
+	Steering   steering `json:"steering"`
 	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
 	Direct  bool      `json:"direct,omitempty"`
 	Encoder *encoding `json:"encoder,omitempty"`
+
+	format3 bool // a stopped run of release 43d9c5f must resume to the same bytes
 }
 
 func (s settings) image() device.Shape {
@@ -36,7 +40,7 @@ func (s settings) valid() bool {
 	const maxLevels = 8
 	i, t := s.image(), s.thumbnail()
 	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= maxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
-		s.Steering.valid() && (s.Encoder == nil || s.Encoder.valid())
+		s.Components >= 0 && s.Components <= maxCohort && s.Steering.valid() && (s.Encoder == nil || s.Encoder.valid())
 }
 
 // A release is what a guide's file holds.
@@ -62,33 +66,24 @@ func (r *release) tensors() (tensors []safetensors.Tensor) {
 	return tensors
 }
 
-// format3Blurs stand where a file has no key blurs. Format 3 leaves it out at these values, so that a run of release
-// 43d9c5f resumes to the same bytes, and that release reads the file in a cluster that is being upgraded.
-var format3Blurs = [2]float64{2, 1}
-
-// Format 4 is format 3 with an encoder. The texture statistics' channels and levels belong to the format.
+// Format 4 is format 3 with components, an encoder and fewer settings. The texture statistics' channels and levels belong to the format.
 var format3, format4 = sampler.Container{Kind: name, Version: "3"}, sampler.Container{Kind: name, Version: "4"}
 
 func (r *release) encode() ([]byte, error) {
-	if r.Encoder != nil {
-		return format4.Encode(r.settings, r.tensors())
+	if r.format3 {
+		return format3.Encode(r.settings, r.tensors())
 	}
-	s := r.settings
-	if s.Steering.Blurs == format3Blurs {
-		s.Steering.Blurs = [2]float64{}
-	}
-	return format3.Encode(s, r.tensors())
+	return format4.Encode(r.settings, r.tensors())
 }
 
 func decode(content []byte) (r *release, _ error) {
 	const minClassValues = 1000 // a class takes more values than that
-	container := format3
-	if format4.Holds(content) {
-		container = format4
+	container, s := format4, settings{format3: !format4.Holds(content)}
+	if s.format3 {
+		container = format3
 	}
-	s := settings{Steering: steering{Blurs: format3Blurs}}
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
-		if !s.valid() || s.Classes > values/minClassValues || s.Encoder != nil && s.Classes*s.Encoder.dim() > values {
+		if !s.valid() || s.Classes > values/minClassValues/(1+s.Components) || s.Encoder != nil && s.Classes*(1+s.Components)*s.Encoder.dim() > values {
 			return nil
 		}
 		r = newRelease(s)

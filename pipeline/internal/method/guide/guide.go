@@ -87,6 +87,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 
 func calibrate(r *phase.Run) (phase.Phase, error) {
 	p, epsilon := &guide{run: r, settings: settingsOf(r)}, r.Spec.Guide.Share*r.Spec.Privacy.Epsilon
+	p.settings.format3 = r.Encoder == nil && r.Spec.Guide.Format != config.GuideFormat
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
@@ -111,8 +112,12 @@ func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan
 		return plan.Mechanism{}, fmt.Errorf("a guide with an encoder needs at least %d steps, not %d", 3*config.MinGuideSteps, steps)
 	}
 	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) (dim int) {
-		if signal*math.Sqrt(float64(steps)) < minFullSignal {
+		total := signal * math.Sqrt(float64(steps))
+		if total < minFullSignal {
 			p.settings.Depth = compactDepth
+		}
+		if !p.settings.format3 && !p.settings.Direct {
+			p.settings.Components = componentsFor(total / float64(p.settings.Classes))
 		}
 		for _, m := range newRelease(p.settings).models {
 			dim = max(dim, m.sumDim())
@@ -148,6 +153,9 @@ func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
 	}
+	if n := l.divided(); n > 0 {
+		section.Summary += fmt.Sprintf(" Two distinct looks were found, and are kept apart, in %d of the %d classes.", n, l.Classes)
+	}
 	if p.run.Baselines() {
 		own, err := l.newPredictor(p.run.Encoder, o.Device, o.Generator.Threads)
 		if err != nil {
@@ -172,13 +180,14 @@ func audited(r *phase.Run, _ int) error {
 	return r.Add(phase.Method{New: calibrate})
 }
 
-// auditedEncoder has a tiny encoder of random weights.
+// auditedEncoder has a tiny encoder of random weights, and a step that sums by component.
 func auditedEncoder(r *phase.Run, steps int) error {
 	if err := audited(r, steps); err != nil {
 		return err
 	}
 	p, _ := phase.Find[*guide](r.Phases)
 	r.Encoder = vit.Random(1)
+	p.settings.format3, p.settings.Components = false, 2
 	p.settings.Encoder, p.encoderOnly = newEncoding(r.Encoder, p.settings.image()), true
 	return nil
 }

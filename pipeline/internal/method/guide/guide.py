@@ -10,13 +10,13 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-# The statistics of format 3. The filters and all settings of the steering are in the file.
+# The statistics of formats 3 and 4. The filters and all settings of the steering are in the file.
 BANDS, MIN_CONTRAST, FLATNESS = 16, 0.01, 0.05
 INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hands to the next
 PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
 MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
-FORMAT3_BLURS = 2, 1  # where the file has no key blurs
+SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1, "memory": 1}  # where the file has no such keys
 BIAS_INPUT = 0.2
 IMAGENET_MEAN, IMAGENET_STD = torch.tensor([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]]).reshape(2, 3, 1, 1)
 
@@ -62,13 +62,13 @@ def triangles(inputs: int, outputs: int, start: Tensor, length: Tensor) -> Tenso
     return F.normalize((step.clamp(min=1) - (torch.arange(inputs).to(step) - centres).abs()).clamp(min=0), p=1, dim=3)
 
 
-def precondition(gradient: Tensor, variance: Tensor, averaging: float, s: dict[str, float]) -> Tensor:
+def precondition(gradient: Tensor, variance: Tensor, step: int, s: dict[str, float]) -> Tensor:
     """Smooths a gradient, and divides it by its local running root mean square as in Adam. It updates the variance."""
     d = blur(gradient, s["blur"])
     luma = d.mean(1, keepdim=True)
     d = luma + s["chroma"] * blur(d - luma, s["chroma_blur"])
     d = F.normalize(d + s["coarse"] * blur(d, s["coarse_blur"]), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
-    variance.lerp_(blur(d.square().mean(1, keepdim=True), s["window"]), averaging)
+    variance.lerp_(blur(d.square().mean(1, keepdim=True), s["window"]), 1 / min(step + 1, s["memory"]))
     return d / (variance + s["epsilon"]).sqrt()
 
 
@@ -88,15 +88,42 @@ class Model:
         x = F.pad(F.normalize((features - self.tensors["pooled"]) * self.tensors["relevance"]), (0, 1), value=BIAS_INPUT)
         return x @ self.tensors["weights"][:, : x.shape[1]].T
 
-    def match(self, features: Tensor, k: int, metric: Tensor | float) -> Tensor:
+    def assign(self, deviations: Tensor, k: int) -> Tensor:
+        """Gives each image a component of class k, within their quotas. Those that lean most toward one choose first."""
+        offsets, proportions = self.tensors["offsets"][k], self.tensors["proportions"][k]
+        quotas, components = torch.zeros_like(proportions), [-1] * len(deviations)
+        for _ in deviations:
+            quotas[(proportions / (2 * quotas + 1)).argmax()] += 1
+        for choice in (deviations @ offsets.T).flatten().argsort(descending=True, stable=True).tolist():
+            image, component = divmod(choice, len(offsets))
+            if components[image] < 0 and quotas[component] > 0:
+                components[image] = component
+                quotas[component] -= 1
+        return torch.tensor(components, device=offsets.device)
+
+    def mismatch(self, features: Tensor, k: int, metric: Tensor | float, assigned: "Assigned") -> Tensor:
+        """Compares the cohort with class k at first, and from then on each of its parts with a component."""
+        mean = self.tensors["means"][k]
+        if self not in assigned:
+            if "offsets" in self.tensors:
+                assigned[self] = self.assign((features - features.mean(0)) * metric, k)
+            return (mean - features.mean(0)).expand_as(features) * metric
+        components = assigned[self]
+        offsets, together = self.tensors["offsets"][k, components], F.normalize((components[:, None] == components).to(features), p=1)
+        return (mean + offsets - offsets.mean(0) - together @ features) * metric
+
+    def match(self, features: Tensor, k: int, metric: Tensor | float, assigned: "Assigned") -> Tensor:
         """Points to where the cohort has the mean features of class k, and the classifier recognises each image."""
         t, s = self.tensors, self.steering
-        d = ((t["means"][k] - features.detach().mean(0)) * metric).repeat(len(features), 1)
+        d = self.mismatch(features.detach(), k, metric, assigned)
         if t["known"][k]:
             log_p = (self.logits(features) / s["temperature"]).log_softmax(1)[:, k, None]
             weight = (s["classifier"] * (1 - log_p.detach().exp())).clamp(max=1)
-            d += weight * d[0].norm() * F.normalize(torch.autograd.grad(log_p.sum(), features)[0])
+            d += weight * d.norm(dim=1, keepdim=True) * F.normalize(torch.autograd.grad(log_p.sum(), features)[0])
         return d
+
+
+Assigned = dict[Model, Tensor]  # the components of a cohort's images, within one pass
 
 
 class Encoder(Model):
@@ -124,10 +151,10 @@ class Encoder(Model):
         return self.standardise(torch.cat([*(tokens[:, leading:].mean(1) for tokens in layers), layers[-1][:, 0]], 1))
 
     @torch.enable_grad()
-    def gradient(self, cohort: Tensor, k: int, boxes: Tensor) -> Tensor:
+    def gradient(self, cohort: Tensor, k: int, boxes: Tensor, assigned: Assigned) -> Tensor:
         cohort = cohort.detach().requires_grad_()
         features = self.features(cohort, boxes.to(cohort))
-        return torch.autograd.grad(features, cohort, self.match(features, k, 1))[0]
+        return torch.autograd.grad(features, cohort, self.match(features, k, 1, assigned))[0]
 
 
 class Guide(Model):
@@ -186,14 +213,14 @@ class Guide(Model):
         return logits
 
     @torch.enable_grad()
-    def gradient(self, cohort: Tensor, k: int, peaks: float) -> Tensor:
+    def gradient(self, cohort: Tensor, k: int, peaks: float, assigned: Assigned) -> Tensor:
         s, cohort = self.steering, cohort.detach().requires_grad_()
         blocks = list(self.blocks(cohort))
         features = self.features(blocks)
         weights = {"gram": 1, "maps": s["maps"], "peaks": peaks}
         metric = torch.cat([torch.full_like(values[0], weights[kind]) for kind, _, values in blocks])
         first = features.shape[1] - len(metric)
-        d = self.match(features, k, F.pad(metric, (first, 0)) / self.tensors["gains"].square())
+        d = self.match(features, k, F.pad(metric, (first, 0)) / self.tensors["gains"].square(), assigned)
         for (kind, level, _), part in zip(blocks, d[:, first:].split([values.shape[1] for _, _, values in blocks], 1), strict=True):
             if kind == "peaks":  # spots may grow only at coarse levels, where they leave no specks
                 outward = (part > 0) == torch.arange(part.shape[1], device=d.device) % 2
@@ -202,15 +229,14 @@ class Guide(Model):
 
     def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float) -> Tensor:
         """Follows the texture's gradient and, given randn for its crops, the encoder's."""
-        coarse_blur, window = self.steering.get("blurs", FORMAT3_BLURS)
-        s = {"coarse_blur": coarse_blur, "window": window, **self.steering}
+        s = SMOOTHING | self.steering
+        assigned: Assigned = {}
         rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
         for step in range(steps):
-            averaging = 1 / min(step + 1, s["memory"])
-            velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks), variances[0], averaging, s)
+            velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], step, s)
             if randn and (e := self.encoder):
-                gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn))
-                velocity += e.steering["gain"] * precondition(gradient, variances[1], averaging, e.steering["smoothing"])
+                gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn), assigned)
+                velocity += e.steering["gain"] * precondition(gradient, variances[1], step, e.steering["smoothing"] | {"memory": e.steering["memory"]})
             cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
         return cohort
 

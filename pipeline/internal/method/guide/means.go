@@ -7,12 +7,15 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
 
+// minUnits keeps a noised count positive.
+const minUnits = 1e-3
+
 // setMeans denoises the released means. Noise that is left in a class's mean shows in all its images, and a
 // classifier that learns from these takes it for a mark of the class.
 func (t *training) setMeans(e clipped.Means) {
 	pooled, pooledNoise := e.Mean(0, t.classes)
 	for k := range t.classes {
-		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), 1e-3)
+		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), minUnits)
 	}
 	linalg.Scale(t.shares, 1/linalg.Sum(t.shares))
 	differences, noises := slices.Collect(slices.Chunk(t.means, t.dim)), make([]float32, t.classes)
@@ -37,6 +40,7 @@ func (t *training) setMeans(e clipped.Means) {
 		t.noise[k] = noises[k] * linalg.Sum(restore) / float32(t.dim)
 	}
 	t.setRelevance()
+	t.setComponents(restore)
 }
 
 // setRelevance takes the features' variances between the classes. A variance from few classes is

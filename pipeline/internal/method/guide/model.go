@@ -16,11 +16,14 @@ type model struct {
 	encoding     *encoding        // of an encoder's; else nil
 	blocks       []texture.Block
 	classes, dim int
+	components   int // of each class, or 0
 
 	whitening     []float32 // [level][texture.WhiteningSize]
 	centre, gains []float32
 	means         []float32 // [class][feature]
 	noise         []float32 // [class]: the standard deviation of the noise in its means
+	offsets       []float32 // [class][component][feature]: the components' means, less their class's
+	proportions   []float32 // [class][component]; zero in a class without distinct ones
 	logistic.Classifier
 	counts []float32 // the noised units of each class
 	known  []float32 // 1 for a class that the classifier recognises more often than chance, else 0
@@ -29,11 +32,11 @@ type model struct {
 func newTextureModel(s settings) *model {
 	weights, biases := texture.Filters(s.Image[0])
 	p := texture.New(s.Image[0], [2]int(s.Image[1:]), s.Thumbnail, s.Depth, weights, biases)
-	return (&model{pyramid: p, blocks: p.Blocks, classes: s.Classes, dim: p.Dim}).allocate()
+	return (&model{pyramid: p, blocks: p.Blocks, classes: s.Classes, components: s.Components, dim: p.Dim}).allocate()
 }
 
 func newEncoderModel(s settings) *model {
-	m := &model{encoding: s.Encoder, classes: s.Classes}
+	m := &model{encoding: s.Encoder, classes: s.Classes, components: s.Components}
 	for range len(s.Encoder.Layers) + 1 {
 		m.blocks = append(m.blocks, texture.Block{From: m.dim, To: m.dim + s.Encoder.Width})
 		m.dim += s.Encoder.Width
@@ -67,6 +70,9 @@ func (m *model) layout() (tensors []tensor) {
 			{"biases", &p.Biases, []int{len(p.Biases)}},
 			{"whitening", &m.whitening, []int{len(p.Levels), texture.WhiteningSize}},
 		}
+	}
+	if m.components > 0 {
+		tensors = append(tensors, tensor{"offsets", &m.offsets, []int{m.classes, m.components, m.dim}}, tensor{"proportions", &m.proportions, []int{m.classes, m.components}})
 	}
 	return append(tensors, []tensor{
 		{"centre", &m.centre, []int{m.dim}},

@@ -15,25 +15,30 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
-const className, velocityName, varianceName, rateName, averagingName = "class", "velocity", "variance", "rate", "averaging"
+const className, targetName, velocityName, varianceName, rateName, averagingName = "class", "target", "velocity", "variance", "rate", "averaging"
 
 // An optimizer takes cohorts through a pass. Its op list is one step, and the pixels stay on the device between steps.
 type optimizer struct {
 	*program
 	*release
-	pass   pass
-	shape  device.Shape
-	models []*model // that steer
+	pass       pass
+	shape      device.Shape
+	models     []*model // that steer
+	statistics []int    // of each, at this shape
 }
 
 func (r *release) newOptimizer(dev device.Device, shape device.Shape, p pass, models []*model, encoder *vit.Model) (_ *optimizer, err error) {
 	o, g, number := &optimizer{release: r, pass: p, shape: shape, models: models}, newGraph(shape, encoder), device.Shape{C: 1, H: 1, W: 1}
-	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, shape), g.Input(averagingName, number)
+	class, velocity := g.Index(className, r.Classes), g.Input(velocityName, shape)
 	for _, m := range models {
-		statistics := g.statistics(m)
+		statistics, target := g.statistics(m), g.Index(m.name(targetName), m.classes*(1+m.components))
+		if m.components > 0 {
+			g.Output(m.name(statisticsName), statistics)
+		}
+		o.statistics = append(o.statistics, g.Shape(statistics).Len())
 		momentum := device.Momentum{
-			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: averaging,
-			G:         g.Pullback(statistics, g.Match(statistics, class, o.matching(g, m, g.Shape(statistics).Len())), g.image),
+			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: g.Input(m.name(averagingName), number),
+			G:         g.Pullback(statistics, g.Match(statistics, class, target, o.matching(g, m, g.Shape(statistics).Len())), g.image),
 			Smoothing: r.Steering.smoothing(), Decay: p.Momentum, Gain: 1,
 		}
 		if e := m.encoding; e != nil { // it adds to the velocity that the texture's gradient has left
@@ -57,7 +62,7 @@ func (o *optimizer) matching(g *graph, m *model, n int) device.Matching {
 		Cohort: s.Cohort, Classifier: s.Classifier, Temperature: s.Temperature,
 		Centre: vector("centre", m.centre), Gains: vector("gains", m.gains), Metric: vector("metric", o.metric(m, first)),
 		Pooled: vector("pooled", m.Pooled), Relevance: vector("relevance", m.Relevance), Known: vector("known", m.known),
-		Means: g.constant(m.name("means"), m.means, m.classes, m.dim), Weights: g.constant(m.name("weights"), m.Weights, m.classes, logistic.Inputs(m.dim)),
+		Means: g.constant(m.name("means"), m.targets(s.Cohort), m.classes*(1+m.components), m.dim), Weights: g.constant(m.name("weights"), m.Weights, m.classes, logistic.Inputs(m.dim)),
 	}
 	if e := m.encoding; e != nil {
 		match.Classifier, match.Temperature = e.Classifier, e.Temperature
@@ -113,6 +118,9 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 			if err = errors.Join(ctx.Err(), o.schedule(s, members, step)); err == nil {
 				err = s.Run()
 			}
+			if step == 0 && err == nil && o.Components > 0 {
+				err = o.retarget(s, members)
+			}
 		}
 		if err != nil || o.pass.Steps <= 0 {
 			return err
@@ -126,7 +134,7 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 	for lane, m := range members {
 		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(imageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
 		for _, model := range o.models {
-			err = errors.Join(err, s.SetInput(model.name(varianceName), lane, zeros[:o.shape.H*o.shape.W]))
+			err = errors.Join(err, s.SetIndex(model.name(targetName), lane, m.Class), s.SetInput(model.name(varianceName), lane, zeros[:o.shape.H*o.shape.W]))
 		}
 	}
 	return err
@@ -134,12 +142,29 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 
 // schedule sets the inputs that change from step to step.
 func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
-	averaging := []float32{1 / float32(min(step+1, o.Steering.Memory))}
+	averaging := func(memory int) []float32 { return []float32{1 / float32(min(step+1, max(memory, 1)))} }
 	for lane, m := range members {
 		rate := []float32{m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)}
-		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
-		if e := o.models[len(o.models)-1].encoding; e != nil {
-			err = errors.Join(err, s.SetInput(boxName, lane, e.box(m.Random)))
+		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging(o.Steering.Memory)))
+		if last := o.models[len(o.models)-1]; last.encoding != nil {
+			err = errors.Join(err, s.SetInput(boxName, lane, last.encoding.box(m.Random)), s.SetInput(last.name(averagingName), lane, averaging(last.encoding.Memory)))
+		}
+	}
+	return err
+}
+
+// retarget gives each member a component of its class in place of the class, by its statistics of the last step.
+func (o *optimizer) retarget(s device.Stream, members []member) (err error) {
+	for i, m := range o.models {
+		for first := 0; first < len(members); first += o.Steering.Cohort {
+			class, statistics := members[first].Class, make([][]float32, o.Steering.Cohort)
+			for j := range statistics {
+				statistics[j] = make([]float32, o.statistics[i])
+				err = errors.Join(err, s.Output(m.name(statisticsName), first+j, statistics[j]))
+			}
+			for j, k := range m.assign(class, statistics, o.metric(m, m.dim-o.statistics[i])) {
+				err = errors.Join(err, s.SetIndex(m.name(targetName), first+j, m.classes+class*m.components+k))
+			}
 		}
 	}
 	return err

@@ -63,9 +63,10 @@ func randomRelease(t *testing.T, s settings, random *draws.Stream) *release {
 		}
 		fit.setGains(slices.Clone(fit.deviations), 0)
 		m.known[1] = 1
-		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights} {
+		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights, m.offsets} {
 			random.Normals(values)
 		}
+		copy(m.proportions, []float32{0, 0, 0.3, 0.7})
 	}
 	return r
 }
@@ -74,6 +75,9 @@ func randomRelease(t *testing.T, s settings, random *draws.Stream) *release {
 func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]any {
 	s.Classes, s.Steering = 3, steeringFor(1)
 	s.Steering.Cohort, s.Steering.Prepare.Steps, s.Steering.Finish.Steps, s.Steering.Enlarge.Steps = 3, 2, 1, 1
+	if s.format3 {
+		s.Steering = s.Steering.inFormat3()
+	}
 	s.Steering.Classifier = 1 // so that its weight is not clipped
 	var encoder *vit.Model
 	if folder != "" {
@@ -134,10 +138,10 @@ func TestPyTorchSteersAlike(t *testing.T) {
 		t.Skip("set DPLODA_PYTHON to a Python with torch, transformers and safetensors to run this test")
 	}
 	cases, err := json.Marshal([]any{
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth}, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth}, 0, ""),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth}, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth, format3: true}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth, Components: 2}, 0, ""),
+		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth, Components: 2}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Components: 2}, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -95,8 +95,11 @@ func (s *schedule) Encode() ([]byte, error) {
 	first, last := s.trainings[0], s.trainings[len(s.trainings)-1]
 	r := &release{s.settings, []*model{first.model}}
 	r.Steering = steeringFor(linalg.Dot(first.shares, first.noise))
+	if r.format3 {
+		r.Steering = r.Steering.inFormat3()
+	}
 	if r.Encoder != nil && last.informative() {
-		r.models, r.Steering.Enlarge = append(r.models, last.model), polishFor(first.skill(), last.skill())
+		r.models, r.Steering.Enlarge = append(r.models, last.model), polishFor(r.Image[0], first.skill(), last.skill())
 	} else {
 		r.Encoder = nil
 	}

@@ -1,6 +1,10 @@
 package guide
 
-import "github.com/dploda/dploda/internal/device"
+import (
+	"cmp"
+
+	"github.com/dploda/dploda/internal/device"
+)
 
 // steering says how images are steered. The file carries it, so that new defaults leave stored runs as they are.
 type steering struct {
@@ -22,15 +26,15 @@ type steering struct {
 	Classifier  float32 `json:"classifier"`
 	Temperature float32 `json:"temperature"`
 
-	// The image's gradient is blurred by so many pixels, its chroma is weighted down and its low frequencies are weighted up.
+	// The image's gradient is blurred by so many pixels, and its chroma is weighted down.
 	Blur       float64 `json:"blur"`
 	ChromaBlur float64 `json:"chroma_blur"`
 	Chroma     float32 `json:"chroma"`
-	Coarse     float32 `json:"coarse"`
-	// Blurs are those of the low frequencies and of the second moment.
-	Blurs [2]float64 `json:"blurs,omitzero"`
-	// As in Adam. The second moment is an average over about Memory steps.
-	Memory  int     `json:"memory"`
+	// Only format 3 weights the low frequencies up by Coarse, and averages the second moment over about Memory steps.
+	Coarse float32 `json:"coarse,omitempty"`
+	Memory int     `json:"memory,omitempty"`
+	// As in Adam, the gradient is divided by the root of its second moment, over a Window of pixels.
+	Window  float64 `json:"window,omitempty"`
 	Epsilon float32 `json:"epsilon"`
 	// A rate is multiplied by MinSpread plus an image's deviation from its cohort: what all images share needs little change.
 	MinSpread float32 `json:"min_spread"`
@@ -54,27 +58,44 @@ func steeringFor(noise float32) steering {
 		Enlarge: pass{Steps: 36, Rate: 0.06, Momentum: 0.87, Peaks: 0.02},
 
 		Cohort: 16, Grain: 0.015, Maps: 0.3, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
-		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25, Coarse: 1.5, Blurs: [2]float64{2, 1},
-		Memory: 5, Epsilon: 0.1, MinSpread: 0.1,
+		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25,
+		Window: 1, Epsilon: 0.1, MinSpread: 0.1,
 	}
 }
 
-// polish takes the place of Enlarge after an encoder's pass, and removes the specks that this leaves.
-var polish = pass{Steps: 10, Rate: 0.03, Momentum: 0.8, Peaks: 0.02}
+// Format 3 has no keys for these blurs.
+const format3CoarseBlur, format3Window = 2, 1
+
+func (s steering) inFormat3() steering {
+	s.Coarse, s.Memory, s.Window = 1.5, 5, 0
+	return s
+}
+
+// polish takes the place of Enlarge after an encoder's pass, and removes the specks that this leaves. The filters of grey
+// images would go on to draw ripples.
+func polish(colours int) pass {
+	if colours == 1 {
+		return pass{Steps: 4, Rate: 0.02, Momentum: 0.8, Peaks: 0.02}
+	}
+	return pass{Steps: 10, Rate: 0.03, Momentum: 0.8, Peaks: 0.02}
+}
 
 // polishFor takes the skills of both classifiers. Where textures tell clearly less than the encoder, moving toward
 // them would undo more than it mends.
-func polishFor(textures, encoder float32) pass {
+func polishFor(colours int, textures, encoder float32) pass {
 	const clearly = 1.1
 	if encoder > clearly*textures {
 		return pass{}
 	}
-	return polish
+	return polish(colours)
 }
 
 // smoothing is that of the texture's gradient.
 func (s steering) smoothing() device.Smoothing {
-	return device.Smoothing{Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: s.Blurs[0], Coarse: s.Coarse, Window: s.Blurs[1], Epsilon: s.Epsilon}
+	return device.Smoothing{
+		Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: format3CoarseBlur, Coarse: s.Coarse,
+		Window: cmp.Or(s.Window, format3Window), Epsilon: s.Epsilon,
+	}
 }
 
 const (
@@ -84,6 +105,6 @@ const (
 )
 
 func (s steering) valid() bool {
-	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.Blurs[0], s.Blurs[1]) >= minBlur &&
+	return s.Cohort >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.smoothing().Window) >= minBlur &&
 		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= maxSteps
 }

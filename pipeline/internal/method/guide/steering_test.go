@@ -153,7 +153,7 @@ func TestAClassifierOfRandomLabelsStandsAside(t *testing.T) {
 func TestDegenerateImagesGiveNumbers(t *testing.T) {
 	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
 		step := 0
-		phasetest.Fit(t, Method, guideAt(epsilon, 7), data, func(f *phase.Fit) {
+		phasetest.Fit(t, Method, format4At(epsilon, 7), data, func(f *phase.Fit) {
 			file, err := f.Encode()
 			if step++; err != nil || f.Finish() != (step > 3) {
 				t.Fatalf("after step %d it is usable: %v (%v)", step, f.Finish(), err)
@@ -165,29 +165,31 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 	})
 }
 
-func TestAFileKeepsItsBlurs(t *testing.T) {
-	t.Parallel()
-	for _, blurs := range [][2]float64{format3Blurs, {3, 0.5}} {
-		r := newRelease(settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0)})
-		r.Steering.Blurs = blurs
-		file, err := r.encode()
-		if err != nil {
-			t.Fatal(err)
+// Release 43d9c5f decodes strictly, and its stopped runs must resume to the same bytes.
+func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
+	random := phasetest.Random(1)
+	data := phasetest.Images(t, square, 2, 200, func(class int) []float32 { return textured(class, random) })
+	for format, spec := range map[int]config.RunSpec{3: guideAt(400, 7), 4: format4At(400, 7)} {
+		file := phasetest.Fit(t, Method, spec, data, nil)
+		for key, of := range map[string]int{"coarse": 3, "memory": 3, "window": 4, "components": 4} {
+			if bytes.Contains(file, []byte(key)) != (of == format) || format4.Holds(file) != (format == 4) {
+				t.Errorf("format %d is wrong about the key %s", format, key)
+			}
 		}
-		if s := decoded(t, file).Steering.smoothing(); [2]float64{s.CoarseBlur, s.Window} != blurs || bytes.Contains(file, []byte("blurs")) == (blurs == format3Blurs) {
-			t.Errorf("%v become %+v, or the file has the wrong keys", blurs, s)
+		if window := decoded(t, file).Steering.smoothing().Window; window != 1 {
+			t.Errorf("format %d has a window of %v", format, window)
 		}
 	}
 }
 
 // The settings are fuzzed, since changes at random places of a file would nearly all hit its tensors.
 func FuzzDecode(f *testing.F) {
-	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0)}
+	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Components: 2, Steering: steeringFor(0)}
 	s.Steering.Cohort = 1
 	m := newRelease(s)
 	linalg.Fill(m.texture().gains, 1)
 	open := func(text []byte) (*release, error) {
-		file, _ := format3.Encode(json.RawMessage(text), m.tensors())
+		file, _ := format4.Encode(json.RawMessage(text), m.tensors())
 		return decode(file)
 	}
 	for _, s.Classes = range []int{2, 0, 3, 1 << 40} {

@@ -44,23 +44,28 @@ type training struct {
 	deviations []float32 // their prior
 	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
+	clustering clustering
 	velocity   []float32 // as the weights
 	shares     []float32 // of the classes among the units
 	tallies    []float32 // see validate
 }
 
-// sumDim is the length of a sum: of the means, or of the gradient and the tallies.
-func (m *model) sumDim() int { return max(clipped.Dim(m.classes, m.dim), len(m.Weights)+m.classes) }
+// classDim is the length of a sum by class: of the means, or of the gradient and the tallies.
+func (m *model) classDim() int { return max(clipped.Dim(m.classes, m.dim), len(m.Weights)+m.classes) }
+
+// sumDim is that of the longest sum.
+func (m *model) sumDim() int { return max(m.classDim(), clipped.Dim(m.classes*m.components, m.dim)) }
 
 func (p *guide) newTraining(m *model, part plan.Mechanism) (*training, error) {
 	floats := func(n int) []float32 { return make([]float32, n) }
 	t := &training{
 		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part), thinning: p.thinning(m, part),
-		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.sumDim())},
+		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
 	centred := p.centreSteps(m, part)
 	t.ends = [...]int{centred, centred + 1, max(centred+2, part.Steps-int(p.descent*float64(part.Steps-centred)))}
+	t.initClustering()
 	if m.encoding != nil {
 		t.setEncoderPrior()
 		return t, nil
@@ -72,6 +77,9 @@ func (p *guide) newTraining(m *model, part plan.Mechanism) (*training, error) {
 // fields are its state.
 func (t *training) fields() phase.Fields {
 	fields := append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
+	if t.components > 0 {
+		fields = append(append(fields, t.clustering.Fields()...), &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
+	}
 	for _, tensor := range t.tensors() {
 		fields = append(fields, tensor.Data)
 	}
@@ -83,7 +91,7 @@ func (t *training) fields() phase.Fields {
 func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
 	const least, perNoise = 3, 4
 	signal := p.run.Batch(part) / part.NoiseMultiplier()
-	return max(1, min(least+int(perNoise*float64(m.sumDim()/m.classes)/(signal*signal)), part.Steps/least))
+	return max(1, min(least+int(perNoise*float64(m.classDim()/m.classes)/(signal*signal)), part.Steps/least))
 }
 
 // margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
@@ -127,6 +135,9 @@ func (t *training) broadcast() phase.Fields {
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
+	if t.stage() == meanStage && int(t.step) >= t.clustering.from {
+		fields = append(fields, &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
+	}
 	return fields
 }
 
@@ -150,6 +161,8 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 	case len(images) == 0:
 	case stage == descentStage:
 		t.gradient(dst, images, touch, r)
+	case t.clusters():
+		t.contributeByComponent(dst, images, touch, r)
 	case stage == meanStage:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
 			linalg.AddMultiplied(row(r.label(i)), t.emphasis, r.cached(i))
@@ -176,9 +189,15 @@ func (t *training) update(sum []float32) {
 		e.Add(sum)
 		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
 	case meanStage:
-		e.Add(sum)
+		if t.clusters() {
+			t.cluster(sum)
+		} else {
+			e.Add(sum)
+		}
 		if int(t.step)+1 == t.ends[meanStage] {
 			t.setMeans(e)
+		} else if int(t.step)+1 == t.clustering.from {
+			t.split()
 		}
 	case descentStage:
 		t.descend(sum[:len(t.Weights)])

@@ -81,16 +81,21 @@ func (m Means) Contribute(dst []float32, images []uint32, touch func(from, to in
 }
 
 // Add takes a noised sum, and moves the radius (Andrew et al. 2021) as far as the noise allows.
-func (m Means) Add(sum []float32) {
-	for group := range m.Groups {
-		total, row := m.row(m.Rows, group), m.row(sum, group)
-		linalg.AddScaled(total[:m.Width], m.Radius/valueWeight, row[:m.Width])
-		total[m.Width] += row[m.Width] / factorWeight
-		total[m.Width+1] += row[m.Width+1] / shareWeight
+func (m Means) Add(sum []float32) { m.AddDivided(sum, 1) }
+
+// AddDivided is Add for a sum in which each group has so many consecutive rows. Their noises add up, so it counts as
+// that fraction of a step.
+func (m Means) AddDivided(sum []float32, parts int) {
+	n := float32(parts)
+	for part := range m.Groups * parts {
+		total, row := m.row(m.Rows, part/parts), m.row(sum, part)
+		linalg.AddScaled(total[:m.Width], m.Radius/valueWeight/n, row[:m.Width])
+		total[m.Width] += row[m.Width] / factorWeight / n
+		total[m.Width+1] += row[m.Width+1] / shareWeight / n
 	}
-	m.Steps++
-	m.Squares += float32(m.Radius * m.Radius)
-	tail := sum[Dim(m.Groups, m.Width)-2:]
+	m.Steps += 1 / n
+	m.Squares += m.Radius * m.Radius / n
+	tail := sum[Dim(m.Groups*parts, m.Width)-2:]
 	units := max(tail[0]/unitWeight, 1) + float32(2*m.Sigma/logNormWeight*linalg.Sqrt(m.Steps))
 	const minRadius = 1e-4 // equal images would drive it to zero
 	m.Radius = max(m.Radius*linalg.Exp(min(max(tail[1]/(logNormWeight*units), -1), 1)), minRadius)

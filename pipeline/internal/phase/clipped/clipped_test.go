@@ -83,3 +83,33 @@ func TestMeansFindTheRadius(t *testing.T) {
 		}
 	}
 }
+
+// Of 2 whole and 6 divided sums, the mean has the noise of 2 + 6/3 whole ones. The 3,200 errors give their deviation
+// within 6 %, but for a chance of 2 in a million. Counting each sum as whole would claim 29 % less.
+func TestDividedSumsCountAsFractions(t *testing.T) {
+	const parts, units, value, trials = 3, 3000, 0.01, 200
+	r := rand.New(rand.NewPCG(1, 2))
+	var squares, claimed float32
+	for range trials {
+		m := newMeans(1, 1, 1)
+		for step := range 8 {
+			summed := newMeans(1+min(step/2, 1)*(parts-1), 1, 1)
+			sum := linalg.Scaled(units, vector(t, summed, 1, func() int { return summed.Groups - 1 }, func() float32 { return value }))
+			for i := range sum {
+				sum[i] += float32(r.NormFloat64())
+			}
+			m.Radius = 1
+			m.AddDivided(sum, summed.Groups)
+		}
+		mean, noise := m.Mean(0, 1)
+		for _, v := range mean {
+			squares, claimed = squares+(v-value)*(v-value), claimed+noise*noise
+		}
+		if got := m.Units(0); linalg.Abs(got-units) > 6*m.UnitsNoise() {
+			t.Fatalf("%v units, of %d", got, units)
+		}
+	}
+	if ratio := linalg.Sqrt(squares / claimed); linalg.Abs(ratio-1) > 0.06 {
+		t.Errorf("the errors are %v times their claimed noise", ratio)
+	}
+}
