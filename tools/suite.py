@@ -60,7 +60,18 @@ ROWS = {
     "flowers128-encoder": Row("flowers", "flowers, with the encoder", 480, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
     "histology128": Row("histology", "histology", 512, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER, picture="synthetic"),
+    "blood128-encoder": Row("blood128", "blood cells, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
+    "faces-default": Row("faces", "facial expressions, by default", 1008),
+    "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
 }
+# These take from three to ten processor hours each, and run only by name.
+LONG_ROWS = {
+    "faces-30k": Row("faces", "30,000 gradients", 1008, flags=("--gradients", "30000"), without=PARTS[:2]),
+    "faces-100k": Row("faces", "100,000 gradients", 1008, flags=("--gradients", "100000"), without=PARTS[:2]),
+    "eurosat-100k": Row("eurosat", "EuroSAT, 100,000 gradients", flags=("--gradients", "100000"), without=PARTS[:2], picture="both"),
+}
+ALL_ROWS = ROWS | LONG_ROWS
 
 
 def call(program: str, folder: pathlib.Path, *words: object, **env: str) -> float:
@@ -88,7 +99,7 @@ def configure(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) 
     return {"units": units, "init": " ".join(flags), "overrides": overrides}
 
 
-def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Path:
+def sample_without(program: str, row: Row, part: str, folder: pathlib.Path) -> pathlib.Path:
     """Draws the run's images again from a copy of its model that lacks a part. Its ε is not passed on to the others."""
     share, model = folder / "run/share", folder / f"model-without-{part}"
     model.mkdir(exist_ok=True)
@@ -97,9 +108,10 @@ def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Pat
     tensors, metadata = load_file(share / "adapter.safetensors"), safe_open(share / "adapter.safetensors", "pt").metadata()
     recipe = json.loads(metadata["dploda.sampling"])
     if part == "adapters":
-        base = load_file(ROOT / "model/pretrained/builtin/general/diffusion_pytorch_model.safetensors")
+        general = load_file(ROOT / "model/pretrained/builtin/general/diffusion_pytorch_model.safetensors")
+        no_label = 0 if "--gradients" in row.flags else general["class_embedding.weight"][-1]  # the published base knows no classes
         for name, tensor in tensors.items():
-            tensor[:] = base["class_embedding.weight"][-1] if "class_embedding" in name else 0  # its row for no label
+            tensor[:] = no_label if "class_embedding" in name else 0
     elif part == "network":
         recipe["mixture"]["noise"] = 0
     elif part == "guide":
@@ -113,7 +125,7 @@ def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Pat
 
 
 def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
-    row, spent = ROWS[name], folder / "processor-seconds"
+    row, spent = ALL_ROWS[name], folder / "processor-seconds"
     settings = configure(program, row, data, folder)
     if not spent.exists():
         spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", **settings["overrides"])))
@@ -122,7 +134,7 @@ def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -
     judge.sheet([verdict.train, drawn], max(row.size, 64)).save(folder / "sheet.png")
     if row.picture:
         judge.sheet([verdict.train, drawn] if row.picture == "both" else [drawn], max(row.size, 64)).save(RECORDS / f"{name}.jpg", quality=88)
-    without = {part: verdict.figures(*judge.synthetic(sample_without(program, part, folder), row.size)[0])[0] for part in row.without}
+    without = {part: verdict.figures(*judge.synthetic(sample_without(program, row, part, folder), row.size)[0])[0] for part in row.without}
     report = json.loads((folder / "run/share/report.json").read_text())
     return {
         "title": row.title, **settings, "judged": len(drawn[1]), **verdict(*drawn), "without": without,
@@ -134,11 +146,11 @@ def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=pathlib.Path)
-    parser.add_argument("rows", nargs="*", default=list(ROWS), help="all by default: " + " ".join(ROWS))
+    parser.add_argument("rows", nargs="*", default=list(ROWS), help=f"by default {' '.join(ROWS)}; by name also {' '.join(LONG_ROWS)}")
     parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each build and row, with a sheet of its pictures")
     parser.add_argument("--dploda", default="dploda", help="the program")
     args = parser.parse_intermixed_args()
-    if unknown := set(args.rows) - set(ROWS):
+    if unknown := set(args.rows) - set(ALL_ROWS):
         parser.error(f"there is no row {min(unknown)}")
     program = pathlib.Path(shutil.which(args.dploda) or sys.exit(f"{args.dploda} is not installed")).resolve()
     build = hashlib.sha256(program.read_bytes()).hexdigest()[:16]
@@ -147,7 +159,7 @@ def main() -> None:
         folder, record = args.out.resolve() / build / name, RECORDS / f"{name}.json"
         if not record.exists() or json.loads(record.read_text())["build"] != build:
             folder.mkdir(parents=True, exist_ok=True)
-            figures = measure(str(program), name, (args.data / ROWS[name].collection).resolve(), folder)
+            figures = measure(str(program), name, (args.data / ALL_ROWS[name].collection).resolve(), folder)
             record.write_text(json.dumps({"build": build, **figures}, indent=1, ensure_ascii=False) + "\n")
     if set(args.rows) == set(ROWS):  # the tables refuse records of several builds
         subprocess.run(["go", "run", "./tools/results"], cwd=ROOT, check=True)

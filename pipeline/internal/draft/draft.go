@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
@@ -31,8 +32,10 @@ type Options struct {
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
 	Hours   float64 // that the run should take on this machine; 0: the default settings
-	Hub     Hub     // nil: Hours lead to neither the encoder nor the published base
-	Public  bool    // the images may be seen by anybody
+	// Gradients, unless 0, is how many per-example gradients fine-tuning may take, in the place of Hours.
+	Gradients int
+	Hub       Hub  // nil: Hours lead to neither the encoder nor the published base
+	Public    bool // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
 	BaseName string
 	// Nominal is how many images there are, in a number that anybody may know. Only of
@@ -110,6 +113,9 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if !(o.Hours >= 0 && o.Hours <= 1e5) {
 		return nil, terminal.Usage(fmt.Errorf("--hours must lie from 0 to 100,000, not %v", o.Hours))
 	}
+	if o.Gradients != 0 && (o.Gradients < minGradients || o.Hours > 0) {
+		return nil, terminal.Usage(fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(minGradients)))
+	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.
 		return nil, terminal.Usage(errors.New("say with --nominal-size about how many images there are, in a number that anybody may know, such as 5000: it will be public, so it is not counted; or declare the images --public"))
@@ -127,11 +133,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	surveyed := *d
-	if err = d.decide(ctx); err == nil && o.Hours > 0 {
-		d, err = d.fitToHours(ctx, surveyed)
-	}
-	if err == nil {
+	if d, err = d.fit(ctx); err == nil {
 		err = d.makeExact()
 	}
 	if err != nil {
@@ -147,6 +149,28 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	}
 	out.Content, out.Problems = d.text(), slices.Concat(d.problems(), d.notes, checked)
 	return out, nil
+}
+
+// fit returns the draft with all its choices, for the compute that it may take.
+func (d *draft) fit(ctx context.Context) (*draft, error) {
+	if d.Gradients > 0 && d.Base == "" && d.Hub != nil {
+		if err := d.usePublished(); err != nil {
+			return nil, err
+		}
+	}
+	surveyed := *d
+	if err := d.decide(ctx); err != nil {
+		return nil, err
+	}
+	switch {
+	case d.Gradients > 0:
+		return d, d.withGradients(ctx, d.Gradients)
+	case d.Hours > 0:
+		return d.fitToHours(ctx, surveyed)
+	case d.Hub != nil && choice.Process().Beside() && encodable(&d.settings, d.base.Traits.Image):
+		return d.fitToGPU(ctx)
+	}
+	return d, nil
 }
 
 // decide makes every choice that does not depend on the machine.

@@ -1,6 +1,7 @@
 package draft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -61,6 +62,18 @@ func (d *draft) withEncoder(ctx context.Context, without *forecast.Hours) (*draf
 		terminal.Grouped(encoded.settings.Sample.Images), guide.EncoderSteps,
 		forecast.FormatHours(cost.hours(encoded.settings.Sample.Images, float64(guide.EncoderSteps)/config.DefaultEncoderSteps))))
 	return &encoded, encoded.fitToNoise(ctx)
+}
+
+// fitToGPU adds the encoder unasked, if a GPU has time for it within gpuHours.
+func (d *draft) fitToGPU(ctx context.Context) (*draft, error) {
+	const gpuHours = 0.5
+	h, err := d.measure(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d.Hours = gpuHours
+	encoded, err := d.withEncoder(ctx, h)
+	return cmp.Or(encoded, d), err
 }
 
 // A cost is the hours of a run: fixed ones, and for each image those of steering and the others.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/forecast"
 )
 
@@ -39,48 +38,28 @@ func (d *draft) measure(ctx context.Context) (*forecast.Hours, error) {
 	return forecast.Local(r, rates), nil
 }
 
-// hoursOnPublished is the time of a run on the general base, were it on the published one.
-func hoursOnPublished(h *forecast.Hours) float64 {
-	gflop := map[string]float64{}
-	for _, e := range pretrained.Catalogue() {
-		gflop[e.Name] = e.GFLOP
-	}
-	return h.Total + (h.Finetune+h.Sample-h.Steering())*(gflop[pretrained.Published]/gflop[pretrained.General]-1)
-}
-
-// fitToHours returns the draft for Options.Hours: with the encoder if that fits; else on the published base if the user
-// named none and its default run fits; and with steps and images scaled to the time. surveyed is d before its choices.
+// fitToHours returns the draft for Options.Hours: with the encoder if that fits; else with a network that draws the
+// layout, if that fits; else with steps and images scaled to the time. surveyed is d before its choices.
 func (d *draft) fitToHours(ctx context.Context, surveyed draft) (*draft, error) {
 	h, err := d.measure(ctx)
 	if err != nil {
 		return nil, err
 	}
 	sharper := d.aboutLargerSize(ctx, surveyed)
-	if encoded, err := d.withEncoder(ctx, h); encoded != nil || err != nil {
-		if err == nil {
-			encoded.notes = append(encoded.notes, sharper...)
-		}
-		return encoded, err
+	fitted, err := d.withEncoder(ctx, h)
+	if fitted == nil && err == nil {
+		fitted, err = d.withLayouts(ctx, surveyed, h)
 	}
-	if d.Base == "" && d.Hub != nil && hoursOnPublished(h) <= d.Hours {
-		larger := &surveyed
-		if larger.Base, larger.BaseName, err = d.Hub.Download(pretrained.Published); err == nil {
-			err = larger.decide(ctx)
-		}
-		if err != nil {
-			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s: %v", pretrained.Published, pretrained.General, err))
-		} else if h, err = larger.measure(ctx); err != nil {
-			return nil, err
-		} else {
-			d = larger
-			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, which was made from CIFAR-10; if your images are from there, give --base %s", pretrained.Published, pretrained.General))
+	if fitted == nil && err == nil {
+		if fitted, err = d, d.scale(h); err == nil {
+			err = d.fitToNoise(ctx)
 		}
 	}
-	d.notes = append(d.notes, sharper...)
-	if err := d.scale(h); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	return d, d.fitToNoise(ctx)
+	fitted.notes = append(fitted.notes, sharper...)
+	return fitted, nil
 }
 
 // aboutLargerSize names the largest size that the images have and whose default run fits Options.Hours.
@@ -115,12 +94,20 @@ func (d *draft) scale(h *forecast.Hours) error {
 	work := factor * float64(s.Steps*s.Batch*s.Copies)
 	sample.Images = images
 	s.Steps = min(int(math.Sqrt(factor)*float64(s.Steps)), maxSteps)
-	batch := int(min(work/float64(s.Steps*s.Copies), float64(max(d.nominal/3, 1))))
-	if batch > 32 {
-		batch -= batch % 32 // a part of a micro-batch takes as long as a whole one
-	}
-	s.Batch = max(batch, 1)
+	s.Batch = wholeMicroBatches(int(min(work/float64(s.Steps*s.Copies), float64(d.nominal/3))))
 	s.Copies = int(min(max(work/float64(s.Steps*s.Batch), 1), maxCopies))
-	s.EMA = math.Round(1000*max(1-10/float64(s.Steps), 0.5)) / 1000 // over a tenth of the run
+	s.EMA = emaOver(s.Steps)
 	return nil
 }
+
+// wholeMicroBatches rounds a batch down: a part of one takes as long as a whole one.
+func wholeMicroBatches(batch int) int {
+	const microBatch = 32
+	if batch > microBatch {
+		return batch - batch%microBatch
+	}
+	return max(batch, 1)
+}
+
+// emaOver averages over a tenth of so many steps.
+func emaOver(steps int) float64 { return math.Round(1000*max(1-10/float64(steps), 0.5)) / 1000 }

@@ -57,16 +57,22 @@ func (d *draft) enlarges() bool {
 // withGuide gives most of ε and of the time to the guide, which adds most (docs/results). It returns
 // the most noise that the network is trained for.
 func withGuide(r *phase.Run) (maxNoise float64) {
-	const maxContrast = 0.7 // of an image from -1 to 1
 	s := r.Spec
 	s.Mixture, s.Guide = &config.Mixture{Format: config.MixtureFormat, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
+	s.Guide.Format = config.GuideFormat
 	// The larger ε is, the more nearly shares add up.
-	scale := math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1)
-	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
+	scaleShares(s, math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1))
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
 	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
 	return s.Mixture.Noise * maxContrast
+}
+
+// maxContrast is that of an image from -1 to 1.
+const maxContrast = 0.7
+
+func scaleShares(s *config.RunSpec, scale float64) {
+	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
 }
 
 // withoutGuide is for latents and for very many classes. The mixture and the network then make the textures.

@@ -62,8 +62,8 @@ SENTENCES = {
 }
 
 # The flags of init, by which a message that is not in the table still shows what it is about.
-FLAG = re.compile(r"--(archives|background|base|channels|fill|follow-links|hours|ignore|image|label|paths|resize|score-on|sheet|size|skip-checks|"
-                  r"slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
+FLAG = re.compile(r"--(archives|background|base|channels|fill|follow-links|gradients|hours|ignore|image|label|paths|resize|score-on|sheet|size|"
+                  r"skip-checks|slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
 
 
 def retell(lines: list[str], has_units: bool = False) -> list[str]:

@@ -1,0 +1,77 @@
+package draft
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+)
+
+func TestSettingsFollowTheGradients(t *testing.T) {
+	t.Parallel()
+	base, err := pretrained.Load(pretrained.General)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, units := range []int{2000, 25_000, 1_000_000} {
+		var lastRank, lastTaken int
+		for gradients := minGradients; gradients < 5e6; gradients *= 2 {
+			s := &config.RunSpec{Data: config.Data{NominalSize: units}, Privacy: config.Privacy{Epsilon: 10}}
+			r := &phase.Run{Spec: s, Base: base, Classes: []string{"a", "b", "c", "d"}}
+			if err := recommend(r, false); err != nil {
+				t.Fatal(err)
+			}
+			usual := *s.Guide
+			if err := drawLayouts(r, gradients); err != nil {
+				t.Fatal(err)
+			}
+			f := s.Finetune
+			taken := f.Batch * f.Steps * f.Copies
+			if taken > gradients || taken < gradients/2 || taken < lastTaken || f.Batch > units/3 || s.Adapter.Rank < max(lastRank, 1) {
+				t.Errorf("%d gradients of %d units: %+v at rank %d", gradients, units, f, s.Adapter.Rank)
+			}
+			if gives := s.Guide.Share < usual.Share; gives && (units == 2000 || gradients < units) || !gives && units == 25_000 && gradients > 2*units {
+				t.Errorf("%d gradients of %d units leave the guide a share of %g", gradients, units, s.Guide.Share)
+			}
+			lastRank, lastTaken = s.Adapter.Rank, taken
+		}
+	}
+}
+
+func TestMoreHoursNeverBuyFewerGradients(t *testing.T) {
+	t.Parallel()
+	const mostImages = 20_000
+	c, lastGradients, lastImages := layoutCost{fixed: 0.05, gradient: 4e-5, image: 9e-5}, 0, 0
+	for hours := 0.1; hours < 100; hours *= 1.05 {
+		gradients, images := c.spend(hours, mostImages)
+		takes := c.fixed + float64(gradients)*c.gradient + float64(images)*c.image
+		if (gradients >= minGradients) != (hours > 0.81) || gradients < lastGradients && lastGradients > 0 || images < lastImages || takes > 1.001*hours || takes < 0.95*hours {
+			t.Fatalf("%.2f hours buy %d gradients and %d images, which take %.2f; fewer bought %d and %d", hours, gradients, images, takes, lastGradients, lastImages)
+		}
+		lastGradients, lastImages = gradients, images
+	}
+	if lastImages != mostImages {
+		t.Errorf("ample time buys %d images", lastImages)
+	}
+}
+
+func TestGradientsTakeThePublishedBase(t *testing.T) {
+	t.Parallel()
+	o := Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 3000, Gradients: 4 * measuredGradients, Hub: fakeHub{}}
+	d, err := New(t.Context(), twoClasses(t), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if notes := strings.Join(d.Problems, "\n"); d.Spec.Base != "builtin:objects" || d.Spec.Sample.Steps != layoutSteps || !strings.Contains(notes, "extrapolate") {
+		t.Errorf("base %s, %d steps of sampling, notes %q", d.Spec.Base, d.Spec.Sample.Steps, notes)
+	}
+	few, both := o, o
+	few.Gradients, both.Hours = minGradients-1, 1
+	for _, o := range []Options{few, both} {
+		if _, err := New(t.Context(), twoClasses(t), o); err == nil || !strings.Contains(err.Error(), "--gradients") {
+			t.Errorf("%d gradients and %g hours: %v", o.Gradients, o.Hours, err)
+		}
+	}
+}
