@@ -17,6 +17,7 @@ mixture:
   share: 0.45
   noise: 0.4
 guide:
+  format: 4
   share: 0.78
 adapter:
   kind: loda

@@ -34,8 +34,8 @@ func drawLayouts(r *phase.Run, gradients int) error {
 	s, f := r.Spec, &r.Spec.Finetune
 	total, signal := float64(gradients), float64(s.Nominal())*s.Privacy.Epsilon
 	f.Batch = wholeMicroBatches(min(int(math.Ceil(batchPerRoot*math.Sqrt(total))), maxBatch, s.Nominal()/3))
-	f.Steps = min(gradients/f.Batch, maxSteps)
-	f.Copies = min(max(gradients/(f.Batch*f.Steps), 1), maxCopies)
+	f.Copies = min(int(math.Ceil(total/float64(f.Batch*maxSteps))), maxCopies)
+	f.Steps = min(gradients/(f.Batch*f.Copies), maxSteps)
 	f.EMA, f.TimePower = emaOver(f.Steps), 1
 	s.Adapter.Rank = int(max(min(math.Sqrt(total/gradientsAtRank1), signal/signalPerRank, maxRank), 1))
 	s.Adapter.Alpha = float64(s.Adapter.Rank)

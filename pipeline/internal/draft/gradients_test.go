@@ -1,6 +1,8 @@
 package draft
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -29,7 +31,7 @@ func TestSettingsFollowTheGradients(t *testing.T) {
 			}
 			f := s.Finetune
 			taken := f.Batch * f.Steps * f.Copies
-			if taken > gradients || taken < gradients/2 || taken < lastTaken || f.Batch > units/3 || s.Adapter.Rank < max(lastRank, 1) {
+			if taken > gradients || taken < gradients*9/10 || taken < lastTaken || f.Batch > units/3 || s.Adapter.Rank < max(lastRank, 1) {
 				t.Errorf("%d gradients of %d units: %+v at rank %d", gradients, units, f, s.Adapter.Rank)
 			}
 			if gives := s.Guide.Share < usual.Share; gives && (units == 2000 || gradients < units) || !gives && units == 25_000 && gradients > 2*units {
@@ -37,6 +39,31 @@ func TestSettingsFollowTheGradients(t *testing.T) {
 			}
 			lastRank, lastTaken = s.Adapter.Rank, taken
 		}
+	}
+}
+
+func TestTheExampleForFourGPUsFollowsTheRule(t *testing.T) {
+	t.Parallel()
+	example, err := config.LoadRun("../../../examples/four-gpus.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	base, err := pretrained.Load(pretrained.General)
+	if err != nil {
+		t.Fatal(err)
+	}
+	base.Traits.Schedule = "linear" // as the published base's
+	s := &config.RunSpec{Data: example.Data, Privacy: example.Privacy}
+	r := &phase.Run{Spec: s, Base: base, Classes: example.Data.ClassNames}
+	if err := errors.Join(recommend(r, false), drawLayouts(r, 5_000_000)); err != nil {
+		t.Fatal(err)
+	}
+	ruled := func(s *config.RunSpec) string {
+		f := s.Finetune
+		return fmt.Sprint(s.Mixture.Share, s.Mixture.Noise, s.Guide.Share, s.Adapter.Rank, f.Batch, f.Steps, f.Copies, f.EMA, f.TimeRange, f.TimePower, s.Sample.Steps)
+	}
+	if ruled(example) != ruled(s) {
+		t.Errorf("the example has %s, and the rule gives %s", ruled(example), ruled(s))
 	}
 }
 

@@ -1,0 +1,58 @@
+# DP-LoDA with 5 million per-example gradients, for a cluster of four GPU workers and 25,000 private images in ten classes:
+#   dploda init pictures --nominal-size 25000 --epsilon 10 --gradients 5000000
+# These settings extrapolate: only 10,000 gradients have been measured, and on no GPU (docs/planning.md).
+#   dploda plan examples/four-gpus.yaml    # on one of the GPU machines, for the time
+#   dploda submit examples/four-gpus.yaml --wait --out run/four-gpus
+name: four-gpus
+data:
+  kind: folder
+  folder: pictures
+  class_names: [a, b, c, d, e, f, g, h, i, j]
+  transform:
+    channels: rgb
+    resize: [32, 32]
+    fill: true
+  nominal_size: 25000
+base: hf:google/ddpm-cifar10-32 # It is not public for CIFAR-10.
+privacy:
+  domain: pictures
+  epsilon: 10
+  delta: 1e-5
+mixture:
+  format: 4
+  share: 0.29
+  noise: 2.5 # The network starts from much noise, and so draws the layout.
+guide:
+  format: 4
+  share: 0.51
+score:
+  held_out: 0.1
+  epsilon: 0.5
+adapter:
+  kind: loda
+  rank: 5
+  alpha: 5
+  targets: [conv]
+finetune:
+  batch: 3552
+  steps: 703
+  copies: 2
+  clip: 0.001
+  learning_rate: 0.03
+  final_learning_rate: 0.003
+  beta1: 0.8
+  ema: 0.986
+  time_range: [0, 0.37]
+sample:
+  images: 20000
+  sampler: ddpm
+  steps: 4
+evaluate:
+  augment_skip: 0.5
+  epochs: 20
+  batch: 32
+  replicas: 8
+  learning_rate: 0.002
+workers:
+  count: 4
+  min: 4
