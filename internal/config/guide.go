@@ -2,7 +2,7 @@ package config
 
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 type Guide struct {
-	// Format is 4 for a guide that knows several looks of a class, where the units pay for them. Without the key it is 3, unless there is an encoder.
+	// Format is 4 for a guide that keeps two looks of a class apart, where the units allow it. Without the key it is 3, unless there is an encoder.
 	Format int `yaml:"format,omitempty"`
 	// Share sets the guide's noise, so that the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`

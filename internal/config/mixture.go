@@ -29,6 +29,6 @@ func (r *RunSpec) checkMixture(c *checker) {
 	c.require("mixture.format", m.Format == 0 || m.Format == 3 || m.Format == MixtureFormat, "must be 3 or 4, not %d", m.Format)
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)
-	c.require("finetune.time_range", len(r.Finetune.TimeRange) == 0 || r.Finetune.TimeRange[0] == 0,
+	c.require("finetune.time_range", len(r.Finetune.TimeRange) != 2 || r.Finetune.TimeRange[0] == 0,
 		"must begin at 0 with a mixture, whose samples are denoised by the adapters all the way")
 }
