@@ -18,6 +18,8 @@ const (
 	// minGradients are the fewest that are known to pay, and measuredGradients the most (docs/results).
 	minGradients, measuredGradients = 10_000, 10_000
 	layoutNoise, layoutSteps        = 2.5, 4
+	// Hours lead there only from minLayoutSignal units times ε on. With more noise, the network may spoil the mixture's layout.
+	minLayoutSignal = 100_000
 	// Each image now takes long, and more than minDrawn teach a classifier little more.
 	minDrawn = 4000
 	// DPDM (Dockhorn et al. 2023) has batches of maxBatch, and spends further time on copies.
@@ -99,10 +101,10 @@ func (c layoutCost) spend(hours float64, mostImages int) (gradients, images int)
 	return int(min(fit, maxSteps*maxBatch*maxCopies)), least + int(more)/100*100
 }
 
-// withLayouts returns the draft whose network draws the layout in Options.Hours, or nil if these are too few.
+// withLayouts returns the draft whose network draws the layout in Options.Hours, or nil if these or the units are too few.
 // surveyed is d before its choices, and h the time of d.
 func (d *draft) withLayouts(ctx context.Context, surveyed draft, h *forecast.Hours) (_ *draft, err error) {
-	if d.settings.Guide == nil || pretrained.IsBuiltin(d.Base) {
+	if d.settings.Guide == nil || pretrained.IsBuiltin(d.Base) || float64(d.nominal)*d.Epsilon < minLayoutSignal {
 		return nil, nil
 	}
 	larger := *d

@@ -63,7 +63,7 @@ func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 	defer func(before time.Duration) { measureTime = before }(measureTime)
 	measureTime = 100 * time.Millisecond
 	for want, failure := range map[string]error{"builtin:objects": nil, pretrained.General: errors.New("no network")} {
-		d, err := New(t.Context(), twoClasses(t), Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 300, Hours: 9000, Hub: fakeHub{failure}})
+		d, err := New(t.Context(), twoClasses(t), Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 30_000, Hours: 9000, Hub: fakeHub{failure}})
 		if err != nil {
 			t.Fatal(err)
 		}
