@@ -110,7 +110,9 @@ func (w *workspace) momentum(o *device.Momentum) {
 	w.blur(direction, g, o.Blur, 1, false)
 	enqueue(w, "momentum_split", blocksFor(area), 0, args)
 	w.blur(direction, chroma, o.ChromaBlur, o.Chroma, true)
-	w.blur(direction, direction, o.CoarseBlur, o.Coarse, true)
+	if o.Coarse != 0 {
+		w.blur(direction, direction, o.CoarseBlur, o.Coarse, true)
+	}
 	enqueue(w, "momentum_norm", 1, blockSharedBytes, args)
 	enqueue(w, "momentum_power", blocksFor(area), 0, args)
 	w.blur(power, power, o.Window, 1, false)
