@@ -61,11 +61,10 @@ ROWS = {
     "histology128": Row("histology", "histology", 512, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
     "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER, picture="synthetic"),
-    "blood128-encoder": Row("blood128", "blood cells, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
 }
-# These take from three to ten processor hours each, and run only by name.
+# These take from three to nine processor hours each, and run only by name.
 LONG_ROWS = {
     "faces-30k": Row("faces", "30,000 gradients", 1008, flags=("--gradients", "30000"), without=PARTS[:2]),
     "faces-100k": Row("faces", "100,000 gradients", 1008, flags=("--gradients", "100000"), without=PARTS[:2]),

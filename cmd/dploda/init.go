@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -59,6 +60,9 @@ it writes only that config's manifest again.`,
 			var err error
 			if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 				return err
+			}
+			if o.Hours > 0 || o.Size > 0 || o.Resize != [2]int{} { // else nothing is timed
+				o.GPU = useRunsDevice(cmd)
 			}
 			o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(out)
 			o.ContactSheet = strings.TrimSuffix(out, filepath.Ext(out)) + ".private.png"
@@ -114,6 +118,22 @@ it writes only that config's manifest again.`,
 	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, masks (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd
+}
+
+// useRunsDevice makes init time the device that a run would take, and reports whether that is a GPU. A config may be
+// for other machines, so a device that is missing here is no error.
+func useRunsDevice(cmd *cobra.Command) bool {
+	c, err := choice.Parse(os.Getenv(choice.Variable))
+	var d *choice.Device
+	if err == nil {
+		d, err = c.Open()
+	}
+	if err != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "note: times are those of the processor, since %s names no device of this machine: %v\n", choice.Variable, err)
+		return false
+	}
+	choice.Use(d)
+	return d.Beside()
 }
 
 // baseHub downloads a base or the guide's encoder with a progress bar.

@@ -54,9 +54,8 @@ var forms = map[string]form{
 
 var table = regexp.MustCompile(`<!-- suite (\w+): ([\w -]+) -->\n\n(?:\|.*\n)*`)
 
-// fillTables writes each table of a page anew. All its records must be of one build.
+// fillTables writes each table of a page anew. A table's records must be of one build.
 func fillTables(root fs.FS, text []byte) ([]byte, error) {
-	var build string
 	var failed error
 	text = table.ReplaceAllFunc(text, func(old []byte) []byte {
 		parts := table.FindStringSubmatch(string(old))
@@ -67,6 +66,7 @@ func fillTables(root fs.FS, text []byte) ([]byte, error) {
 		}
 		comment, _, _ := bytes.Cut(old, []byte("\n"))
 		out := fmt.Appendf(nil, "%s\n\n| %s |\n|%s\n", comment, f.columns, strings.Repeat("---|", strings.Count(f.columns, "|")+1))
+		var build string
 		for _, name := range strings.Fields(parts[2]) {
 			r, err := readRecord(root, name)
 			if err == nil && build != "" && r.Build != build {

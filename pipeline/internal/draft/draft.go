@@ -17,7 +17,6 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
@@ -34,6 +33,7 @@ type Options struct {
 	Hours   float64 // that the run should take on this machine; 0: the default settings
 	// Gradients, unless 0, is how many per-example gradients fine-tuning may take, in the place of Hours.
 	Gradients int
+	GPU       bool // this process computes on one, so large images get the encoder without Hours
 	Hub       Hub  // nil: Hours lead to neither the encoder nor the published base
 	Public    bool // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
@@ -167,7 +167,7 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 		return d, d.withGradients(ctx, d.Gradients)
 	case d.Hours > 0:
 		return d.fitToHours(ctx, surveyed)
-	case d.Hub != nil && choice.Process().Beside() && encodable(&d.settings, d.base.Traits.Image):
+	case d.GPU && encodable(&d.settings, d.base.Traits.Image):
 		return d.fitToGPU(ctx)
 	}
 	return d, nil

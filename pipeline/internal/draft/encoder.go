@@ -64,9 +64,11 @@ func (d *draft) withEncoder(ctx context.Context, without *forecast.Hours) (*draf
 	return &encoded, encoded.fitToNoise(ctx)
 }
 
+// gpuHours are those of a run on a GPU, unless others are named. Tests lengthen them.
+var gpuHours = 0.5
+
 // fitToGPU adds the encoder unasked, if a GPU has time for it within gpuHours.
 func (d *draft) fitToGPU(ctx context.Context) (*draft, error) {
-	const gpuHours = 0.5
 	h, err := d.measure(ctx)
 	if err != nil {
 		return nil, err

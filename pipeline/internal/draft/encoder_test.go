@@ -43,18 +43,20 @@ func (h *encoderHub) Download(name string) (folder, pinned string, err error) {
 
 func TestHoursBuyTheEncoder(t *testing.T) {
 	defer func(before time.Duration) { measureTime = before }(measureTime)
-	measureTime = 100 * time.Millisecond
+	defer func(before float64) { gpuHours = before }(gpuHours)
+	measureTime, gpuHours = 100*time.Millisecond, 9000
 	for _, c := range []struct {
-		hours         float64
-		folder, said  string
-		named, loaded bool
+		hours              float64
+		folder, said       string
+		named, loaded, gpu bool
 	}{
-		{0, vittest.Write(t, 1), "", false, false},
-		{9000, vittest.Write(t, 1), "88 MB", true, true},
-		{9000, "", "has none: no network", false, true},
+		{0, vittest.Write(t, 1), "", false, false, false},
+		{0, vittest.Write(t, 1), "88 MB", true, true, true},
+		{9000, vittest.Write(t, 1), "88 MB", true, true, false},
+		{9000, "", "has none: no network", false, true, false},
 	} {
 		hub := &encoderHub{folder: c.folder}
-		d, err := New(t.Context(), twoClasses(t), Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 300, Size: 64, Hours: c.hours, Hub: hub})
+		d, err := New(t.Context(), twoClasses(t), Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 300, Size: 64, Hours: c.hours, GPU: c.gpu, Hub: hub})
 		if err != nil {
 			t.Fatal(err)
 		}
