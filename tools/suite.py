@@ -60,7 +60,8 @@ ROWS = {
     "flowers128-encoder": Row("flowers", "flowers, with the encoder", 480, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
     "histology128": Row("histology", "histology", 512, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
-    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER, picture="synthetic"),
+    "brain128": Row("brain", "brain tumours in MRI", 512, size=128),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
 }
