@@ -25,6 +25,7 @@ from safetensors.torch import load_file, save_file
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 RECORDS = ROOT / "docs/results/suite"
+PUBLISHED = "hf:google/ddpm-cifar10-32"
 PARTS = ("adapters", "network", "guide", "mixture")
 
 
@@ -120,7 +121,8 @@ def sample_without(program: str, row: Row, part: str, folder: pathlib.Path) -> p
         del recipe["mixture"]
         recipe["sample"]["steps"] = 3  # from pure noise
     save_file(tensors, model / "adapter.safetensors", metadata | {"dploda.sampling": json.dumps(recipe)})
-    call(program, folder, "sample", "--adapter", model / "adapter.safetensors", "--format", "npz", "--out", f"without-{part}")
+    base = ["--base", PUBLISHED] * ("--gradients" in row.flags)
+    call(program, folder, "sample", "--adapter", model / "adapter.safetensors", *base, "--format", "npz", "--out", f"without-{part}")
     return folder / f"without-{part}"
 
 
