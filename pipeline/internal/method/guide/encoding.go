@@ -27,7 +27,6 @@ type encoding struct {
 	Classifier  float32          `json:"classifier"` // as in steering
 	Temperature float32          `json:"temperature"`
 	Smoothing   device.Smoothing `json:"smoothing"`
-	Memory      int              `json:"memory"` // the steps, and so the crops, over which the second moment is averaged
 }
 
 // maxView is the side of a square with the most pixels that the encoder sees. Its time is linear in them.
@@ -36,7 +35,7 @@ const maxView = 84
 func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
 	e := &encoding{
 		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
-		Pass: pass{Steps: config.DefaultEncoderSteps, Rate: 0.055, Momentum: 0.8, Peaks: 0.02}, Gain: 2.3, Classifier: 3, Temperature: 2.3, Memory: 5,
+		Pass: pass{Steps: config.DefaultEncoderSteps, Rate: 0.055, Momentum: 0.8, Peaks: 0.02}, Gain: 2.3, Classifier: 3, Temperature: 2.3,
 		// The encoder's gradient is largest on flat ground, where it would leave specks if it were sharper or less evened out.
 		Smoothing: device.Smoothing{Blur: 1.2, ChromaBlur: 1.5, Chroma: 0.35, CoarseBlur: 3, Coarse: 3, Window: 2, Epsilon: 0.2},
 	}

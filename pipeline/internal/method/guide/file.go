@@ -66,7 +66,7 @@ func (r *release) tensors() (tensors []safetensors.Tensor) {
 	return tensors
 }
 
-// Format 4 is format 3 with components, an encoder and fewer settings. The texture statistics' channels and levels belong to the format.
+// Format 4 is format 3 with components and an encoder. The texture statistics' channels and levels belong to the format.
 var format3, format4 = sampler.Container{Kind: name, Version: "3"}, sampler.Container{Kind: name, Version: "4"}
 
 func (r *release) encode() ([]byte, error) {

@@ -16,7 +16,7 @@ INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hand
 PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
 MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
-SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1, "memory": 1}  # where the file has no such keys
+SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1}  # where the file has no such keys
 BIAS_INPUT = 0.2
 IMAGENET_MEAN, IMAGENET_STD = torch.tensor([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]]).reshape(2, 3, 1, 1)
 
@@ -62,13 +62,13 @@ def triangles(inputs: int, outputs: int, start: Tensor, length: Tensor) -> Tenso
     return F.normalize((step.clamp(min=1) - (torch.arange(inputs).to(step) - centres).abs()).clamp(min=0), p=1, dim=3)
 
 
-def precondition(gradient: Tensor, variance: Tensor, step: int, s: dict[str, float]) -> Tensor:
+def precondition(gradient: Tensor, variance: Tensor, averaging: float, s: dict[str, float]) -> Tensor:
     """Smooths a gradient, and divides it by its local running root mean square as in Adam. It updates the variance."""
     d = blur(gradient, s["blur"])
     luma = d.mean(1, keepdim=True)
     d = luma + s["chroma"] * blur(d - luma, s["chroma_blur"])
     d = F.normalize(d + s["coarse"] * blur(d, s["coarse_blur"]), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
-    variance.lerp_(blur(d.square().mean(1, keepdim=True), s["window"]), 1 / min(step + 1, s["memory"]))
+    variance.lerp_(blur(d.square().mean(1, keepdim=True), s["window"]), averaging)
     return d / (variance + s["epsilon"]).sqrt()
 
 
@@ -233,10 +233,11 @@ class Guide(Model):
         assigned: Assigned = {}
         rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
         for step in range(steps):
-            velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], step, s)
+            averaging = 1 / min(step + 1, s["memory"])
+            velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], averaging, s)
             if randn and (e := self.encoder):
                 gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn), assigned)
-                velocity += e.steering["gain"] * precondition(gradient, variances[1], step, e.steering["smoothing"] | {"memory": e.steering["memory"]})
+                velocity += e.steering["gain"] * precondition(gradient, variances[1], averaging, e.steering["smoothing"])
             cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
         return cohort
 

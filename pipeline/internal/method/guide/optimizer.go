@@ -24,12 +24,12 @@ type optimizer struct {
 	pass       pass
 	shape      device.Shape
 	models     []*model // that steer
-	statistics []int    // of each, at this shape
+	statistics []int    // how many each has at this shape
 }
 
 func (r *release) newOptimizer(dev device.Device, shape device.Shape, p pass, models []*model, encoder *vit.Model) (_ *optimizer, err error) {
 	o, g, number := &optimizer{release: r, pass: p, shape: shape, models: models}, newGraph(shape, encoder), device.Shape{C: 1, H: 1, W: 1}
-	class, velocity := g.Index(className, r.Classes), g.Input(velocityName, shape)
+	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, shape), g.Input(averagingName, number)
 	for _, m := range models {
 		statistics, target := g.statistics(m), g.Index(m.name(targetName), m.classes*(1+m.components))
 		if m.components > 0 {
@@ -37,7 +37,7 @@ func (r *release) newOptimizer(dev device.Device, shape device.Shape, p pass, mo
 		}
 		o.statistics = append(o.statistics, g.Shape(statistics).Len())
 		momentum := device.Momentum{
-			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: g.Input(m.name(averagingName), number),
+			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: averaging,
 			G:         g.Pullback(statistics, g.Match(statistics, class, target, o.matching(g, m, g.Shape(statistics).Len())), g.image),
 			Smoothing: r.Steering.smoothing(), Decay: p.Momentum, Gain: 1,
 		}
@@ -142,12 +142,12 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 
 // schedule sets the inputs that change from step to step.
 func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
-	averaging := func(memory int) []float32 { return []float32{1 / float32(min(step+1, max(memory, 1)))} }
+	averaging := []float32{1 / float32(min(step+1, o.Steering.Memory))}
 	for lane, m := range members {
 		rate := []float32{m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)}
-		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging(o.Steering.Memory)))
-		if last := o.models[len(o.models)-1]; last.encoding != nil {
-			err = errors.Join(err, s.SetInput(boxName, lane, last.encoding.box(m.Random)), s.SetInput(last.name(averagingName), lane, averaging(last.encoding.Memory)))
+		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
+		if e := o.models[len(o.models)-1].encoding; e != nil {
+			err = errors.Join(err, s.SetInput(boxName, lane, e.box(m.Random)))
 		}
 	}
 	return err

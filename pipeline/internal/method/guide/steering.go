@@ -30,10 +30,9 @@ type steering struct {
 	Blur       float64 `json:"blur"`
 	ChromaBlur float64 `json:"chroma_blur"`
 	Chroma     float32 `json:"chroma"`
-	// Only format 3 weights the low frequencies up by Coarse, and averages the second moment over about Memory steps.
-	Coarse float32 `json:"coarse,omitempty"`
-	Memory int     `json:"memory,omitempty"`
-	// As in Adam, the gradient is divided by the root of its second moment, over a Window of pixels.
+	Coarse     float32 `json:"coarse,omitempty"` // only format 3 weights the low frequencies up
+	// As in Adam, the gradient is divided by the root of its second moment, over about Memory steps and a Window of pixels.
+	Memory  int     `json:"memory"`
 	Window  float64 `json:"window,omitempty"`
 	Epsilon float32 `json:"epsilon"`
 	// A rate is multiplied by MinSpread plus an image's deviation from its cohort: what all images share needs little change.
@@ -59,7 +58,7 @@ func steeringFor(noise float32) steering {
 
 		Cohort: 16, Grain: 0.015, Maps: 0.3, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
 		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25,
-		Window: 1, Epsilon: 0.1, MinSpread: 0.1,
+		Memory: 5, Window: 1, Epsilon: 0.1, MinSpread: 0.1,
 	}
 }
 
@@ -67,7 +66,7 @@ func steeringFor(noise float32) steering {
 const format3CoarseBlur, format3Window = 2, 1
 
 func (s steering) inFormat3() steering {
-	s.Coarse, s.Memory, s.Window = 1.5, 5, 0
+	s.Coarse, s.Window = 1.5, 0
 	return s
 }
 
@@ -105,6 +104,6 @@ const (
 )
 
 func (s steering) valid() bool {
-	return s.Cohort >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.smoothing().Window) >= minBlur &&
+	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.smoothing().Window) >= minBlur &&
 		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= maxSteps
 }

@@ -171,7 +171,7 @@ func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
 	data := phasetest.Images(t, square, 2, 200, func(class int) []float32 { return textured(class, random) })
 	for format, spec := range map[int]config.RunSpec{3: guideAt(400, 7), 4: format4At(400, 7)} {
 		file := phasetest.Fit(t, Method, spec, data, nil)
-		for key, of := range map[string]int{"coarse": 3, "memory": 3, "window": 4, "components": 4} {
+		for key, of := range map[string]int{"coarse": 3, "window": 4, "components": 4} {
 			if bytes.Contains(file, []byte(key)) != (of == format) || format4.Holds(file) != (format == 4) {
 				t.Errorf("format %d is wrong about the key %s", format, key)
 			}
