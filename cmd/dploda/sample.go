@@ -97,7 +97,7 @@ same folder goes on where it was stopped.
 	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: so many images of these classes, in place of --n")
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")
-	flags.Float64Var(&guidance, "guidance", 0, "classifier-free guidance, 0 for none (default the run's)")
+	flags.Float64Var(&guidance, "guidance", 0, "classifier-free guidance or the run's autoguidance, 0 for none (default the run's)")
 	flags.Float64Var(&eta, "eta", 0, "ddim: share of fresh noise, 0 to 1 (default the run's)")
 	flags.Uint64Var(&seed, "seed", 0, "other images than the run's own (default none: the run's own)")
 	flags.IntVar(&opts.Threads, "threads", 0, "threads (default all cores); they do not change the images")

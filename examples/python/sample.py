@@ -80,10 +80,10 @@ class Model:
                 start, first = from_mixture.starts(self.mixture, *arguments)
         return noise, classes, prototypes, start, first
 
-    def predict(self, x, t, classes, prototypes):
+    def predict(self, x, t, classes, prototypes, adapted=True):
         """Classes of -1 and prototypes of zero are none."""
         first, end = self.run["time_range"]
-        unet = self.unet if self.mixture is not None or first <= t < end else self.plain  # adapters are off elsewhere
+        unet = self.unet if adapted and (self.mixture is not None or first <= t < end) else self.plain  # adapters are off elsewhere
         labels = torch.where(classes < 0, unet.config.num_class_embeds - 1, classes)
         if self.traits["prototype_channel"]:
             none = torch.zeros_like(x[:, : unet.config.in_channels - unet.config.out_channels])
@@ -99,15 +99,23 @@ class Model:
         def guided(x: torch.Tensor, t: torch.Tensor) -> torch.Tensor:
             y = self.predict(x, t, classes, prototypes)
             if guidance:  # classifier-free: (1+w) conditional - w unconditional
-                y = (1 + guidance) * y - guidance * self.predict(x, t, torch.full_like(classes, -1), None)
+                y = (1 + guidance) * y - guidance * self.predict(x, t, torch.full_like(classes, -1), None, not self.run["sample"].get("autoguidance"))
             return y
 
         def prepare(starts: torch.Tensor) -> torch.Tensor:
             return self.guide.prepare(starts, classes) if self.guide else starts
 
+        refine_noise = self.run["sample"].get("refine_noise", 0) if self.guide else 0
+
+        def refine(images: torch.Tensor) -> torch.Tensor:
+            if not refine_noise:
+                return images
+            fresh, end = torch.randn(noise.shape, generator=generator).to(DEVICE), self.run["time_range"][1]
+            return from_mixture4.refine(guided, images, fresh, scheduler.alphas_cumprod, refine_noise, end, self.grey, self.traits["prediction_type"])
+
         schedule = scheduler.alphas_cumprod, steps, self.traits["prediction_type"]
         if self.format4:
-            x = from_mixture4.denoise(guided, prepare(start), first.long(), x, *schedule)
+            x = from_mixture4.denoise(guided, prepare(start), first.long(), x, *schedule, refine_noise > 0)
         elif self.mixture is not None:
             x = from_mixture.denoise(self.mixture, guided, start._replace(values=prepare(start.values)), first.long(), x, *schedule, self.vae is None)
         else:
@@ -121,7 +129,7 @@ class Model:
             latents = x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)
             x = torch.cat([self.vae.to(DEVICE).decode(z).sample for z in latents.split(1)])
         if self.guide:
-            x = self.guide.finish(x, classes, partial(torch.randn, generator=generator))
+            x = self.guide.finish(x, classes, partial(torch.randn, generator=generator), refine)
         return ((x.clamp(-1, 1) + 1) * 127.5 + 0.5).to(torch.uint8).cpu()
 
 

@@ -143,20 +143,6 @@ type AdaptiveClip struct {
 	LearningRate float64 `yaml:"learning_rate"`
 }
 
-// Sample configures the synthetic images.
-type Sample struct {
-	// Images is the number of synthetic images to generate.
-	Images int `yaml:"images" json:"images"`
-	// Sampler selects the solver of the reverse diffusion.
-	Sampler string `yaml:"sampler" json:"sampler"`
-	// Steps is the number of denoising steps for each image.
-	Steps int `yaml:"steps" json:"steps"`
-	// Guidance is the weight of classifier-free guidance. With 0 there is none.
-	Guidance float64 `yaml:"guidance" json:"guidance"`
-	// Eta sets how much fresh noise the ddim sampler adds: none at 0, and as much as ddpm at 1.
-	Eta float64 `yaml:"eta" json:"eta"`
-}
-
 // Evaluate configures the classifiers that are trained on synthetic images.
 type Evaluate struct {
 	// Classifiers lists the networks to train on the synthetic images. The first gives the main accuracy and scores the
@@ -311,7 +297,7 @@ func (r *RunSpec) Validate() error {
 	if r.Direct != nil {
 		r.checkDirect(&c)
 	}
-	r.Sample.check(&c)
+	r.checkSample(&c)
 	r.Evaluate.check(&c)
 	c.require("evaluate.features", r.Evaluate.Features == "" || r.Data.Public,
 		"is for images declared public: a distance to private images is an exact function of them")
@@ -390,22 +376,6 @@ func (c *checker) timePower(key string, p float64) {
 
 func checkTimeRange(c *checker, key string, r []float64) {
 	c.require(key, len(r) == 2 && r[0] >= 0 && r[0] < r[1] && r[1] <= 1, "must be two numbers from 0 to 1 in ascending order, not %v", r)
-}
-
-// Validate reports the first impossible value, as a *ValueError.
-func (s Sample) Validate() error {
-	var c checker
-	s.check(&c)
-	return c.err()
-}
-
-func (s Sample) check(c *checker) {
-	c.positive("sample.images", s.Images, maxImages)
-	c.oneOf("sample.sampler", s.Sampler, "ddpm", "ddim", "dpm++")
-	c.within("sample.steps", s.Steps, 1, 10_000)
-	c.require("sample.guidance", s.Guidance >= 0 && s.Guidance <= 100, "must lie from 0 to 100, not %v", s.Guidance)
-	c.require("sample.eta", s.Eta >= 0 && s.Eta <= 1, "must lie from 0 to 1, not %v", s.Eta)
-	c.require("sample.eta", s.Eta == 0 || s.Sampler == "ddim", "is for sampler ddim, not %s", s.Sampler)
 }
 
 func (e Evaluate) check(c *checker) {

@@ -101,7 +101,7 @@ func (g *group) begin(l *lane, r Request) (err error) {
 	from := max(r.From, g.s.Steps-1)
 	g.s.Codec.Unshuffle(l.z, g.pixels)
 	AddNoise(x, l.z, x, g.s.Tables.Signal[from], g.s.Tables.Noise[from])
-	l.steps, err = stepsAt(g.s.Tables, g.s.Kind, timesFrom(g.s.Tables, from, g.s.Steps), g.s.Eta)
+	l.steps, err = stepsAt(g.s.Tables, g.s.Kind, timesFrom(g.s.Tables, from, g.s.Steps, g.s.EndNoise), g.s.Eta)
 	return err
 }
 
@@ -136,6 +136,9 @@ func (g *group) predict(step int, requests []Request) error {
 	for i := range requests {
 		l := &g.lanes[i]
 		l.guide, l.prediction = l.prediction, l.guide
+	}
+	if g.s.Autoguidance && g.base != nil {
+		stream = g.base
 	}
 	if err := g.evaluate(stream, step, requests, false); err != nil {
 		return err

@@ -24,7 +24,7 @@ const (
 type Denoiser struct {
 	Adapted device.Executable // forward list of base and adapters
 	// Base replaces Adapted at timesteps outside Times; nil when the adapters
-	// are used throughout.
+	// are used throughout, and there is no autoguidance.
 	Base  device.Executable
 	Times Range
 	Lanes int
@@ -69,6 +69,11 @@ type Sampler struct {
 	// 6): (1+w)·conditional - w·unconditional. 0 is the conditional prediction
 	// alone and costs one evaluation a step instead of two.
 	Guidance float32
+	// Autoguidance takes the unconditional prediction from the Denoiser's Base, if it has one: a weaker
+	// network guides (Karras et al. 2024).
+	Autoguidance bool
+	// EndNoise is the noise of a start's last step over that of its first. With 0 it is too little to be seen.
+	EndNoise float64
 	Key      draws.Key
 	Threads  int
 }
@@ -140,6 +145,9 @@ func (s *Sampler) check(d *Denoiser, requests []Request) ([]Step, error) {
 	}
 	if s.Guidance != 0 && (d.Unconditional || d.NoLabel < 0) {
 		return nil, fmt.Errorf("guidance needs a network that knows classes and a row for \"no label\"")
+	}
+	if !(s.EndNoise >= 0 && s.EndNoise <= 1) {
+		return nil, fmt.Errorf("the last step's share of the noise must lie in [0, 1], but is %v", s.EndNoise)
 	}
 	grid := s.Codec.Grid()
 	for i, r := range requests {

@@ -259,3 +259,20 @@ func TestSamplingStopsOnErrors(t *testing.T) {
 		t.Error("a time table of another length was accepted")
 	}
 }
+
+// A bias b of the base moves the guided prediction as a bias of -w·b of both evaluations does.
+func TestAutoguidanceLeadsAwayFromTheBase(t *testing.T) {
+	const w, b = 2, 0.125
+	s, d, requests := fakeSampler(t, DDIM)
+	s.Guidance, s.Steps, d.Times, d.Base = w, 1, Range{To: 1000}, &fakeExecutable{lanes: 4, bias: b}
+	classifierFree := sampled(t, s, d, requests)
+	s.Autoguidance = true
+	got := sampled(t, s, d, requests)
+	s.Autoguidance, d.Adapted = false, &fakeExecutable{lanes: 4, bias: -w * b}
+	near := func(x, y uint8) bool { return max(x, y)-min(x, y) <= 1 }
+	for i, want := range sampled(t, s, d, requests) {
+		if !slices.EqualFunc(got[i], want, near) || slices.EqualFunc(classifierFree[i], want, near) {
+			t.Errorf("image %d is %v, want %v; without autoguidance it is %v", i, got[i], want, classifierFree[i])
+		}
+	}
+}

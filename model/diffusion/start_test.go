@@ -16,7 +16,7 @@ func TestTimesOfAStartFallToLittleNoise(t *testing.T) {
 		noise := func(i int) float32 { return tables.Noise[i] / tables.Signal[i] }
 		for _, steps := range []int{1, 2, 4, 50} {
 			for from := steps - 1; from < 1000; from += 37 {
-				times := timesFrom(tables, from, steps)
+				times := timesFrom(tables, from, steps, 0)
 				if len(times) != steps || times[0] != from || times[steps-1] < 0 {
 					t.Fatalf("%s, %d steps from %d: %v", schedule, steps, from, times)
 				}
@@ -30,6 +30,14 @@ func TestTimesOfAStartFallToLittleNoise(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+func TestTimesOfAStartEndAtAGivenShareOfItsNoise(t *testing.T) {
+	tables := mustTables(t, Linear)
+	want := []int{tables.TimestepOf(2), tables.TimestepOf(1), tables.TimestepOf(0.5)}
+	if got := timesFrom(tables, want[0], 3, 0.25); !slices.EqualFunc(got, want, func(a, b int) bool { return max(a-b, b-a) <= 1 }) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }
 

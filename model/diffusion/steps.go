@@ -1,6 +1,7 @@
 package diffusion
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 
@@ -64,10 +65,10 @@ const (
 )
 
 // timesFrom spaces the timesteps of a start evenly in the logarithm of the noise. They fall
-// strictly, so there must be at least steps of them up to from.
-func timesFrom(t *Tables, from, steps int) []int {
+// strictly, so there must be at least steps of them up to from. end is Sampler.EndNoise.
+func timesFrom(t *Tables, from, steps int, end float64) []int {
 	first := float64(t.Noise[from] / t.Signal[from])
-	fall := fmath.Log(min(lastNoise, visibleNoise/first)) / float64(max(steps-1, 1))
+	fall := fmath.Log(cmp.Or(end, min(lastNoise, visibleNoise/first))) / float64(max(steps-1, 1))
 	times := []int{from}
 	for i := 1; i < steps; i++ {
 		times = append(times, max(min(t.TimestepOf(first*fmath.Exp(fall*float64(i))), times[i-1]-1), steps-1-i))

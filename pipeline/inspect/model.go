@@ -255,6 +255,12 @@ func (f *adapterFacts) rows(t *terminal.Table) {
 		t.Row("on at timesteps", "%d to %d", r.TimeRange[0], r.TimeRange[1]-1)
 		t.Row("needs beside it", "%s", cmp.Or(strings.Join(slices.Sorted(maps.Keys(r.Hashes())), ", "), "nothing"))
 		t.Row("sampled with", "%s, %s, guidance %g", r.Sample.Sampler, terminal.Count(r.Sample.Steps, "step"), r.Sample.Guidance)
+		if r.Sample.Autoguidance {
+			t.Row("guidance", "away from the frozen base")
+		}
+		if r.Sample.RefineNoise > 0 {
+			t.Row("refinement", "one more step after steering, from noise %g", r.Sample.RefineNoise)
+		}
 	}
 	tensorRows(t, f.Tensors)
 }

@@ -55,7 +55,8 @@ func (m *sharedModel) writeCheck(folder string) error {
 	if err := c.predict(m.base, m.adapter); err != nil {
 		return err
 	}
-	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance}}, deviceFor(m.adapter), 1)
+	settings := config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance, Autoguidance: m.Sample.Autoguidance}
+	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: settings}, deviceFor(m.adapter), 1)
 	if err != nil {
 		return err
 	}

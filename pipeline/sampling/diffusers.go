@@ -132,6 +132,9 @@ func pipelineIndex(b *pretrained.Base, run *sharedModel) map[string]any {
 			index["adapter"] = map[string]any{"scale": s.Alpha / float64(s.Rank), "nonlinearity": s.Nonlinearity, "time_range": run.TimeRange}
 		}
 		index["guidance_scale"] = 1 + run.Sample.Guidance // diffusers counts from no guidance
+		if run.Sample.Autoguidance {
+			index["autoguidance"] = true
+		}
 	}
 	return index
 }

@@ -36,7 +36,8 @@ DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 #   condition: channels that the network gets beside the image;
 #   denoise(predict, noise): what replaces the scheduler's loop;
 #   prepare(starts): what changes the images from which denoise starts;
-#   finish(images): what changes the network's images, and may enlarge them.
+#   finish(images, refine): what changes the network's images, and may enlarge them;
+#   refine(predict, like, images): the network's step within finish, on a grid of the shape and type of like.
 LINKS: dict[str, Callable[..., None]] = {}
 
 
@@ -74,6 +75,7 @@ class DplodaPipeline(DiffusionPipeline):
         links: Optional[dict] = None,  # the settings of each of LINKS
         cohort: int = 1,  # so many images of a class are drawn together
         num_inference_steps: int = 50,
+        autoguidance: bool = False,  # guidance leads away from the network without its adapters
     ) -> None:
         super().__init__()
         self.register_modules(unet=unet, scheduler=scheduler, vae=vae)
@@ -81,7 +83,7 @@ class DplodaPipeline(DiffusionPipeline):
         self.network_folder = pathlib.Path(unet.config.get("_name_or_path", "")).absolute()
         self.register_to_config(
             unshuffle=unshuffle, no_label_row=no_label_row, guidance_scale=guidance_scale, id2label=id2label,
-            grey=grey, adapter=adapter, links=links, cohort=cohort, num_inference_steps=num_inference_steps,
+            grey=grey, adapter=adapter, links=links, cohort=cohort, num_inference_steps=num_inference_steps, autoguidance=autoguidance,
         )
 
     def rows(self, batch_size: int, class_labels: int | str | Sequence[int | str] | None) -> torch.Tensor | None:
@@ -174,7 +176,7 @@ class DplodaPipeline(DiffusionPipeline):
         job = SimpleNamespace(
             classes=rows, randn=lambda *shape: randn_tensor(shape, generator=generator), steps=num_inference_steps, scheduler=self.scheduler,
             device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None,
-            prepare=lambda starts: starts, finish=lambda images: images,
+            prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
         )
         for file, apply in LINKS.items():
             apply(job, self.released(file), self.config.links[file])
@@ -186,9 +188,9 @@ class DplodaPipeline(DiffusionPipeline):
         if rows is not None:
             rows = rows.to(device)
 
-        def network(x: torch.Tensor, t: torch.Tensor, labels: torch.Tensor | None) -> torch.Tensor:
+        def network(x: torch.Tensor, t: torch.Tensor, labels: torch.Tensor | None, adapted: bool = True) -> torch.Tensor:
             with ExitStack() as attached:
-                if hooks and (job.denoise or int(t) in range(*self.config.adapter["time_range"])):
+                if adapted and hooks and (job.denoise or int(t) in range(*self.config.adapter["time_range"])):
                     for layer, hook in hooks:
                         attached.enter_context(layer.register_forward_hook(hook))
                 return self.unet(x, t, class_labels=labels).sample
@@ -197,10 +199,11 @@ class DplodaPipeline(DiffusionPipeline):
             y = network(torch.cat([x, condition], 1), t, rows)
             if not guided:
                 return y
-            plain = network(torch.cat([x, no_condition], 1), t, torch.full_like(rows, config.num_class_embeds - 1))
+            plain = network(torch.cat([x, no_condition], 1), t, torch.full_like(rows, config.num_class_embeds - 1), not self.config.autoguidance)
             return plain + scale * (y - plain)
 
         x = latents.to(device, dtype)
+        refine = partial(job.refine, predict, x)
         if job.denoise:
             x = job.denoise(predict, x)
         else:
@@ -216,7 +219,7 @@ class DplodaPipeline(DiffusionPipeline):
             x = x.mean(1, keepdim=True)
         if self.vae is not None:
             x = self.vae.decode(x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)).sample
-        images = (job.finish(x)[:wanted] / 2 + 0.5).clamp(0, 1)
+        images = (job.finish(x, refine)[:wanted] / 2 + 0.5).clamp(0, 1)
         images = images.cpu().permute(0, 2, 3, 1).float().numpy()
         if output_type == "pil":
             images = self.numpy_to_pil(images)

@@ -91,7 +91,7 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 		return nil, err
 	}
 	m.files[AdapterFile] = content
-	m.linked = &sampler.Generator{Base: m.base, Times: m.Times(), Classes: m.Classes}
+	m.linked = &sampler.Generator{Base: m.base, Times: m.Times(), Classes: m.Classes, Settings: m.Sample}
 	if m.linked.Encoder, err = files.openEncoder(m.Encoder); err != nil {
 		return nil, err
 	}

@@ -192,7 +192,7 @@ func (r benchmark) sampleRate(ctx context.Context, atLeast time.Duration) (rate,
 		return rate{}, err
 	}
 	got, err := rateOf(ctx, step, cores, atLeast)
-	got.perSecond *= float64(g.Settings.Steps) / float64(r.Spec.Sample.Steps)
+	got.perSecond *= float64(g.Settings.Steps) / float64(r.Spec.Sample.NetworkSteps())
 	return got, err
 }
 

@@ -49,8 +49,10 @@ type Steerer interface {
 type Steering interface {
 	// Prepare changes the starts in place.
 	Prepare(context.Context, []Cohort) error
-	// Finish replaces what the network drew by images of the full size.
+	// Finish changes what the network drew in place.
 	Finish(context.Context, []Cohort) error
+	// Enlarge replaces finished images by those of the full size.
+	Enlarge(context.Context, []Cohort) error
 	// Close frees the device's memory.
 	Close()
 }

@@ -109,15 +109,23 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 			return err
 		}
 	}
-	err := c.Sampler.Sample(ctx, c.Denoiser, requests, func(i int, pixels []uint8) {
+	keep := func(i int, pixels []uint8) {
 		images[i] = make([]float32, len(pixels))
 		diffusion.Levels(images[i], pixels)
-	})
-	if err != nil {
+	}
+	if err := c.Sampler.Sample(ctx, c.Denoiser, requests, keep); err != nil {
 		return err
 	}
+	if err := eachGroup(func(ctx context.Context, _ int, cohorts []Cohort) error { return c.steering.Finish(ctx, cohorts) }); err != nil {
+		return err
+	}
+	if c.refines() {
+		if err := c.refine(ctx, requests, images, keep); err != nil {
+			return err
+		}
+	}
 	return eachGroup(func(ctx context.Context, first int, cohorts []Cohort) error {
-		if err := c.steering.Finish(ctx, cohorts); err != nil {
+		if err := c.steering.Enlarge(ctx, cohorts); err != nil {
 			return err
 		}
 		pixels := make([]uint8, len(cohorts[0].Images[0]))

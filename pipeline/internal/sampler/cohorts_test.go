@@ -37,7 +37,9 @@ func (mixer) Prepare(_ context.Context, cohorts []Cohort) error {
 	return nil
 }
 
-func (m mixer) Finish(ctx context.Context, cohorts []Cohort) error {
+func (m mixer) Finish(ctx context.Context, cohorts []Cohort) error { return m.Prepare(ctx, cohorts) }
+
+func (m mixer) Enlarge(ctx context.Context, cohorts []Cohort) error {
 	for _, c := range cohorts {
 		c.Random.Normals(c.Images[0][:8])
 	}
@@ -65,7 +67,9 @@ func TestCohortsDivideTheImagesByClass(t *testing.T) {
 	}
 }
 
-func TestASteeredImageIsTheSameAmongAnyOthers(t *testing.T) {
+// untrained draws two classes of 8x8 pixels.
+func untrained(t *testing.T, link Link) *Generator {
+	t.Helper()
 	base, err := pretrained.Load(pretrained.General)
 	if err == nil {
 		base, err = base.For([]int{3, 8, 8})
@@ -73,16 +77,23 @@ func TestASteeredImageIsTheSameAmongAnyOthers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	untrained, err := adapter.Start(base.Base, adapter.Spec{Kind: adapter.None, Classes: 2}, draws.New(draws.Key{}))
+	a, err := adapter.Start(base.Base, adapter.Spec{Kind: adapter.None, Classes: 2}, draws.New(draws.Key{}))
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, turn := range turns {
+	return &Generator{
+		Base: base, Adapter: a, Classes: make([]string, 2), Chain: []Link{link}, Times: diffusion.Range{To: base.Traits.Timesteps},
+		Settings: config.Sample{Sampler: "ddpm", Steps: 2}, Threads: 1, Device: cpu.New(),
+	}
+}
+
+func TestASteeredImageIsTheSameAmongAnyOthers(t *testing.T) {
+	for k, turn := range turns {
+		g := untrained(t, mixer{})
+		g.Turn, g.Settings.RefineNoise = turn, 0.3*float64(k)
 		draw := func(threads int, indices []int) map[int]string {
-			c, err := (&Generator{
-				Base: base, Adapter: untrained, Classes: make([]string, 2), Turn: turn, Chain: []Link{mixer{}}, Times: diffusion.Range{To: base.Traits.Timesteps},
-				Settings: config.Sample{Sampler: "ddpm", Steps: 2}, Threads: threads, Device: cpu.New(),
-			}).Compile()
+			g.Threads = threads
+			c, err := g.Compile()
 			if err != nil {
 				t.Fatal(err)
 			}

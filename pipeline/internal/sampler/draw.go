@@ -32,7 +32,8 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 	c := &Compiled{Generator: g, renderers: map[string]Renderer{}, Sampler: &diffusion.Sampler{
 		Prediction: g.Base.Traits.Prediction, Codec: g.Base.Thumbnails().Codec(),
 		Kind: samplerKind(g.Settings.Sampler), Steps: g.Settings.Steps, Eta: g.Settings.Eta,
-		Guidance: float32(g.Settings.Guidance), Key: g.Key, Threads: g.Device.Streams(g.Threads),
+		Guidance: float32(g.Settings.Guidance), Autoguidance: g.Settings.Autoguidance, EndNoise: g.endNoise(),
+		Key: g.Key, Threads: g.Device.Streams(g.Threads),
 	}}
 	if c.Denoiser, err = g.denoiser(); err != nil {
 		return nil, err

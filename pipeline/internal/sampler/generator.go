@@ -89,7 +89,7 @@ func Range(from, to int) iter.Seq[int] {
 // GridColumns is how many images of a class a picture shows.
 const GridColumns = 8
 
-// denoiser compiles the network with and, where they are switched off in a
+// denoiser compiles the network with and, for autoguidance or where they are switched off in a
 // part of time, without the adapters.
 func (g *Generator) denoiser() (*diffusion.Denoiser, error) {
 	d := &diffusion.Denoiser{
@@ -113,7 +113,7 @@ func (g *Generator) denoiser() (*diffusion.Denoiser, error) {
 	if d.Adapted, err = g.Network(); err != nil {
 		return nil, err
 	}
-	if whole := (diffusion.Range{From: 0, To: g.Base.Traits.Timesteps}); g.Times != whole {
+	if whole := (diffusion.Range{From: 0, To: g.Base.Traits.Timesteps}); g.Times != whole || g.Settings.Autoguidance {
 		d.Base, err = g.compile(adapter.Spec{Kind: adapter.None, Classes: g.Adapter.Spec.Classes}, g.Adapter.SetOffParams)
 	}
 	return d, err

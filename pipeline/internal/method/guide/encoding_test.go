@@ -42,7 +42,6 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r.Steering.Finish.Steps = 0
 	mismatch := func(gain float32) float32 {
 		r.Encoder.Gain = gain
 		random := phasetest.Random(2)
@@ -50,7 +49,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 		for range r.Steering.Cohort {
 			c.Images = append(c.Images, textured(plain, random))
 		}
-		if err := compiled(t, r, encoder).Finish(t.Context(), []sampler.Cohort{c}); err != nil {
+		if err := compiled(t, r, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
 			t.Fatal(err)
 		}
 		const crops = 256

@@ -253,9 +253,9 @@ class Guide(Model):
         """Steers a mixture's samples, before the network denoises them."""
         return self.steer(starts, classes, self.steering["prepare"]).to(starts)
 
-    def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor]) -> Tensor:
-        """Steers what the network drew, and enlarges thumbnails."""
-        images = self.steer(images, classes, self.steering["finish"])
+    def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor], refine: Callable[[Tensor], Tensor] = lambda x: x) -> Tensor:
+        """Steers what the network drew, lets it refine that, and enlarges thumbnails."""
+        images = refine(self.steer(images, classes, self.steering["finish"]))
         if self.thumbnail > 0:
             grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
             images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
@@ -269,4 +269,4 @@ def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None
     """Makes an exported pipeline steer its cohorts. The tensors are cloned, since autograd refuses those loaded in inference mode."""
     guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""))
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
-    job.finish = lambda images: guide.finish(images, job.classes, job.randn)
+    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine)

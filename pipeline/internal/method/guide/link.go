@@ -90,10 +90,13 @@ func (p *passes) Prepare(ctx context.Context, cohorts []sampler.Cohort) error {
 }
 
 func (p *passes) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
-	err := p.finish.steer(ctx, cohorts)
+	return p.finish.steer(ctx, cohorts)
+}
+
+func (p *passes) Enlarge(ctx context.Context, cohorts []sampler.Cohort) (err error) {
 	if p.enlarges() {
 		for _, c := range cohorts {
-			p.enlarge(c)
+			p.interpolate(c)
 		}
 	}
 	for _, o := range []*optimizer{p.encoded, p.enlarged} {
@@ -112,8 +115,8 @@ func (p *passes) Close() {
 	}
 }
 
-// enlarge interpolates thumbnails, and adds the grain from which their detail grows.
-func (p *passes) enlarge(c sampler.Cohort) {
+// interpolate enlarges thumbnails, and adds the grain from which their detail grows.
+func (p *passes) interpolate(c sampler.Cohort) {
 	shape := p.image()
 	scaler, grain := resample.New(p.thumbnail(), shape.H, shape.W), make([]float32, shape.H*shape.W)
 	for i, thumbnail := range c.Images {

@@ -110,8 +110,9 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 	}
 	statistics, extracting := e.extract(t.Context(), 1, func(int) example { return example{image: image} })
 	file, encoding := r.encode()
+	cohorts := []sampler.Cohort{{Class: class, Images: finished, Random: phasetest.Random(1)}}
 	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared}}),
-		passes.Finish(t.Context(), []sampler.Cohort{{Class: class, Images: finished, Random: phasetest.Random(1)}}))
+		passes.Finish(t.Context(), cohorts), passes.Enlarge(t.Context(), cohorts))
 	if err != nil {
 		t.Fatal(err)
 	}

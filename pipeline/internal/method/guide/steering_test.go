@@ -59,7 +59,7 @@ func steeredCohort(t *testing.T, r *release, class int, start func() []float32) 
 		cohorts[0].Images = append(cohorts[0].Images, start())
 	}
 	s := compiled(t, r, nil)
-	if err := errors.Join(s.Prepare(t.Context(), cohorts), s.Finish(t.Context(), cohorts)); err != nil {
+	if err := errors.Join(s.Prepare(t.Context(), cohorts), s.Finish(t.Context(), cohorts), s.Enlarge(t.Context(), cohorts)); err != nil {
 		t.Fatal(err)
 	}
 	return cohorts[0].Images
@@ -205,7 +205,8 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		if s, err := (link{r}).Compile(&sampler.Generator{Device: cpu.New()}); err == nil { // it may fail, but not panic
-			_ = s.Finish(t.Context(), []sampler.Cohort{{Images: [][]float32{make([]float32, r.thumbnail().Len())}, Random: phasetest.Random(1)}})
+			cohorts := []sampler.Cohort{{Images: [][]float32{make([]float32, r.thumbnail().Len())}, Random: phasetest.Random(1)}}
+			_, _ = s.Finish(t.Context(), cohorts), s.Enlarge(t.Context(), cohorts)
 		}
 	})
 }

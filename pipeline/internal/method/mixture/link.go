@@ -55,7 +55,8 @@ func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Dra
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {
-	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: map[string]any{"noise": l.noise, "end": g.Times.To, "shape": l.spec.Shape}}
+	settings := map[string]any{"noise": l.noise, "refine_noise": g.Settings.RefineNoise, "end": g.Times.To, "shape": l.spec.Shape}
+	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: settings}
 }
 
 func (l link) Trace(_ *sampler.Compiled, requests []diffusion.Request) []safetensors.Tensor {

@@ -10,6 +10,7 @@ from torch.nn import functional as F
 
 POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
+LAYOUT_END = 0.3  # that share, where a refinement follows
 
 
 def dct_matrix(n: int) -> Tensor:
@@ -42,6 +43,11 @@ def timesteps_of(alpha_bar: Tensor, noise: Tensor) -> Tensor:
     return (((1 - alpha_bar) / alpha_bar).sqrt() - noise[:, None]).abs().argmin(1)
 
 
+def first_timesteps(alpha_bar: Tensor, noise: Tensor, end: int, replicated: bool) -> Tensor:
+    """Those below end. The noise of a grey image's three channels averages out."""
+    return timesteps_of(alpha_bar, noise * math.sqrt(3 if replicated else 1)).clamp(max=end - 1)
+
+
 def starts(
     mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor],
     alpha_bar: Tensor, noise: float, end: int, replicated: bool,
@@ -53,12 +59,13 @@ def starts(
     for row, z, k, component in zip(features, randn(n, varying), classes, components, strict=True):
         row[:varying] += z @ mixture["factors"][k, component]
     images, contrast = images_of(mixture, shape, features)
-    first = timesteps_of(alpha_bar, noise * contrast * math.sqrt(3 if replicated else 1)).clamp(max=end - 1)
+    first = first_timesteps(alpha_bar, noise * contrast, end, replicated)
     return images, first if noise else torch.full_like(first, -1)
 
 
 def denoise(
     predict: Callable[[Tensor, Tensor], Tensor], start: Tensor, first: Tensor, noise: Tensor, alpha_bar: Tensor, steps: int, prediction_type: str,
+    refined: bool = False,
 ) -> Tensor:
     """Noises each start to its first timestep and denoises it by DDIM. noise and the result are in the network's grid."""
     unshuffle = start.shape[2] // noise.shape[2]
@@ -67,8 +74,9 @@ def denoise(
         return x
     times = [first.clamp(min=steps - 1)]
     sigma = ((1 - alpha_bar) / alpha_bar).sqrt()[times[0]]
+    fall = LAYOUT_END if refined else (VISIBLE_NOISE / sigma).clamp(max=LAST_NOISE)
     for i in range(1, steps):  # evenly in the logarithm of the noise
-        t = timesteps_of(alpha_bar, sigma * (VISIBLE_NOISE / sigma).clamp(max=LAST_NOISE) ** (i / (steps - 1)))
+        t = timesteps_of(alpha_bar, sigma * fall ** (i / (steps - 1)))
         times.append(torch.minimum(t, times[-1] - 1).clamp(min=steps - 1 - i))
     for t in times:
         bar = alpha_bar[t].reshape(-1, 1, 1, 1)
@@ -80,8 +88,20 @@ def denoise(
     return x
 
 
+def refine(
+    predict: Callable[[Tensor, Tensor], Tensor], images: Tensor, noise: Tensor, alpha_bar: Tensor, strength: float, end: int, replicated: bool, prediction_type: str,
+) -> Tensor:
+    """Noises steered images by strength times their contrast, and denoises them in one step."""
+    first = first_timesteps(alpha_bar, strength * images.var((2, 3), correction=0).mean(1).sqrt().cpu(), end, replicated)
+    x = F.pixel_shuffle(denoise(predict, images, first, noise, alpha_bar, 1, prediction_type), images.shape[2] // noise.shape[2])
+    return (x.mean(1, keepdim=True) if replicated else x).to(images)
+
+
 def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline start from the mixture."""
     alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
     start, first = starts(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
-    job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction)
+    strength = settings["refine_noise"]
+    job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction, strength > 0)
+    if strength:
+        job.refine = lambda predict, like, images: refine(predict, images, job.randn(*like.shape).to(like), alpha_bar, strength, settings["end"], job.grey, prediction)

@@ -1,0 +1,9 @@
+data:
+  kind: idx
+  public: false
+  class_names: [cat, dog]
+  nominal_size: 1000
+sample:
+  autoguidance: true
+adapter:
+  kind: lora
