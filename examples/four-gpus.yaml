@@ -30,23 +30,26 @@ score:
   epsilon: 0.5
 adapter:
   kind: loda
-  rank: 5
-  alpha: 5
-  targets: [conv]
+  rank: 40
+  alpha: 40
+  targets: ["*.conv_shortcut", conv_out]
 finetune:
   batch: 3552
   steps: 703
   copies: 2
   clip: 0.001
-  learning_rate: 0.03
-  final_learning_rate: 0.003
-  beta1: 0.8
+  learning_rate: 0.0056
+  final_learning_rate: 0.00056
+  beta1: 0.6
   ema: 0.986
   time_range: [0, 0.37]
 sample:
   images: 20000
   sampler: ddpm
-  steps: 4
+  steps: 2
+  autoguidance: true
+  guidance: 1.5
+  refine_noise: 0.25
 evaluate:
   augment_skip: 0.5
   epochs: 20

@@ -65,12 +65,14 @@ ROWS = {
     "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
+    "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
+    "eurosat-5k": Row("eurosat", "5,000 gradients", 1120, flags=("--gradients", "5000"), without=PARTS[:2], picture="both"),
 }
 # These take from three to nine processor hours each, and run only by name.
 LONG_ROWS = {
     "faces-30k": Row("faces", "30,000 gradients", 1008, flags=("--gradients", "30000"), without=PARTS[:2]),
     "faces-100k": Row("faces", "100,000 gradients", 1008, flags=("--gradients", "100000"), without=PARTS[:2]),
-    "eurosat-100k": Row("eurosat", "EuroSAT, 100,000 gradients", flags=("--gradients", "100000"), without=PARTS[:2], picture="both"),
+    "eurosat-100k": Row("eurosat", "100,000 gradients", 1120, flags=("--gradients", "100000"), without=PARTS[:2], picture="both"),
 }
 ALL_ROWS = ROWS | LONG_ROWS
 
@@ -113,8 +115,9 @@ def sample_without(program: str, row: Row, part: str, folder: pathlib.Path) -> p
         no_label = 0 if "--gradients" in row.flags else general["class_embedding.weight"][-1]  # the published base knows no classes
         for name, tensor in tensors.items():
             tensor[:] = no_label if "class_embedding" in name else 0
+        recipe["sample"]["guidance"] = 0  # against itself it would only take time
     elif part == "network":
-        recipe["mixture"]["noise"] = 0
+        recipe["mixture"]["noise"] = recipe["sample"]["refine_noise"] = 0
     elif part == "guide":
         del recipe["files"]
     else:

@@ -94,7 +94,7 @@ it writes only that config's manifest again.`,
 	flags.IntVar(&o.Nominal, "nominal-size", 0, "about how many images there are, in a number that anybody may know (default with --public: the number found)")
 	flags.StringVar(&o.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general)")
 	flags.Float64Var(&o.Hours, "hours", 0, "how long the run should take on this machine; with enough, downloads hf:facebook/dinov2-small for images of 64 pixels or more, or else hf:google/ddpm-cifar10-32 unless --base names another")
-	flags.IntVar(&o.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 10000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")
+	flags.IntVar(&o.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 5000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")
 	flags.IntVar(&o.Size, "size", 0, "longer side of the synthetic images, in pixels (default: the base's)")
 	o.Known = new(inspect.Known)
 	layoutFlags(flags, o.Known)

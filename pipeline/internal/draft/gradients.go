@@ -16,33 +16,43 @@ import (
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
 const (
 	// minGradients are the fewest that are known to pay, and measuredGradients the most (docs/results).
-	minGradients, measuredGradients = 10_000, 10_000
-	layoutNoise, layoutSteps        = 2.5, 4
+	minGradients, measuredGradients = 5000, 10_000
+	layoutNoise, layoutSteps        = 2.5, 2
+	layoutGuidance, refineNoise     = 1.5, 0.25
+	// layoutEvaluations of the network make an image: the refinement is one more step, and guidance doubles all.
+	layoutEvaluations = 2 * (layoutSteps + 1)
 	// Hours lead there only from minLayoutSignal units times ε on. With more noise, the network may spoil the mixture's layout.
 	minLayoutSignal = 100_000
 	// Each image now takes long, and more than minDrawn teach a classifier little more.
 	minDrawn = 4000
 	// DPDM (Dockhorn et al. 2023) has batches of maxBatch, and spends further time on copies.
-	maxBatch, maxRank = 4096, 8
+	maxBatch = 4096
 )
+
+// layoutTargets are the residual blocks' 1x1 shortcuts, and the last layer. In the published base, adapters there have a fifteenth
+// of the weights of those on all convolutions, and most of the gradient's norm. The others would take up little but noise.
+var layoutTargets = []string{"*.conv_shortcut", "conv_out"}
 
 // drawLayouts changes init's usual settings so that they take about so many per-example gradients.
 func drawLayouts(r *phase.Run, gradients int) error {
 	const (
-		batchPerRoot     = 1.6    // times the root of the gradients
-		gradientsAtRank1 = 25_000 // the rank grows with the root of the gradients
-		signalPerRank    = 50_000 // units times ε: fewer leave more weights to the noise
+		batchPerRoot     = 1.6  // times the root of the gradients
+		rankPerRoot      = 0.05 // likewise
+		signalPerRank    = 6250 // units times ε: fewer leave more weights to the noise
+		minRank, maxRank = 8, 64
+		beta1            = 0.6
 	)
 	s, f := r.Spec, &r.Spec.Finetune
 	total, signal := float64(gradients), float64(s.Nominal())*s.Privacy.Epsilon
 	f.Batch = wholeMicroBatches(min(int(math.Ceil(batchPerRoot*math.Sqrt(total))), maxBatch, s.Nominal()/3))
 	f.Copies = min(int(math.Ceil(total/float64(f.Batch*maxSteps))), maxCopies)
 	f.Steps = min(gradients/(f.Batch*f.Copies), maxSteps)
-	f.EMA, f.TimePower = emaOver(f.Steps), 1
-	s.Adapter.Rank = int(max(min(math.Sqrt(total/gradientsAtRank1), signal/signalPerRank, maxRank), 1))
-	s.Adapter.Alpha = float64(s.Adapter.Rank)
+	f.EMA, f.TimePower, f.Beta1 = emaOver(f.Steps), 1, beta1
+	s.Adapter.Rank = int(max(min(rankPerRoot*math.Sqrt(total), signal/signalPerRank, maxRank), minRank))
+	s.Adapter.Alpha, s.Adapter.Targets = float64(s.Adapter.Rank), layoutTargets
 	scaleShares(s, shareLeft(total/float64(s.Nominal()), signal/float64(len(r.Classes))))
 	s.Mixture.Noise, s.Sample.Steps = layoutNoise, layoutSteps
+	s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise = true, layoutGuidance, refineNoise
 	maxTime, err := diffusionTime(r, layoutNoise*maxContrast)
 	f.TimeRange = []float64{0, maxTime}
 	return err
@@ -64,7 +74,15 @@ func (d *draft) withGradients(ctx context.Context, gradients int) error {
 		return err
 	}
 	d.notes = append(d.notes, aboutGradients(d.settings.Finetune))
-	return d.fitToNoise(ctx)
+	err := d.fitToNoise(ctx)
+	fitRateToSteps(&d.settings.Finetune)
+	return err
+}
+
+// fitRateToSteps lowers the learning rate of a longer run: the noise is a random walk of the weights, which grows with the root of the steps.
+func fitRateToSteps(f *config.Finetune) {
+	const stepsAtFullRate = 24
+	setLearningRate(f, phase.TwoDigitsUp(f.LearningRate*math.Sqrt(stepsAtFullRate/float64(f.Steps))))
 }
 
 // aboutGradients tells the owner what is known of such settings.
@@ -83,7 +101,7 @@ type layoutCost struct{ fixed, gradient, image float64 }
 // layoutCostOf takes the time of the draft's settings, and is for a network that is so many times as slow.
 func (d *draft) layoutCostOf(h *forecast.Hours, slower float64) layoutCost {
 	f, s := d.settings.Finetune, d.settings.Sample
-	network := (h.Sample - h.Steering()) * slower * layoutSteps / float64(s.Steps)
+	network := (h.Sample - h.Steering()) * slower * layoutEvaluations / float64(s.Steps)
 	return layoutCost{
 		fixed:    h.Total - h.Finetune - h.Sample - h.Evaluate,
 		gradient: h.Finetune * slower / float64(f.Steps*f.Batch*f.Copies),

@@ -3,6 +3,7 @@ package draft
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -58,9 +59,11 @@ func TestTheExampleForFourGPUsFollowsTheRule(t *testing.T) {
 	if err := errors.Join(recommend(r, false), drawLayouts(r, 5_000_000)); err != nil {
 		t.Fatal(err)
 	}
+	fitRateToSteps(&s.Finetune)
 	ruled := func(s *config.RunSpec) string {
 		f := s.Finetune
-		return fmt.Sprint(s.Mixture.Share, s.Mixture.Noise, s.Guide.Share, s.Adapter.Rank, f.Batch, f.Steps, f.Copies, f.EMA, f.TimeRange, f.TimePower, s.Sample.Steps)
+		return fmt.Sprint(s.Mixture.Share, s.Mixture.Noise, s.Guide.Share, s.Adapter.Rank, s.Adapter.Targets,
+			f.Batch, f.Steps, f.Copies, f.LearningRate, f.Beta1, f.EMA, f.TimeRange, f.TimePower, s.Sample)
 	}
 	if ruled(example) != ruled(s) {
 		t.Errorf("the example has %s, and the rule gives %s", ruled(example), ruled(s))
@@ -74,7 +77,7 @@ func TestMoreHoursNeverBuyFewerGradients(t *testing.T) {
 	for hours := 0.1; hours < 100; hours *= 1.05 {
 		gradients, images := c.spend(hours, mostImages)
 		takes := c.fixed + float64(gradients)*c.gradient + float64(images)*c.image
-		if (gradients >= minGradients) != (hours > 0.81) || gradients < lastGradients && lastGradients > 0 || images < lastImages || takes > 1.001*hours || takes < 0.95*hours {
+		if (gradients >= minGradients) != (hours > 0.61) || gradients < lastGradients && lastGradients > 0 || images < lastImages || takes > 1.001*hours || takes < 0.95*hours {
 			t.Fatalf("%.2f hours buy %d gradients and %d images, which take %.2f; fewer bought %d and %d", hours, gradients, images, takes, lastGradients, lastImages)
 		}
 		lastGradients, lastImages = gradients, images
@@ -93,6 +96,9 @@ func TestGradientsTakeThePublishedBase(t *testing.T) {
 	}
 	if notes := strings.Join(d.Problems, "\n"); d.Spec.Base != "builtin:objects" || d.Spec.Sample.Steps != layoutSteps || !strings.Contains(notes, "extrapolate") {
 		t.Errorf("base %s, %d steps of sampling, notes %q", d.Spec.Base, d.Spec.Sample.Steps, notes)
+	}
+	if s := d.Spec.Sample; !s.Autoguidance || s.Guidance != layoutGuidance || s.RefineNoise != refineNoise || !slices.Equal(d.Spec.Adapter.Targets, layoutTargets) {
+		t.Errorf("the config samples by %+v, with adapters on %q", s, d.Spec.Adapter.Targets)
 	}
 	few, both := o, o
 	few.Gradients, both.Hours = minGradients-1, 1
