@@ -21,19 +21,22 @@ means, deviations = abs(theirs.mean(0) - ours.mean(0)).mean() / deviation, their
 assert means < 0.25 and abs(deviations - 1) < 0.1, (means, deviations)
 `
 
-func TestPyTorchSamplesAGuidedRun(t *testing.T) { drawGuidedInPyTorch(t, func(*config.Sample) {}) }
+func TestPyTorchSamplesAGuidedRun(t *testing.T) { drawGuidedInPyTorch(t, func(*config.RunSpec) {}) }
 
 func TestPyTorchSamplesWithAutoguidanceAndRefinement(t *testing.T) {
-	drawGuidedInPyTorch(t, func(s *config.Sample) { s.Autoguidance, s.Guidance, s.RefineNoise = true, 1.5, 1 })
+	drawGuidedInPyTorch(t, func(s *config.RunSpec) {
+		s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise = true, 1.5, 1
+		s.Thumbnail = nil // or further steering would hide the noise that this untrained network leaves
+	})
 }
 
-func drawGuidedInPyTorch(t *testing.T, change func(*config.Sample)) {
+func drawGuidedInPyTorch(t *testing.T, change func(*config.RunSpec)) {
 	python := pythonWithDiffusers(t)
 	spec, opts := fromMixture(t, 1)
 	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.MixtureFormat, 0.6, &config.Guide{Share: 0.5, Steps: 12}
 	spec.Image, spec.Thumbnail, spec.Data.Transform.Resize = []int{1, 12, 12}, []int{8, 8}, []int{12, 12}
 	spec.Adapter, spec.Sample.Sampler, spec.Sample.Steps, spec.Evaluate.Classifiers = tinySpec(t).Adapter, "ddim", 2, nil
-	change(&spec.Sample)
+	change(spec)
 	opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)

@@ -70,7 +70,7 @@ type Sampler struct {
 	// alone and costs one evaluation a step instead of two.
 	Guidance float32
 	// Autoguidance takes the unconditional prediction from the Denoiser's Base, if it has one: a weaker
-	// network guides (Karras et al. 2024).
+	// network guides (arXiv 2406.02507).
 	Autoguidance bool
 	// EndNoise is the noise of a start's last step over that of its first. With 0 it is too little to be seen.
 	EndNoise float64
