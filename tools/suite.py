@@ -66,9 +66,9 @@ ROWS = {
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
-    "eurosat-5k": Row("eurosat", "5,000 gradients", 1120, flags=("--gradients", "5000"), without=PARTS[:2], picture="both"),
+    "eurosat-5k": Row("eurosat", "5,000 gradients", 1120, flags=("--gradients", "5000"), without=PARTS[:2]),
 }
-# These take from three to nine processor hours each, and run only by name.
+# These take from two to seven processor hours each, and run only by name.
 LONG_ROWS = {
     "faces-30k": Row("faces", "30,000 gradients", 1008, flags=("--gradients", "30000"), without=PARTS[:2]),
     "faces-100k": Row("faces", "100,000 gradients", 1008, flags=("--gradients", "100000"), without=PARTS[:2]),

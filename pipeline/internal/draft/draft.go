@@ -113,8 +113,8 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if !(o.Hours >= 0 && o.Hours <= 1e5) {
 		return nil, terminal.Usage(fmt.Errorf("--hours must lie from 0 to 100,000, not %v", o.Hours))
 	}
-	if o.Gradients != 0 && (o.Gradients < minGradients || o.Hours > 0) {
-		return nil, terminal.Usage(fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(minGradients)))
+	if o.Gradients != 0 && (o.Gradients < fewestMeasured || o.Hours > 0) {
+		return nil, terminal.Usage(fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(fewestMeasured)))
 	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.

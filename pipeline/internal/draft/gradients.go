@@ -15,10 +15,11 @@ import (
 
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
 const (
-	// minGradients are the fewest that are known to pay, and measuredGradients the most (docs/results).
-	minGradients, measuredGradients = 5000, 10_000
-	layoutNoise, layoutSteps        = 2.5, 2
-	layoutGuidance, refineNoise     = 1.5, 0.25
+	// So many have been measured (docs/results). Hours buy at least minGradients, the fewest that are known to pay.
+	fewestMeasured, measuredGradients = 5000, 10_000
+	minGradients                      = 10_000
+	layoutNoise, layoutSteps          = 2.5, 2
+	layoutGuidance, refineNoise       = 1.5, 0.25
 	// layoutEvaluations of the network make an image: the refinement is one more step, and guidance doubles all.
 	layoutEvaluations = 2 * (layoutSteps + 1)
 	// Hours lead there only from minLayoutSignal units times ε on. With more noise, the network may spoil the mixture's layout.
@@ -88,7 +89,7 @@ func fitRateToSteps(f *config.Finetune) {
 // aboutGradients tells the owner what is known of such settings.
 func aboutGradients(f config.Finetune) string {
 	gradients := f.Steps * f.Batch * f.Copies
-	note := fmt.Sprintf("the adapters learn the layout from %s gradients", terminal.Grouped(gradients))
+	note := fmt.Sprintf("the adapters learn the layout from %s gradients, which has improved faces but not textures (docs/results)", terminal.Grouped(gradients))
 	if gradients > measuredGradients {
 		note += fmt.Sprintf("; only %s have been measured, so these settings extrapolate", terminal.Grouped(measuredGradients))
 	}

@@ -20,7 +20,7 @@ func TestSettingsFollowTheGradients(t *testing.T) {
 	}
 	for _, units := range []int{2000, 25_000, 1_000_000} {
 		var lastRank, lastTaken int
-		for gradients := minGradients; gradients < 5e6; gradients *= 2 {
+		for gradients := fewestMeasured; gradients < 5e6; gradients *= 2 {
 			s := &config.RunSpec{Data: config.Data{NominalSize: units}, Privacy: config.Privacy{Epsilon: 10}}
 			r := &phase.Run{Spec: s, Base: base, Classes: []string{"a", "b", "c", "d"}}
 			if err := recommend(r, false); err != nil {
@@ -77,7 +77,7 @@ func TestMoreHoursNeverBuyFewerGradients(t *testing.T) {
 	for hours := 0.1; hours < 100; hours *= 1.05 {
 		gradients, images := c.spend(hours, mostImages)
 		takes := c.fixed + float64(gradients)*c.gradient + float64(images)*c.image
-		if (gradients >= minGradients) != (hours > 0.61) || gradients < lastGradients && lastGradients > 0 || images < lastImages || takes > 1.001*hours || takes < 0.95*hours {
+		if (gradients >= minGradients) != (hours > 0.81) || gradients < lastGradients && lastGradients > 0 || images < lastImages || takes > 1.001*hours || takes < 0.95*hours {
 			t.Fatalf("%.2f hours buy %d gradients and %d images, which take %.2f; fewer bought %d and %d", hours, gradients, images, takes, lastGradients, lastImages)
 		}
 		lastGradients, lastImages = gradients, images
@@ -101,7 +101,7 @@ func TestGradientsTakeThePublishedBase(t *testing.T) {
 		t.Errorf("the config samples by %+v, with adapters on %q", s, d.Spec.Adapter.Targets)
 	}
 	few, both := o, o
-	few.Gradients, both.Hours = minGradients-1, 1
+	few.Gradients, both.Hours = fewestMeasured-1, 1
 	for _, o := range []Options{few, both} {
 		if _, err := New(t.Context(), twoClasses(t), o); err == nil || !strings.Contains(err.Error(), "--gradients") {
 			t.Errorf("%d gradients and %g hours: %v", o.Gradients, o.Hours, err)
