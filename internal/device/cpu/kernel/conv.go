@@ -147,21 +147,31 @@ func PackedLen(cout, cin, taps int) int { return cout * cin * taps }
 func PackConv(dst, w []float32, cout, cin int, taps []int32, kernel int, transposed bool) {
 	checkLen("packed weights", len(dst), PackedLen(cout, cin, len(taps)))
 	checkLen("weights", len(w), cout*cin*kernel)
-	n := 0
+	outStep, inStep := cin*kernel, kernel
+	if transposed {
+		outStep, inStep = kernel, cout*kernel
+	}
 	eachTile(cout, func(o, size int) {
+		tile := dst[o*cin*len(taps):]
 		for i := range cin {
-			for _, t := range taps {
-				for j := o; j < o+size; j++ {
-					from := j*cin + i
-					if transposed {
-						from = i*cout + j
-					}
-					dst[n] = w[from*kernel+int(t)]
-					n++
-				}
-			}
+			packTaps(tile[i*len(taps)*size:], w[o*outStep+i*inStep:], taps, size, outStep)
 		}
 	})
+}
+
+// packTaps sets dst [taps][size] from kernels that lie step apart. A training packs its weights before every step.
+func packTaps(dst, w []float32, taps []int32, size, step int) {
+	for n, t := range taps {
+		to, from := dst[n*size:][:size], w[t:]
+		if len(to) == 8 {
+			to[0], to[1], to[2], to[3] = from[0], from[step], from[2*step], from[3*step]
+			to[4], to[5], to[6], to[7] = from[4*step], from[5*step], from[6*step], from[7*step]
+			continue
+		}
+		for j := range to {
+			to[j] = from[j*step]
+		}
+	}
 }
 
 // PackPointwise is PackConv, only faster, for one tap and transposed weights [n][n]. n is a multiple of 8.

@@ -40,10 +40,10 @@ const maxProductBlock = 64
 
 // eachBlock cuts the plane into blocks, so that the next tile finds factors of this
 // one in the first-level cache. Registers of a whole pixel read little of the taps
-// of a convolution, and take their planes whole.
+// of a convolution, and take their planes whole. So do inner products, which have no next tile.
 func (p ProductSpec) eachBlock(f func(block ProductSpec, aOff, bOff int)) {
 	switch {
-	case vectorLanes() == Lanes && p.overlapping():
+	case vectorLanes() == Lanes && (p.overlapping() || len(p.A) == 1 && len(p.B) <= 6):
 		f(p, 0, 0)
 	case p.Rows == 1:
 		eachPart(p.Cols, maxProductBlock, func(c, n int) {
