@@ -6,16 +6,16 @@ import "fmt"
 // result's handle; misuse is reported once, by [Builder.Forward] or
 // [Builder.Gradient], with the first mistake.
 type Builder struct {
-	shapes   []Shape // by Value
-	ops      []forwardOp
-	params   []Param
-	names    map[string]bool
-	inputs   []NamedValue
-	indexes  []NamedIndex
-	outputs  []NamedValue
-	detached []Value
-	size     int // trainable coordinates so far
-	err      error
+	shapes  []Shape // by Value
+	ops     []forwardOp
+	params  []Param
+	names   map[string]bool
+	inputs  []NamedValue
+	indexes []NamedIndex
+	outputs []NamedValue
+	scaled  map[Value]float32 // see ScaleGradient
+	size    int               // trainable coordinates so far
+	err     error
 }
 
 // NamedValue is an input or an output of an op list.
@@ -171,9 +171,14 @@ func (b *Builder) Scale(x Value, s float32) Value {
 }
 
 // Detach is a copy of x through which no gradient flows.
-func (b *Builder) Detach(x Value) Value {
-	y := b.Scale(x, 1)
-	b.detached = append(b.detached, y)
+func (b *Builder) Detach(x Value) Value { return b.ScaleGradient(b.Scale(x, 1), 0) }
+
+// ScaleGradient multiplies the gradient of y, the result of an op, before that op passes it on. It returns y.
+func (b *Builder) ScaleGradient(y Value, factor float32) Value {
+	if b.scaled == nil {
+		b.scaled = map[Value]float32{}
+	}
+	b.scaled[y] = factor
 	return y
 }
 

@@ -94,9 +94,17 @@ func (b *Builder) reversed(mode GradMode, loss Value, input NamedValue) (*OpList
 	return l, l.check()
 }
 
-// attached leaves out the ops that make detached values. To a reverse list, these are like inputs.
-func (b *Builder) attached(ops []forwardOp) []forwardOp {
-	return slices.DeleteFunc(slices.Clone(ops), func(op forwardOp) bool { return slices.Contains(b.detached, op.result()) })
+// attached applies ScaleGradient. It leaves out the ops whose factor is 0, so that a reverse list takes their results for inputs.
+func (b *Builder) attached(ops []forwardOp) (kept []forwardOp) {
+	for _, op := range ops {
+		switch factor, scaled := b.scaled[op.result()]; {
+		case !scaled || factor == 1:
+			kept = append(kept, op)
+		case factor != 0:
+			kept = append(kept, scaledGradient{op, factor})
+		}
+	}
+	return kept
 }
 
 func (b *Builder) list(mode GradMode) *OpList {

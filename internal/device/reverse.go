@@ -140,6 +140,21 @@ func (r *reverse) pass(v, dy Value) {
 	r.emit(&Scale{Y: dv, X: dy, S: 1, Accumulate: true})
 }
 
+// scaledGradient is an op under [Builder.ScaleGradient].
+type scaledGradient struct {
+	forwardOp
+	factor float32
+}
+
+func (o scaledGradient) backward(r *reverse) {
+	y := o.result()
+	scaled := r.scratch(r.shape(y))
+	r.emit(&Scale{Y: scaled, X: r.gradient(y), S: o.factor})
+	r.grad[y], r.owners[scaled] = scaled, 1
+	o.forwardOp.backward(r)
+	r.owners[scaled]--
+}
+
 const (
 	weightsAreGiven = "the weight of a loss must not depend on trainable parameters"
 	targetsAreGiven = "the target of a cross entropy must not depend on trainable parameters"

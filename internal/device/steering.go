@@ -78,13 +78,16 @@ type Skew struct {
 	Up, Down float32
 }
 
-// Momentum changes Velocity and Variance {1,H,W} in place, by the gradient G of an image:
+// Momentum changes Velocity and Variance {1,H,W} in place, by the gradient G of the image X:
 //
 //	d = G, smoothed, at a root mean square of 1
 //	Variance += Averaging·(the channels' mean of d², blurred by Window - Variance)
-//	Velocity = Decay·Velocity + Gain·d/√(Variance + Epsilon)
+//	Velocity = Decay·Velocity + Gain·mask·d/√(Variance + Epsilon)
+//
+// The mask is √((1 + Masking)·c/(c + Masking·the mean of c)). The local contrast c is [ContrastFloor] plus the
+// channels' mean of (X - X blurred)², blurred. Both blurs are CoarseBlur.
 type Momentum struct {
-	Velocity, Variance, G, Averaging Value
+	Velocity, Variance, G, X, Averaging Value
 	Smoothing
 	Decay, Gain float32
 }
@@ -101,7 +104,12 @@ type Smoothing struct {
 	// Window and Epsilon are for the local second moment, as in Adam. A gradient can be far larger on flat ground than at edges.
 	Window  float64 `json:"window"`
 	Epsilon float32 `json:"epsilon"`
+	// Masking shortens the steps where the image has less contrast than elsewhere, so that flat ground stays flat.
+	Masking float32 `json:"masking,omitempty"`
 }
+
+// ContrastFloor is about the variance that rounding to bytes adds to a flat image.
+const ContrastFloor = 5e-6
 
 // Step adds Rate·Velocity to X in place, and clamps it to [-1, 1]. NaN stays.
 type Step struct{ X, Velocity, Rate Value }
@@ -144,6 +152,7 @@ func (b *Builder) Match(x Value, class, target Index, m Matching) Value {
 func (b *Builder) Momentum(m Momentum) {
 	s := b.Shape(m.G)
 	b.checkSame("accelerate", m.Velocity, m.G)
+	b.checkSame("mask", m.X, m.G)
 	b.checkShape("variance", m.Variance, Shape{1, s.H, s.W})
 	b.checkShape("averaging", m.Averaging, Shape{1, 1, 1})
 	b.record(m.Velocity, &m)
@@ -178,7 +187,7 @@ func (o *CropBackward) Reads() []Value     { return []Value{o.DY, o.Box} }
 func (o *CropBackward) Writes() []Value    { return []Value{o.DX} }
 func (o *Match) Reads() []Value            { return []Value{o.X} }
 func (o *Match) Writes() []Value           { return []Value{o.D} }
-func (o *Momentum) Reads() []Value         { return []Value{o.G, o.Averaging, o.Velocity, o.Variance} }
+func (o *Momentum) Reads() []Value         { return []Value{o.G, o.X, o.Averaging, o.Velocity, o.Variance} }
 func (o *Momentum) Writes() []Value        { return []Value{o.Velocity, o.Variance} }
 func (o *Step) Reads() []Value             { return []Value{o.X, o.Velocity, o.Rate} }
 func (o *Step) Writes() []Value            { return []Value{o.X} }

@@ -82,9 +82,11 @@ func TestSteeringRefusals(t *testing.T) {
 		{"skews within its 4", func(s steered) { s.match(s.box, 6, func(m *Matching) { m.Skews = []Skew{{At: 4}} }) }},
 		{`"means" must be frozen`, func(s steered) { s.match(s.box, 4, func(m *Matching) { m.Weights = m.Means }) }},
 		{"the variance has", func(s steered) {
-			s.Momentum(Momentum{Velocity: s.velocity, Variance: s.box, G: s.x, Averaging: s.rate})
+			s.Momentum(Momentum{Velocity: s.velocity, Variance: s.box, G: s.x, X: s.x, Averaging: s.rate})
 		}},
-		{"the averaging has", func(s steered) { s.Momentum(Momentum{Velocity: s.velocity, Variance: s.x, G: s.x, Averaging: s.box}) }},
+		{"the averaging has", func(s steered) {
+			s.Momentum(Momentum{Velocity: s.velocity, Variance: s.x, G: s.x, X: s.x, Averaging: s.box})
+		}},
 		{"the rate has", func(s steered) { s.Step(s.x, s.velocity, s.box) }},
 		{"step", func(s steered) { s.Step(s.x, s.box, s.rate) }},
 		{"pull back", func(s steered) { s.Pullback(s.texture(s.x), s.box, s.x) }},

@@ -289,14 +289,14 @@ func updateCases() (cases []SteeringCase) {
 func checkMomentum(t T, dev device.Device, name string, shape device.Shape) {
 	m := device.Momentum{
 		Decay: 0.8, Gain: 0.6,
-		Smoothing: device.Smoothing{Blur: 0.45, ChromaBlur: 0.6, Chroma: 0.25, CoarseBlur: 2, Coarse: 1.5, Window: 1, Epsilon: 0.1},
+		Smoothing: device.Smoothing{Blur: 0.45, ChromaBlur: 0.6, Chroma: 0.25, CoarseBlur: 2, Coarse: 1.5, Window: 1, Epsilon: 0.1, Masking: 2},
 	}
 	if shape.H == 1 {
-		m.Coarse = 0 // which a device may skip
+		m.Coarse, m.Masking = 0, 0 // which a device may skip
 	}
 	f := recorded(t, dev, name, func(b *device.Builder) {
 		m.Velocity, m.Variance = b.Input("velocity", shape), b.Input("variance", device.Shape{C: 1, H: shape.H, W: shape.W})
-		m.G, m.Averaging = b.Input("gradient", shape), b.Input("averaging", number)
+		m.G, m.X, m.Averaging = b.Input("gradient", shape), b.Input("image", shape), b.Input("averaging", number)
 		b.Momentum(m)
 		b.Output("velocity", m.Velocity)
 		b.Output("variance", m.Variance)
@@ -307,8 +307,9 @@ func checkMomentum(t T, dev device.Device, name string, shape device.Shape) {
 			e.inputs["variance"][i] = v * v
 		}
 	}
+	clear(f.examples[0].inputs["image"]) // a flat image's mask must not be 0/0
 	f.evolve(t, "gradient", func(v map[string][]float64) {
-		accelerate(m, v["velocity"], v["variance"], tensor{shape, v["gradient"]}, v["averaging"][0])
+		accelerate(m, v["velocity"], v["variance"], tensor{shape, v["gradient"]}, tensor{shape, v["image"]}, v["averaging"][0])
 	})
 }
 

@@ -198,7 +198,7 @@ func slopes(x, direction []float64, f func([]float64) []float64) []float64 {
 }
 
 // accelerate is a [device.Momentum].
-func accelerate(m device.Momentum, velocity, variance []float64, g tensor, averaging float64) {
+func accelerate(m device.Momentum, velocity, variance []float64, g, pixels tensor, averaging float64) {
 	size := [2]int{g.H, g.W}
 	image := func(f func(c, y, x int) float64) tensor { return newTensor(g.C, g.H, g.W).fill(f) }
 	overChannels := func(f func(c, y, x int) float64) tensor {
@@ -215,7 +215,14 @@ func accelerate(m device.Momentum, velocity, variance []float64, g tensor, avera
 	for i, power := range overChannels(func(c, y, x int) float64 { return d.at(c, y, x) * d.at(c, y, x) }).blurred(size, m.Window).data {
 		variance[i] += averaging * (power - variance[i])
 	}
+	local := pixels.blurred(size, m.CoarseBlur)
+	contrast := overChannels(func(c, y, x int) float64 {
+		return device.ContrastFloor + (pixels.at(c, y, x)-local.at(c, y, x))*(pixels.at(c, y, x)-local.at(c, y, x))
+	}).blurred(size, m.CoarseBlur).data
+	masking, mean := float64(m.Masking), meanOf(contrast)
 	for i, v := range d.data {
-		velocity[i] = float64(m.Decay)*velocity[i] + float64(m.Gain)*v/math.Sqrt(variance[i%len(variance)]+float64(m.Epsilon))
+		c := contrast[i%len(contrast)]
+		mask := math.Sqrt((1 + masking) * c / (c + masking*mean))
+		velocity[i] = float64(m.Decay)*velocity[i] + float64(m.Gain)*mask*v/math.Sqrt(variance[i%len(variance)]+float64(m.Epsilon))
 	}
 }

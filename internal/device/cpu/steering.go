@@ -144,12 +144,12 @@ func (c *compiler) match(o *device.Match) step {
 }
 
 func (c *compiler) momentum(o *device.Momentum) step {
-	velocities, variances, g, averaging := c.layout(o.Velocity), c.layout(o.Variance), c.layout(o.G), c.layout(o.Averaging)
+	velocities, variances, g, x, averaging := c.layout(o.Velocity), c.layout(o.Variance), c.layout(o.G), c.layout(o.X), c.layout(o.Averaging)
 	return eachLane(func(s *stream, lane int) {
 		p := perStream(s, o, func() *steering.Preconditioner { return steering.NewPreconditioner(o, g.Shape) })
 		velocities.update(s, lane, func(velocity []float32) {
 			variances.update(s, lane, func(variance []float32) {
-				p.Update(velocity, variance, g.read(s, lane), averaging.read(s, lane)[0])
+				p.Update(velocity, variance, g.read(s, lane), x.read(s, lane), averaging.read(s, lane)[0])
 			})
 		})
 	})

@@ -92,19 +92,21 @@ func skewFactors(skews []device.Skew, n int) [][2]float32 {
 }
 
 type momentumArgs struct {
-	velocity, variance, averaging, direction, chroma, power, norm planesArgs
-	channels, area                                                int32
-	decay, gain, epsilon, _                                       float32
+	velocity, variance, averaging, image, direction, chroma, power, norm, contrast, mean planesArgs
+	channels, area                                                                       int32
+	decay, gain, epsilon, masking, floor, _                                              float32
 }
 
 func (w *workspace) momentum(o *device.Momentum) {
 	g := w.planes(o.G)
 	area := g.H * g.W
 	direction, chroma, power, norm := w.reserve(g.Shape), w.reserve(g.Shape), w.reserve(device.Shape{C: 1, H: g.H, W: g.W}), w.vector(1)
+	contrast, mean := w.reserve(power.Shape), w.vector(1)
 	args := func(s *stream) momentumArgs {
 		return momentumArgs{
-			w.planes(o.Velocity).of(s), w.planes(o.Variance).of(s), w.planes(o.Averaging).of(s), direction.of(s), chroma.of(s), power.of(s), norm.of(s),
-			int32(g.C), int32(area), o.Decay, o.Gain, o.Epsilon, 0,
+			w.planes(o.Velocity).of(s), w.planes(o.Variance).of(s), w.planes(o.Averaging).of(s), w.planes(o.X).of(s),
+			direction.of(s), chroma.of(s), power.of(s), norm.of(s), contrast.of(s), mean.of(s),
+			int32(g.C), int32(area), o.Decay, o.Gain, o.Epsilon, o.Masking, device.ContrastFloor, 0,
 		}
 	}
 	w.blur(direction, g, o.Blur, 1, false)
@@ -116,6 +118,13 @@ func (w *workspace) momentum(o *device.Momentum) {
 	enqueue(w, "momentum_norm", 1, blockSharedBytes, args)
 	enqueue(w, "momentum_power", blocksFor(area), 0, args)
 	w.blur(power, power, o.Window, 1, false)
+	if o.Masking != 0 {
+		w.blur(chroma, w.planes(o.X), o.CoarseBlur, 1, false)
+		enqueue(w, "momentum_contrast", blocksFor(area), 0, args)
+		w.blur(contrast, contrast, o.CoarseBlur, 1, false)
+		enqueue(w, "momentum_mean", 1, blockSharedBytes, args)
+		enqueue(w, "momentum_mask", blocksFor(area), 0, args)
+	}
 	enqueue(w, "momentum_update", blocksFor(area), 0, args)
 }
 

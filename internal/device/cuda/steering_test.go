@@ -30,7 +30,7 @@ func compileSteering(t *testing.T) *executable {
 	})
 	rate := b.Input("rate", number)
 	b.Momentum(device.Momentum{
-		Velocity: velocity, Variance: b.Input("variance", device.Shape{C: 1, H: size[0], W: size[1]}), G: b.Pullback(statistics, d, x), Averaging: rate,
+		Velocity: velocity, Variance: b.Input("variance", device.Shape{C: 1, H: size[0], W: size[1]}), G: b.Pullback(statistics, d, x), X: x, Averaging: rate,
 		Decay: 0.8, Gain: 1, Smoothing: device.Smoothing{Blur: 0.5, ChromaBlur: 0.6, Chroma: 0.25, CoarseBlur: 2, Coarse: 1.5, Window: 1, Epsilon: 0.1},
 	})
 	b.Step(x, velocity, rate)

@@ -45,15 +45,35 @@ func (p *Preconditioner) smooth(gradient []float32) []float32 {
 	return d
 }
 
-// Update changes an example's velocity and variance.
-func (p *Preconditioner) Update(velocity, variance, gradient []float32, averaging float32) {
-	d := p.smooth(gradient)
+// sumSquares sums an image's squares over its channels.
+func (p *Preconditioner) sumSquares(image []float32) []float32 {
 	clear(p.power)
-	for plane := range slices.Chunk(d, len(p.power)) {
+	for plane := range slices.Chunk(image, len(p.power)) {
 		kernel.AddMultiplied(p.power, plane, plane)
 	}
-	kernel.Combine(variance, 1-averaging, variance, averaging/p.channels, p.window.Apply(p.blurred, p.power))
+	return p.power
+}
+
+// mask returns √((1 + Masking)/(1 + Masking·mean/contrast)) for each pixel.
+func (p *Preconditioner) mask(image []float32) []float32 {
+	detail, floor := p.coarse.Apply(p.blurred, image), float32(p.channels*device.ContrastFloor)
+	kernel.AddScaled(detail, -1, image)
+	contrast := p.coarse.Apply(p.blurred, p.sumSquares(detail))
+	mean, mask := linalg.Sum(contrast)/float32(len(contrast))+floor, p.power
+	kernel.InverseSqrt(mask, linalg.Sqrt(p.op.Masking*mean), contrast, floor)
+	kernel.Multiply(mask, mask, mask)
+	kernel.InverseSqrt(mask, linalg.Sqrt(1+p.op.Masking), mask, 1)
+	return mask
+}
+
+// Update changes an example's velocity and variance.
+func (p *Preconditioner) Update(velocity, variance, gradient, image []float32, averaging float32) {
+	d := p.smooth(gradient)
+	kernel.Combine(variance, 1-averaging, variance, averaging/p.channels, p.window.Apply(p.blurred, p.sumSquares(d)))
 	kernel.InverseSqrt(p.gains, 1, variance, p.op.Epsilon)
+	if p.op.Masking != 0 {
+		kernel.Multiply(p.gains, p.gains, p.mask(image))
+	}
 	for plane := range slices.Chunk(d, len(p.gains)) {
 		kernel.Multiply(plane, plane, p.gains)
 	}

@@ -91,11 +91,12 @@ KERNEL(match_direction, 256, Match) {
 }
 
 struct Momentum {
-    Planes velocity, variance, averaging;
+    Planes velocity, variance, averaging, image;
     Planes direction, chroma; // images
     Planes power, norm;       // a plane and a number
+    Planes contrast, mean;    // likewise
     int channels, area;
-    float decay, gain, epsilon;
+    float decay, gain, epsilon, masking, floor;
 };
 
 // momentum_split moves each channel's difference from the channels' mean from direction to chroma.
@@ -124,6 +125,31 @@ KERNEL(momentum_power, 256, Momentum) {
             power += d * d;
         }
         a.power.set(0, p, power / a.channels);
+    });
+}
+
+// momentum_contrast finds the blurred image where the chroma was.
+KERNEL(momentum_contrast, 256, Momentum) {
+    each_item(a.area, [&](int p) {
+        float power = 0;
+        for (int c = 0; c < a.channels; c++) {
+            const float detail = a.image.get(c, p) - a.chroma.get(c, p);
+            power += detail * detail;
+        }
+        a.contrast.set(0, p, power / a.channels + a.floor);
+    });
+}
+
+// momentum_mean has one block.
+KERNEL(momentum_mean, 256, Momentum) {
+    const float sum = block_sum(a.area, [&](int p) { return a.contrast.get(0, p); });
+    if (threadIdx.x == 0) a.mean.set(0, 0, sum / a.area);
+}
+
+KERNEL(momentum_mask, 256, Momentum) {
+    each_item(a.area, [&](int p) {
+        const float mask = sqrtf((1 + a.masking) / (1 + a.masking * a.mean.get(0, 0) / a.contrast.get(0, p)));
+        for (int c = 0; c < a.channels; c++) a.direction.set(c, p, mask * a.direction.get(c, p));
     });
 }
 
