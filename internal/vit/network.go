@@ -9,6 +9,8 @@ import (
 
 // A Network is a model in one op list.
 type Network struct {
+	Damping Damping // of the following calls of Features
+
 	model  *Model
 	b      *device.Builder
 	ids    map[string]device.ParamID
@@ -16,12 +18,19 @@ type Network struct {
 	row    device.Index // of the offsets, which have one
 }
 
+// Damping is the fraction of the gradient that each residual branch drops. What takes the skip connections instead is less
+// noisy, and less particular to this network (Wu et al. 2020, arXiv 2002.05990, the skip gradient method).
+type Damping struct {
+	Attention float32 `json:"attention"`
+	MLP       float32 `json:"mlp"`
+}
+
 // prefix begins the names of parameters and inputs.
 const prefix = "vit."
 
 // On begins the model's part of an op list. Its parameters are frozen, and declared as they are needed.
 func (m *Model) On(b *device.Builder) *Network {
-	return &Network{m, b, map[string]device.ParamID{}, map[string][]float32{}, b.Index(prefix+"row", 1)}
+	return &Network{model: m, b: b, ids: map[string]device.ParamID{}, values: map[string][]float32{}, row: b.Index(prefix+"row", 1)}
 }
 
 // SetParams gives the model's parameters to the compiled list.
@@ -94,8 +103,8 @@ func (n *Network) block(i int, x, normed device.Value) device.Value {
 		return b.Dense(x, n.param(name+".weight", l.w, l.out(), l.in()), n.param(name+".bias", l.bias, l.out()), addend)
 	}
 	attended := b.SelfAttention(dense("qkv", w.qkv, normed, device.NoValue), m.Width, m.config.Heads)
-	x = dense("projection", w.projection, attended, x)
-	normed = n.norm(x)
+	x = dense("projection", w.projection, b.ScaleGradient(attended, 1-n.Damping.Attention), x)
+	normed = b.ScaleGradient(n.norm(x), 1-n.Damping.MLP)
 	hidden := dense("up", w.up, normed, device.NoValue)
 	if m.config.SwiGLU {
 		return dense("down", w.down, b.Multiply(b.SiLU(dense("gate", w.gate, normed, device.NoValue)), hidden), x)

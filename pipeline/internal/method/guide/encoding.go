@@ -6,6 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
 )
@@ -27,6 +28,7 @@ type encoding struct {
 	Classifier  float32          `json:"classifier"` // as in steering
 	Temperature float32          `json:"temperature"`
 	Smoothing   device.Smoothing `json:"smoothing"`
+	Damping     vit.Damping      `json:"damping"`
 }
 
 // maxView is the side of a square with the most pixels that the encoder sees. Its time is linear in them.
@@ -35,9 +37,10 @@ const maxView = 84
 func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
 	e := &encoding{
 		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
-		Pass: pass{Steps: config.DefaultEncoderSteps, Rate: 0.055, Momentum: 0.8, Peaks: 0.02}, Gain: 2.3, Classifier: 3, Temperature: 2.3,
-		// The encoder's gradient is largest on flat ground, where it would leave specks if it were sharper or less evened out.
-		Smoothing: device.Smoothing{Blur: 1.2, ChromaBlur: 1.5, Chroma: 0.35, CoarseBlur: 3, Coarse: 3, Window: 2, Epsilon: 0.2},
+		Pass: encodedPass(config.DefaultEncoderSteps), Gain: 3, Classifier: 3, Temperature: 2.3,
+		// The encoder's gradient is largest on flat ground, where it would leave specks if it were sharper, less evened out or unmasked.
+		Smoothing: device.Smoothing{Blur: 1.2, ChromaBlur: 1.5, Chroma: 0.35, CoarseBlur: 3, Coarse: 3, Window: 2, Epsilon: 0.2, Masking: 2},
+		Damping:   vit.Damping{Attention: 0.5, MLP: 0.3},
 	}
 	for quarter := range 5 {
 		e.Layers = append(e.Layers, max(1, encoder.Layers*quarter/4))
@@ -51,6 +54,11 @@ func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
 	return e
 }
 
+// encodedPass takes shorter steps the more there are, since the noise of their random crops adds up in the image.
+func encodedPass(steps int) pass {
+	return pass{Steps: steps, Rate: 0.13 / linalg.Sqrt(float32(steps)), Momentum: 0.8, Peaks: 0.02}
+}
+
 // maxMagnification keeps several of a small image's pixels in each patch.
 const maxMagnification = 2
 
@@ -60,7 +68,7 @@ func (e *encoding) valid() bool {
 	const maxLayers, maxWidth = 64, 1 << 12
 	s := e.Smoothing
 	return min(len(e.Layers), e.Width, e.Size[0], e.Size[1]) >= 1 && len(e.Layers) <= maxLayers && e.Width <= maxWidth && max(e.Size[0], e.Size[1]) <= maxMagnification*maxSide &&
-		e.MinZoom > 0 && e.MinZoom <= 1 && e.Pass.Steps <= maxSteps && e.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.CoarseBlur, s.Window) >= minBlur
+		e.MinZoom > 0 && e.MinZoom <= 1 && e.Pass.Steps <= maxSteps && e.Temperature > 0 && s.Masking >= 0 && min(s.Blur, s.ChromaBlur, s.CoarseBlur, s.Window) >= minBlur
 }
 
 // box draws a crop: its top, left, height and width.

@@ -111,3 +111,34 @@ func TestAGuideRefusesAnotherEncoder(t *testing.T) {
 		}
 	}
 }
+
+// The means are random, so the encoder would change every pixel.
+func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
+	encoder := vit.Random(1)
+	s := settings{Image: [3]int{1, 48, 12}, Thumbnail: [2]int{48, 12}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0)}
+	s.Encoder = newEncoding(encoder, s.image())
+	s.Encoder.Pass.Steps, s.Encoder.Pass.Rate, s.Encoder.Gain = 4, 1e-4, 1000 // the textures hardly count
+	r, third := randomRelease(t, s, phasetest.Random(0)), s.image().Len()/3
+	groundOverThing := func() float32 {
+		start, c := make([]float32, 3*third), sampler.Cohort{Random: phasetest.Random(1)}
+		c.Random.Normals(start[:third])
+		linalg.Scale(start, 0.25)
+		for range s.Steering.Cohort {
+			c.Images = append(c.Images, slices.Clone(start))
+		}
+		if err := compiled(t, r, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
+			t.Fatal(err)
+		}
+		var ground, thing float32
+		for _, change := range c.Images {
+			linalg.AddScaled(change, -1, start)
+			ground, thing = ground+linalg.Norm(change[2*third:]), thing+linalg.Norm(change[:third])
+		}
+		return ground / thing
+	}
+	masked := groundOverThing()
+	r.Encoder.Smoothing.Masking = 0
+	if unmasked := groundOverThing(); !(masked < 0.1 && unmasked > 0.5) {
+		t.Errorf("flat ground changes %.3f times as much as a thing, and %.3f times without the mask", masked, unmasked)
+	}
+}

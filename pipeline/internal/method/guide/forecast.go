@@ -45,7 +45,7 @@ func (p *guide) textureWork(m *model, part plan.Mechanism) phase.Work {
 	small := float64(s.thumbnail().Len()) / float64(s.image().Len())
 	steps, enlarge := float64(small*float64(s.Steering.Prepare.Steps+s.Steering.Finish.Steps)), s.Steering.Enlarge
 	if s.Encoder != nil {
-		steps, enlarge = steps+float64(s.Encoder.Pass.Steps), polish(s.Image[0])
+		steps, enlarge = steps+float64(s.Encoder.Pass.Steps), warmup
 	}
 	if s.enlarges() {
 		steps += float64(enlarge.Steps)

@@ -51,6 +51,7 @@ func (g *graph) encode(e *encoding) device.Value {
 		return g.image
 	}
 	net := g.encoder.On(g.Builder)
+	net.Damping = e.Damping
 	g.set = append(g.set, net.SetParams)
 	statistics, err := net.Features(g.Crop(g.image, g.Input(boxName, device.Shape{C: 4, H: 1, W: 1}), e.Size[0], e.Size[1]), e.Layers)
 	g.err = errors.Join(g.err, err)

@@ -61,7 +61,7 @@ func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 	if r.Encoder != nil {
 		s.Encoder = newEncoding(r.Encoder, s.image())
 		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
-			s.Encoder.Pass.Steps = g.EncoderSteps
+			s.Encoder.Pass = encodedPass(g.EncoderSteps)
 		}
 	}
 	return s

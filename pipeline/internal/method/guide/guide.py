@@ -17,7 +17,7 @@ PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
 MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
 SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1}  # where the file has no such keys
-BIAS_INPUT = 0.2
+BIAS_INPUT, CONTRAST_FLOOR = 0.2, 5e-6
 IMAGENET_MEAN, IMAGENET_STD = torch.tensor([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]]).reshape(2, 3, 1, 1)
 
 
@@ -70,6 +70,18 @@ def precondition(gradient: Tensor, variance: Tensor, averaging: float, s: dict[s
     d = F.normalize(d + s["coarse"] * blur(d, s["coarse_blur"]), dim=(1, 2, 3)) * math.sqrt(d[0].numel())
     variance.lerp_(blur(d.square().mean(1, keepdim=True), s["window"]), averaging)
     return d / (variance + s["epsilon"]).sqrt()
+
+
+def mask(images: Tensor, s: dict[str, float]) -> Tensor:
+    """Shortens the steps where an image has less contrast than elsewhere."""
+    masking, detail = s.get("masking", 0), images - blur(images, s["coarse_blur"])
+    contrast = blur(detail.square().mean(1, keepdim=True), s["coarse_blur"]) + CONTRAST_FLOOR
+    return ((1 + masking) / (1 + masking * contrast.mean((2, 3), keepdim=True) / contrast)).sqrt()
+
+
+def damp(module: torch.nn.Module, fraction: float) -> None:
+    """Makes a module drop a fraction of its gradient."""
+    module.register_forward_hook(lambda _module, _inputs, y: y.lerp(y.detach(), fraction))
 
 
 class Model:
@@ -135,6 +147,10 @@ class Encoder(Model):
         super().__init__(tensors, steering)
         name, _, revision = source.partition("@") if not os.path.isdir(source) else (source, "", "")
         self.network = transformers.AutoModel.from_pretrained(name, revision=revision or "main").to(tensors["means"]).eval().requires_grad_(False)
+        if damping := steering.get("damping"):
+            for layer in self.network.encoder.layer:
+                damp(layer.norm1, damping["attention"])
+                damp(layer.norm2, damping["mlp"])
 
     def boxes(self, n: int, randn: Callable[..., Tensor]) -> Tensor:
         """The top, left, height and width of random crops."""
@@ -237,7 +253,8 @@ class Guide(Model):
             velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], averaging, s)
             if randn and (e := self.encoder):
                 gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn), assigned)
-                velocity += e.steering["gain"] * precondition(gradient, variances[1], averaging, e.steering["smoothing"])
+                smoothing = e.steering["smoothing"]
+                velocity += e.steering["gain"] * mask(cohort, smoothing) * precondition(gradient, variances[1], averaging, smoothing)
             cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
         return cohort
 
@@ -259,9 +276,8 @@ class Guide(Model):
         if self.thumbnail > 0:
             grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
             images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
-        if self.encoder:
-            images = self.steer(images, classes, self.encoder.steering["pass"], randn)
-        return self.steer(images, classes, self.steering["enlarge"]) if self.thumbnail > 0 else images
+            images = self.steer(images, classes, self.steering["enlarge"])
+        return self.steer(images, classes, self.encoder.steering["pass"], randn) if self.encoder else images
 
 
 @torch.inference_mode(False)

@@ -99,7 +99,7 @@ func (p *passes) Enlarge(ctx context.Context, cohorts []sampler.Cohort) (err err
 			p.interpolate(c)
 		}
 	}
-	for _, o := range []*optimizer{p.encoded, p.enlarged} {
+	for _, o := range []*optimizer{p.enlarged, p.encoded} {
 		if err == nil && o != nil {
 			err = o.steer(ctx, cohorts)
 		}

@@ -38,7 +38,7 @@ func (r *release) newOptimizer(dev device.Device, shape device.Shape, p pass, mo
 		o.statistics = append(o.statistics, g.Shape(statistics).Len())
 		momentum := device.Momentum{
 			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: averaging,
-			G:         g.Pullback(statistics, g.Match(statistics, class, target, o.matching(g, m, g.Shape(statistics).Len())), g.image),
+			G: g.Pullback(statistics, g.Match(statistics, class, target, o.matching(g, m, g.Shape(statistics).Len())), g.image), X: g.image,
 			Smoothing: r.Steering.smoothing(), Decay: p.Momentum, Gain: 1,
 		}
 		if e := m.encoding; e != nil { // it adds to the velocity that the texture's gradient has left

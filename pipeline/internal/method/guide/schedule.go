@@ -99,7 +99,7 @@ func (s *schedule) Encode() ([]byte, error) {
 		r.Steering = r.Steering.inFormat3()
 	}
 	if r.Encoder != nil && last.informative() {
-		r.models, r.Steering.Enlarge = append(r.models, last.model), polishFor(r.Image[0], first.skill(), last.skill())
+		r.models, r.Steering.Enlarge = append(r.models, last.model), warmupFor(first.skill(), last.skill())
 	} else {
 		r.Encoder = nil
 	}

@@ -70,23 +70,17 @@ func (s steering) inFormat3() steering {
 	return s
 }
 
-// polish takes the place of Enlarge after an encoder's pass, and removes the specks that this leaves. The filters of grey
-// images would go on to draw ripples.
-func polish(colours int) pass {
-	if colours == 1 {
-		return pass{Steps: 4, Rate: 0.02, Momentum: 0.8, Peaks: 0.02}
-	}
-	return pass{Steps: 10, Rate: 0.03, Momentum: 0.8, Peaks: 0.02}
-}
+// warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
+var warmup = pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
-// polishFor takes the skills of both classifiers. Where textures tell clearly less than the encoder, moving toward
-// them would undo more than it mends.
-func polishFor(colours int, textures, encoder float32) pass {
+// warmupFor takes the skills of both classifiers. Where textures tell clearly less than the encoder, they would fix
+// the wrong outlines.
+func warmupFor(textures, encoder float32) pass {
 	const clearly = 1.1
 	if encoder > clearly*textures {
 		return pass{}
 	}
-	return polish(colours)
+	return warmup
 }
 
 // smoothing is that of the texture's gradient.
