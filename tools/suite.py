@@ -44,7 +44,7 @@ class Row:
 
 # Enough hours for any machine to get the encoder. The number of images, and so the time, is the row's.
 ENCODER = ("--hours", "4")
-ENCODER_STEPS = 24
+ENCODER_STEPS = 16
 ROWS = {
     "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
     "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
@@ -59,10 +59,14 @@ ROWS = {
     "blood-whole": Row("blood", "blood cells, all of init's images", images=None),
     "flowers128": Row("flowers", "flowers", 480, size=128, flags=("--fill",)),
     "flowers128-encoder": Row("flowers", "flowers, with the encoder", 480, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
+    "leaves128": Row("leaves", "leaves", 1200, size=128),
+    "leaves128-encoder": Row("leaves", "leaves, with the encoder", 1200, size=128, flags=ENCODER),
+    "blood128": Row("blood200", "blood cells", 1024, size=128),
+    "blood128-encoder": Row("blood200", "blood cells, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
     "histology128": Row("histology", "histology", 512, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
-    "brain128": Row("brain", "brain tumours in MRI", 512, size=128),
-    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 512, size=128, flags=ENCODER),
+    "brain128": Row("brain", "brain tumours in MRI", 1024, size=128),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
