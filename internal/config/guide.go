@@ -10,7 +10,7 @@ type Guide struct {
 	Steps int `yaml:"steps"`
 	// Encoder is a pre-trained DINOv2 whose features steer too: hf:OWNER/NAME or a folder. It must not have seen the private images.
 	Encoder string `yaml:"encoder,omitempty"`
-	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 16.
+	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
 }
 
@@ -21,7 +21,7 @@ const GuideFormat = 4
 func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
 
 // DefaultEncoderSteps is what an encoder_steps of 0 means.
-const DefaultEncoderSteps = 16
+const DefaultEncoderSteps = 24
 
 // MinGuideSteps has a step for each stage of the training, and a second for the means.
 const MinGuideSteps = 5
