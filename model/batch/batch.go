@@ -74,6 +74,11 @@ func (r *Runner) Forward(ctx context.Context, n int, load Load, read Read) error
 func (r *Runner) Gradient(ctx context.Context, dst []float32, n int, load Load, idle Idle, read Read) error {
 	groups := r.groups(n)
 	shards := min(groups, maxShards)
+	direct := min(shards, 1) // the shards that add straight to dst, since all before them have
+	if len(r.streams) == 1 {
+		direct = shards
+	}
+	clear(dst)
 	err := r.each(ctx, shards, func(s device.Stream, shard int) error {
 		s.ZeroGradient()
 		for group := shard; group < groups; group += shards {
@@ -81,17 +86,20 @@ func (r *Runner) Gradient(ctx context.Context, dst []float32, n int, load Load, 
 				return err
 			}
 		}
+		if shard < direct {
+			return s.AddGradient(dst)
+		}
 		if len(r.partial[shard]) != len(dst) {
 			r.partial[shard] = make([]float32, len(dst))
 		}
 		clear(r.partial[shard])
 		return s.AddGradient(r.partial[shard])
 	})
-	clear(dst)
 	if err != nil {
+		clear(dst)
 		return err
 	}
-	for _, p := range r.partial[:shards] {
+	for _, p := range r.partial[direct:shards] {
 		kernel.AddScaled(dst, 1, p)
 	}
 	return nil
