@@ -108,8 +108,15 @@ func (c *Cache[T]) Get(image int, compute func() []T) []T {
 	return entry
 }
 
-// CachedTask frees its cache when its phase is over.
+// CachedTask frees its caches when its phase is over.
 type CachedTask struct {
 	*task.Blocks
-	worker.Dropper
+	Caches []worker.Dropper
+}
+
+// Drop implements worker.Dropper.
+func (t CachedTask) Drop() {
+	for _, c := range t.Caches {
+		c.Drop()
+	}
 }

@@ -63,14 +63,23 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 	return p, err
 }
 
+// scales reports that the images are larger than the thumbnails which the mixture sees.
+func (p *mixturePhase) scales() bool { return p.run.Base.Codec().Image != p.spec.shape() }
+
 func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	f, data := newFit(p.spec, m), w.Thumbnails(p.run.Base)
 	cache := phase.NewCache[float32](data.Len(), 4*f.Features)
+	caches, thumbnail := []worker.Dropper{cache}, data.Image
+	if p.scales() { // which takes longer than the features, and would be repeated for each template
+		thumbnails := phase.NewCache[uint8](data.Len(), f.Len())
+		caches = append(caches, thumbnails)
+		thumbnail = func(i int) []uint8 { return thumbnails.Get(i, func() []uint8 { return data.Image(i) }) }
+	}
 	observe := func(i int) ([]float32, int) {
 		class := data.Label(i)
-		return cache.Get(i, func() []float32 { return f.features(phase.Levels(data.Image(i)), f.template(class)) }), class
+		return cache.Get(i, func() []float32 { return f.features(phase.Levels(thumbnail(i)), f.template(class)) }), class
 	}
-	return phase.CachedTask{Dropper: cache, Blocks: &task.Blocks{
+	return phase.CachedTask{Caches: caches, Blocks: &task.Blocks{
 		Mechanism: m, Units: w.Units, Threads: w.Threads,
 		SetState: func(state []byte) error {
 			defer cache.SetKey(f.templates)
@@ -107,12 +116,16 @@ type details struct {
 
 func (p *mixturePhase) Forecast() phase.Forecast {
 	m, s := p.Mechanisms[0], p.run.Spec
+	cached := p.run.CacheSize(4 * p.spec.Features)
+	if p.scales() {
+		cached += p.run.CacheSize(p.spec.shape().Len())
+	}
 	return phase.Forecast{
 		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %s a class in %d directions",
 			s.Mixture.Share, s.Privacy.Epsilon, terminal.Count(p.spec.Components, "Gaussian"), p.spec.Varying),
 		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
 		ClassSignal: p.run.ClassSignal(m),
-		CacheBytes:  p.run.CacheSize(4 * p.spec.Features),
+		CacheBytes:  cached,
 		// The first step is timed. Later ones sum more, but find the features cached.
 		Work: []phase.Work{{Name: name, Images: int(steps * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
 			t, err := p.Task(m, w)
