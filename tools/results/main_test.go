@@ -76,3 +76,22 @@ func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }
+
+func TestThePlotOfGradientsHasTheRowsThatWereRun(t *testing.T) {
+	root := fstest.MapFS{recordsFolder + "faces-30k.json": {Data: []byte(
+		`{"real": {"distance": 1}, "synthetic": {"distance": 2}, "without": {"adapters": {"distance": 3}, "network": {"distance": 4}}}`)}}
+	want := map[string]float64{"real images": 1, "adapters": 2, "frozen base": 3, "no network": 4}
+	series, err := gradientSeries(root)
+	if err != nil || len(series) != len(want) {
+		t.Fatalf("got %v, %v", series, err)
+	}
+	for _, s := range series {
+		if y := want[s.Name]; !slices.Equal(s.Points, []charts.Point{{X: 30_000, Y: y, Low: y, High: y}}) {
+			t.Errorf("%s has %v, want a distance of %v", s.Name, s.Points, y)
+		}
+	}
+	root[recordsFolder+"faces-10k.json"] = &fstest.MapFile{Data: []byte("{")}
+	if _, err := gradientSeries(root); err == nil {
+		t.Error("a damaged record is accepted")
+	}
+}
