@@ -37,6 +37,7 @@ class Row:
     epsilon: float = 10
     size: int = 32
     flags: tuple[str, ...] = ()
+    encoder_steps: int = 24  # the fewest that init writes
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
@@ -44,7 +45,6 @@ class Row:
 
 # Enough hours for any machine to get the encoder. The number of images, and so the time, is the row's.
 ENCODER = ("--hours", "4")
-ENCODER_STEPS = 16
 ROWS = {
     "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
     "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
@@ -57,16 +57,16 @@ ROWS = {
     "faces": Row("faces", "facial expressions", without=PARTS[:3]),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
     "blood-whole": Row("blood", "blood cells, all of init's images", images=None),
-    "flowers128": Row("flowers", "flowers", 480, size=128, flags=("--fill",)),
-    "flowers128-encoder": Row("flowers", "flowers, with the encoder", 480, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
+    "flowers128": Row("flowers", "flowers", 1040, size=128, flags=("--fill",)),
+    "flowers128-encoder": Row("flowers", "flowers, with the encoder", 1040, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
     "leaves128": Row("leaves", "leaves", 1200, size=128),
     "leaves128-encoder": Row("leaves", "leaves, with the encoder", 1200, size=128, flags=ENCODER),
     "blood128": Row("blood200", "blood cells", 1024, size=128),
-    "blood128-encoder": Row("blood200", "blood cells, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
+    "blood128-encoder": Row("blood200", "blood cells, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=16, picture="both"),
     "histology128": Row("histology", "histology", 512, size=128),
-    "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, picture="both"),
+    "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, encoder_steps=16, picture="both"),
     "brain128": Row("brain", "brain tumours in MRI", 1024, size=128),
-    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=16),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
@@ -102,7 +102,7 @@ def configure(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) 
         (folder / "init.yaml").rename(folder / "run.yaml")
     overrides = {"DPLODA_SAMPLE_IMAGES": str(row.images)} if row.images else {}
     if ENCODER[0] in row.flags:
-        overrides["DPLODA_GUIDE_ENCODER_STEPS"] = str(ENCODER_STEPS)
+        overrides["DPLODA_GUIDE_ENCODER_STEPS"] = str(row.encoder_steps)
     return {"units": units, "init": " ".join(flags), "overrides": overrides}
 
 
