@@ -16,7 +16,7 @@ import (
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
 const (
 	// So many have been measured (docs/results). Hours buy at least minGradients, the fewest that are known to pay.
-	fewestMeasured, measuredGradients = 5000, 10_000
+	fewestMeasured, measuredGradients = 5000, 30_000
 	minGradients                      = 10_000
 	layoutNoise, layoutSteps          = 2.5, 2
 	layoutGuidance, refineNoise       = 1.5, 0.25
@@ -90,6 +90,9 @@ func fitRateToSteps(f *config.Finetune) {
 func aboutGradients(f config.Finetune) string {
 	gradients := f.Steps * f.Batch * f.Copies
 	note := fmt.Sprintf("the adapters learn the layout from %s gradients, which has improved faces but not textures (docs/results)", terminal.Grouped(gradients))
+	if gradients > minGradients {
+		note += fmt.Sprintf("; more than %s have given no further gain", terminal.Grouped(minGradients))
+	}
 	if gradients > measuredGradients {
 		note += fmt.Sprintf("; only %s have been measured, so these settings extrapolate", terminal.Grouped(measuredGradients))
 	}
