@@ -26,6 +26,7 @@ type compiler struct {
 	list      *rewriting
 	layouts   []*layout // by value
 	spans     []device.Span
+	staged    map[string]stagedInput
 	inputs    int // floats at the start of the arena that hold the inputs
 	arena     int // floats
 	scratch   int // floats that the neediest op works in
@@ -54,6 +55,7 @@ func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
 	if err := c.checkSizes(); err != nil {
 		return nil, err
 	}
+	c.stageInputs()
 	c.place()
 	return c, nil
 }

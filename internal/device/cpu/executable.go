@@ -19,6 +19,7 @@ type executable struct {
 	pairs    pairUse
 	layouts  []*layout
 	inputs   map[string]*layout
+	staged   []stagedInput
 	outputs  map[string]*layout
 	params   map[string]device.ParamID
 	set      []bool // by parameter
@@ -43,6 +44,9 @@ func (c *compiler) executable(l *device.OpList) *executable {
 	}
 	for _, in := range c.list.Inputs {
 		e.inputs[in.Name] = c.layout(in.Value)
+	}
+	for name, in := range c.staged {
+		e.inputs[name], e.staged = in.examples, append(e.staged, in)
 	}
 	for _, out := range c.list.Outputs {
 		e.outputs[out.Name] = c.layout(out.Value)

@@ -71,6 +71,9 @@ func (s *stream) Run() error {
 	if err := s.executable.checkParams(); err != nil {
 		return err
 	}
+	for _, in := range s.executable.staged {
+		in.transpose(s)
+	}
 	defer s.team.stop()
 	if s.profile != nil {
 		s.profile.run(s)

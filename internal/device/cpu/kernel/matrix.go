@@ -12,6 +12,18 @@ func Transpose(dst, src []float32, rows, cols int) {
 	}
 }
 
+// Interleave sets dst [n][16] from 16 rows of n >= 16 floats, a stride apart.
+func Interleave(dst, rows []float32, stride, n int) {
+	checkLen("dst", len(dst), n*Lanes)
+	checkLen("rows", len(rows), (Lanes-1)*stride+n)
+	a := transposeArgs{dst: &dst[0], dstRow: 4 * Lanes, dstStep: 4 * square, src: &rows[0], srcRow: 4 * stride, srcStep: 4 * Lanes, n: n / Lanes}
+	a.run()
+	if n%Lanes != 0 { // the last square overlaps the one before
+		a.dst, a.src, a.n = &dst[(n-Lanes)*Lanes], &rows[n-Lanes], 1
+		a.run()
+	}
+}
+
 // AddProduct adds a [m][k] times b [k][n] to dst [m][n], each sum one chain of fused
 // multiply-adds from 0. All sizes are multiples of 16; scratch is as long as b.
 func AddProduct(dst, a, b, scratch []float32, m, k, n int) {

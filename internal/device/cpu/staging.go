@@ -1,0 +1,36 @@
+package cpu
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+)
+
+// A stagedInput is set by example, and transposed into its lanes when a run starts. Setting
+// one lane in place would touch all of its cache lines, and so fetch each of them 16 times.
+type stagedInput struct{ examples, value *layout }
+
+// stageInputs reserves staging memory for the images among the inputs. Steering ops may change theirs in place.
+func (c *compiler) stageInputs() {
+	c.staged = map[string]stagedInput{}
+	ops := users(c.list.Ops)
+	for _, in := range c.list.Inputs {
+		l := c.layout(in.Value)
+		if l.W < lanes || l.example > 0 || slices.ContainsFunc(ops[in.Value], device.Steers) {
+			continue
+		}
+		stride := ((l.Len()+lanes-1)/lanes | 1) * lanes // an odd number of cache lines, so that examples do not evict each other
+		c.staged[in.Name] = stagedInput{&layout{Shape: l.Shape, offset: c.inputs, size: stride * lanes, example: stride}, l}
+		c.inputs += stride * lanes
+	}
+}
+
+func (in stagedInput) transpose(s *stream) {
+	l, examples := in.value, in.examples.buffer(s)
+	for c := range l.C {
+		for y := range l.H {
+			kernel.Interleave(l.buffer(s)[c*l.plane+l.pixel(y, 0):], examples[(c*l.H+y)*l.W:], in.examples.example, l.W)
+		}
+	}
+}
