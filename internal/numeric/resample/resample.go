@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
 // Scaler is a linear map between images of two sizes. Goroutines may share it.
@@ -81,52 +82,62 @@ func cubic(x float64) float64 {
 	return 0
 }
 
-// weigh applies taps to four rows.
-func weigh[T uint8 | float32](t taps, rows *[4][]T) [4]float64 {
-	n := len(t.weights)
-	a, b, c, d := rows[0][t.first:][:n], rows[1][t.first:][:n], rows[2][t.first:][:n], rows[3][t.first:][:n]
-	var sumA, sumB, sumC, sumD float64
-	for j, w := range t.weights {
-		sumA += float64(w * float64(a[j]))
-		sumB += float64(w * float64(b[j]))
-		sumC += float64(w * float64(c[j]))
-		sumD += float64(w * float64(d[j]))
+// strip is the number of pixels that are weighed together.
+const strip = kernel.Lanes
+
+func padded(n int) int { return (n + strip - 1) / strip * strip }
+
+// weighPortable applies the taps down a strip of rows that are a stride apart.
+func (t taps) weighPortable(dst *[strip]float32, rows []float32, stride int) {
+	for x := 0; x < strip; x += 4 { // so that the additions of four sums overlap
+		var a, b, c, d float64
+		for j, w := range t.weights {
+			v := rows[(t.first+j)*stride+x:][:4]
+			a += float64(w * float64(v[0]))
+			b += float64(w * float64(v[1]))
+			c += float64(w * float64(v[2]))
+			d += float64(w * float64(v[3]))
+		}
+		dst[x], dst[x+1], dst[x+2], dst[x+3] = float32(a), float32(b), float32(c), float32(d)
 	}
-	return [4]float64{sumA, sumB, sumC, sumD}
+}
+
+func convert[T uint8 | float32](dst []float32, pixels []T) {
+	if floats, ok := any(pixels).([]float32); ok {
+		copy(dst, floats)
+		return
+	}
+	for i, p := range pixels {
+		dst[i] = float32(p)
+	}
 }
 
 // Scale sets dst [C][H][W] to the scaled pixels, which may overshoot their range.
 func Scale[T uint8 | float32](r *Scaler, dst []float32, pixels []T) {
 	from, to := r.From, r.To
 	if from == to {
-		for i, p := range pixels {
-			dst[i] = float32(p)
-		}
+		convert(dst, pixels)
 		return
 	}
-	between, sums := make([]float32, (from.H+3)*to.W), make([]float64, to.W)
+	in, out := padded(from.W), padded(to.W)
+	rows, columns := make([]float32, strip*in), make([]float32, in*strip)
+	scaled, between := make([]float32, out*strip), make([]float32, padded(from.H)*out)
 	for c := range from.C {
-		for first := 0; first < from.H; first += 4 { // so that the additions of four sums overlap
-			var in [4][]T
-			for i := range in {
-				in[i] = pixels[(c*from.H+min(first+i, from.H-1))*from.W:][:from.W]
+		for first := 0; first < from.H; first += strip { // transposed, so that these taps too run down a strip
+			for y := range min(strip, from.H-first) {
+				convert(rows[y*in:], pixels[(c*from.H+first+y)*from.W:][:from.W])
 			}
+			kernel.Transpose(columns, rows, strip, in)
 			for x, t := range r.columns {
-				for i, sum := range weigh(t, &in) {
-					between[(first+i)*to.W+x] = float32(sum)
-				}
+				t.weigh((*[strip]float32)(scaled[x*strip:]), columns, strip)
 			}
+			kernel.Transpose(between[first*out:], scaled, out, strip)
 		}
 		for y, t := range r.rows {
-			clear(sums)
-			for j, w := range t.weights {
-				for x, v := range between[(t.first+j)*to.W:][:len(sums)] {
-					sums[x] += float64(w * float64(v))
-				}
+			for x := 0; x < out; x += strip {
+				t.weigh((*[strip]float32)(scaled[x:]), between[x:], out)
 			}
-			for x, v := range sums {
-				dst[(c*to.H+y)*to.W+x] = float32(v)
-			}
+			copy(dst[(c*to.H+y)*to.W:][:to.W], scaled)
 		}
 	}
 }
