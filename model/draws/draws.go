@@ -82,6 +82,7 @@ func (d *Draws) Open(s *Stream, id uint64, copy uint16, purpose Purpose) *Stream
 type Stream struct {
 	block   cipher.Block
 	counter [aes.BlockSize]byte // of the next block
+	bulk    cipher.Stream       // the same blocks, pipelined, during a long draw; else nil
 	next    int
 	buf     [512]byte
 }
@@ -98,11 +99,17 @@ func (s *Stream) Uint64() uint64 {
 
 func (s *Stream) refill() {
 	count := s.counter[12:]
+	s.next = 0
+	if s.bulk != nil {
+		clear(s.buf[:])
+		s.bulk.XORKeyStream(s.buf[:], s.buf[:])
+		binary.BigEndian.PutUint32(count, binary.BigEndian.Uint32(count)+uint32(len(s.buf)/aes.BlockSize))
+		return
+	}
 	for i := 0; i < len(s.buf); i += aes.BlockSize {
 		s.block.Encrypt(s.buf[i:], s.counter[:])
 		binary.BigEndian.PutUint32(count, binary.BigEndian.Uint32(count)+1)
 	}
-	s.next = 0
 }
 
 // Float64 returns a uniform number in [0, 1), a multiple of 2^-53.

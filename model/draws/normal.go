@@ -1,6 +1,7 @@
 package draws
 
 import (
+	"crypto/cipher"
 	"math"
 
 	"github.com/dploda/dploda/model/fmath"
@@ -53,10 +54,7 @@ func (s *Stream) Normal() float64 {
 		magnitude := w >> 9
 		x := float64(magnitude) * ziggurat.width[i]
 		if magnitude < ziggurat.inside[i] || s.edge(i, &x) {
-			if w&strips != 0 {
-				return -x
-			}
-			return x
+			return math.Float64frombits(math.Float64bits(x) ^ w/strips<<63) // a branch on a random sign is mispredicted
 		}
 	}
 }
@@ -86,6 +84,11 @@ func (s *Stream) tail() float64 {
 
 // Normals fills dst with standard normal numbers, rounded to float32.
 func (s *Stream) Normals(dst []float32) {
+	const worthAnAllocation = 256
+	if len(dst) >= worthAnAllocation {
+		s.bulk = cipher.NewCTR(s.block, s.counter[:])
+		defer func() { s.bulk = nil }()
+	}
 	for i := range dst {
 		dst[i] = float32(s.Normal())
 	}

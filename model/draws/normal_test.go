@@ -126,3 +126,17 @@ func TestZigguratCoversTheBell(t *testing.T) {
 		t.Errorf("the base has area %v, want %v", base, stripArea)
 	}
 }
+
+func TestNormalsAreThoseOfSingleDraws(t *testing.T) {
+	d := New(SeedKey(1, "test"))
+	many, single := d.Stream(1, 2, Init), d.Stream(1, 2, Init)
+	for _, n := range []int{3, 1000, 100, 300, 300, 1} {
+		got := make([]float32, n)
+		many.Normals(got)
+		for i, v := range got {
+			if want := float32(single.Normal()); v != want {
+				t.Fatalf("number %d of %d is %v, want %v", i, n, v, want)
+			}
+		}
+	}
+}

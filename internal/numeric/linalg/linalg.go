@@ -59,8 +59,16 @@ func Combine(matrix, weights []float32) []float32 {
 // Apply returns a matrix times x.
 func Apply(matrix, x []float32) []float32 {
 	y := make([]float32, len(matrix)/len(x))
-	for i := range y {
-		y[i] = Dot(x, matrix[i*len(x):])
+	row := func(i int) []float32 { return matrix[min(i, len(y)-1)*len(x):][:len(x)] }
+	for i := 0; i < len(y); i += 3 { // so that the additions of three Dots overlap
+		a, b, c := row(i), row(i+1), row(i+2)
+		var sumA, sumB, sumC float32
+		for j, v := range x {
+			sumA += float32(v * a[j])
+			sumB += float32(v * b[j])
+			sumC += float32(v * c[j])
+		}
+		copy(y[i:], []float32{sumA, sumB, sumC})
 	}
 	return y
 }

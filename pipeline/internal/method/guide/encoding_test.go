@@ -55,7 +55,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 		const crops = 256
 		examples := make([]example, crops)
 		for i := range examples {
-			examples[i] = example{c.Images[i%len(c.Images)], r.Encoder.box(random)}
+			examples[i] = example{image: c.Images[i%len(c.Images)], box: r.Encoder.box(random)}
 		}
 		statistics, err := e.extract(t.Context(), crops, func(i int) example { return examples[i] })
 		if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // An extractor computes a model's statistics on a device. Those of an image depend on no other.
@@ -30,13 +30,16 @@ func newExtractor(m *model, shape device.Shape, encoder *vit.Model, dev device.D
 	return &extractor{p, m, dev.Lanes(), dev.Streams(max(1, threads))}, err
 }
 
-// An example is an image from -1 to 1, and the box in which an encoder sees it.
-type example struct{ image, box []float32 }
+// An example is an image from -1 to 1, or else its bytes, and the box in which an encoder sees it.
+type example struct {
+	image, box []float32
+	pixels     []uint8
+}
 
 // read derives the box from the pixels, so that every step and worker has the same.
 func (e *extractor) read(data classifier.Images, i int) example {
 	pixels := data.Image(i)
-	x := example{image: phase.Levels(pixels)}
+	x := example{pixels: pixels}
 	if e.model.encoding != nil {
 		x.box = e.model.encoding.box(draws.New(draws.SeedKey(uint64(crc32.ChecksumIEEE(pixels)), name)).Stream(0, 0, draws.Augment))
 	}
@@ -64,8 +67,14 @@ func (e *extractor) extract(ctx context.Context, n int, read func(i int) example
 }
 
 func run(s device.Stream, statistics [][]float32, read func(lane int) example) (err error) {
+	var levels []float32
 	for lane := range statistics {
 		x := read(lane)
+		if x.image == nil {
+			levels = slices.Grow(levels[:0], len(x.pixels))[:len(x.pixels)]
+			diffusion.Levels(levels, x.pixels)
+			x.image = levels
+		}
 		err = errors.Join(err, s.SetInput(imageName, lane, x.image))
 		if x.box != nil {
 			err = errors.Join(err, s.SetInput(boxName, lane, x.box))
