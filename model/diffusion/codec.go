@@ -71,31 +71,37 @@ func (c Codec) Grid() device.Shape {
 // Size is the number of values of an image.
 func (c Codec) Size() int { return c.Image.C * c.Image.H * c.Image.W }
 
-// each calls f with the offset of every pixel in the grid and in the source.
-func (c Codec) each(f func(grid, image int)) {
+// eachRow calls f with every row of the grid, and the source from that row's first pixel on.
+func (c Codec) eachRow(grid, source []float32, f func(row, source []float32)) {
 	g, s := c.Grid(), c.Source()
-	grid := 0
 	for ch := range g.C {
 		row, col := ch/c.Factor%c.Factor, ch%c.Factor
 		plane := ch / (c.Factor * c.Factor) * s.H
 		for y := range g.H {
 			line := (plane + y*c.Factor + row) * s.W
-			for x := range g.W {
-				f(grid, line+x*c.Factor+col)
-				grid++
-			}
+			f(grid[(ch*g.H+y)*g.W:][:g.W], source[line+col:])
 		}
 	}
 }
 
 // Shuffle fills dst, the source in CHW order, from src in the grid's order.
 func (c Codec) Shuffle(dst, src []float32) {
-	c.each(func(grid, image int) { dst[image] = src[grid] })
+	factor := c.Factor
+	c.eachRow(src, dst, func(row, source []float32) {
+		for x, v := range row {
+			source[x*factor] = v
+		}
+	})
 }
 
 // Unshuffle fills dst in the grid's order from src, the source in CHW order.
 func (c Codec) Unshuffle(dst, src []float32) {
-	c.each(func(grid, image int) { dst[grid] = src[image] })
+	factor := c.Factor
+	c.eachRow(dst, src, func(row, source []float32) {
+		for x := range row {
+			row[x] = source[x*factor]
+		}
+	})
 }
 
 // Levels fills dst with the bytes of pixels mapped to [-1, 1].

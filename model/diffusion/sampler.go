@@ -116,6 +116,8 @@ func (s *Sampler) Sample(ctx context.Context, d *Denoiser, requests []Request, o
 			if err != nil {
 				return err
 			}
+			defer device.Recycle(d.Adapted, group.adapted)
+			defer device.Recycle(d.Base, group.base)
 			threads.Lend(group.adapted)
 			threads.Lend(group.base)
 			for first := range groups {

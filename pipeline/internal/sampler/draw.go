@@ -38,6 +38,10 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 	if c.Denoiser, err = g.denoiser(); err != nil {
 		return nil, err
 	}
+	c.Denoiser.Adapted = &device.Pool{Executable: c.Denoiser.Adapted}
+	if c.Denoiser.Base != nil {
+		c.Denoiser.Base = &device.Pool{Executable: c.Denoiser.Base}
+	}
 	if c.Sampler.Tables, err = g.Base.Traits.Tables(); err != nil {
 		return nil, err
 	}

@@ -3,7 +3,6 @@ package guide
 import (
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
@@ -59,11 +58,7 @@ func (g *graph) encode(e *encoding) device.Value {
 }
 
 // A program is a compiled graph. Goroutines may share it.
-type program struct {
-	device.Executable
-	mu   sync.Mutex
-	idle []device.Stream
-}
+type program struct{ device.Executable }
 
 func (g *graph) compile(dev device.Device) (*program, error) {
 	if g.err != nil {
@@ -82,30 +77,15 @@ func (g *graph) compile(dev device.Device) (*program, error) {
 			return nil, err
 		}
 	}
-	return &program{Executable: exe}, nil
+	return &program{&device.Pool{Executable: exe}}, nil
 }
 
 // withStream lends a stream, whose inputs may be those of its last use.
 func (p *program) withStream(use func(device.Stream) error) error {
-	stream, err := p.takeStream()
+	stream, err := p.NewStream()
 	if err != nil {
 		return err
 	}
-	defer func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.idle = append(p.idle, stream)
-	}()
+	defer device.Recycle(p.Executable, stream)
 	return use(stream)
-}
-
-func (p *program) takeStream() (device.Stream, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.idle) == 0 {
-		return p.NewStream()
-	}
-	stream := p.idle[len(p.idle)-1]
-	p.idle = p.idle[:len(p.idle)-1]
-	return stream, nil
 }
