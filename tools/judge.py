@@ -64,6 +64,10 @@ def cnn(x: Tensor, y: Tensor, classes: int, steps: int = 900) -> Callable[[Tenso
     return lambda x, y: balanced(torch.cat([net(at(c, 32)).argmax(1) for c in x.split(200)]), y)
 
 
+def pretrained() -> nn.Module:
+    return timm.create_model("mobilenetv3_small_100.lamb_in1k", pretrained=True).eval().to(memory_format=torch.channels_last)
+
+
 @torch.no_grad()
 def features(net: nn.Module, x: Tensor) -> Tensor:
     mean, std = (torch.tensor(net.pretrained_cfg[k]).view(3, 1, 1) for k in ("mean", "std"))
@@ -104,7 +108,7 @@ class Judge:
     def __init__(self, data: pathlib.Path, names: list[str], n: int, side: int) -> None:
         self.classes = len(names)
         self.train, self.test = real(data / "train", names, n, side), real(data / "test", names, 2000, side)
-        self.encoder = timm.create_model("mobilenetv3_small_100.lamb_in1k", pretrained=True).eval().to(memory_format=torch.channels_last)
+        self.encoder = pretrained()
         self.held = features(self.encoder, self.test[0][:1000])
         self.real, self.reverse = self.figures(*self.train)
 
