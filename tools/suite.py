@@ -37,7 +37,7 @@ class Row:
     epsilon: float = 10
     size: int = 32
     flags: tuple[str, ...] = ()
-    encoder_steps: int = 24  # the fewest that init writes
+    encoder_steps: int = 38  # what init writes for an hour on the two cores of the records
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
@@ -60,13 +60,13 @@ ROWS = {
     "flowers128": Row("flowers", "flowers", 1040, size=128, flags=("--fill",)),
     "flowers128-encoder": Row("flowers", "flowers, with the encoder", 1040, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
     "leaves128": Row("leaves", "leaves", 1200, size=128),
-    "leaves128-encoder": Row("leaves", "leaves, with the encoder", 1200, size=128, flags=ENCODER),
+    "leaves128-encoder": Row("leaves", "leaves, with the encoder", 1200, size=128, flags=ENCODER, encoder_steps=24),
     "blood128": Row("blood200", "blood cells", 1024, size=128),
-    "blood128-encoder": Row("blood200", "blood cells, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=16, picture="both"),
-    "histology128": Row("histology", "histology", 512, size=128),
-    "histology128-encoder": Row("histology", "histology, with the encoder", 512, size=128, flags=ENCODER, encoder_steps=16, picture="both"),
+    "blood128-encoder": Row("blood200", "blood cells, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
+    "histology128": Row("histology", "histology", 1024, size=128),
+    "histology128-encoder": Row("histology", "histology, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
     "brain128": Row("brain", "brain tumours in MRI", 1024, size=128),
-    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=16),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=24),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
