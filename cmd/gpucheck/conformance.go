@@ -14,9 +14,9 @@ import (
 const conformanceLanes = 4
 
 func conformanceChecks(o *options) []check {
-	cases, steering := conformance.Cases(), conformance.SteeringCases()
+	cases, float32s := conformance.Cases(), conformance.Float32Cases()
 	if o.small {
-		cases, steering = cases[:12], steering[len(steering)-2:]
+		cases, float32s = cases[:12], float32s[len(float32s)-2:]
 	}
 	var checks []check
 	for _, p := range precisions {
@@ -38,7 +38,7 @@ func conformanceChecks(o *options) []check {
 				conformance.Check(t, dev, c, within)
 			})
 		}
-		for _, c := range steering {
+		for _, c := range float32s {
 			add(c.Name, c.Check)
 		}
 	}

@@ -96,6 +96,8 @@ type Executable interface {
 	SetTrainable(flat []float32) error
 	// NewStream allocates the memory for one group of examples.
 	NewStream() (Stream, error)
+	// NewOptimizer allocates an optimizer with so many partial sums (Summed lists).
+	NewOptimizer(parts int) (Optimizer, error)
 	Memory() Memory
 }
 
@@ -128,6 +130,8 @@ type Stream interface {
 	// AddGradient adds to dst the gradient summed over lanes and Runs (Summed
 	// lists). Lanes without an example must have been given weight 0.
 	AddGradient(dst []float32) error
+	// Reduce is AddGradient into a partial sum of its executable's optimizer.
+	Reduce(to Optimizer, part int) error
 	// SquaredNorms sets dst[lane] to Σg² of each lane's gradient, in float64
 	// and in a fixed order (PerExample lists).
 	SquaredNorms(dst []float64) error

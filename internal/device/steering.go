@@ -7,12 +7,13 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
-// These ops steer images by gradient descent. Values that only they use are float32 on every device.
+// These ops steer images by gradient descent.
 
-// Steers reports whether an op is one of them.
-func Steers(op Op) bool {
+// ByExample reports whether an op is one of them, or a [Warp]. A processor computes them an example at a time,
+// and values that only they use are float32 on every device.
+func ByExample(op Op) bool {
 	switch op.(type) {
-	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step:
+	case *Texture, *TextureBackward, *Crop, *CropBackward, *Match, *Momentum, *Step, *Warp:
 		return true
 	}
 	return false

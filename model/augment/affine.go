@@ -35,26 +35,19 @@ func (a Affine) Validate() error {
 
 // Apply fills dst with src, both CHW of the shape, changed by draws of s.
 func (a Affine) Apply(dst, src []float32, shape device.Shape, s *draws.Stream) {
+	a.Draw(shape, s).Apply(dst, src[:shape.Len()], shape.H, shape.W)
+}
+
+// Draw returns the map that Apply would use, for a device to apply.
+func (a Affine) Draw(shape device.Shape, s *draws.Stream) warp.Similarity {
 	angle := s.Uniform(-a.Degrees, a.Degrees) * (math.Pi / 180)
 	magnification := s.Uniform(1-a.Scale, 1+a.Scale)
 	dx := s.Uniform(-a.Shift, a.Shift) * float64(shape.W)
 	dy := s.Uniform(-a.Shift, a.Shift) * float64(shape.H)
-	transform(dst, src, shape, angle, magnification, dx, dy)
+	return similarity(angle, magnification, dx, dy)
 }
 
-// transform moves every pixel of dst back to where it came from in src.
-func transform(dst, src []float32, shape device.Shape, angle, magnification, dx, dy float64) {
+func similarity(angle, magnification, dx, dy float64) warp.Similarity {
 	sin, cos := fmath.SinCos(angle)
-	// The inverse map's rows: source = m · (destination - centre - shift) + centre.
-	m00, m01 := float32(cos/magnification), float32(sin/magnification)
-	centreX, centreY := float32(float32(shape.W-1)/2), float32(float32(shape.H-1)/2)
-	shiftX, shiftY := float32(dx), float32(dy)
-	warp.Bilinear(dst, src[:shape.Len()], shape.H, shape.W, func(y int, xs, ys []float32) {
-		v := float32(y) - centreY - shiftY
-		across, down := float32(m01*v), float32(m00*v)
-		for x := range xs {
-			u := float32(x) - centreX - shiftX
-			xs[x], ys[x] = float32(m00*u)+across+centreX, down-float32(m01*u)+centreY
-		}
-	})
+	return warp.Similarity{float32(cos / magnification), float32(sin / magnification), float32(dx), float32(dy)}
 }

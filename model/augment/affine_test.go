@@ -34,7 +34,7 @@ func TestWarpByKnownMaps(t *testing.T) {
 		"half turn":      {math.Pi, 1, 0, 0, func(y, x int) (int, int) { return 4 - y, 4 - x }},
 		"half size":      {0, 0.5, 0, 0, func(y, x int) (int, int) { return 2 + 2*(y-2), 2 + 2*(x-2) }},
 	} {
-		transform(dst, src, shape, c.angle, c.scale, c.dx, c.dy)
+		similarity(c.angle, c.scale, c.dx, c.dy).Apply(dst, src, shape.H, shape.W)
 		for ch := range 2 {
 			for y := range 5 {
 				for x := range 5 {
@@ -46,7 +46,7 @@ func TestWarpByKnownMaps(t *testing.T) {
 			}
 		}
 	}
-	transform(dst, src, shape, 0, 1, 0.25, 0)
+	similarity(0, 1, 0.25, 0).Apply(dst, src, shape.H, shape.W)
 	if got, want := dst[2], src[2]*0.75+src[1]*0.25; math.Abs(float64(got-want)) > 1e-6 {
 		t.Errorf("a quarter pixel's shift gives %v, want %v", got, want)
 	}

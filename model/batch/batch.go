@@ -72,20 +72,13 @@ func (r *Runner) Forward(ctx context.Context, n int, load Load, read Read) error
 // Gradient runs n examples of a list in mode device.Summed and sets dst to the
 // sum of their gradients. read may be nil.
 func (r *Runner) Gradient(ctx context.Context, dst []float32, n int, load Load, idle Idle, read Read) error {
-	groups := r.groups(n)
-	shards := min(groups, maxShards)
+	shards := r.shards(n)
 	direct := min(shards, 1) // the shards that add straight to dst, since all before them have
 	if len(r.streams) == 1 {
 		direct = shards
 	}
 	clear(dst)
-	err := r.each(ctx, shards, func(s device.Stream, shard int) error {
-		s.ZeroGradient()
-		for group := shard; group < groups; group += shards {
-			if err := r.accumulate(ctx, s, group, n, load, idle, read); err != nil {
-				return err
-			}
-		}
+	err := r.eachShard(ctx, n, load, idle, read, func(s device.Stream, shard int) error {
 		if shard < direct {
 			return s.AddGradient(dst)
 		}
@@ -103,6 +96,38 @@ func (r *Runner) Gradient(ctx context.Context, dst []float32, n int, load Load, 
 		kernel.AddScaled(dst, 1, p)
 	}
 	return nil
+}
+
+// Parts is how many partial sums Step needs of an optimizer. One stream adds the shards in their order anyway.
+func (r *Runner) Parts() int {
+	if len(r.streams) == 1 {
+		return 1
+	}
+	return maxShards
+}
+
+// Step updates the executable's parameters by the sum that Gradient would return, which stays on the device.
+// After an error the optimizer needs an Upload.
+func (r *Runner) Step(ctx context.Context, o device.Optimizer, step device.AdamStep, n int, load Load, idle Idle) error {
+	if err := r.eachShard(ctx, n, load, idle, nil, func(s device.Stream, shard int) error { return s.Reduce(o, shard%r.Parts()) }); err != nil {
+		return err
+	}
+	return o.Step(min(r.shards(n), r.Parts()), step)
+}
+
+func (r *Runner) shards(n int) int { return min(r.groups(n), maxShards) }
+
+// eachShard calls collect with the stream that has just summed a shard's gradient.
+func (r *Runner) eachShard(ctx context.Context, n int, load Load, idle Idle, read Read, collect func(s device.Stream, shard int) error) error {
+	return r.each(ctx, r.shards(n), func(s device.Stream, shard int) error {
+		s.ZeroGradient()
+		for group := shard; group < r.groups(n); group += r.shards(n) {
+			if err := r.accumulate(ctx, s, group, n, load, idle, read); err != nil {
+				return err
+			}
+		}
+		return collect(s, shard)
+	})
 }
 
 // accumulate adds one group's gradient to its stream's.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/warp"
 	"github.com/dploda/dploda/model/batch"
-	"github.com/dploda/dploda/model/diffusion"
 )
 
 // Classifier is a trained network. One call at a time.
@@ -61,11 +61,7 @@ func (c *Classifier) Predict(ctx context.Context, images Images) ([]int, error) 
 // predict returns the classes of n images, computed in this process.
 func (c *Classifier) predict(ctx context.Context, n int, image func(i int) []uint8) ([]int, error) {
 	predicted := make([]int, n)
-	load := func(s device.Stream, lane, i int) error {
-		values := make([]float32, c.net.shape.Len())
-		diffusion.Levels(values, image(i))
-		return s.SetInput(imageInput, lane, values)
-	}
+	load := func(s device.Stream, lane, i int) error { return setImage(s, lane, image(i), warp.Identity()) }
 	read := func(s device.Stream, lane, i int) error {
 		scores := make([]float32, c.net.classes)
 		if err := s.Output(logits, lane, scores); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/numeric/warp"
 	"github.com/dploda/dploda/model/augment"
 	"github.com/dploda/dploda/model/draws"
 )
@@ -93,8 +94,8 @@ func logitBits(t *testing.T, c Config) []uint32 {
 	}
 	var bits []uint32
 	for i := range fresh.Len() {
-		values, scores := levels(fresh, i), make([]float32, barClasses)
-		if err := errors.Join(s.SetInput(imageInput, i, values), s.Run(), s.Output(logits, i, scores)); err != nil {
+		scores := make([]float32, barClasses)
+		if err := errors.Join(setImage(s, i, fresh.Image(i), warp.Identity()), s.Run(), s.Output(logits, i, scores)); err != nil {
 			t.Fatal(err)
 		}
 		for _, v := range scores {

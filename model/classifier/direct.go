@@ -55,7 +55,7 @@ func NewDirect(shape device.Shape, classes int) (*Direct, error) {
 		return nil, err
 	}
 	b := device.NewBuilder()
-	loss := n.loss(b)
+	loss := n.loss(b, b.Input(imageInput, n.shape))
 	b.Output(lossOutput, loss)
 	list, err := b.Gradient(loss, device.PerExample)
 	return &Direct{Spec: Spec{Tanh, shape, classes}, List: list, net: n}, err

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/numeric/warp"
 	"github.com/dploda/dploda/internal/safetensors"
 )
 
@@ -61,7 +62,7 @@ func TestFeaturesAreTheClassifiersOwn(t *testing.T) {
 			t.Fatal(err)
 		}
 		scores := make([]float32, barClasses)
-		if err := errors.Join(s.SetInput(imageInput, 0, levels(twice, 0)), s.Run(), s.Output(logits, 0, scores)); err != nil {
+		if err := errors.Join(setImage(s, 0, twice.Image(0), warp.Identity()), s.Run(), s.Output(logits, 0, scores)); err != nil {
 			t.Fatal(err)
 		}
 		for k, got := range scores {

@@ -5,11 +5,13 @@
 package classifier
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/warp"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -54,6 +56,7 @@ var widths = [3]int{32, 64, 128}
 
 const (
 	imageInput  = "image"
+	warpInput   = "warp"
 	targetInput = "target"
 	weightInput = "weight"
 	logits      = "logits"
@@ -97,22 +100,31 @@ func newNet(network Network, shape device.Shape, classes int) (*net, error) {
 	n := &net{network: network, shape: shape, classes: classes}
 	var err error
 	b := device.NewBuilder()
-	b.Output(logits, n.layers(b))
+	b.Output(logits, n.layers(b, n.image(b)))
 	if n.forward, err = b.Forward(); err != nil {
 		return nil, err
 	}
 	b = device.NewBuilder()
-	n.gradient, err = b.Gradient(n.loss(b), device.Summed)
+	n.gradient, err = b.Gradient(n.loss(b, n.image(b)), device.Summed)
 	return n, err
 }
 
-func (n *net) loss(b *device.Builder) device.Value {
-	y := n.layers(b)
+// image is the input that setImage sets.
+func (n *net) image(b *device.Builder) device.Value {
+	return b.WarpedInput(imageInput, n.shape, b.Input(warpInput, device.Shape{C: 4, H: 1, W: 1}))
+}
+
+func setImage(s device.Stream, lane int, pixels []uint8, augmentation warp.Similarity) error {
+	return errors.Join(device.SetBytes(s, imageInput, lane, pixels), s.SetInput(warpInput, lane, augmentation[:]))
+}
+
+func (n *net) loss(b *device.Builder, image device.Value) device.Value {
+	y := n.layers(b, image)
 	return b.CrossEntropy(y, b.Input(targetInput, b.Shape(y)), b.Input(weightInput, device.Shape{C: 1, H: 1, W: 1}))
 }
 
-func (n *net) layers(b *device.Builder) device.Value {
-	x := stem(b, b.Input(imageInput, n.shape))
+func (n *net) layers(b *device.Builder, image device.Value) device.Value {
+	x := stem(b, image)
 	switch n.network {
 	case WRN:
 		return wideResidual(b, x, n.classes)

@@ -10,9 +10,9 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/numeric/optim"
+	"github.com/dploda/dploda/internal/numeric/warp"
 	"github.com/dploda/dploda/model/augment"
 	"github.com/dploda/dploda/model/batch"
-	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -140,16 +140,12 @@ func (w *Worker) train(ctx context.Context, p *piece) ([]state, error) {
 
 // stepper takes the steps of one replica.
 type stepper struct {
-	exe               device.Executable // of the gradient
-	runner            *batch.Runner
-	adam              *optim.Adam
-	weights, gradient []float32
-	scratch           []scratch // of each example of a batch
-}
-
-type scratch struct {
-	pixels, augmented []float32
-	stream            draws.Stream
+	exe       device.Executable // of the gradient
+	runner    *batch.Runner
+	optimizer device.Optimizer
+	adam      *optim.Adam    // counts the steps, and has the moments between shards
+	weights   []float32      // between shards
+	streams   []draws.Stream // of each example of a batch
 }
 
 func newStepper(dev device.Device, spec Spec, threads int) (*stepper, error) {
@@ -157,12 +153,14 @@ func newStepper(dev device.Device, spec Spec, threads int) (*stepper, error) {
 	if err != nil {
 		return nil, err
 	}
-	dim := n.gradient.Trainable()
-	s := &stepper{weights: make([]float32, dim), gradient: make([]float32, dim)}
+	s := &stepper{weights: make([]float32, n.gradient.Trainable())}
 	if s.exe, err = dev.Compile(n.gradient); err != nil {
 		return nil, err
 	}
 	if s.runner, err = batch.New(s.exe, dev, threads); err != nil {
+		return nil, err
+	}
+	if s.optimizer, err = s.exe.NewOptimizer(s.runner.Parts()); err != nil {
 		return nil, err
 	}
 	s.adam, err = n.newAdam()
@@ -185,50 +183,48 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 	if p.Batch < 1 || len(d.Rates) != ceilDiv(n, p.Batch) || len(d.pixels) != n*size || len(d.Targets) != n*p.Classes {
 		return end, errors.New("a piece of a classifier's training is damaged: its sizes disagree")
 	}
-	if err := s.begin(p); err != nil {
+	if err := errors.Join(s.begin(p), s.optimizer.Upload(s.state())); err != nil {
 		return end, err
 	}
-	for len(s.scratch) < min(n, p.Batch) {
-		s.scratch = append(s.scratch, scratch{pixels: make([]float32, size), augmented: make([]float32, size)})
+	if len(s.streams) < min(n, p.Batch) {
+		s.streams = make([]draws.Stream, min(n, p.Batch))
 	}
 	random := trainingDraws(p.Seed)
-	input := func(b *scratch, i int) []float32 {
-		diffusion.Levels(b.pixels, d.pixels[i*size:][:size])
-		if p.Augment == (augment.Affine{}) {
-			return b.pixels
-		}
-		stream := random.Open(&b.stream, uint64(d.IDs[i]), uint16(p.Epoch), draws.Augment)
-		if p.AugmentSkip > 0 && stream.Float64() < p.AugmentSkip { // no draw at 0, so stored runs keep their bits
-			return b.pixels
-		}
-		p.Augment.Apply(b.augmented, b.pixels, p.Shape, stream)
-		return b.augmented
-	}
 	idle := func(to device.Stream, lane int) error { return to.SetInput(weightInput, lane, []float32{0}) }
 	for step, rate := range d.Rates {
 		first := step * p.Batch
 		examples := min(p.Batch, n-first)
 		weight := []float32{1 / float32(examples)}
 		load := func(to device.Stream, lane, i int) error {
+			similarity := p.augmentation(random.Open(&s.streams[i], uint64(d.IDs[first+i]), uint16(p.Epoch), draws.Augment))
 			return errors.Join(
-				to.SetInput(imageInput, lane, input(&s.scratch[i], first+i)),
+				setImage(to, lane, d.pixels[(first+i)*size:][:size], similarity),
 				to.SetInput(targetInput, lane, d.Targets[(first+i)*p.Classes:][:p.Classes]),
 				to.SetInput(weightInput, lane, weight))
 		}
-		if err := s.exe.SetTrainable(s.weights); err != nil {
-			return end, err
-		}
-		if err := s.runner.Gradient(ctx, s.gradient, examples, load, idle, nil); err != nil {
-			return end, err
-		}
-		if err := s.adam.Step(s.weights, s.gradient, rate); err != nil {
+		if err := s.runner.Step(ctx, s.optimizer, s.adam.Next(rate), examples, load, idle); err != nil {
 			return end, err
 		}
 		if stepped != nil {
 			stepped()
 		}
 	}
+	if err := s.optimizer.Download(s.state()); err != nil {
+		return end, err
+	}
 	return s.end(p)
+}
+
+func (p *piece) augmentation(s *draws.Stream) warp.Similarity {
+	if p.Augment == (augment.Affine{}) || p.AugmentSkip > 0 && s.Float64() < p.AugmentSkip { // no draw at 0, so stored runs keep their bits
+		return warp.Identity()
+	}
+	return p.Augment.Draw(p.Shape, s)
+}
+
+func (s *stepper) state() device.AdamState {
+	first, second := s.adam.Moments()
+	return device.AdamState{Weights: s.weights, First: first, Second: second}
 }
 
 func (s *stepper) begin(p *piece) error {

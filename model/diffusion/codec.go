@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
 // Codec maps images to what the network sees: bytes to [-1, 1], and each
@@ -105,28 +106,19 @@ func (c Codec) Unshuffle(dst, src []float32) {
 }
 
 // Levels fills dst with the bytes of pixels mapped to [-1, 1].
-func Levels(dst []float32, pixels []uint8) {
-	for t := &byteLevels; len(pixels) > 8 && len(dst) > 8; dst, pixels = dst[8:], pixels[8:] { // unrolled, without bounds checks
-		dst[0], dst[1], dst[2], dst[3] = t[pixels[0]], t[pixels[1]], t[pixels[2]], t[pixels[3]]
-		dst[4], dst[5], dst[6], dst[7] = t[pixels[4]], t[pixels[5]], t[pixels[6]], t[pixels[7]]
-	}
-	for i, p := range pixels {
-		dst[i] = byteLevels[p]
-	}
-}
-
-// byteLevels saves a division for each pixel.
-var byteLevels = func() (levels [256]float32) {
-	for p := range levels {
-		levels[p] = float32(p)/127.5 - 1
-	}
-	return levels
-}()
+func Levels(dst []float32, pixels []uint8) { linalg.Levels(dst, pixels) }
 
 // Bytes fills dst with the nearest bytes of values in [-1, 1]; values beyond
 // are clamped.
 func Bytes(dst []uint8, values []float32) {
 	for i, v := range values {
-		dst[i] = uint8(float32(min(max(v+1, 0), 2)*127.5) + 0.5)
+		switch { // several times as fast as min and max, which must handle NaN
+		case v >= 1:
+			dst[i] = 255
+		case v > -1:
+			dst[i] = uint8(float32((v+1)*127.5) + 0.5)
+		default:
+			dst[i] = 0
+		}
 	}
 }

@@ -162,6 +162,7 @@ func coordinate(ctx context.Context, folder string) error {
 const (
 	kernelFrame  = `internal/device/cpu/kernel\.`
 	opListFrame  = `internal/device/cpu\.\(\*stream\)\.Run$`
+	updateFrame  = `internal/device/cpu\.(\(\*optimizer\)\.Step|\(\*stream\)\.(Reduce|ZeroGradient))$` // kernels on a GPU, without a transfer
 	readingFrame = `dploda/dataset[./]|dploda/pipeline/inputs\.`
 )
 
@@ -180,8 +181,9 @@ func printShares(folder string) error {
 		return share
 	}
 	kernels, opLists, reading := percent("-focus="+kernelFrame), percent("-focus="+opListFrame), percent("-focus="+readingFrame)
-	if failed == nil {
-		fmt.Printf("%.1f %% of the processor time is in the kernels, and %.1f %% reads files; of the rest, %.1f %% is in op lists\n", kernels, reading, 100*opLists/(100-reading))
+	if updates := percent("-focus=" + updateFrame); failed == nil {
+		fmt.Printf("%.1f %% of the processor time is in the kernels, and %.1f %% reads files; of the rest, %.1f %% is on the device: %.1f %% in op lists, and %.1f %% in its optimizer\n",
+			kernels, reading, 100*(opLists+updates)/(100-reading), 100*opLists/(100-reading), 100*updates/(100-reading))
 	}
 	return failed
 }

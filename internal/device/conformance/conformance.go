@@ -5,6 +5,7 @@ package conformance
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
@@ -50,6 +51,18 @@ type Case struct {
 	Build func(n Net) device.Value
 }
 
+// A Float32Case checks steering, augmentation or the optimizer, which are held to [Float32] on every device. The
+// tolerances count only where another op takes part.
+type Float32Case struct {
+	Name  string
+	Check func(t T, dev device.Device, within Tolerances)
+}
+
+// Float32Cases has each of them at odd shapes.
+func Float32Cases() []Float32Case {
+	return slices.Concat(textureCases(), cropCases(), matchCases(), updateCases(), warpCases(), optimizerCases())
+}
+
 // Run checks a device that computes in float32.
 func Run(t *testing.T, dev device.Device) { RunWithin(t, dev, Float32) }
 
@@ -59,7 +72,7 @@ func RunWithin(t *testing.T, dev device.Device, within Tolerances) {
 	for _, c := range Cases() {
 		t.Run(c.Name, func(t *testing.T) { Check(t, dev, c, within) })
 	}
-	for _, c := range SteeringCases() {
+	for _, c := range Float32Cases() {
 		t.Run(c.Name, func(t *testing.T) { c.Check(t, dev, within) })
 	}
 }

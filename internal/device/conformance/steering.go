@@ -11,18 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
-// A SteeringCase checks an op that steers images. These ops are held to [Float32] on every device. The
-// tolerances count only where another op takes part.
-type SteeringCase struct {
-	Name  string
-	Check func(t T, dev device.Device, within Tolerances)
-}
-
-// SteeringCases has each of these ops at odd shapes.
-func SteeringCases() []SteeringCase {
-	return slices.Concat(textureCases(), cropCases(), matchCases(), updateCases())
-}
-
 var number = device.Shape{C: 1, H: 1, W: 1}
 
 // imageNet has the steering ops that have a gradient, and that see private images.
@@ -44,7 +32,7 @@ type imageCase struct {
 	mixed  bool // other ops round its images
 }
 
-func textureCases() (cases []SteeringCase) {
+func textureCases() (cases []Float32Case) {
 	for _, c := range []struct {
 		shape     device.Shape
 		thumbnail [2]int
@@ -72,12 +60,12 @@ func textureCases() (cases []SteeringCase) {
 					copy(f.params["whitening"][i*texture.WhiteningSize:], linalg.Unpack(g.normal(linalg.Triangle(l.Channels), 0.2), l.Channels))
 				}
 			},
-		}.steeringCase())
+		}.float32Case())
 	}
 	return cases
 }
 
-func cropCases() (cases []SteeringCase) {
+func cropCases() (cases []Float32Case) {
 	// All of the image, a part, a few pixels, and a box that reaches beyond the image.
 	boxes := [][]float32{{0.13, 0.3, 0.8, 0.55}, {0, 0, 1, 1}, {0.61, 0.07, 0.11, 0.2}, {-0.2, 0.52, 0.9, 1.3}}
 	for _, c := range []struct {
@@ -108,14 +96,14 @@ func cropCases() (cases []SteeringCase) {
 					copy(e.inputs["second box"], boxes[(lane+1)%len(boxes)])
 				}
 			},
-		}.steeringCase())
+		}.float32Case())
 	}
 	return cases
 }
 
-func (c imageCase) steeringCase() SteeringCase {
+func (c imageCase) float32Case() Float32Case {
 	name := fmt.Sprintf("%s %dx%dx%d", c.name, c.shape.C, c.shape.H, c.shape.W)
-	return SteeringCase{name, func(t T, dev device.Device, within Tolerances) {
+	return Float32Case{name, func(t T, dev device.Device, within Tolerances) {
 		f := newFixture(t, dev, Case{name, func(n Net) device.Value {
 			x := n.Input("x", c.shape)
 			y := c.build(n.(imageNet), x)
@@ -215,7 +203,7 @@ func recorded(t T, dev device.Device, name string, record func(b *device.Builder
 	}})
 }
 
-func matchCases() (cases []SteeringCase) {
+func matchCases() (cases []Float32Case) {
 	skews := []device.Skew{{At: 0, Up: 2, Down: 0.1}, {At: 4, Up: 0.1, Down: 3}, {At: 4, Up: 0.5, Down: 0.7}}
 	for _, c := range []struct {
 		statistics, features int
@@ -227,7 +215,7 @@ func matchCases() (cases []SteeringCase) {
 		{7, 7, device.Matching{Cohort: 16, Classifier: 3, Temperature: 1}},
 	} {
 		name := fmt.Sprintf("match %d of %d in cohorts of %d", c.statistics, c.features, c.Cohort)
-		cases = append(cases, SteeringCase{name, func(t T, dev device.Device, _ Tolerances) {
+		cases = append(cases, Float32Case{name, func(t T, dev device.Device, _ Tolerances) {
 			checkMatch(t, dev, name, c.statistics, c.features, c.Matching)
 		}})
 	}
@@ -273,14 +261,14 @@ func checkMatch(t T, dev device.Device, name string, statistics, features int, m
 	}
 }
 
-func updateCases() (cases []SteeringCase) {
+func updateCases() (cases []Float32Case) {
 	for _, shape := range []device.Shape{{C: 3, H: 7, W: 5}, {C: 1, H: 1, W: 6}, {C: 3, H: 9, W: 31}} {
 		for _, c := range []struct {
 			op    string
 			check func(T, device.Device, string, device.Shape)
 		}{{"momentum", checkMomentum}, {"step", checkStep}} {
 			name := fmt.Sprintf("%s %dx%dx%d", c.op, shape.C, shape.H, shape.W)
-			cases = append(cases, SteeringCase{name, func(t T, dev device.Device, _ Tolerances) { c.check(t, dev, name, shape) }})
+			cases = append(cases, Float32Case{name, func(t T, dev device.Device, _ Tolerances) { c.check(t, dev, name, shape) }})
 		}
 	}
 	return cases

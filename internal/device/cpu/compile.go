@@ -181,7 +181,7 @@ func (c *compiler) step(op device.Op) step {
 	if s := c.tokenStep(op); s != nil {
 		return s
 	}
-	if device.Steers(op) {
+	if device.ByExample(op) {
 		return c.steering(op)
 	}
 	switch o := op.(type) {

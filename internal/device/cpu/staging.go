@@ -17,20 +17,29 @@ func (c *compiler) stageInputs() {
 	ops := users(c.list.Ops)
 	for _, in := range c.list.Inputs {
 		l := c.layout(in.Value)
-		if l.W < lanes || l.example > 0 || slices.ContainsFunc(ops[in.Value], device.Steers) {
+		if l.W < lanes || l.example > 0 || slices.ContainsFunc(ops[in.Value], device.ByExample) {
 			continue
 		}
-		stride := ((l.Len()+lanes-1)/lanes | 1) * lanes // an odd number of cache lines, so that examples do not evict each other
+		stride := stagingStride(l.Len())
 		c.staged[in.Name] = stagedInput{&layout{Shape: l.Shape, offset: c.inputs, size: stride * lanes, example: stride}, l}
 		c.inputs += stride * lanes
 	}
 }
 
-func (in stagedInput) transpose(s *stream) {
-	l, examples := in.value, in.examples.buffer(s)
+// stagingStride is an odd number of cache lines, so that examples do not evict each other.
+func stagingStride(floats int) int { return ((floats+lanes-1)/lanes | 1) * lanes }
+
+// loadAll sets all lanes from examples that lie a stride apart.
+func (l *layout) loadAll(s *stream, examples []float32, stride int) {
+	if l.W < lanes || l.example > 0 {
+		for lane := range lanes {
+			l.load(s, lane, examples[lane*stride:][:l.Len()])
+		}
+		return
+	}
 	for c := range l.C {
 		for y := range l.H {
-			kernel.Interleave(l.buffer(s)[c*l.plane+l.pixel(y, 0):], examples[(c*l.H+y)*l.W:], in.examples.example, l.W)
+			kernel.Interleave(l.buffer(s)[c*l.plane+l.pixel(y, 0):], examples[(c*l.H+y)*l.W:], stride, l.W)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 // layOutByExample lays the examples of a value one after another, if only steering ops use it.
 func (c *compiler) layOutByExample(l *device.OpList) {
 	for v, ops := range users(l.Ops) {
-		if !slices.ContainsFunc(ops, func(op device.Op) bool { return !device.Steers(op) }) {
+		if !slices.ContainsFunc(ops, func(op device.Op) bool { return !device.ByExample(op) }) {
 			n := c.layout(v)
 			n.example = (n.Len() + lanes - 1) / lanes * lanes
 			n.size = n.example * lanes
@@ -70,6 +70,8 @@ func (c *compiler) steering(op device.Op) step {
 		return c.crop(o)
 	case *device.CropBackward:
 		return c.cropBackward(o)
+	case *device.Warp:
+		return c.warp(o)
 	case *device.Match:
 		return c.match(o)
 	case *device.Momentum:

@@ -72,7 +72,7 @@ func (s *stream) Run() error {
 		return err
 	}
 	for _, in := range s.executable.staged {
-		in.transpose(s)
+		in.value.loadAll(s, in.examples.buffer(s), in.examples.example)
 	}
 	defer s.team.stop()
 	if s.profile != nil {

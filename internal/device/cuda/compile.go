@@ -118,7 +118,7 @@ func (c *compiler) step(op device.Op) step {
 	case *device.CrossEntropyBackward:
 		return c.crossEntropyBackward(o)
 	}
-	if device.Steers(op) {
+	if device.ByExample(op) {
 		return c.steering(op)
 	}
 	return c.elementwise(op)

@@ -144,14 +144,16 @@ func (e *executable) SetTrainable(flat []float32) error {
 	if len(flat) != e.list.Trainable() {
 		return fmt.Errorf("cuda: %d trainable values given, the op list has %d", len(flat), e.list.Trainable())
 	}
-	return e.send(e.weights, asBytes(flat), func(u *stream) {
-		for i, p := range e.store.params {
-			if p.Trainable {
-				e.set[i] = true
-				e.packAll(u, device.ParamID(i))
-			}
+	return e.send(e.weights, asBytes(flat), e.packTrainable)
+}
+
+func (e *executable) packTrainable(u *stream) {
+	for i, p := range e.store.params {
+		if p.Trainable {
+			e.set[i] = true
+			e.packAll(u, device.ParamID(i))
 		}
-	})
+	}
 }
 
 // checkParams refuses to run with parameters that were never set.

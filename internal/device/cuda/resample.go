@@ -184,3 +184,14 @@ func (w *workspace) crop(kernel string, y, x, box device.Value, accumulate bool)
 		enqueue(w, kernel, blocksFor(r.y.Len()), 0, func(s *stream) cropArgs { return cropArgs{r.of(s), w.planes(box).of(s)} })
 	})
 }
+
+func (w *workspace) warp(o *device.Warp) {
+	type warpArgs struct {
+		y, pixels, similarity      planesArgs
+		channels, height, width, _ int32
+	}
+	y := w.planes(o.Y)
+	enqueue(w, "warp_image", blocksFor(y.H*y.W), 0, func(s *stream) warpArgs {
+		return warpArgs{y.of(s), w.planes(o.Pixels).of(s), w.planes(o.Map).of(s), int32(y.C), int32(y.H), int32(y.W), 0}
+	})
+}

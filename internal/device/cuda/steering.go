@@ -15,7 +15,7 @@ func steeredOnly(l *device.OpList) []bool {
 	for _, op := range l.Ops {
 		for _, v := range slices.Concat(op.Reads(), op.Writes()) {
 			if v != device.NoValue {
-				other[v] = other[v] || !device.Steers(op)
+				other[v] = other[v] || !device.ByExample(op)
 				steered[v] = !other[v]
 			}
 		}
@@ -34,6 +34,8 @@ func (c *compiler) steering(op device.Op) step {
 		w.crop("crop", o.Y, o.X, o.Box, false)
 	case *device.CropBackward:
 		w.crop("crop_backward", o.DX, o.DY, o.Box, o.Accumulate)
+	case *device.Warp:
+		w.warp(o)
 	case *device.Match:
 		w.match(o)
 	case *device.Momentum:

@@ -57,7 +57,7 @@ var layers = map[string][]string{
 	"dp/release": {"dp"}, // all of it, for programs that have no coordinator
 
 	// Devices execute op lists; they know no model and no DP.
-	"internal/device":        {"internal/numeric/linalg", "internal/numeric/logistic", "internal/numeric/shrinkage", "model/fmath"},
+	"internal/device":        {"internal/numeric/linalg", "internal/numeric/logistic", "internal/numeric/shrinkage", "internal/numeric/warp", "model/fmath"},
 	"internal/numeric/optim": {"internal/device/cpu/kernel", "internal/format/floatbits"}, // the steps are kernels on flat vectors
 
 	// Benchmarks measure devices, and works that others describe to them.
@@ -74,7 +74,7 @@ var layers = map[string][]string{
 	"internal/numeric/shrinkage": {"internal/device/cpu/kernel", "internal/numeric/linalg"},
 	"internal/numeric/dct":       {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise":  {"internal/numeric/dct", "internal/device", "model", "worker/task"},
-	"model":                      {"internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
+	"model":                      {"internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
 	"internal/vit":               {"model/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
 	"model/pretrained": {"model", "internal/vit", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},
@@ -84,7 +84,7 @@ var layers = map[string][]string{
 	"internal/network/seal": {"internal/wire", "internal/network/certs"},
 	"ringallreduce":         {"internal/wire", "internal/network/bus", "internal/network/certs"},
 	"worker":                {"internal/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"}, // no ε, no noise
-	"worker/task":           {"model", "internal/device", "internal/format/floatbits", "internal/process/safeguard", "dp/plan", "dp/clip", "dataset"},
+	"worker/task":           {"model", "internal/device", "internal/format/floatbits", "internal/numeric/linalg", "internal/process/safeguard", "dp/plan", "dp/clip", "dataset"},
 
 	// The coordinator knows flat vectors; no layer, no image.
 	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/wire", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},

@@ -73,17 +73,25 @@ func (a *Adam) Step(params, grad []float32, lr float32) error {
 	if err := checkLengths(len(a.m), params, grad); err != nil {
 		return err
 	}
+	kernel.Adam(params, a.m, a.v, grad, a.Next(lr))
+	return nil
+}
+
+// Moments are the optimizer's own slices, for a device that takes the steps.
+func (a *Adam) Moments() (first, second []float32) { return a.m, a.v }
+
+// Next counts a step, and returns its constants.
+func (a *Adam) Next(lr float32) kernel.AdamStep {
 	a.power1 = float64(a.power1 * a.c.Beta1)
 	a.power2 = float64(a.power2 * a.c.Beta2)
-	kernel.Adam(params, a.m, a.v, grad, kernel.AdamStep{
+	return kernel.AdamStep{
 		Beta1: float32(a.c.Beta1), Rest1: float32(1 - a.c.Beta1),
 		Beta2: float32(a.c.Beta2), Rest2: float32(1 - a.c.Beta2),
 		Rate:       float32(float64(lr) / (1 - a.power1)),
 		Correction: float32(1 - a.power2),
 		Keep:       1 - float32(lr*a.c.WeightDecay),
 		Eps:        a.c.Eps, NoiseVariance: a.c.NoiseVariance, NoiseFloor: a.c.NoiseFloor,
-	})
-	return nil
+	}
 }
 
 // MarshalState implements Optimizer.

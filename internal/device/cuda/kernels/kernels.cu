@@ -3,6 +3,7 @@
 #include "gradient.cuh"
 #include "loss.cuh"
 #include "norm.cuh"
+#include "optimizer.cuh"
 #include "peak.cuh"
 #include "pointwise.cuh"
 #include "product.cuh"

@@ -1,4 +1,4 @@
-// Separable resampling, one axis at a time: blurs and crops.
+// Resampling: blurs and crops, one axis at a time, and warps.
 #pragma once
 #include "sum.cuh"
 
@@ -127,5 +127,28 @@ KERNEL(crop_backward, 256, Crop) {
         for (int i = first; i < end; i++)
             if (const float w = t.weight(i, pixel); w > 0) sum += w / t.area(i) * dy(i);
         return sum;
+    });
+}
+
+struct WarpImage {
+    Planes y, pixels, map;
+    int channels, height, width;
+};
+
+KERNEL(warp_image, 256, WarpImage) {
+    const unsigned char *pixels = (const unsigned char *)a.pixels.data + 4 * a.pixels.at(0, 0);
+    const float cosine = a.map.get(0, 0), sine = a.map.get(1, 0), right = a.width - 1, bottom = a.height - 1;
+    const auto between = [](float from, float to, float fraction) { return from + fraction * (to - from); };
+    each_item(a.height * a.width, [&](int p) {
+        const float u = p % a.width - right / 2 - a.map.get(2, 0), v = p / a.width - bottom / 2 - a.map.get(3, 0);
+        const float x = fminf(fmaxf(cosine * u + sine * v + right / 2, 0), right), y = fminf(fmaxf(cosine * v - sine * u + bottom / 2, 0), bottom);
+        const int column = (int)x, row = (int)y;
+        for (int c = 0; c < a.channels; c++) {
+            const auto across = [&](int r) {
+                const unsigned char *left = pixels + (c * a.height + r) * a.width + column;
+                return between(left[0] / 127.5f - 1, left[x < right] / 127.5f - 1, x - column);
+            };
+            a.y.set(c, p, between(across(row), across(row + (y < bottom)), y - row));
+        }
     });
 }
