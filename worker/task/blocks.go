@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/process/safeguard"
 )
 
@@ -117,8 +118,6 @@ func (b Blocks) add(ctx context.Context, ids []uint32, sum []int32, clipped clip
 	return nil
 }
 
-var unscaled = [kernel.Lanes]float64(slices.Repeat([]float64{1}, kernel.Lanes))
-
 // addClipped clips values, rounds them to the grid and adds them to their spans of the sum, unless they fail the
 // exact check of their norm. It is clip.Contribution in vector kernels, whose other last bits would change the
 // stored runs of the phases that use Contribute. values must have room for a vector more.
@@ -133,12 +132,8 @@ func addClipped(sum []int32, values []float32, spans []span, m plan.Mechanism) {
 	}
 	factor, _ := clip.Factor(squaredNorm, 1, m)
 	kernel.Combine(padded, float32(factor), padded, 0, padded)
-	integers, room := kernel.Quantize(padded, &unscaled), uint64(m.GradientDelta())*uint64(m.GradientDelta())
-	for lane, square := range integers.SquaredNorm {
-		if !integers.Valid[lane] || square > room {
-			return
-		}
-		room -= square
+	if !linalg.RoundedWithin(padded, m.GradientDelta()) {
+		return
 	}
 	for _, s := range spans {
 		kernel.AddRounded(sum[s.from:s.to], 1, values[:s.to-s.from], 1<<31)

@@ -1,0 +1,7 @@
+//go:build !amd64
+
+package linalg
+
+import "github.com/dploda/dploda/internal/device/cpu/kernel"
+
+func roundedSquares(x []float32) [kernel.Lanes]uint64 { return roundedSquaresPortable(x) }
