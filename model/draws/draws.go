@@ -99,17 +99,16 @@ func (s *Stream) Uint64() uint64 {
 
 func (s *Stream) refill() {
 	count := s.counter[12:]
-	s.next = 0
 	if s.bulk != nil {
+		s.next = 0
 		clear(s.buf[:])
 		s.bulk.XORKeyStream(s.buf[:], s.buf[:])
 		binary.BigEndian.PutUint32(count, binary.BigEndian.Uint32(count)+uint32(len(s.buf)/aes.BlockSize))
 		return
 	}
-	for i := 0; i < len(s.buf); i += aes.BlockSize {
-		s.block.Encrypt(s.buf[i:], s.counter[:])
-		binary.BigEndian.PutUint32(count, binary.BigEndian.Uint32(count)+1)
-	}
+	s.next = len(s.buf) - aes.BlockSize // many streams give only a few words
+	s.block.Encrypt(s.buf[s.next:], s.counter[:])
+	binary.BigEndian.PutUint32(count, binary.BigEndian.Uint32(count)+1)
 }
 
 // Float64 returns a uniform number in [0, 1), a multiple of 2^-53.

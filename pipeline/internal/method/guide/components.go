@@ -11,10 +11,13 @@ func (m *model) offset(class, component int) []float32 {
 	return m.offsets[(class*m.components+component)*m.dim:][:m.dim]
 }
 
+// hasComponents is false where they are not distinct, and so all have the class's mean.
+func (m *model) hasComponents(class int) bool { return m.proportions[class*m.components] > 0 }
+
 // divided is the number of classes that have distinct components in some model.
 func (r *release) divided() (n int) {
 	for class := 0; class < r.Classes && r.Components > 0; class++ {
-		if slices.ContainsFunc(r.models, func(m *model) bool { return m.proportions[class*m.components] > 0 }) {
+		if slices.ContainsFunc(r.models, func(m *model) bool { return m.hasComponents(class) }) {
 			n++
 		}
 	}

@@ -142,9 +142,9 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 
 // schedule sets the inputs that change from step to step.
 func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
-	averaging := []float32{1 / float32(min(step+1, o.Steering.Memory))}
+	averaging, rate := []float32{1 / float32(min(step+1, o.Steering.Memory))}, []float32{0}
 	for lane, m := range members {
-		rate := []float32{m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)}
+		rate[0] = m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)
 		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
 		if e := o.models[len(o.models)-1].encoding; e != nil {
 			err = errors.Join(err, s.SetInput(boxName, lane, e.box(m.Random)))
@@ -158,6 +158,9 @@ func (o *optimizer) retarget(s device.Stream, members []member) (err error) {
 	for i, m := range o.models {
 		for first := 0; first < len(members); first += o.Steering.Cohort {
 			class, statistics := members[first].Class, make([][]float32, o.Steering.Cohort)
+			if !m.hasComponents(class) {
+				continue
+			}
 			for j := range statistics {
 				statistics[j] = make([]float32, o.statistics[i])
 				err = errors.Join(err, s.Output(m.name(statisticsName), first+j, statistics[j]))
@@ -186,8 +189,9 @@ func store(s device.Stream, members []member) error {
 func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
 	area := shape.H * shape.W
 	uniform, common := slices.Repeat([]float32{1 / float32(area)}, area), make([]float32, shape.Len())
+	x := make([]float32, shape.Len())
 	centred := func(image []float32) []float32 {
-		x := slices.Clone(image)
+		copy(x, image)
 		for plane := range slices.Chunk(x, area) {
 			linalg.AddScaled(plane, -linalg.Sum(plane), uniform)
 		}
@@ -198,9 +202,9 @@ func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
 	}
 	linalg.Scale(common, 1/linalg.Norm(common))
 	for _, image := range images {
-		x := centred(image)
-		linalg.AddScaled(x, -linalg.Inner(x, common), common)
-		spreads = append(spreads, linalg.Norm(x)/linalg.Sqrt(float32(len(x))))
+		own := centred(image)
+		linalg.AddScaled(own, -linalg.Inner(own, common), common)
+		spreads = append(spreads, linalg.Norm(own)/linalg.Sqrt(float32(len(own))))
 	}
 	return spreads
 }

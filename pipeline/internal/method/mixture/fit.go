@@ -59,6 +59,7 @@ type fit struct {
 	phase.Fields
 	mechanism plan.Mechanism
 	stages    []stage
+	residuals sync.Pool // of *[]float32, scratch for contribute
 
 	step      int32
 	templates []float32 // [class][pixel of a thumbnail]
@@ -73,6 +74,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 	for k := range s.total() {
 		f.mean(k)[f.C] = contrastWeight * linalg.Log(firstContrast)
 	}
+	f.residuals.New = func() any { return new(make([]float32, f.Features)) }
 	f.Fields = append(f.totals.Fields(), &f.step, f.templates, f.means)
 	return f
 }
@@ -104,7 +106,10 @@ func (f *fit) broadcast() phase.Fields {
 
 // contribute writes a unit's part of the next sum. Goroutines may share a fit for it.
 func (f *fit) contribute(dst []float32, images []uint32, touch func(from, to int), observe func(image int) (features []float32, class int)) {
-	kind, residual := f.stage().kind, make([]float32, f.Features)
+	pooled := f.residuals.Get().(*[]float32)
+	defer f.residuals.Put(pooled)
+	kind, residual := f.stage().kind, *pooled
+	defer clear(residual)
 	f.estimator(kind).Contribute(dst, phase.Subsample(images, maxImages, int(f.step)), touch, func(image int, row func(int) []float32) {
 		features, class := observe(image)
 		k := f.nearest(features, class, residual[:f.Varying])
