@@ -34,7 +34,8 @@ type piece struct {
 	// return with the weights' change, which rounding would otherwise swallow.
 	Replicated bool
 
-	start state
+	start     state
+	preloaded Images // on the worker
 }
 
 // state is a network's weights, as little-endian bits, and its optimizer's state.
@@ -45,19 +46,32 @@ type shard struct {
 	Rates   []float32 // of each step
 	IDs     []int     // of each image; they key its augmentation
 	Targets []float32
-	pixels  []uint8
+	pixels  []uint8 // unless the images are preloaded
 }
 
-// load fills in the shards' pixels and targets.
+// image is the i-th of a shard.
+func (p *piece) image(d *shard, i int) []uint8 {
+	if p.preloaded != nil {
+		return p.preloaded.Image(d.IDs[i])
+	}
+	return d.pixels[i*p.Shape.Len():][:p.Shape.Len()]
+}
+
+// load fills in the shards' targets, and the pixels that must travel.
 func (p *piece) load(images Images) error {
 	for i := range p.Shards {
 		d := &p.Shards[i]
-		d.pixels = make([]uint8, 0, len(d.IDs)*p.Shape.Len())
+		if p.preloaded == nil {
+			d.pixels = make([]uint8, 0, len(d.IDs)*p.Shape.Len())
+		}
 		for _, id := range d.IDs {
 			if id < 0 || id >= images.Len() {
 				return errors.New("a piece of a classifier's training names an image that is not there")
 			}
-			if d.pixels = append(d.pixels, images.Image(id)...); !p.Predict {
+			if p.preloaded == nil {
+				d.pixels = append(d.pixels, images.Image(id)...)
+			}
+			if !p.Predict {
 				d.Targets = appendTarget(d.Targets, images, id, p.Classes)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -22,7 +23,7 @@ type Worker struct {
 	Threads int
 	// SerialThreads, if more, are used for a piece that the pool's other workers wait for.
 	SerialThreads int
-	// Preloaded returns the images that Config.Preloaded names.
+	// Preloaded returns the images that Config.Preloaded names. Several goroutines read them.
 	Preloaded func(name string) (Images, error)
 
 	stepped     func() // if not nil, it is called after each step, from several goroutines
@@ -67,6 +68,8 @@ func (w *Worker) Close() {
 	w.steppers, w.classifiers = nil, nil
 }
 
+var errSizes = errors.New("a piece of a classifier's training is damaged: its sizes disagree")
+
 // open decodes a piece and loads the images that it only names.
 func (w *Worker) open(body []byte) (*piece, error) {
 	p := new(piece)
@@ -74,6 +77,9 @@ func (w *Worker) open(body []byte) (*piece, error) {
 		return nil, errors.New("a piece of a classifier's training is damaged")
 	}
 	if p.Preloaded == "" {
+		if slices.ContainsFunc(p.Shards, func(d shard) bool { return len(d.pixels) != len(d.IDs)*p.Shape.Len() }) {
+			return nil, errSizes
+		}
 		return p, nil
 	}
 	if w.Preloaded == nil {
@@ -83,6 +89,7 @@ func (w *Worker) open(body []byte) (*piece, error) {
 	if err != nil {
 		return nil, err
 	}
+	p.preloaded = images
 	return p, p.load(images)
 }
 
@@ -98,11 +105,11 @@ func (w *Worker) predict(ctx context.Context, p *piece) ([]int, error) {
 		}
 		w.classifiers[p.Spec] = c
 	}
-	weights, pixels, size := make([]float32, c.Parameters()), p.Shards[0].pixels, p.Shape.Len()
+	weights, d := make([]float32, c.Parameters()), &p.Shards[0]
 	if err := errors.Join(floatbits.Read(weights, p.start.Weights), c.set(weights)); err != nil {
 		return nil, err
 	}
-	return c.predict(ctx, len(pixels)/size, func(i int) []uint8 { return pixels[i*size:][:size] })
+	return c.predict(ctx, len(d.IDs), func(i int) []uint8 { return p.image(d, i) })
 }
 
 // train gives each shard threads of its own, which scales better than sharing a small batch.
@@ -179,9 +186,9 @@ func trainingDraws(seed uint64) *draws.Draws { return draws.New(draws.SeedKey(se
 
 // train takes one step on the mean loss of each of a shard's batches.
 func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) (end state, err error) {
-	n, size := len(d.IDs), p.Shape.Len()
-	if p.Batch < 1 || len(d.Rates) != ceilDiv(n, p.Batch) || len(d.pixels) != n*size || len(d.Targets) != n*p.Classes {
-		return end, errors.New("a piece of a classifier's training is damaged: its sizes disagree")
+	n := len(d.IDs)
+	if p.Batch < 1 || len(d.Rates) != ceilDiv(n, p.Batch) || len(d.Targets) != n*p.Classes {
+		return end, errSizes
 	}
 	if err := errors.Join(s.begin(p), s.optimizer.Upload(s.state())); err != nil {
 		return end, err
@@ -198,7 +205,7 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 		load := func(to device.Stream, lane, i int) error {
 			similarity := p.augmentation(random.Open(&s.streams[i], uint64(d.IDs[first+i]), uint16(p.Epoch), draws.Augment))
 			return errors.Join(
-				setImage(to, lane, d.pixels[(first+i)*size:][:size], similarity),
+				setImage(to, lane, p.image(&d, first+i), similarity),
 				to.SetInput(targetInput, lane, d.Targets[(first+i)*p.Classes:][:p.Classes]),
 				to.SetInput(weightInput, lane, weight))
 		}

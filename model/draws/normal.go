@@ -2,6 +2,7 @@ package draws
 
 import (
 	"crypto/cipher"
+	"encoding/binary"
 	"math"
 
 	"github.com/dploda/dploda/model/fmath"
@@ -50,13 +51,21 @@ func makeZiggurat() *table {
 func (s *Stream) Normal() float64 {
 	for {
 		w := s.Uint64()
-		i := w & (strips - 1)
-		magnitude := w >> 9
-		x := float64(magnitude) * ziggurat.width[i]
-		if magnitude < ziggurat.inside[i] || s.edge(i, &x) {
-			return math.Float64frombits(math.Float64bits(x) ^ w/strips<<63) // a branch on a random sign is mispredicted
+		if x, inside := ziggurat.point(w); inside || s.edge(w&(strips-1), &x) {
+			return signed(x, w)
 		}
 	}
+}
+
+// point is where a word falls in its strip, and whether that is in the inner part.
+func (t *table) point(w uint64) (x float64, inside bool) {
+	i, magnitude := w&(strips-1), w>>9
+	return float64(int64(magnitude)) * t.width[i], magnitude < t.inside[i]
+}
+
+// signed has no branch, which a random sign would mispredict.
+func signed(x float64, w uint64) float64 {
+	return math.Float64frombits(math.Float64bits(x) ^ w/strips<<63)
 }
 
 // edge decides a draw that fell beside the strip's inner part: in the base it
@@ -90,6 +99,13 @@ func (s *Stream) Normals(dst []float32) {
 		defer func() { s.bulk = nil }()
 	}
 	for i := range dst {
+		if s.next < len(s.buf) { // nearly all draws end here, without a call
+			w := binary.LittleEndian.Uint64(s.buf[s.next:])
+			if x, inside := ziggurat.point(w); inside {
+				dst[i], s.next = float32(signed(x, w)), s.next+8
+				continue
+			}
+		}
 		dst[i] = float32(s.Normal())
 	}
 }

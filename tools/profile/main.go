@@ -162,7 +162,7 @@ func coordinate(ctx context.Context, folder string) error {
 const (
 	kernelFrame  = `internal/device/cpu/kernel\.`
 	opListFrame  = `internal/device/cpu\.\(\*stream\)\.Run$`
-	updateFrame  = `internal/device/cpu\.(\(\*optimizer\)\.Step|\(\*stream\)\.(Reduce|ZeroGradient))$` // kernels on a GPU, without a transfer
+	updateFrame  = `internal/device/cpu\.(\(\*optimizer\)\.Step|\(\*weightStore\)\.pack|\(\*stream\)\.(Reduce|ZeroGradient))$` // kernels on a GPU, without a transfer
 	readingFrame = `dploda/dataset[./]|dploda/pipeline/inputs\.`
 )
 
@@ -182,7 +182,7 @@ func printShares(folder string) error {
 	}
 	kernels, opLists, reading := percent("-focus="+kernelFrame), percent("-focus="+opListFrame), percent("-focus="+readingFrame)
 	if updates := percent("-focus=" + updateFrame); failed == nil {
-		fmt.Printf("%.1f %% of the processor time is in the kernels, and %.1f %% reads files; of the rest, %.1f %% is on the device: %.1f %% in op lists, and %.1f %% in its optimizer\n",
+		fmt.Printf("%.1f %% of the processor time is in the kernels, and %.1f %% reads files; of the rest, %.1f %% is on the device: %.1f %% in op lists, and %.1f %% in updating its weights\n",
 			kernels, reading, 100*(opLists+updates)/(100-reading), 100*opLists/(100-reading), 100*updates/(100-reading))
 	}
 	return failed

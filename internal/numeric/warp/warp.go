@@ -1,5 +1,5 @@
 // Package warp interpolates images at arbitrary points, with the same bits on every machine. Beyond an
-// image's border, its pixels repeat.
+// image's border, its pixels repeat. The result may overwrite the image.
 package warp
 
 import (

@@ -62,14 +62,17 @@ func newTransform(s device.Shape, features int) *transform {
 
 func (t *transform) area() int { return t.H * t.W }
 
-// features are those of an image from -1 to 1, which is registered to a template unless that is zero.
-func (t *transform) features(image, template []float32) []float32 {
+// features are those of an image from -1 to 1, which is registered to a template unless that is blank.
+func (t *transform) features(image []float32, template *pose.Template) []float32 {
 	planes := dct.MixChannels(image, t.C, func(i, j int) float32 { return dct.Basis(i, j, t.C) / linalg.Sqrt(float32(t.C)) })
-	a, _ := pose.Register(t.outlines(t.dct.Apply(planes[:t.area()])), template)
+	var a pose.Affine
+	if !template.Blank() {
+		a, _ = template.Register(t.outlines(t.dct.Apply(planes[:t.area()])))
+	}
 	if a != (pose.Affine{}) {
 		planes = t.warp(a, planes)
 	}
-	coefficients, features := t.dct.Apply(planes), make([]float32, 0, len(t.weights))
+	coefficients, features := t.dct.Append(planes[:0], planes), make([]float32, 0, len(t.weights))
 	for plane := range slices.Chunk(coefficients, t.area()) {
 		features, plane[0] = append(features, plane[0]/linalg.Sqrt(float32(t.area()))), 0
 	}
@@ -84,13 +87,12 @@ func (t *transform) features(image, template []float32) []float32 {
 
 // warp works in place, and fills what lies beyond each side with that side's median. Repeating its pixels would smear an object that touches it.
 func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
+	side := make([]float32, max(t.H, t.W))
 	median := func(plane []float32, n, step int) float32 {
-		side := make([]float32, n)
-		for i := range side {
+		for i := range n {
 			side[i] = plane[i*step]
 		}
-		slices.Sort(side)
-		return side[(n-1)/2]
+		return linalg.Select(side[:n], (n-1)/2)
 	}
 	h, w := t.H+2, t.W+2
 	framed := make([]float32, 0, t.C*h*w)
@@ -102,7 +104,7 @@ func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
 		}
 		framed = append(framed, slices.Repeat([]float32{median(plane[t.area()-t.W:], t.W, 1)}, w)...)
 	}
-	framed = a.Warp(framed, h, w)
+	a.WarpTo(framed, framed, h, w)
 	for i := range t.C * t.H {
 		copy(planes[i*t.W:][:t.W], framed[(i/t.H*h+i%t.H+1)*w+1:])
 	}
@@ -113,7 +115,7 @@ func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
 func (t *transform) outlines(coefficients []float32) []float32 {
 	luma := make([]float32, t.area())
 	linalg.Multiply(luma, coefficients[:len(luma)], t.highPass)
-	return t.thumbnail.Apply(t.idct.Apply(luma))
+	return t.thumbnail.Apply(t.idct.Append(luma[:0], luma))
 }
 
 // coefficients are those of features before their pose is applied.
@@ -136,7 +138,7 @@ func (t *transform) image(features []float32) (image []float32, contrast float32
 		a[j] = min(max(features[t.C+1+j]/t.weights[t.C+1+j], -pose.Limit), pose.Limit)
 	}
 	coefficients, contrast := t.coefficients(features)
-	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.Apply(coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })
+	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.Append(coefficients[:0], coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })
 	linalg.Clamp(image, 1)
 	return image, contrast
 }

@@ -66,7 +66,7 @@ func TestFeaturesRoundTrip(t *testing.T) {
 		tr, image := lossless(shape), make([]float32, shape.Len())
 		phasetest.Random(1).Normals(image)
 		linalg.Scale(image, 0.2)
-		if back, _ := tr.image(tr.features(image, make([]float32, pose.ThumbnailArea))); !(rmsDifference(back, image) < 1e-5) {
+		if back, _ := tr.image(tr.features(image, pose.NewTemplate(make([]float32, pose.ThumbnailArea)))); !(rmsDifference(back, image) < 1e-5) {
 			t.Errorf("%v: the image comes back off by %v", shape, rmsDifference(back, image))
 		}
 	}
@@ -74,7 +74,7 @@ func TestFeaturesRoundTrip(t *testing.T) {
 
 func TestAShiftGoesIntoThePoseAndComesBack(t *testing.T) {
 	tr, centred, shifted := lossless(square), blob(0, 0), blob(0, 1.5)
-	features := tr.features(shifted, pose.Centred(tr.outlines(tr.dct.Apply(centred))))
+	features := tr.features(shifted, pose.NewTemplate(pose.Centred(tr.outlines(tr.dct.Apply(centred)))))
 	back, _ := tr.image(features)
 	clear(features[square.C+1:][:pose.Size])
 	unposed, _ := tr.image(features)

@@ -55,7 +55,7 @@ func (m *Mixture) clearPoses() {
 }
 
 func (m *Mixture) register(planes []float32, class int) (a pose.Affine, explained float32) {
-	return pose.Register(m.thumbnail.Apply(planes[:m.area()]), m.template(class))
+	return pose.NewTemplate(m.template(class)).Register(m.thumbnail.Apply(planes[:m.area()]))
 }
 
 // poseUnit turns a pose into features. It is about the distance that an object's pixels would move by.

@@ -62,30 +62,45 @@ func jacobian(thumb []float32) []float32 {
 	return rows
 }
 
-// Register returns the map that warps a thumbnail onto a centred one, up to brightness and contrast,
+// A Template is a centred thumbnail, with what all registrations to it share.
+type Template struct {
+	pixels, jacobian []float32
+	energy           float32
+	hessian          [Size][Size]float32
+}
+
+// NewTemplate keeps pixels, which must not change.
+func NewTemplate(pixels []float32) *Template {
+	t := &Template{pixels: pixels, jacobian: jacobian(pixels), energy: linalg.Dot(pixels, pixels)}
+	for j := range t.hessian {
+		copy(t.hessian[j][:], linalg.Apply(t.jacobian[:(j+1)*ThumbnailArea], t.jacobian[j*ThumbnailArea:][:ThumbnailArea]))
+	}
+	return t
+}
+
+// Blank reports that the template moves no thumbnail.
+func (t *Template) Blank() bool { return !(t.energy > 1e-6) }
+
+// Register returns the map that warps a thumbnail onto the template, up to brightness and contrast,
 // and the share of the squared difference that it explains. It takes Gauss-Newton steps (Lucas and
 // Kanade 1981), with a prior toward the identity that grows with the difference.
-func Register(thumb, template []float32) (a Affine, explained float32) {
-	energy := linalg.Dot(template, template)
-	if !(energy > 1e-6) {
+func (t *Template) Register(thumb []float32) (a Affine, explained float32) {
+	if t.Blank() {
 		return a, 0
 	}
-	rows := jacobian(template)
-	var hessian [Size][Size]float32
-	for j := range hessian {
-		copy(hessian[j][:], linalg.Apply(rows[:(j+1)*ThumbnailArea], rows[j*ThumbnailArea:][:ThumbnailArea]))
-	}
+	residual := make([]float32, ThumbnailArea)
 	var first float32
 	for step := range poseSteps {
-		residual := Centred(a.Warp(thumb, thumbSide, thumbSide))
-		gain := min(max(linalg.Dot(residual, template)/energy, 0), maxContrast)
-		linalg.AddScaled(residual, -gain, template)
+		a.WarpTo(residual, thumb, thumbSide, thumbSide)
+		Centred(residual)
+		gain := min(max(linalg.Dot(residual, t.pixels)/t.energy, 0), maxContrast)
+		linalg.AddScaled(residual, -gain, t.pixels)
 		prior := linalg.Dot(residual, residual) + 1e-4
 		if step == 0 {
 			first = prior
 		}
 		explained = max(1-prior/first, 0)
-		system, gradient := hessian, Affine(linalg.Apply(rows, residual))
+		system, gradient := t.hessian, Affine(linalg.Apply(t.jacobian, residual))
 		for j := range a {
 			linalg.Scale(system[j][:], gain*gain)
 			system[j][j] += prior

@@ -25,12 +25,19 @@ func Coordinate(i, n int) float32 { return float32(float32(2*i+1-n) / float32(n)
 // Warp returns planes of h x w in which each point has the value at the point that a maps it to, by
 // bicubic interpolation. Beyond the border, its pixels repeat.
 func (a Affine) Warp(planes []float32, h, w int) []float32 {
-	warped, us := make([]float32, len(planes)), make([]float32, w)
+	warped := make([]float32, len(planes))
+	a.WarpTo(warped, planes, h, w)
+	return warped
+}
+
+// WarpTo is Warp into dst, which may be planes.
+func (a Affine) WarpTo(dst, planes []float32, h, w int) {
+	us := make([]float32, w)
 	for x := range us {
 		us[x] = Coordinate(x, w)
 	}
 	halfW, halfH := float32(w)/2, float32(h)/2
-	warp.Bicubic(warped, planes, h, w, func(y int, xs, ys []float32) {
+	warp.Bicubic(dst, planes, h, w, func(y int, xs, ys []float32) {
 		v := Coordinate(y, h)
 		across, down := float32(a[1]*v), float32(a[4]*v)
 		for x, u := range us {
@@ -38,5 +45,4 @@ func (a Affine) Warp(planes []float32, h, w int) []float32 {
 			ys[x] = float32(y) + float32((float32(a[3]*u)+down+a[5])*halfH)
 		}
 	})
-	return warped
 }
