@@ -1,6 +1,6 @@
 """bench_steering.py SHARE: processor time of `dploda sample` beside that of its steering alone in PyTorch, in turns on one thread.
 
-SHARE is that of a run with a guide and without an encoder. It needs torch and safetensors, and dploda on the PATH.
+SHARE is that of a run with a guide. It needs torch and safetensors, transformers if the guide has the default encoder, and dploda on the PATH.
 """
 
 import json
@@ -19,16 +19,16 @@ from safetensors.torch import load_file
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "pipeline/internal/method/guide"))
 from guide import Guide
 
-TURNS, IMAGES = 3, 128
+TURNS = 3
 
 
-def ours(share: pathlib.Path) -> float:
+def ours(share: pathlib.Path, images: int) -> float:
     """Seconds an image, with the start of the program, the mixture and the network."""
     with tempfile.TemporaryDirectory() as out:
         before = os.times()
-        subprocess.run(["dploda", "sample", "--run", share, "--n", str(IMAGES), "--threads", "1", "--format", "npz", "--out", out], check=True, capture_output=True)
+        subprocess.run(["dploda", "sample", "--run", share, "--n", str(images), "--threads", "1", "--format", "npz", "--out", out], check=True, capture_output=True)
         after = os.times()
-    return (after.children_user + after.children_system - before.children_user - before.children_system) / IMAGES
+    return (after.children_user + after.children_system - before.children_user - before.children_system) / images
 
 
 def theirs(guide: Guide, shape: list[int]) -> float:
@@ -41,9 +41,10 @@ def theirs(guide: Guide, shape: list[int]) -> float:
 def main(share: pathlib.Path) -> None:
     torch.set_num_threads(1)
     settings = json.loads(safe_open(share / "guide.safetensors", "pt").metadata()["dploda.settings"])
-    guide, shape = Guide(load_file(share / "guide.safetensors"), settings), [settings["steering"]["cohort"], settings["image"][0], *settings["thumbnail"]]
+    guide = Guide(load_file(share / "guide.safetensors"), settings, encoder="facebook/dinov2-small")
+    shape = [settings["steering"]["cohort"], settings["image"][0], *settings["thumbnail"]]
     theirs(guide, shape)  # warm-up
-    pairs = [(ours(share), theirs(guide, shape)) for _ in range(TURNS)]
+    pairs = [(ours(share, shape[0] * settings["classes"]), theirs(guide, shape)) for _ in range(TURNS)]  # a cohort of each class
     dploda, pytorch, ratio = (statistics.median(values) for values in zip(*((a, b, b / a) for a, b in pairs), strict=True))
     print(f"an image takes {1000 * dploda:.0f} ms in dploda, and its steering {1000 * pytorch:.0f} ms in PyTorch {torch.__version__}: {ratio:.1f} times as long")
 
