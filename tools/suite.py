@@ -67,7 +67,6 @@ ROWS = {
     "histology128-encoder": Row("histology", "histology, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
     "brain128": Row("brain", "brain tumours in MRI", 1024, size=128),
     "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=24),
-    "brain128-2000": Row("brain", "brain tumours in MRI, by default", size=128),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
