@@ -37,7 +37,10 @@ func (s *Separable) Apply(planes []float32) []float32 {
 	return s.Append(make([]float32, 0, len(planes)/(s.in[0]*s.in[1])*s.out[0]*s.out[1]), planes)
 }
 
-// Append appends them to dst, which may be planes[:0] unless the map enlarges.
+// InPlace is Apply in the memory of planes. The map must not enlarge them.
+func (s *Separable) InPlace(planes []float32) []float32 { return s.Append(planes[:0], planes) }
+
+// Append appends their images to dst.
 func (s *Separable) Append(dst, planes []float32) []float32 {
 	h, w, m, n := padded(s.in[0]), padded(s.in[1]), padded(s.out[0]), padded(s.out[1])
 	pooled, _ := s.memory.Get().(*[]float32)

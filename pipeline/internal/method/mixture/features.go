@@ -72,7 +72,7 @@ func (t *transform) features(image []float32, template *pose.Template) []float32
 	if a != (pose.Affine{}) {
 		planes = t.warp(a, planes)
 	}
-	coefficients, features := t.dct.Append(planes[:0], planes), make([]float32, 0, len(t.weights))
+	coefficients, features := t.dct.InPlace(planes), make([]float32, 0, len(t.weights))
 	for plane := range slices.Chunk(coefficients, t.area()) {
 		features, plane[0] = append(features, plane[0]/linalg.Sqrt(float32(t.area()))), 0
 	}
@@ -115,7 +115,7 @@ func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
 func (t *transform) outlines(coefficients []float32) []float32 {
 	luma := make([]float32, t.area())
 	linalg.Multiply(luma, coefficients[:len(luma)], t.highPass)
-	return t.thumbnail.Apply(t.idct.Append(luma[:0], luma))
+	return t.thumbnail.Apply(t.idct.InPlace(luma))
 }
 
 // coefficients are those of features before their pose is applied.
@@ -138,7 +138,7 @@ func (t *transform) image(features []float32) (image []float32, contrast float32
 		a[j] = min(max(features[t.C+1+j]/t.weights[t.C+1+j], -pose.Limit), pose.Limit)
 	}
 	coefficients, contrast := t.coefficients(features)
-	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.Append(coefficients[:0], coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })
+	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.InPlace(coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })
 	linalg.Clamp(image, 1)
 	return image, contrast
 }

@@ -125,6 +125,14 @@ func (f *fit) contribute(dst []float32, images []uint32, touch func(from, to int
 	})
 }
 
+// poseTemplates are the classes', until the state changes.
+func (f *fit) poseTemplates() (templates []*pose.Template) {
+	for class := range f.Classes {
+		templates = append(templates, pose.NewTemplate(f.template(class)))
+	}
+	return templates
+}
+
 // nearest is the component of a class that features belong to.
 func (f *fit) nearest(features []float32, class int, scratch []float32) (best int) {
 	least := float32(math.Inf(1))

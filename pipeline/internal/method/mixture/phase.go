@@ -13,7 +13,6 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
@@ -76,7 +75,7 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 		caches = append(caches, thumbnails)
 		thumbnail = func(i int) []uint8 { return thumbnails.Get(i, func() []uint8 { return data.Image(i) }) }
 	}
-	templates := make([]*pose.Template, f.Classes)
+	templates := f.poseTemplates()
 	observe := func(i int) ([]float32, int) {
 		class := data.Label(i)
 		return cache.Get(i, func() []float32 { return f.features(phase.Levels(thumbnail(i)), templates[class]) }), class
@@ -86,9 +85,7 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 		SetState: func(state []byte) error {
 			err := f.broadcast().SetState(state)
 			cache.SetKey(f.templates)
-			for class := range templates {
-				templates[class] = pose.NewTemplate(f.template(class))
-			}
+			templates = f.poseTemplates()
 			return err
 		},
 		Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
