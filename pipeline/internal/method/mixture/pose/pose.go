@@ -37,7 +37,7 @@ func NewThumbnail(h, w int) *dct.Separable {
 func Centred(x []float32) []float32 {
 	var mean float32
 	for _, v := range x {
-		mean += v / float32(len(x))
+		mean += float32(v / float32(len(x)))
 	}
 	for i := range x {
 		x[i] -= mean
