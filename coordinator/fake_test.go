@@ -226,18 +226,20 @@ func tagsOf(images ...string) func(key []byte) ([]tags.Tag, error) {
 	}
 }
 
-func (x *trial) open() (*Coordinator, error) {
+func (x *trial) open() (*Coordinator, error) { return Open(context.Background(), x.options()) }
+
+func (x *trial) options() Options {
 	o := Options{StateDir: x.dir, Run: x.id, Fleet: Only(x.fleet), Arithmetic: "toy", TestSeed: x.seed,
 		CheckpointEvery: x.every, MaxFailures: 3, Resume: x.resume, arrow: x.arrow}
 	if x.change != nil {
 		x.change(&o)
 	}
-	return Open(context.Background(), o)
+	return o
 }
 
 // process is one process's life: open, run, close.
 func (x *trial) process(ctx context.Context) error {
-	c, err := x.open()
+	c, err := Open(ctx, x.options())
 	if err != nil {
 		return err
 	}

@@ -59,6 +59,7 @@ func (c *contacts) run(stop <-chan struct{}) {
 				rpc.Respond(nil, err)
 				continue
 			}
+			c.waiveMembership(rpc)
 			select {
 			case c.vetted <- rpc:
 			case <-stop:
@@ -105,6 +106,26 @@ func (c *contacts) vet(rpc raft.RPC) error {
 		}
 	}
 	return nil
+}
+
+// waiveMembership lets a candidate be judged by its term and log alone, as the Raft algorithm has it.
+// hashicorp/raft also requires a voter of the local configuration. So a replica that missed a promotion
+// refuses the new voter, whose log may be the only complete one, and a live majority elects nobody.
+// The library uses a request's ID for that check alone, and records votes by address.
+func (c *contacts) waiveMembership(rpc raft.RPC) {
+	var header *raft.RPCHeader
+	switch request := rpc.Command.(type) {
+	case *raft.RequestVoteRequest:
+		header = &request.RPCHeader
+	case *raft.RequestPreVoteRequest:
+		header = &request.RPCHeader
+	default:
+		return
+	}
+	servers := c.raft.Load().GetConfiguration().Configuration().Servers
+	if i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.Suffrage == raft.Voter }); i >= 0 {
+		header.ID = []byte(servers[i].ID)
+	}
 }
 
 // AppendEntries is also raft's heartbeat, which raft sends on while it waits for its disk,
