@@ -64,12 +64,17 @@ func read(r io.Reader) (*summary, error) {
 	s.longer.tests, s.longer.packages = map[string]bool{}, map[string]bool{}
 	output := map[string][]string{}
 	running := map[string]string{} // the package of each test that has not ended
+	timedOut := map[string]bool{}  // packages
 	lines := bufio.NewScanner(r)
 	lines.Buffer(nil, 1<<24)
 	for lines.Scan() {
 		var e event
 		if err := json.Unmarshal(lines.Bytes(), &e); err != nil {
 			return nil, fmt.Errorf("line %q is not an event of go test -json: %w", lines.Text(), err)
+		}
+		// The stacks come as the output of whichever test wrote last, even one that has passed.
+		if e.Action == "output" && (timedOut[e.Package] || strings.HasPrefix(e.Output, "panic: test timed out")) {
+			timedOut[e.Package], e.Test = true, ""
 		}
 		name := e.Package + e.ImportPath
 		if e.Test != "" {
@@ -101,7 +106,7 @@ func read(r io.Reader) (*summary, error) {
 			if e.Test != "" {
 				s.failed = append(s.failed, res)
 			} else {
-				// A time-out's stacks are the output of a test that never ends.
+				// Tests that never ended have no failure of their own to show their output.
 				for _, test := range slices.Sorted(maps.Keys(running)) {
 					if running[test] == name {
 						res.output = append(res.output, output[test]...)

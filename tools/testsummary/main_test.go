@@ -32,7 +32,9 @@ func TestATimeOutShowsItsStacks(t *testing.T) {
 {"Action":"output","Package":"p","Test":"TestEnds","Output":"all is well"}
 {"Action":"pass","Package":"p","Test":"TestEnds"}
 {"Action":"run","Package":"p","Test":"TestHangs"}
-{"Action":"output","Package":"p","Test":"TestHangs","Output":"panic: test timed out"}
+{"Action":"output","Package":"p","Test":"TestHangs","Output":"no leader"}
+{"Action":"output","Package":"p","Test":"TestEnds","Output":"panic: test timed out, "}
+{"Action":"output","Package":"p","Test":"TestEnds","Output":"goroutine 1"}
 {"Action":"fail","Package":"p","Elapsed":600}
 `[1:]))
 	if err != nil {
@@ -40,7 +42,7 @@ func TestATimeOutShowsItsStacks(t *testing.T) {
 	}
 	var printed strings.Builder
 	s.print(&printed)
-	if text := printed.String(); !strings.Contains(text, "test timed out") || strings.Contains(text, "all is well") {
+	if text := printed.String(); !strings.Contains(text, "test timed out, goroutine 1") || !strings.Contains(text, "no leader") || strings.Contains(text, "all is well") {
 		t.Error(text)
 	}
 }
