@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -19,6 +20,7 @@ import (
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
@@ -26,20 +28,33 @@ import (
 
 const gpuKind = "cuda-sm90-bf16-256"
 
-// pretender computes on the processor and says that it has another device.
+// slowBenchmark answers one example a second, whatever the machine's load.
+type slowBenchmark struct{ worker.Task }
+
+func (slowBenchmark) Do(context.Context, []byte) ([]byte, error) { return []byte("1"), nil }
+
+// pretender computes on the processor and says that it has another device, a slow one.
 func (s *testSite) pretender(name, kind string) *process {
 	s.t.Helper()
 	id := s.identity(name)
 	return s.start(func(ctx context.Context, log *slog.Logger) error {
 		tasks := pipeline.NewWorkerTasks(nil, 1)
 		tasks.FindBase = newWorkerBases(ctx, WorkerOptions{Identity: id, Cache: s.t.TempDir(), Log: log}, s.client).find
+		newTasks := func(job []byte) (map[string]worker.Task, error) {
+			byPhase, err := tasks.New(job)
+			if timed := byPhase[wire.BenchmarkPhase]; timed != nil {
+				byPhase = maps.Clone(byPhase)
+				byPhase[wire.BenchmarkPhase] = slowBenchmark{timed}
+			}
+			return byPhase, err
+		}
 		for ctx.Err() == nil {
 			urls, err := s.client.Bus(ctx)
 			if err != nil {
 				continue
 			}
 			err = worker.Run(ctx, worker.Options{
-				Connection: worker.Dial(bus.Credentials{URLs: urls, Run: id.Cluster, Identity: id}), Kind: kind, NewTasks: tasks.New, Logger: log,
+				Connection: worker.Dial(bus.Credentials{URLs: urls, Run: id.Cluster, Identity: id}), Kind: kind, NewTasks: newTasks, Logger: log,
 			})
 			if err != nil {
 				log.Warn("not part of the cluster", "cause", err)
@@ -270,7 +285,7 @@ func TestAJobIsComputedOnWhatItsWorkersHave(t *testing.T) {
 	}
 	s.eventually("all wait for a job", waiting)
 
-	// The pretenders count on 256 lanes, so the processor is faster for a batch of 8.
+	// The job begins on the pretenders, and their benchmarks bring the processor in.
 	j := s.submitWorkers(jobs.ID{6}, data, absolute(t, testBase), 3, "workers: {count: 3, min: 3, threads: 1}")
 	s.complete(j.Job)
 	statement := s.shared(j.Job, "privacy.json")

@@ -145,10 +145,16 @@ func TestWorkersThatDoNotFit(t *testing.T) {
 		good, twin = twin, good
 	}
 	s.complete(j.Job)
+	// A refusal is logged again only after another cause, such as a timeout on a busy machine.
 	// The twin may have been the first for a moment, and say that this ended.
-	for name, most := range map[*process]int{other: 1, blind: 1, twin: 3} {
-		if n := name.log.count("level=WARN"); n > most {
-			t.Errorf("a worker that is refused says %d lines in place of %d", n, most)
+	for _, c := range []struct {
+		p     *process
+		cause string
+		most  int
+	}{{other, "are not the coordinator's", 1}, {blind, "cannot read the data folder", 1}, {twin, taken, 3}} {
+		refusals := c.p.log.count(c.cause)
+		if others := c.p.log.count("level=WARN") - refusals; refusals > c.most+others {
+			t.Errorf("a refused worker says %q %d times, among %d other warnings", c.cause, refusals, others)
 		}
 	}
 	good.stop() // after the job either of them may have been the first again

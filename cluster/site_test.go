@@ -298,7 +298,19 @@ func (s *testSite) job(id jobs.ID) api.Job {
 // complete waits for a job's good end.
 func (s *testSite) complete(id jobs.ID) {
 	s.t.Helper()
-	s.eventually("the job ends", func() bool { return s.job(id).State.Ended() })
+	// The deadline is for a stall: a whole job takes as long as the machine's load lets it.
+	reached := map[string]int{}
+	advances := func() bool {
+		at := s.status().Job
+		if at == nil || at.Done <= reached[at.Stage] {
+			return false
+		}
+		reached[at.Stage] = at.Done
+		return true
+	}
+	for !s.job(id).State.Ended() {
+		s.eventually("the job advances or ends", func() bool { return s.job(id).State.Ended() || advances() })
+	}
 	if j := s.job(id); j.State != jobs.Completed {
 		s.t.Fatalf("the job is %s: %s", j.State, j.Text)
 	}
