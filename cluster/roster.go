@@ -75,6 +75,7 @@ func (r *roster) lost(listed []api.Worker, now time.Time) (lost []api.LostWorker
 	for name, w := range r.seen {
 		if !here[name] && (w.Cause != "" || now.Sub(time.Unix(w.Time, 0)) > awayTime) {
 			w.Cause = cmp.Or(w.Cause, "it has not come back after a change of leader or job")
+			r.put(w)
 			lost = append(lost, w)
 		}
 	}
