@@ -78,16 +78,13 @@ func TestDeposedLeaderAchievesNothing(t *testing.T) {
 // has committed another step; with again, when r leads once more.
 func (c *testCluster) sleepDeposed(r *testReplica, again bool) {
 	before := c.commits(r)
-	if err := r.site.Node().TransferLeadership("", clusterPatience); err != nil {
-		c.t.Errorf("the leadership was not handed over: %v", err)
-	}
 	for end := time.Now().Add(clusterPatience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		for _, other := range c.replicas {
 			if _, leads := other.site.Leads(); !leads {
 				continue
 			}
 			if c.commits(other) == before {
-				if other == r { // it was elected again too soon, by chance
+				if other == r { // again after a transfer that timed out, or an election that it won by chance
 					_ = r.site.Node().TransferLeadership("", clusterPatience)
 				}
 				continue

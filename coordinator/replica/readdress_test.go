@@ -101,8 +101,11 @@ func TestOneThatMovesWhileALeaderDies(t *testing.T) {
 	t.Parallel()
 	c, m := threeThatAgree(t)
 	m[2].stop()
+	eventually(t, "it is missed and taken out", func() bool {
+		l := leader(t, m[:2]...)
+		return len(l.Servers()) == 2 || l.RemoveReplica(m[2].ID(), time.Second) == nil // an attempt that timed out may succeed
+	})
 	first := leader(t, m[:2]...)
-	eventually(t, "it is missed and taken out", func() bool { return first.RemoveReplica(m[2].ID(), time.Second) == nil })
 	apply(t, first, "b")
 	moved := c.start("c3", "127.0.0.1:0", nil)
 	rest := slices.DeleteFunc(slices.Clone(m[:2]), func(one *member) bool { return one == first })
