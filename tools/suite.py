@@ -66,15 +66,15 @@ ROWS = {
     "histology128": Row("histology", "histology", 1024, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
     "brain128": Row("brain", "brain tumours in MRI", 1024, size=128),
-    "brain128-2000": Row("brain", "brain tumours in MRI, by default", 2000, size=128),
     "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=24),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),
     "eurosat-5k": Row("eurosat", "5,000 gradients", 1120, flags=("--gradients", "5000"), without=PARTS[:2]),
 }
-# These take from two to seven processor hours each, and run only by name.
+# These run only by name. Each takes two to seven processor hours, or shares a table with one that does.
 LONG_ROWS = {
+    "brain128-2000": Row("brain", "brain tumours in MRI, by default", 2000, size=128),
     "brain128-hour": Row("brain", "brain tumours in MRI, in an hour", None, size=128, flags=("--hours", "1")),
     "flowers128-hour": Row("flowers", "flowers, in an hour", None, size=128, flags=("--fill", "--hours", "1")),
     "faces-30k": Row("faces", "30,000 gradients", 1008, flags=("--gradients", "30000"), without=PARTS[:2]),
