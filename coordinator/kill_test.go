@@ -72,7 +72,8 @@ func launch(t *testing.T, dir string, delay time.Duration) (state string, killed
 // this machine takes for the whole run; where that time was long by accident,
 // the first delays outlast a run, and another run is killed sooner.
 func TestKillNineAtAnyMoment(t *testing.T) {
-	t.Parallel()
+	// Not parallel: until exec, a child holds all descriptors of this process, so other tests'
+	// closed ports would stay bound and their removed files would keep a disk full.
 	begin := time.Now()
 	undisturbed, _ := launch(t, t.TempDir(), 2*time.Minute)
 	if undisturbed == "" {

@@ -149,7 +149,8 @@ func (s *site) fill(name string) (room func()) {
 	}
 	s.deaths++
 	return func() {
-		if err := errors.Join(f.Close(), os.Remove(path)); err != nil {
+		// Removing frees nothing while a forked child still has the file open.
+		if err := errors.Join(f.Truncate(0), f.Close(), os.Remove(path)); err != nil {
 			s.t.Error(err)
 		}
 	}
