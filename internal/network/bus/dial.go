@@ -74,7 +74,9 @@ func (m *Memory) Doubt() {
 
 // Dial connects over TCP to the first server that answers: each is asked a moment
 // after the one before, at once where that has failed.
-func (c Credentials) Dial(name string) (*Conn, error) {
+func (c Credentials) Dial(name string) (*Conn, error) { return c.dialStaggered(name, dialStagger) }
+
+func (c Credentials) dialStaggered(name string, stagger time.Duration) (*Conn, error) {
 	if c.Identity == nil || len(c.URLs) == 0 {
 		return nil, errors.New("these credentials hold no address of a message bus")
 	}
@@ -111,7 +113,7 @@ func (c Credentials) Dial(name string) (*Conn, error) {
 				}
 			})
 			if len(todo) > 0 {
-				next = time.After(dialStagger)
+				next = time.After(stagger)
 			}
 		}
 		select {

@@ -169,19 +169,22 @@ func TestDialsOverlap(t *testing.T) {
 	a, b := replica(t, issue(t, authority, "a", certs.Coordinator), Options{}), replica(t, issue(t, authority, "b", certs.Coordinator), Options{})
 	silent := silence(t)
 	c := b.Credentials(issue(t, authority, "w", certs.Worker))
-	c.URLs, c.Memory = []string{silent, b.URL(), a.URL()}, &Memory{}
+	c.URLs, c.Memory = []string{silent, b.URL()}, &Memory{}
 	if conn := dial(t, c.Dial, "data"); conn.ConnectedUrl() != b.URL() {
 		t.Errorf("connected to %s", conn.ConnectedUrl())
 	}
-	if got := c.Memory.order(c.URLs); !slices.Equal(got, []string{b.URL(), silent, a.URL()}) {
+	all := []string{silent, b.URL(), a.URL()}
+	if got := c.Memory.order(all); !slices.Equal(got, []string{b.URL(), silent, a.URL()}) {
 		t.Errorf("the order after an answer is %q", got)
 	}
 	c.Memory.Doubt()
-	if got := c.Memory.order(c.URLs); !slices.Equal(got, []string{silent, a.URL(), b.URL()}) {
+	if got := c.Memory.order(all); !slices.Equal(got, []string{silent, a.URL(), b.URL()}) {
 		t.Errorf("the order after a doubt is %q", got)
 	}
-	dial(t, c.Dial, "data")
-	if got := c.Memory.order(c.URLs); !slices.Equal(got, []string{a.URL(), silent, b.URL()}) {
+	// Without overlap the order alone decides, however slow a handshake is.
+	c.URLs = []string{b.URL(), a.URL()}
+	dial(t, func(name string) (*Conn, error) { return c.dialStaggered(name, time.Hour) }, "data")
+	if got := c.Memory.order(all); !slices.Equal(got, []string{a.URL(), silent, b.URL()}) {
 		t.Errorf("the order after another answer is %q", got)
 	}
 }
