@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
@@ -44,7 +45,7 @@ func TestWhoLeadsAJob(t *testing.T) {
 func TestTheLeadGoesToWhoHasTheImages(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	data, gone, admin := s.images(20), filepath.Join(t.TempDir(), "gone"), s.freeAddress()
+	data, gone, admin := s.images(20), filepath.Join(t.TempDir(), "gone"), freeport.Address(s.t)
 	_, _ = s.coordinator("c1", func(o *CoordinatorOptions) { o.Data, o.Admin = inputs.Folders{"": gone}, admin })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	_, _ = s.coordinator("c2", func(o *CoordinatorOptions) { o.Data = inputs.Folders{"": data} })

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/network/admin"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 // probe asks an admin port; what it says is empty if nobody answers.
@@ -91,8 +92,8 @@ func TestReadinessIsWhatACoordinatorNeeds(t *testing.T) {
 func TestACoordinatorThatWaitsToJoinIsAliveAndNotReady(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	s.first = s.freeAddress() // where nobody is
-	address := s.freeAddress()
+	s.first = freeport.Address(s.t) // where nobody is
+	address := freeport.Address(s.t)
 	p, _ := s.coordinator("c2", func(o *CoordinatorOptions) { o.Admin = address })
 	s.eventually("it answers", func() bool { status, _ := probe(address, "/livez"); return status != 0 })
 	if status, text := probe(address, "/livez"); status != http.StatusOK {
@@ -112,7 +113,7 @@ func TestACoordinatorThatWaitsToJoinIsAliveAndNotReady(t *testing.T) {
 func TestACoordinatorThatNobodyKnowsSaysSo(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	s.first = s.freeAddress() // where nobody is
+	s.first = freeport.Address(s.t) // where nobody is
 	p, o := s.coordinator("c2", nil)
 	s.eventually("it has a state folder", func() bool { return replica.HasID(filepath.Join(o.State, "ledger")) })
 	p.stop()
@@ -159,7 +160,7 @@ func TestAWorkerIsReadyWhileItTakesPart(t *testing.T) {
 	s := newTestSite(t)
 	lead, _ := s.coordinator("c1", nil)
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
-	address := s.freeAddress()
+	address := freeport.Address(s.t)
 	o := WorkerOptions{Identity: s.identity("w1"), Join: []string{s.first}, Threads: 1, Admin: address}
 	s.start(func(ctx context.Context, log *slog.Logger) error {
 		o := o

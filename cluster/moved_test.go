@@ -12,6 +12,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 // again starts a coordinator that was stopped, with a change of its flags.
@@ -31,8 +32,10 @@ func TestACoordinatorAloneMoves(t *testing.T) {
 	c1, o := s.coordinator("c1", nil)
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	c1.stop()
-	address := s.freeAddress()
-	s.again(o, func(o *CoordinatorOptions) { o.Listen, o.Bus, o.Routes = address, s.freeAddress(), s.freeAddress() })
+	address := freeport.Address(s.t)
+	s.again(o, func(o *CoordinatorOptions) {
+		o.Listen, o.Bus, o.Routes = address, freeport.Address(s.t), freeport.Address(s.t)
+	})
 	var err error
 	if s.client, err = api.NewClient(api.ClientOptions{Addresses: []string{address}, HTTP: s.operatorClient()}); err != nil {
 		t.Fatal(err)
@@ -89,7 +92,7 @@ func TestACopiedCoordinatorDoesNotGoOn(t *testing.T) {
 		t.Fatal(err)
 	}
 	elsewhere := func(o *CoordinatorOptions) {
-		o.State, o.Init, o.Listen, o.Bus, o.Routes = other, false, s.freeAddress(), s.freeAddress(), s.freeAddress()
+		o.State, o.Init, o.Listen, o.Bus, o.Routes = other, false, freeport.Address(s.t), freeport.Address(s.t), freeport.Address(s.t)
 	}
 	second := s.again(o, elsewhere)
 	select {

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -119,7 +120,7 @@ func TestTheSitesNATSEndsAndComesBack(t *testing.T) {
 	o := s.natsOptions(func(text string) string { return text })
 	first := s.serveNATS(o)
 	url := "tls://" + first.Addr().String()
-	address := s.freeAddress()
+	address := freeport.Address(s.t)
 	var lead *node
 	s.coordinator("c1", func(o *CoordinatorOptions) {
 		o.NATS, o.Bus, o.Routes, o.Admin, o.opened = []string{url, "tls://127.0.0.1:1"}, "", "", address, func(n *node) { lead = n }

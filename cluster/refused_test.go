@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
 )
@@ -186,7 +187,7 @@ func TestWorkersThatDoNotFit(t *testing.T) {
 func TestGarbageOnEveryPort(t *testing.T) {
 	t.Parallel()
 	s := newTestSite(t)
-	admin := s.freeAddress()
+	admin := freeport.Address(s.t)
 	_, o := s.coordinator("c1", func(o *CoordinatorOptions) { o.Admin = admin })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
 	s.worker("w1", "")

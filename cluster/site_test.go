@@ -123,16 +123,6 @@ func (p *process) stop() {
 	<-p.done
 }
 
-// freeAddress is for a process that is started in a moment.
-func (s *testSite) freeAddress() string {
-	s.t.Helper()
-	port, err := freeport.Take()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	return "127.0.0.1:" + port
-}
-
 func (s *testSite) operatorClient() *http.Client {
 	h := peer.NewClient(s.identity("op"), "")
 	s.t.Cleanup(h.CloseIdleConnections)
@@ -143,8 +133,8 @@ func (s *testSite) operatorClient() *http.Client {
 func (s *testSite) coordinator(name string, change func(*CoordinatorOptions)) (*process, CoordinatorOptions) {
 	s.t.Helper()
 	o := CoordinatorOptions{
-		Identity: filepath.Join(s.folder, name), State: filepath.Join(s.t.TempDir(), "state"), Listen: s.freeAddress(), Bus: s.freeAddress(),
-		Routes: s.freeAddress(), Admin: "off",
+		Identity: filepath.Join(s.folder, name), State: filepath.Join(s.t.TempDir(), "state"), Listen: freeport.Address(s.t), Bus: freeport.Address(s.t),
+		Routes: freeport.Address(s.t), Admin: "off",
 	}
 	if s.first == "" {
 		o.Init, s.first = true, o.Listen

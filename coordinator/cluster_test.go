@@ -22,6 +22,7 @@ import (
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/worker/fleet"
 )
@@ -113,7 +114,7 @@ func (c *testCluster) add(name string, first bool) *testReplica {
 	if first {
 		r.from = c.from
 	}
-	r.open(first, "127.0.0.1:0")
+	r.open(first, freeport.Address(c.t))
 	c.t.Cleanup(r.kill)
 	c.replicas = append(c.replicas, r)
 	if !first {

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
@@ -37,7 +38,7 @@ func newOperated(t *testing.T, first ...string) *operated {
 	o := &operated{t: t, folder: filepath.Join(t.TempDir(), "site"), args: map[string][]string{}, running: map[string]*process{}}
 	nodes := []certs.Node{{Name: "op", Role: certs.Operator}}
 	var join []string
-	port := func() string { return "127.0.0.1:" + freePort(t) }
+	port := func() string { return freeport.Address(t) }
 	for i := range 3 {
 		name, listen := fmt.Sprint("c", i+1), port()
 		join = append(join, listen)

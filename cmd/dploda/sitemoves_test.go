@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -19,7 +20,7 @@ func (s *site) move(names ...string) {
 		args := s.args[name]
 		i := slices.Index(join, *flag(args, "--listen"))
 		for _, port := range []string{"--listen", "--bus", "--routes"} {
-			*flag(args, port) = "127.0.0.1:" + freePort(s.t)
+			*flag(args, port) = freeport.Address(s.t)
 		}
 		join[i], s.buses[i] = *flag(args, "--listen"), *flag(args, "--bus")
 	}

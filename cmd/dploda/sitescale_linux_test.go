@@ -14,6 +14,7 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 // cpuTime is the processor time of all threads of a process.
@@ -66,7 +67,7 @@ func measureLeader(t *testing.T, link string, workers int) {
 		}
 		o := cluster.WorkerOptions{Identity: id, Join: []string{s.address}, Threads: 1, Cache: cache, Admin: "off", Log: slog.New(slog.DiscardHandler)}
 		if link == cluster.LinkDirect {
-			o.RingListen = "127.0.0.1:" + freePort(t)
+			o.RingListen = freeport.Address(t)
 		}
 		serving.Go(func() {
 			if err := cluster.ServeWorker(ctx, o); err != nil {

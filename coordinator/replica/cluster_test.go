@@ -18,6 +18,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -133,12 +134,12 @@ func bootstrap(o *Options) { o.Bootstrap = true }
 // grow starts a cluster of n, the first of which leads.
 func (c *testCluster) grow(n int) []*member {
 	c.t.Helper()
-	members := []*member{c.start("c1", "127.0.0.1:0", bootstrap)}
+	members := []*member{c.start("c1", freeport.Address(c.t), bootstrap)}
 	if err := members[0].Lead(patience); err != nil {
 		c.t.Fatal(err)
 	}
 	for i := 2; i <= n; i++ {
-		m := c.start(fmt.Sprint("c", i), "127.0.0.1:0", nil)
+		m := c.start(fmt.Sprint("c", i), freeport.Address(c.t), nil)
 		if err := members[0].AddReplica(m.ID(), raft.ServerAddress(m.port.Addr()), patience); err != nil {
 			c.t.Fatal(err)
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 // laggingLog stores no entry past its limit.
@@ -30,7 +32,7 @@ func (c *testCluster) join(first *member, name string) (*member, *laggingLog) {
 	c.t.Helper()
 	log := &laggingLog{}
 	log.resume()
-	m := c.start(name, "127.0.0.1:0", func(o *Options) {
+	m := c.start(name, freeport.Address(c.t), func(o *Options) {
 		o.WrapLog = func(store raft.LogStore) raft.LogStore { log.LogStore = store; return log }
 	})
 	if err := first.AddReplica(m.ID(), raft.ServerAddress(m.port.Addr()), patience); err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -76,13 +77,13 @@ func (n *network) route(name string) func(*Options) {
 
 // grow is testCluster's with the proxies between.
 func (n *network) grow(c *testCluster, size int) []*member {
-	members := []*member{c.start("c1", "127.0.0.1:0", n.route("c1"))}
+	members := []*member{c.start("c1", freeport.Address(c.t), n.route("c1"))}
 	if err := members[0].Lead(patience); err != nil {
 		n.t.Fatal(err)
 	}
 	for i := 2; i <= size; i++ {
 		name := fmt.Sprint("c", i)
-		m := c.start(name, "127.0.0.1:0", n.route(name))
+		m := c.start(name, freeport.Address(c.t), n.route(name))
 		if err := members[0].AddReplica(m.ID(), raft.ServerAddress(m.port.Addr()), patience); err != nil {
 			n.t.Fatal(err)
 		}
@@ -140,7 +141,7 @@ func TestALeaderWhoseLogHangs(t *testing.T) {
 	t.Parallel()
 	c := newTestCluster(t)
 	var disk sync.Mutex
-	m := []*member{c.start("c1", "127.0.0.1:0", func(o *Options) {
+	m := []*member{c.start("c1", freeport.Address(c.t), func(o *Options) {
 		o.Bootstrap = true
 		o.WrapLog = func(l raft.LogStore) raft.LogStore { return hangingDisk{l, &disk} }
 	})}
@@ -148,7 +149,7 @@ func TestALeaderWhoseLogHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, name := range []string{"c2", "c3"} {
-		m = append(m, c.start(name, "127.0.0.1:0", nil))
+		m = append(m, c.start(name, freeport.Address(c.t), nil))
 		if err := m[0].AddReplica(m[len(m)-1].ID(), raft.ServerAddress(m[len(m)-1].port.Addr()), patience); err != nil {
 			t.Fatal(err)
 		}
@@ -180,7 +181,7 @@ func TestACopyOfAStateFolder(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := &complaints{}
-	clone := c.start("c2", "127.0.0.1:0", func(o *Options) { o.Dir, o.Logger = copied, log.logger() })
+	clone := c.start("c2", freeport.Address(c.t), func(o *Options) { o.Dir, o.Logger = copied, log.logger() })
 	if clone.ID() != m[1].ID() {
 		t.Fatal("it is no copy")
 	}
@@ -228,7 +229,7 @@ func TestAReplicaOfAnotherLog(t *testing.T) {
 	c := newTestCluster(t)
 	m := c.grow(3)
 	apply(t, m[0], "a")
-	other := c.start("c9", "127.0.0.1:0", bootstrap)
+	other := c.start("c9", freeport.Address(c.t), bootstrap)
 	if err := other.Lead(patience); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -33,11 +34,7 @@ func movedCluster(t *testing.T) (*testCluster, []*member, map[raft.ServerID]raft
 	to := map[raft.ServerID]raft.ServerAddress{}
 	for _, one := range m {
 		one.stop()
-	}
-	for _, one := range m {
-		port := c.start("new-"+Name(one.ID()), "127.0.0.1:0", nil) // takes a port that nobody has had
-		to[one.ID()] = raft.ServerAddress(port.port.Addr())
-		port.stop()
+		to[one.ID()] = raft.ServerAddress(freeport.Address(t))
 	}
 	return c, m, to
 }
@@ -107,7 +104,7 @@ func TestOneThatMovesWhileALeaderDies(t *testing.T) {
 	})
 	first := leader(t, m[:2]...)
 	apply(t, first, "b")
-	moved := c.start("c3", "127.0.0.1:0", nil)
+	moved := c.start("c3", freeport.Address(c.t), nil)
 	rest := slices.DeleteFunc(slices.Clone(m[:2]), func(one *member) bool { return one == first })
 	first.stop()
 	again := c.start(Name(first.ID()), first.port.Addr(), nil)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 func TestAlone(t *testing.T) {
@@ -275,7 +277,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	if err := os.RemoveAll(m[2].dir); err != nil {
 		t.Fatal(err)
 	}
-	wiped := c.start("c3", "127.0.0.1:0", nil)
+	wiped := c.start("c3", freeport.Address(c.t), nil)
 	if wiped.ID() == m[2].ID() {
 		t.Error("the wiped replica has its old id")
 	}

@@ -20,6 +20,15 @@ var (
 	held []net.PacketConn                      // open as long as this process lives
 )
 
+// Address is 127.0.0.1 with a port from Take, for a test's server that starts later or restarts.
+func Address(t interface{ Fatal(...any) }) string {
+	port, err := Take()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return net.JoinHostPort("127.0.0.1", port)
+}
+
 // Take returns a port of 127.0.0.1 on which nobody listens. No other call returns it
 // again while this process lives, not even in another process.
 func Take() (string, error) {

@@ -26,21 +26,11 @@ var links = map[string]bool{"nats": false, "direct": true}
 
 func overDirect(o *natsfleet.Options) { o.Direct = true }
 
-// freeAddress is one that nobody listens on at the moment.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	port, err := freeport.Take()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return "127.0.0.1:" + port
-}
-
 // behind puts a proxy before a worker's port for its neighbours, whose connections
 // it counts from "1".
 func (s *site) behind(o *worker.Options) *faultproxy.Proxy {
 	s.t.Helper()
-	o.RingListen = freeAddress(s.t)
+	o.RingListen = freeport.Address(s.t)
 	var n atomic.Int64
 	p, err := faultproxy.ListenOn(bus.Loopback, o.RingListen, func(net.Conn) string { return strconv.FormatInt(n.Add(1), 10) })
 	if err != nil {
@@ -58,7 +48,7 @@ type counter struct{ bytes atomic.Int64 }
 func (s *site) behindCounter(o *worker.Options) *counter {
 	s.t.Helper()
 	c := &counter{}
-	target := freeAddress(s.t)
+	target := freeport.Address(s.t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		s.t.Fatal(err)
@@ -186,7 +176,7 @@ func TestANeighbourThatCannotBeReached(t *testing.T) {
 	s := newSite(t, overDirect)
 	s.join("a")
 	o := s.options(worker.InProcess(s.server.Server, s.credentials("b")))
-	o.RingAdvertise = freeAddress(t)
+	o.RingAdvertise = freeport.Address(t)
 	s.run(o)
 	next[fleet.Joined](s)
 	s.release("first", 77, 4, 10)
