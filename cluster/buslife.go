@@ -82,6 +82,10 @@ func (n *node) serveBus(ctx context.Context) error {
 		server.Shutdown()
 		for said := ""; ; {
 			err := n.startBus()
+			if ctx.Err() != nil { // run may have stopped only the previous server
+				n.server().Shutdown()
+				return nil
+			}
 			if err == nil {
 				n.log.Warn("the message bus of this coordinator is there again")
 				break

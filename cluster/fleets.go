@@ -26,6 +26,7 @@ type fleets struct {
 	job     jobKey
 	place   place  // of the last job that was at work
 	led     uint64 // the last term in which this coordinator was seen to lead
+	closed  bool   // the coordinator is stopping, and its loops must open no other fleet
 }
 
 // jobKey is a job's id; the zero value is the lobby.
@@ -96,7 +97,7 @@ func (f *fleets) move(now time.Time) {
 }
 
 func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte, admission *natsfleet.Admission) (fleet.Fleet, error) {
-	if now, leads := f.node.site.Leads(); !leads || now != term {
+	if now, leads := f.node.site.Leads(); f.closed || !leads || now != term {
 		return nil, fmt.Errorf("%w: it has no workers in term %d", coordinator.ErrDeposed, term)
 	}
 	if f.current != nil && f.term == term && f.job == key {
@@ -139,6 +140,7 @@ func (f *fleets) end(leading bool) {
 func (f *fleets) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.closed = true
 	term, leads := f.node.site.Leads()
 	f.end(leads && f.term == term && len(f.node.site.Node().Servers()) == 1)
 }

@@ -239,6 +239,45 @@ func TestFleetsAreOfTheTermThatOneLeads(t *testing.T) {
 	}
 }
 
+// A stopping coordinator still leads, and its loops still run, when it closes its fleet.
+func TestNoFleetOpensAfterClose(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	term, _ := n.site.Leads()
+	n.fleets.close()
+	if _, err := n.fleets.lobby(term); !errors.Is(err, coordinator.ErrDeposed) || n.fleets.now() != nil {
+		t.Errorf("a fleet was opened that nobody closes: %v", err)
+	}
+}
+
+// onLog is a log that calls a function with each line.
+type onLog func(line string)
+
+func (f onLog) Write(p []byte) (int, error) {
+	f(string(p))
+	return len(p), nil
+}
+
+func TestABusRestartedDuringShutdownIsStopped(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	n.log = slog.New(slog.NewTextHandler(onLog(func(line string) {
+		if strings.Contains(line, "ended by itself") {
+			stop()
+		}
+	}), nil))
+	n.server().Shutdown()
+	if err := n.serveBus(ctx); err != nil {
+		t.Fatal(err)
+	}
+	defer n.server().Shutdown()
+	if !hasEnded(n.server()) {
+		t.Error("the bus outlives its coordinator")
+	}
+}
+
 // newJobReplica is a new node's part of a job, and its folder.
 func newJobReplica(t *testing.T) (*jobReplica, *rundir.Folder) {
 	t.Helper()
