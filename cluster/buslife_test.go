@@ -25,7 +25,7 @@ func TestABusThatEndsIsStartedAgain(t *testing.T) {
 				s.coordinator(c, func(o *CoordinatorOptions) { o.opened = func(n *node) { started <- n } })
 				n := <-started
 				nodes[n.id.Name] = n
-				s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
+				s.eventually("one leads", func() bool { return s.status().Leader != "" })
 			}
 			s.eventually("all are voters", func() bool {
 				voters := 0

@@ -14,7 +14,6 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/bus"
@@ -356,7 +355,7 @@ func TestWorkersOfTwoVersionsShareAJob(t *testing.T) {
 			return 2
 		},
 		"coordinator": func(s *testSite) int {
-			s.coordinator("c2", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
+			s.coordinator("c2", earlyFollower)
 			s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
 			return 1
 		},
@@ -497,7 +496,7 @@ func TestStatusSaysWhyNobodyTakesOver(t *testing.T) {
 	s := newTestSite(t)
 	s.upgradedCoordinator(func(o *CoordinatorOptions) { o.backoff = 100 * time.Millisecond })
 	s.eventually("c1 leads", func() bool { return s.status().Leader == "c1" })
-	s.coordinator("c2", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
+	s.coordinator("c2", earlyFollower)
 	s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
 	gpu := s.pretender("w1", gpuKind)
 	s.eventually("the GPU is there", func() bool { return s.workerText("w1") == "ready: " })

@@ -4,10 +4,18 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/peer"
+	"github.com/dploda/dploda/coordinator/replica"
 )
+
+// earlyFollower introduces itself as the first release. It starts no election, however busy the
+// machine is: as the leader it would act as today's program.
+func earlyFollower(o *CoordinatorOptions) {
+	o.program, o.Timings = &peer.Introduction{}, replica.Timings{Heartbeat: time.Hour, Lease: time.Hour}
+}
 
 // A config with a key that a coordinator of an earlier release does not know is refused as long
 // as there is one, with a sentence that names both; afterwards no such coordinator gets in.
@@ -20,7 +28,7 @@ func TestJobsWaitForCoordinatorsThatKnowTheirKeys(t *testing.T) {
 		o.program, o.opened = today, func(n *node) { nodes <- n }
 	})
 	first := <-nodes
-	second, o := s.coordinator("c2", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
+	second, o := s.coordinator("c2", earlyFollower)
 	s.eventually("both are there", func() bool { return len(s.status().Replicas) == 2 })
 
 	job := jobs.Submit{Job: jobs.ID{7}, Name: "warm", Kind: jobs.Run, Config: "name: warm\nfinetune:\n  steps: 3\n  warmup: 2\n", By: "op", Time: 1}
@@ -37,7 +45,7 @@ func TestJobsWaitForCoordinatorsThatKnowTheirKeys(t *testing.T) {
 	s.start(serveWith(o))
 	s.eventually("the job is taken", func() bool { return first.Propose(t.Context(), job) == nil })
 
-	third, _ := s.coordinator("c3", func(o *CoordinatorOptions) { o.program = &peer.Introduction{} })
+	third, _ := s.coordinator("c3", earlyFollower)
 	const out = "coordinator c3 runs an early version of dploda, which does not know the key finetune.warmup of a run's config, and the cluster, which runs dploda v0.3.0, uses it: upgrade c3"
 	s.eventually("c3 hears why it stays out", func() bool { return strings.Contains(third.log.String(), out) })
 	s.eventually("the status says it too", func() bool { return strings.Contains(strings.Join(s.status().Notes, "\n"), out) })
