@@ -354,7 +354,12 @@ func TestPublicLeadersThatLackFilesWait(t *testing.T) {
 	holder, lost := c.replicas[2], c.replicas[:2]
 	ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 	defer cancel()
-	if err := holder.until(ctx, func() bool { j, _ := holder.site.Jobs().Job(publicJob); return len(j.Named("pretrain")) > 0 }); err != nil {
+	// Nobody needs the checkpoint of step 0: it is the learner's initial state.
+	trained := func() bool {
+		j, _ := holder.site.Jobs().Job(publicJob)
+		return slices.ContainsFunc(j.Named("pretrain"), func(c jobs.Checkpoint) bool { return c.Commits > 0 })
+	}
+	if err := holder.until(ctx, trained); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range c.replicas {
