@@ -50,6 +50,8 @@ type SampleOptions struct {
 
 	Proportions string         // of the classes; "" is ProportionsBalanced
 	Counts      map[string]int // the images of each class, in place of Images, Classes and Proportions
+
+	Remote Remote // nil: this process draws
 }
 
 const (
@@ -158,7 +160,12 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 		if err := folder.find(ctx, g, obs); err != nil {
 			return nil, err
 		}
-		if report.Drawn, err = folder.draw(ctx, g, obs); err != nil {
+		if opts.Remote != nil {
+			s.Arithmetic, err = opts.Remote(ctx, g, *m.Recipe, m.files, folder.parts)
+		} else {
+			report.Drawn, err = folder.draw(ctx, g, obs)
+		}
+		if err != nil {
 			return nil, err
 		}
 		report.Rate = float64(report.Drawn) / time.Since(begin).Seconds()
