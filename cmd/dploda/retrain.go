@@ -31,8 +31,8 @@ does. It reads the run's share/ alone and changes nothing there, so it costs no 
 				return terminal.Usage(fmt.Errorf("--epochs must be 1 to %d, not %d", mostEpochs, opts.Epochs))
 			}
 			if opts.Images = given(cmd, "n", &images); opts.Images == nil {
-				f.unused(cmd, "without --n no image is drawn", "base")
-				opts.Files.Base = ""
+				f.unused(cmd, "without --n no image is drawn", "base", "encoder")
+				opts.Files.Base, opts.Files.Encoder = "", ""
 			}
 			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return pipeline.Retrain(cmd.Context(), opts, obs) })
 		},
@@ -43,6 +43,7 @@ does. It reads the run's share/ alone and changes nothing there, so it costs no 
 	flags.IntVar(&images, "n", 0, "draw so many images and train on them (default: train on the run's own)")
 	flags.IntVar(&opts.Epochs, "epochs", 0, "train for at least so many epochs (default the run's)")
 	flags.StringVar(&opts.Files.Base, "base", "", "with --n: the base that the run was built on (default: the run's, or a shipped one)")
+	flags.StringVar(&opts.Files.Encoder, "encoder", "", "with --n: the guide's encoder, if the run has one: a folder or hf:OWNER/NAME (default: the run's)")
 	flags.BoolVar(&f.json, "json", false, "print the summary (and progress) as JSON")
 	return cmd
 }
