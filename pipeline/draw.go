@@ -23,9 +23,9 @@ import (
 
 // sampleImages returns the first n images of a model, and lets the workers draw those that
 // r.partial lacks. All are black if the network diverged so far that some cannot be drawn: the
-// budget is spent, and the report is to say why there is nothing to see. show, if it is not nil, is
-// given what a worker has drawn.
-func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, show func(dataset.Dataset)) (dataset.Dataset, error) {
+// budget is spent, and the report is to say why there is nothing to see. onPart, if it is not nil, is
+// shown each part. There are fewer than n if the sampling stage is ended early.
+func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, onPart func([]int, []uint8)) (dataset.Dataset, error) {
 	r.obs.Stage("sample " + what)
 	size := m.Base.Codec().Size()
 	if size+4*m.LabelSize() > wire.MaxWork {
@@ -36,19 +36,20 @@ func (r *run) sampleImages(ctx context.Context, m *model, n int, what string, sh
 		return nil, err
 	}
 	hash := sampler.Hash(parameters)
-	set := &parts.Images{Store: r.partial, Name: fmt.Sprintf("%.16s-%d", hash, n), Fingerprint: []byte(hash), Cohorts: m.Cohorts(n), Size: size, LabelSize: m.LabelSize()}
+	set := &parts.Images{
+		Store: r.partial, Name: fmt.Sprintf("%.16s-%d", hash, n), Fingerprint: []byte(hash), Cohorts: m.Cohorts(n),
+		CohortLanes: parts.CohortLanes(m.Generator), Size: size, LabelSize: m.LabelSize(), OnPart: onPart,
+	}
 	if err := set.Scan(ctx, r.obs); err != nil {
 		return nil, err
 	}
-	d := &drawing{run: r, model: m, set: set, show: show, done: set.Stored()}
+	d := &drawing{run: r, model: m, set: set, done: set.Stored()}
 	if d.done > 0 {
 		r.resumed = true
 		r.obs.Note(fmt.Sprintf("%d of %d images were drawn before", d.done, n))
 	}
-	if d.done < n {
-		d.meter = watch.NewMeter(time.Now, d.done)
-		err = r.withFleet(ctx, phaseSample, parameters, d.drawMissing)
-	}
+	err = d.complete(ctx, parameters)
+	n = set.Len()
 	if errors.Is(err, diffusion.ErrNotNumbers) {
 		r.obs.Note("the network predicts values that are not numbers: its images are black")
 		return m.collect(n, func(add func([]uint8) error) (_ []float32, err error) {
@@ -100,9 +101,27 @@ type drawing struct {
 	*run
 	model *model
 	set   *parts.Images
-	show  func(dataset.Dataset)
+	ended bool // early
 	meter *watch.Meter
 	done  int
+}
+
+// complete has the workers draw what is missing, unless the sampling is ended early.
+func (d *drawing) complete(ctx context.Context, parameters []byte) error {
+	if planned := d.set.Len(); d.finishing() {
+		endEarly(d.set, len(d.model.Classes))
+		d.ended, d.done = true, d.set.Stored()
+		d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", d.set.Len(), planned))
+	}
+	if d.done == d.set.Len() {
+		return nil
+	}
+	d.meter = watch.NewMeter(time.Now, d.done)
+	err := d.withFleet(ctx, phaseSample, parameters, d.drawMissing)
+	if errors.Is(err, errFinish) {
+		return d.complete(ctx, parameters)
+	}
+	return err
 }
 
 // mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
@@ -181,17 +200,12 @@ func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result [
 	if err := d.set.PutFrom(ctx, kind, s, pixels, soft); err != nil {
 		return err
 	}
-	if d.show != nil {
-		shape := d.model.Base.Codec().Image
-		some, err := dataset.NewMemory(shape.C, shape.H, shape.W, d.model.Classes, pixels, d.model.labels(slices.Values(d.set.Indices(s))))
-		if err != nil {
-			return err
-		}
-		d.show(some)
-	}
-	d.done += n
+	d.done += d.set.Count([]parts.Span{s})
 	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len(), Unit: "images"}
 	d.meter.Advance(&p, 1)
 	d.obs.Progress(p)
+	if !d.ended && d.finishing() {
+		return errFinish
+	}
 	return nil
 }

@@ -200,6 +200,7 @@ func (r *run) judgePublicly(ctx context.Context, m *model, before dataset.Datase
 			if accuracy == nil {
 				continue
 			}
+			a.Images = min(a.Images, r.synthetic.Len()) // the sampling may have been ended early
 			images, err := r.sampleAblation(ctx, m, a)
 			if err != nil {
 				return err

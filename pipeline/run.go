@@ -65,6 +65,8 @@ type RunOptions struct {
 	// is when a run goes on after its private steps, and after each of them. Neither is called by two goroutines at once.
 	Drawn func(some dataset.Dataset)
 	Spent func(ledger.View)
+	// Finish, once it is true, ends the sampling stage with the images that it has. It may be nil.
+	Finish func() bool
 
 	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
 }
@@ -194,6 +196,9 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 		if err := r.once(ctx, rundir.StageSample, func(ctx context.Context) error { return r.sampleStage(ctx, model) }); err != nil {
 			return nil, err
 		}
+		if err := r.loadEarlyEnd(); err != nil {
+			return nil, err
+		}
 	}
 	if err := r.heldOutStages(ctx, model); err != nil {
 		return nil, err
@@ -212,6 +217,9 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 // prepare opens the data, holds them against the base and against what the run
 // began with, and fixes the run's identity.
 func (r *run) prepare(ctx context.Context) error {
+	if err := r.checkFinish(); err != nil {
+		return err
+	}
 	if r.Generative != nil && !r.folder.Done(rundir.MarkAdmitted) {
 		if err := r.checkDisk(0); err != nil {
 			return fmt.Errorf("%w, or lower sample.images", err)

@@ -2,7 +2,9 @@ package pipeline
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"syscall"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
+	"github.com/dploda/dploda/pipeline/internal/parts"
 )
 
 // publicModel samples from the base under its own public classes.
@@ -24,26 +27,27 @@ func (r *run) publicModel() *model {
 // checkDisk refuses to draw images that there is no room for: as parts, as files, which take about
 // as much as an archive, and on a coordinator as an archive too. stored is what parts take already.
 func (r *run) checkDisk(stored uint64) error {
-	need := uint64(r.Spec.Sample.Images) * uint64(r.ImageBytes())
+	need := uint64(r.SyntheticImages()) * uint64(r.ImageBytes())
 	if r.opts.Replica != nil {
 		need *= 2
 	}
-	need += uint64(r.Spec.Sample.Images) * uint64(r.Base.Codec().Size())
+	need += uint64(r.SyntheticImages()) * uint64(r.Base.Codec().Size())
 	need -= min(need, stored)
 	free, err := checkpoint.Room(r.folder.Path())
 	if err != nil || free >= need {
 		return err
 	}
-	return fmt.Errorf("%s may need %d MiB, and %d are free in %s: make room (%w)", terminal.Count(r.Spec.Sample.Images, "image"), need>>20, free>>20, r.folder.Path(), syscall.ENOSPC)
+	return fmt.Errorf("%s may need %d MiB, and %d are free in %s: make room (%w)", terminal.Count(r.SyntheticImages(), "image"), need>>20, free>>20, r.folder.Path(), syscall.ENOSPC)
 }
 
 // sampleStage draws the synthetic images and writes them into share/.
 func (r *run) sampleStage(ctx context.Context, m *model) error {
-	if err := r.checkDisk(r.partial.Bytes()); err != nil {
+	if err := r.checkDisk(r.partial.Bytes()); err != nil && !r.finishing() {
 		return err
 	}
 	done := r.measureSampling()
-	synthetic, err := r.sampleImages(ctx, m, r.Spec.Sample.Images, "synthetic images", r.opts.Drawn)
+	preview := r.folder.Path(parts.PreviewFile)
+	synthetic, err := r.sampleImages(ctx, m, r.SyntheticImages(), "synthetic images", parts.Preview(m.Generator, preview, r.opts.Drawn, r.obs))
 	if err != nil {
 		return err
 	}
@@ -55,6 +59,9 @@ func (r *run) sampleStage(ctx context.Context, m *model) error {
 		done()
 	}
 	r.synthetic = synthetic
+	if err := errors.Join(r.saveEarlyEnd(synthetic.Len()), os.RemoveAll(preview)); err != nil {
+		return err
+	}
 	return r.folder.MarkDone(rundir.StageSample)
 }
 
@@ -114,7 +121,7 @@ func (r *run) loadSamples(ctx context.Context, m *model) error {
 	}
 	r.obs.Stage("read the synthetic images")
 	shape, path := m.Base.Codec().Image, r.folder.Share(samplesFile)
-	layout := images.Layout{Images: r.Spec.Sample.Images, C: shape.C, H: shape.H, W: shape.W, Classes: m.Classes}
+	layout := images.Layout{Images: r.SyntheticImages(), C: shape.C, H: shape.H, W: shape.W, Classes: m.Classes}
 	synthetic, err := m.collect(layout.Images, func(add func([]uint8) error) ([]float32, error) { return images.ReadNPZ(path, layout, add) })
 	if err != nil {
 		r.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -18,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/page"
 )
 
 // runFlags are the flags that demo and run share. A flag that was not given
@@ -30,6 +30,7 @@ type runFlags struct {
 	processes  bool
 	testSeed   uint64
 	dryRun     bool
+	finish     bool
 	page       string
 	log        logs.Format
 	output
@@ -44,6 +45,7 @@ func (f *runFlags) register(cmd *cobra.Command, out string) {
 	flags.BoolVar(&f.processes, "worker-processes", false, "run workers as processes of their own")
 	flags.Uint64Var(&f.testSeed, "test-seed", 0, "make every draw a function of this seed: reproducible and NOT private; only for public data")
 	flags.BoolVar(&f.dryRun, "dry-run", false, "print every key, σ, the final ε and the memory, and stop")
+	flags.BoolVar(&f.finish, "finish", false, "end the sampling of a stopped run with the images that it has, then evaluate and report on those")
 	flags.BoolVar(&f.json, "json", false, "print the report (and progress) as JSON")
 	logFormat(flags, &f.log, "run.log in the run's folder")
 	registerPage(cmd, &f.page)
@@ -61,6 +63,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 	f.tellOverrides(cmd, spec.Overrides)
 	opts.Out, opts.State, opts.LogJSON = f.out, f.state, f.log == logs.JSON
 	opts.TestSeed = given(cmd, "test-seed", &f.testSeed)
+	opts.Finish = func() bool { return f.finish }
 	if f.dryRun {
 		f.unused(cmd, "--dry-run writes no images", "export-data")
 		f.unused(cmd, "--dry-run prints the plan of a run with real noise", "test-seed")
@@ -88,10 +91,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 		}
 	}
 	observer, end := newObserver(f.json)
-	watched := &runPage{
-		Observer: observer, address: f.page, atTerminal: term.IsTerminal(int(os.Stderr.Fd())),
-		spec: spec, folder: f.out, testMode: opts.TestSeed != nil,
-	}
+	watched := newRunPage(observer, f.page, f.out, page.TrackRun(spec, f.out, opts.TestSeed != nil))
 	notes := newOwnerNotes(f.json, observer, spec.Data, f.out)
 	watched.tell(&opts, notes)
 	busy := gpuShare()
@@ -108,6 +108,9 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 			f.out, filepath.Join(f.out, "share", "report.json"))
 	case errors.Is(err, context.Canceled):
 		fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on from the last checkpoint in %s\n", f.out)
+		if disk.Exists(f.out, "private", rundir.PartsFolder+"-"+rundir.StageSample) {
+			f.note(cmd, "with --finish it ends the sampling, and reports on the images that are there")
+		}
 		return nil
 	case err != nil:
 		return notes.redact(err)

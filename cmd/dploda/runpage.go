@@ -8,10 +8,10 @@ import (
 	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/loopback"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline"
@@ -51,26 +51,31 @@ func checkPage(address string) error {
 type runPage struct {
 	watch.Observer // the terminal's
 	address        string
-	spec           *config.RunSpec
+	tracker        *page.Tracker
 	folder         string
-	testMode       bool
 	atTerminal     bool        // and not where output is kept
 	page           *page.Local // nil while there is none
 	file           string      // that has its address
 }
 
+func newRunPage(terminal watch.Observer, address, folder string, tracker *page.Tracker) *runPage {
+	return &runPage{Observer: terminal, address: address, folder: folder, tracker: tracker, atTerminal: term.IsTerminal(int(os.Stderr.Fd()))}
+}
+
 // tell has the run tell of itself. What only the owner of the images may read bypasses the page.
 func (p *runPage) tell(opts *pipeline.RunOptions, notes *ownerNotes) {
 	opts.Owner, opts.Read = notes.tell, reading(p.Observer)
-	opts.Drawn = func(some dataset.Dataset) {
-		if p.page != nil {
-			p.page.Drawn(some)
-		}
-	}
+	opts.Drawn = p.drawn
 	opts.Spent = func(view ledger.View) {
 		if p.page != nil {
 			p.page.Spent(view)
 		}
+	}
+}
+
+func (p *runPage) drawn(some dataset.Dataset) {
+	if p.page != nil {
+		p.page.Drawn(some)
 	}
 }
 
@@ -107,7 +112,7 @@ func (p *runPage) Note(text string) {
 func (p *runPage) open() {
 	address := p.address
 	p.address = noPage // one attempt
-	opened, err := page.OpenLocal(address, p.spec, p.folder, p.testMode)
+	opened, err := page.Serve(address, p.tracker)
 	if err != nil {
 		p.Observer.Note(fmt.Sprintf("this run has no page: %v (--page gives it another address, or %s)", err, noPage))
 		return

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -23,7 +24,7 @@ func (n *notes) Note(text string) { n.list = append(n.list, text) }
 // alone; all else in both places.
 func TestTheOwnersWordsAreNotOnThePage(t *testing.T) {
 	var terminal notes
-	p := &runPage{Observer: &terminal, address: anyPage, spec: &config.RunSpec{Name: "tiny"}, folder: t.TempDir()}
+	p := &runPage{Observer: &terminal, address: anyPage, tracker: page.TrackRun(&config.RunSpec{Name: "tiny"}, t.TempDir(), false), folder: t.TempDir()}
 	var opts pipeline.RunOptions
 	p.tell(&opts, &ownerNotes{observer: &terminal, print: true})
 	p.Stage("read the images")
@@ -47,7 +48,7 @@ func TestTheOwnersWordsAreNotOnThePage(t *testing.T) {
 func TestWhereAPageIs(t *testing.T) {
 	open := func(address string) (*runPage, string) {
 		var terminal notes
-		p := &runPage{Observer: &terminal, address: address, spec: &config.RunSpec{Name: "tiny"}, folder: t.TempDir()}
+		p := &runPage{Observer: &terminal, address: address, tracker: page.TrackRun(&config.RunSpec{Name: "tiny"}, t.TempDir(), false), folder: t.TempDir()}
 		p.Stage("read the images")
 		p.Stage("finetune")
 		if len(terminal.list) > 1 {

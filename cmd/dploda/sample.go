@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +13,7 @@ import (
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -56,6 +59,7 @@ func newSample() *cobra.Command {
 	var guidance, eta float64
 	var seed uint64
 	var counts []string
+	var shard, pageAddress string
 	cmd := &cobra.Command{
 		Use:   "sample --run RUN --out DIR",
 		Short: "Generate more synthetic images from a finished run",
@@ -67,10 +71,12 @@ many images are drawn, they cost no more privacy.
 Image i depends on the model, the sampler's settings, the seed and i alone, not
 on threads or on how often the command was stopped: without flags the images are
 the run's own, and a larger --n gives these and more. The same command in the
-same folder goes on where it was stopped.
+same folder goes on where it was stopped, and with a larger --n or more formats it
+keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 
   dploda sample --run run/mnist --n 60000 --out mnist60k
-  dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others`,
+  dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others
+  dploda sample --run share --n 60000 --shard $SLURM_ARRAY_TASK_ID/32 --out mnist60k`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.Out == "" {
@@ -85,16 +91,21 @@ same folder goes on where it was stopped.
 			if opts.Counts, err = parseCounts(counts); err != nil {
 				return err
 			}
-			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return sampling.Sample(cmd.Context(), opts, obs) })
+			if cmd.Flags().Changed("shard") {
+				if opts.Shard, err = parseShard(shard); err != nil {
+					return err
+				}
+			}
+			return f.sampleHere(cmd, opts, pageAddress)
 		},
 	}
 	sharedFlags(cmd, &opts.Files)
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Out, "out", "", "folder for the images (required)")
-	flags.IntVar(&images, "n", 0, "number of images (default as many as the run drew)")
+	flags.IntVar(&images, "n", 0, "number of images (default the run's sample.images)")
 	flags.StringSliceVar(&opts.Classes, "classes", nil, "names of classes, drawn in turn (default balanced: all)")
 	flags.StringVar(&opts.Proportions, "proportions", sampling.ProportionsBalanced, "of the classes: balanced, or released for the noised proportions of the private images")
-	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: so many images of these classes, in place of --n")
+	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: N images of each of these classes, in place of --n")
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")
 	flags.Float64Var(&guidance, "guidance", 0, "classifier-free guidance or the run's autoguidance, 0 for none (default the run's)")
@@ -104,8 +115,40 @@ same folder goes on where it was stopped.
 	flags.StringSliceVar(&opts.Formats, "format", []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid},
 		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png), grid (samples.png), parquet (samples.parquet, for the Hugging Face Hub); "+
 			"for other programs' evaluators rgb (samples-rgb.npz: as npz, grey images in three channels) and dpimagebench (gen.npz)")
+	flags.StringVar(&shard, "shard", "", "I/N: draw shard I of N, counted from 0 or from 1, into a folder that all share; the last to end writes the data set")
+	flags.BoolVar(&opts.Finish, "finish", false, "end the stopped sampling in --out with the images that it has")
+	registerPage(cmd, &pageAddress)
 	flags.BoolVar(&f.json, "json", false, "print the summary (and progress) as JSON")
 	return cmd
+}
+
+// sampleHere draws in this process, and serves a page meanwhile.
+func (o output) sampleHere(cmd *cobra.Command, opts sampling.SampleOptions, address string) error {
+	if err := checkPage(address); err != nil {
+		return terminal.Usage(err)
+	}
+	if opts.Shard != nil && !cmd.Flags().Changed("page") { // shards would overwrite each other's page.url
+		address = noPage
+	}
+	return o.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) {
+		watched := newRunPage(obs, address, opts.Out, page.TrackSampling(filepath.Base(opts.Out), opts.Out))
+		opts.Drawn = watched.drawn
+		report, err := sampling.Sample(cmd.Context(), opts, watched)
+		if watched.end(err); errors.Is(err, context.Canceled) && opts.Shard == nil && !opts.Finish {
+			obs.Note("to end the sampling with the images that it has, add --finish")
+		}
+		return report, err
+	})
+}
+
+func parseShard(text string) (*sampling.Shard, error) {
+	before, after, _ := strings.Cut(text, "/")
+	index, badIndex := strconv.Atoi(before)
+	count, badCount := strconv.Atoi(after)
+	if badIndex != nil || badCount != nil {
+		return nil, terminal.Usage(fmt.Errorf("--shard takes I/N, such as 3/8, not %q", text))
+	}
+	return &sampling.Shard{Index: index, Count: count}, nil
 }
 
 // parseCounts splits at the last "=", since a class may be called ">=65".

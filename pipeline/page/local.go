@@ -34,7 +34,12 @@ const lastLook = 3 * time.Second
 
 // OpenLocal serves the page of a run at a loopback address.
 func OpenLocal(address string, spec *config.RunSpec, folder string, testMode bool) (*Local, error) {
-	l := &Local{Tracker: TrackRun(spec, folder, testMode), ended: make(chan struct{}), served: make(chan struct{})}
+	return Serve(address, TrackRun(spec, folder, testMode))
+}
+
+// Serve serves the page of what a tracker follows.
+func Serve(address string, t *Tracker) (*Local, error) {
+	l := &Local{Tracker: t, ended: make(chan struct{}), served: make(chan struct{})}
 	l.steady = NewSteady(func(_ string, at time.Time) ([]byte, error) {
 		v, err := l.look()
 		if err != nil {
@@ -157,6 +162,9 @@ func (l *Local) lastPage(state string) []byte {
 	}
 	v.Final = true
 	v.Run.State, v.Run.Text = state, "The run has ended without its report. The terminal where it was started says why, and the same command goes on from the last checkpoint."
+	if v.Run.NoBudget { // it has no report
+		v.Run.Text = "The sampling has ended. The terminal where it was started has its summary."
+	}
 	content, err := v.HTML(time.Now())
 	if err != nil {
 		return Plain(err.Error())

@@ -51,6 +51,11 @@ func TrackPretraining(spec *config.PretrainSpec, folder string) *Tracker {
 	return &Tracker{folder: folder, run: Run{Name: spec.Name, State: Running, NoBudget: true}}
 }
 
+// TrackSampling follows a sampling from a released model.
+func TrackSampling(name, folder string) *Tracker {
+	return &Tracker{folder: folder, run: Run{Name: name, State: Running, NoBudget: true}}
+}
+
 // Stage implements watch.Observer.
 func (t *Tracker) Stage(name string) { t.Progress(watch.Progress{Stage: name}) }
 

@@ -27,7 +27,7 @@ type Run struct {
 	State    string // one of the words of a job's state
 	Text     string // how it ended
 	TestMode bool   // nothing of it is private
-	NoBudget bool   // it is a pre-training, on public images
+	NoBudget bool   // it reads no private images
 	// Epsilon is what the ledger was charged; nil before the first charge.
 	Epsilon       *float64
 	Budget, Delta float64

@@ -39,6 +39,8 @@ type Report struct {
 
 	// EndedShort lists the phases that released fewer steps than planned.
 	EndedShort []ShortPhase `json:"ended_short,omitempty"`
+	// PlannedImages is the config's number of images, if the sampling was ended early.
+	PlannedImages int `json:"planned_images,omitempty"`
 
 	// Failure is there where the synthetic images show nothing.
 	Failure *Failure `json:"failure,omitempty"`
@@ -261,6 +263,9 @@ func (r *Report) SharedSummary(runDir string) string {
 		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(3, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)
 	} else {
 		line("privacy spent", "test mode: nothing here is private (ε = ∞)")
+	}
+	if r.PlannedImages > 0 {
+		line("sampling ended early", "%d of %d images", r.SyntheticImages, r.PlannedImages)
 	}
 	for _, p := range r.EndedShort {
 		line("ended short", "%d of %d steps of phase %s", p.Steps, p.Planned, p.Phase)

@@ -30,6 +30,17 @@ type Sampled struct {
 	Counts       []int         `json:"counts,omitempty"`           // of each class, where they do not take equal turns
 	Distilled    int           `json:"distilled_images,omitempty"` // so many are painted from clusters, not drawn
 	PublicImages *PublicImages `json:"public_images,omitempty"`
+
+	// Segments give the order of the classes, where a sampling with Counts has changed its size.
+	Segments []Segment `json:"segments,omitempty"`
+	// Kept is the size of the complete sampling that this one extends, until it is complete itself.
+	Kept int `json:"kept_images,omitempty"`
+}
+
+// A Segment is the first Images of a sequence in which the classes, with these Counts, are spread evenly.
+type Segment struct {
+	Counts []int `json:"counts"`
+	Images int   `json:"images"`
 }
 
 // SampledFormat is the version of sample.json.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -66,4 +67,34 @@ func writeParquet(path string, l images.Layout, each func(add func(image []uint8
 		}
 		return w.Close()
 	})
+}
+
+// readParquet visits the images that writeParquet stored.
+func readParquet(path string, l images.Layout, visit func(image []uint8) error) (err error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	defer func() { // the library's way to refuse a damaged file
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("it is damaged: %v", cause)
+		}
+	}()
+	r := parquet.NewGenericReader[parquetRow](file)
+	defer r.Close()
+	for i := range l.Images {
+		var row [1]parquetRow
+		if n, _ := r.Read(row[:]); n == 0 || row[0].Image == nil {
+			return fmt.Errorf("image %d is missing or damaged", i)
+		}
+		image, err := l.DecodePNG(row[0].Image.Bytes)
+		if err == nil {
+			err = visit(image)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"time"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -24,10 +23,14 @@ import (
 // are joined into the formats that were asked for, and the parts go.
 type sampling struct {
 	*results.Sampled
-	path     string
-	complete bool
-	lock     *disk.Lock // nil when complete
-	parts    *parts.Images
+	path            string
+	generator       func(*results.Sampled) (*sampler.Generator, error)
+	show            func(dataset.Dataset) // may be nil
+	planned         int                   // the images before this call ended the sampling early
+	shard           *Shard                // nil: this process draws all
+	lock, shardLock *disk.Lock            // nil unless held
+	store           *parts.Store
+	parts           *parts.Images
 }
 
 // partImages bounds a part, unless the threads need more. Releases up to 6cf3527 made all parts
@@ -42,44 +45,8 @@ func (f *sampling) inPart() int {
 	return partImages
 }
 
-func (f *sampling) close() {
-	if f.lock != nil {
-		f.lock.Close()
-		f.lock = nil
-	}
-}
-
 // save writes sample.json.
 func (f *sampling) save() error { return f.Sampled.Save(f.path) }
-
-// sameAs refuses a folder where something else was drawn, and says what.
-func (f *sampling) sameAs(known *results.Sampled) error {
-	was, is := *known, *f.Sampled
-	was.Complete, is.Complete = false, false
-	key, a, b := difference(reflect.ValueOf(was), reflect.ValueOf(is))
-	if key == "" {
-		return nil
-	}
-	return fmt.Errorf("%s was begun with %s %s, not %s: give the command that began it, or choose another folder with --out", f.path, key, a, b)
-}
-
-// difference is the first key in which two structs differ, with its values as
-// JSON; "" if they do not.
-func difference(a, b reflect.Value) (key string, was, is []byte) {
-	for i := range a.NumField() {
-		x, y := a.Field(i), b.Field(i)
-		switch {
-		case reflect.DeepEqual(x.Interface(), y.Interface()):
-		case x.Kind() == reflect.Struct:
-			return difference(x, y)
-		default:
-			was, _ = json.Marshal(x.Interface()) // plain values: cannot fail
-			is, _ = json.Marshal(y.Interface())
-			return a.Type().Field(i).Tag.Get("json"), was, is
-		}
-	}
-	return "", nil, nil
-}
 
 // fingerprint ties a part to what it is a part of.
 func (f *sampling) fingerprint() []byte {
@@ -89,50 +56,68 @@ func (f *sampling) fingerprint() []byte {
 
 func (f *sampling) size() int { return f.Shape[0] * f.Shape[1] * f.Shape[2] }
 
+// newParts is the set of the images. The kept ones are cohorts of their own: where they end within a
+// cohort, only its other images are missing.
+func (f *sampling) newParts(g *sampler.Generator) *parts.Images {
+	cohorts := func(yield func([]int) bool) {
+		for _, r := range [][2]int{{0, f.Kept}, {f.Kept, f.Sample.Images}} {
+			for cohort := range g.Cohorts(r[1]) {
+				if from, _ := slices.BinarySearch(cohort, r[0]); from < len(cohort) && !yield(cohort[from:]) {
+					return
+				}
+			}
+		}
+	}
+	return &parts.Images{
+		Store: f.store, Name: "from", Fingerprint: f.fingerprint(), Cohorts: cohorts, CohortLanes: parts.CohortLanes(g),
+		Size: f.size(), LabelSize: g.LabelSize(), ReleasedPart: f.inPart(),
+	}
+}
+
 // find takes stock of the parts that are there.
 func (f *sampling) find(ctx context.Context, g *sampler.Generator, obs watch.Observer) error {
-	store, err := parts.Open(filepath.Join(f.path, partsFolder))
-	if err != nil {
-		return err
-	}
-	f.parts = &parts.Images{Store: store, Name: "from", Fingerprint: f.fingerprint(), Cohorts: g.Cohorts(f.Sample.Images), Size: f.size(), LabelSize: g.LabelSize(), ReleasedPart: f.inPart()}
+	f.parts = f.newParts(g)
+	f.parts.OnPart = parts.Preview(g, filepath.Join(f.path, parts.PreviewFile), f.show, obs)
 	return f.parts.Scan(ctx, obs)
 }
 
-// draw draws what is missing and returns how many images that was.
+// draw draws what is missing, or a shard's share of it, and returns how many images that was.
 func (f *sampling) draw(ctx context.Context, g *sampler.Generator, obs watch.Observer) (drawn int, err error) {
-	before := f.parts.Stored()
-	if before == f.Sample.Images {
+	before, gaps := f.parts.Stored(), f.parts.Missing()
+	if s := f.shard; s != nil {
+		before, gaps = 0, f.parts.Shard(s.Index%s.Count, s.Count)
+	}
+	if gaps == nil {
 		return 0, nil
 	}
 	d, err := g.Compile()
 	if err != nil {
 		return 0, err
 	}
-	m := watch.NewMeter(time.Now, before)
-	lanes, threads := g.Device.Lanes(), max(1, d.Sampler.Threads)
-	for cutter := f.parts.Cutter(lanes, threads, max(f.inPart(), lanes*threads)); cutter.More(); {
-		part, began := cutter.Next(1), time.Now()
-		pixels, labels, err := parts.Draw(ctx, d, f.parts.Indices(part))
-		if err == nil {
-			err = f.parts.Put(ctx, part, pixels, labels)
-		}
-		if err != nil {
+	defer d.Close()
+	m, total := watch.NewMeter(time.Now, before), before+f.parts.Count(gaps)
+	lanes, streams := g.Device.Lanes(), max(1, d.Sampler.Threads)
+	for cutter := parts.NewCutter(gaps, f.parts.Sizes(lanes, streams, max(f.inPart(), lanes*streams))); cutter.More(); {
+		batch, began := cutter.Next(), time.Now()
+		if err := f.parts.DrawParts(ctx, d, batch); err != nil {
 			return drawn, err
 		}
-		cutter.Took(part, time.Since(began))
-		drawn += len(pixels) / f.size()
-		p := watch.Progress{Stage: "sample", Done: before + drawn, Total: f.Sample.Images, Unit: "images"}
+		cutter.Took(batch, time.Since(began))
+		drawn += f.parts.Count(batch)
+		p := watch.Progress{Stage: "sample", Done: before + drawn, Total: total, Unit: "images"}
 		m.Advance(&p, 1)
 		obs.Progress(p)
 	}
 	return drawn, nil
 }
 
+// losslessFormats hold all images.
+var losslessFormats = []string{FormatNPZ, FormatRGB, FormatDPImageBench, FormatFolder, FormatParquet}
+
 // join writes the formats from the parts and removes these.
 func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Observer) error {
 	obs.Stage("write the images")
-	for _, format := range []string{FormatNPZ, FormatRGB, FormatDPImageBench, FormatFolder, FormatParquet, FormatGrid} {
+	for _, format := range append(losslessFormats, FormatGrid) {
 		if !slices.Contains(f.Formats, format) {
 			continue
 		}
@@ -142,7 +127,7 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	}
 	folder, packed := slices.Contains(f.Formats, FormatFolder), slices.Contains(f.Formats, FormatParquet)
 	if folder && !packed && slices.Max(f.layout(g).Counts()) > hubFolderFiles {
-		obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, draw them with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))
+		obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, give the same command with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))
 	}
 	if folder || packed {
 		card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: g.Notes()}
@@ -153,12 +138,11 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 			return err
 		}
 	}
-	f.Complete = true
+	f.Complete, f.Kept = true, 0
 	if err := f.save(); err != nil {
 		return err
 	}
-	f.close() // Windows deletes no open file
-	return os.RemoveAll(filepath.Join(f.path, partsFolder))
+	return f.removeParts()
 }
 
 func (f *sampling) layout(g *sampler.Generator) images.Layout {

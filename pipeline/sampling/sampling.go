@@ -4,20 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -37,7 +34,7 @@ const (
 // run did.
 type SampleOptions struct {
 	Files    SharedFiles
-	Out      string // an empty or new folder, or one where the same was begun
+	Out      string // an empty or new folder, or one with the same sampling, which may get more images and formats
 	Images   *int
 	Classes  []string // drawn in turn; nil: all
 	Sampler  string
@@ -50,6 +47,12 @@ type SampleOptions struct {
 
 	Proportions string         // of the classes; "" is ProportionsBalanced
 	Counts      map[string]int // the images of each class, in place of Images, Classes and Proportions
+
+	Shard *Shard // nil: all images
+	// Finish ends the sampling in Out with the images that it has, and with the settings that it began with.
+	Finish bool
+	// Drawn, unless nil, is shown the images as they are found or drawn.
+	Drawn func(some dataset.Dataset)
 
 	Remote Remote // nil: this process draws
 }
@@ -74,10 +77,18 @@ type SampleReport struct {
 	Seconds float64 `json:"seconds"`
 	// Rate is in images a second, of those drawn.
 	Rate float64 `json:"images_per_second,omitempty"`
+	// Shard is the one that this call drew. Only the last to end reports Complete.
+	Shard *Shard `json:"shard,omitempty"`
+	// Planned is how many images were asked for, if this call ended the sampling early.
+	Planned int `json:"planned_images,omitempty"`
 }
 
 // Summary is the report for people.
 func (r *SampleReport) Summary() string {
+	if r.Shard != nil && !r.Complete {
+		return fmt.Sprintf("shard %d/%d is complete; drawn now: %d\nThe last shard to end in %s writes the data set. "+
+			"Copy shards that have folders of their own into one, and give the same command without --shard.\n", r.Shard.Index, r.Shard.Count, r.Drawn, r.Out)
+	}
 	var b strings.Builder
 	s := r.Sample
 	fmt.Fprintf(&b, "%s of run %s: %s, %s, guidance %g\n", r.Origins(), r.Run, s.Sampler, terminal.Count(s.Steps, "step"), s.Guidance)
@@ -88,6 +99,9 @@ func (r *SampleReport) Summary() string {
 	b.WriteString("\n")
 	for _, f := range r.Formats {
 		fmt.Fprintf(&b, "  %s\n", filepath.Join(r.Out, formatFile[f]))
+	}
+	if r.Planned > s.Images {
+		fmt.Fprintf(&b, "The sampling was ended early, at %d of %d images. The command that began it draws the rest.\n", s.Images, r.Planned)
 	}
 	if r.Distilled > 0 {
 		fmt.Fprintf(&b, "%d of the images, the first of their classes, are distilled.\n", r.Distilled)
@@ -132,7 +146,7 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 		obs.Note(n)
 	}
 	kind := choice.Process().Drawing(m.adapter.Device)
-	if begun, err := results.ReadSampled(filepath.Join(opts.Out, results.SampledFile)); err == nil { // else openSampling says why
+	if begun, err := results.ReadSampled(filepath.Join(opts.Out, results.SampledFile)); err == nil { // else open says why
 		kind = begun.Arithmetic
 	}
 	dev := choice.Resume(kind, obs)
@@ -140,41 +154,48 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 	if err != nil {
 		return nil, err
 	}
-	g, err := m.generator(s, dev, opts.Threads)
-	if err != nil {
-		return nil, err
-	}
-	s.Distilled, s.PublicImages = g.Count(results.OriginDistilled, s.Sample.Images), g.Credit(s.Sample.Images)
-	folder, err := openSampling(opts.Out, s)
+	folder, err := m.open(ctx, s, opts, dev, obs)
 	if err != nil {
 		return nil, err
 	}
 	defer folder.close()
 	statement, err := results.ReadStatement(m.share)
-	report := &SampleReport{Sampled: *s, Out: opts.Out, Statement: err == nil && statement.RunID == m.RunID}
-	if !folder.complete {
-		if _, err := m.handOnStatement(opts.Out); err != nil {
-			return nil, err
-		}
-		obs.Stage("sample")
-		if err := folder.find(ctx, g, obs); err != nil {
-			return nil, err
-		}
-		if opts.Remote != nil {
-			s.Arithmetic, err = opts.Remote(ctx, g, *m.Recipe, m.files, folder.parts)
-		} else {
-			report.Drawn, err = folder.draw(ctx, g, obs)
-		}
-		if err != nil {
-			return nil, err
-		}
-		report.Rate = float64(report.Drawn) / time.Since(begin).Seconds()
-		if err := folder.join(ctx, g, obs); err != nil {
+	report := &SampleReport{Out: opts.Out, Statement: err == nil && statement.RunID == m.RunID, Shard: opts.Shard, Planned: folder.planned}
+	if !folder.Complete {
+		if err := m.fill(ctx, folder, opts.Remote, report, obs); err != nil {
 			return nil, err
 		}
 	}
-	report.Complete, report.Seconds = true, time.Since(begin).Seconds()
+	report.Sampled, report.Seconds = *folder.Sampled, time.Since(begin).Seconds()
 	return report, nil
+}
+
+// fill draws the missing images, and writes the formats unless other shards are still to end.
+func (m *sharedModel) fill(ctx context.Context, f *sampling, remote Remote, report *SampleReport, obs watch.Observer) error {
+	g, err := f.generator(f.Sampled)
+	if err != nil {
+		return err
+	}
+	obs.Stage("sample")
+	if err := f.find(ctx, g, obs); err != nil {
+		return err
+	}
+	began := time.Now()
+	if remote != nil {
+		f.Arithmetic, err = remote(ctx, g, *m.Recipe, m.files, f.parts)
+	} else {
+		report.Drawn, err = f.draw(ctx, g, obs)
+	}
+	if err != nil {
+		return err
+	}
+	report.Rate = float64(report.Drawn) / max(time.Since(began), time.Millisecond).Seconds()
+	if f.shard != nil {
+		if last, err := f.endShard(ctx, obs); !last || err != nil {
+			return err
+		}
+	}
+	return f.join(ctx, g, obs)
 }
 
 // plan is what the options ask for.
@@ -237,7 +258,7 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 		}
 	}
 	s.Formats = slices.Compact(slices.Sorted(slices.Values(opts.Formats)))
-	return s, nil
+	return s, opts.Shard.check(opts.Finish)
 }
 
 // asFlag names the flag of a setting that cannot be.
@@ -269,66 +290,7 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 		g.Turn = append(g.Turn, slices.Index(m.Classes, name))
 	}
 	if s.Counts != nil {
-		g.Turn = interleave(s.Counts)
+		g.Turn = classOrder(s)
 	}
 	return g, nil
-}
-
-// openSampling makes the folder of s or opens the one that is there, and locks
-// it.
-func openSampling(path string, s *results.Sampled) (*sampling, error) {
-	if err := refuseOthers(path); err != nil {
-		return nil, err
-	}
-	f := &sampling{path: path, Sampled: s}
-	if known, err := results.ReadSampled(filepath.Join(path, results.SampledFile)); err == nil {
-		if err := f.sameAs(known); err != nil {
-			return nil, err
-		}
-		if f.complete = known.Complete && f.joined(); f.complete {
-			return f, nil
-		}
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	parts := filepath.Join(path, partsFolder)
-	if err := os.MkdirAll(parts, 0o755); err != nil {
-		return nil, rundir.Explain(parts, err)
-	}
-	var err error
-	if f.lock, err = rundir.Lock(filepath.Join(parts, "lock"), path); err != nil {
-		return nil, err
-	}
-	if err := errors.Join(disk.RemovePartial(path), f.save()); err != nil {
-		f.close()
-		return nil, err
-	}
-	return f, nil
-}
-
-// joined says whether what was asked for is there.
-func (f *sampling) joined() bool {
-	for _, format := range f.Formats {
-		if !disk.Exists(f.path, formatFile[format]) {
-			return false
-		}
-	}
-	return true
-}
-
-// refuseOthers keeps images out of a folder with other content.
-func refuseOthers(path string) error {
-	entries, err := disk.Entries(path)
-	if err != nil {
-		return fmt.Errorf("cannot use %s for images: %w", path, err)
-	}
-	if disk.Exists(path, results.SampledFile) {
-		return nil
-	}
-	for _, e := range entries { // a start that was killed leaves the parts' folder and temporary files
-		if e.Name() != partsFolder && !strings.HasPrefix(e.Name(), ".") {
-			return fmt.Errorf("%s holds other files and no images of dploda sample; choose an empty or new folder with --out", path)
-		}
-	}
-	return nil
 }

@@ -123,7 +123,7 @@ func TestSampleOnAFullDisk(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f, err := openSampling(opts.Out, s)
+	f, err := m.open(t.Context(), s, opts, choice.Current(), watch.Quiet{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,14 @@ var allowedCalls = map[string]string{
 	`pipeline: r.obs.Stage("search the nearest real images")`:                                              noImages,
 
 	// More images than the hub takes in a folder.
-	`pipeline/sampling: obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, draw them with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))`: "a constant sentence",
+	`cmd/dploda: obs.Note("to end the sampling with the images that it has, add --finish")`:                                      "a constant sentence",
+	`pipeline/internal/parts: obs.Note(fmt.Sprintf("there is no preview: %v", err))`:                                             "an error of writing synthetic images",
+	`pipeline/sampling: obs.Note("waiting for another dploda that works in " + f.path)`:                                          "the folder that the user named",
+	`pipeline/sampling: obs.Note(fmt.Sprintf("no images are kept from %s: %v", filepath.Join(f.path, formatFile[format]), err))`: "an error of reading synthetic images",
+	`pipeline/sampling: obs.Stage("keep the images that are there")`:                                                             "a constant name",
+	`pipeline: d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", d.set.Len(), planned))`:                     "counts of synthetic images",
+
+	`pipeline/sampling: obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, give the same command with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))`: "a constant sentence",
 
 	// A classifier that does not fit yet.
 	`pipeline: r.obs.Note(fmt.Sprintf("the classifier gets only %.1f %% of its synthetic training images right: training it again for %d epochs", 100**trained.Report.Fit, t.Epochs))`: "of synthetic images",

@@ -517,6 +517,7 @@ var fields = map[string]map[string]string{
 		"Phases map[string]*Phase":         "a results.Phase for each",
 		"Teacher *Teacher":                 "a results.Teacher",
 		"Direct bool":                      setting,
+		"PlannedImages int":                setting,
 		"EndedShort []ShortPhase":          counter,
 		"Score *Score":                     "a results.Score",
 		"PublicImages *PublicImages":       "of the released teacher and the base",

@@ -20,7 +20,7 @@ type Workload struct {
 
 // WorkloadOf mirrors what the run's stages compute.
 func WorkloadOf(r *runplan.Plan) Workload {
-	s, rows := r.Spec.Sample.Images, r.BaselineImages()
+	s, rows := r.SyntheticImages(), r.BaselineImages()
 	w := Workload{
 		Finetune: r.Spec.Finetune.Batch * r.Spec.Finetune.Steps, Sample: s + r.BeforeImages(),
 		Classifiers: map[string]int{},

@@ -7,25 +7,25 @@ const partTime = 30 * time.Second
 
 // Sizes are those of a device's parts, in cohorts.
 type Sizes struct {
-	unit   int // what keeps all threads busy
+	unit   int // what fills the lanes of all streams
 	most   int
 	inTime int // what fits into partTime
 }
 
-// Sizes are for a device of so many lanes and threads. No part has more than mostImages, unless one cohort does.
-func (s *Images) Sizes(lanes, threads, mostImages int) Sizes {
-	z := Sizes{unit: threads, most: max(1, mostImages/s.CohortSize())}
-	if s.CohortSize() == 1 {
-		if z.unit *= lanes; z.most > lanes {
-			z.most -= z.most % lanes // a group of lanes that is not full takes as long
-		}
+// Sizes are for a device that computes on this many streams at once, each with a group of lanes. No
+// part has more than mostImages, unless one cohort does.
+func (s *Images) Sizes(lanes, streams, mostImages int) Sizes {
+	group := max(1, lanes/s.CohortSize())
+	z := Sizes{unit: streams * group, most: max(1, mostImages/s.CohortSize())}
+	if z.most > group {
+		z.most -= z.most % group // a group of lanes that is not full takes as long
 	}
 	return z
 }
 
 // took takes in a part's time. Sizes double at most, since the images so far may have been cheap ones.
-func (z *Sizes) took(part Span, d time.Duration) {
-	z.inTime = int(time.Duration(part.To-part.From) * partTime / max(d, partTime/2))
+func (z *Sizes) took(cohorts int, d time.Duration) {
+	z.inTime = int(time.Duration(cohorts) * partTime / max(d, partTime/2))
 }
 
 // A Cutter cuts the missing cohorts of a set into parts that take at most about partTime.
@@ -35,30 +35,39 @@ type Cutter struct {
 	sizes Sizes
 }
 
-// Cutter is for one device: see Sizes.
-func (s *Images) Cutter(lanes, threads, mostImages int) *Cutter {
-	return s.cutter(s.Sizes(lanes, threads, mostImages))
-}
+// NewCutter is for one device.
+func NewCutter(gaps []Span, sizes Sizes) *Cutter { return &Cutter{gaps, countCohorts(gaps), sizes} }
 
-func (s *Images) cutter(sizes Sizes) *Cutter {
-	c := &Cutter{gaps: s.Missing(), sizes: sizes}
-	for _, gap := range c.gaps {
-		c.left += gap.To - gap.From
+func countCohorts(spans []Span) (n int) {
+	for _, s := range spans {
+		n += s.To - s.From
 	}
-	return c
+	return n
 }
 
 // More reports whether a part is left.
 func (c *Cutter) More() bool { return len(c.gaps) > 0 }
 
-// Next returns the next part, small enough for the rest to have about so many. Parts so shrink toward
-// the end, and workers finish together (guided self-scheduling).
-func (c *Cutter) Next(parts int) Span { return c.cut(c.sizes, parts) }
+// Next returns the parts to draw at once: several, where one gap would not fill the device.
+func (c *Cutter) Next() (batch []Span) {
+	for rest := max(0, c.left-c.size(c.sizes, 1)); c.left > rest; {
+		batch = append(batch, c.take(c.left-rest))
+	}
+	return batch
+}
 
-func (c *Cutter) cut(z Sizes, parts int) Span {
+// cut returns the next part, small enough for the rest to have about this many parts. They so shrink
+// toward the end, and workers finish together (guided self-scheduling).
+func (c *Cutter) cut(z Sizes, parts int) Span { return c.take(c.size(z, parts)) }
+
+func (c *Cutter) size(z Sizes, parts int) int {
 	units := max(1, min(c.left/parts+z.unit-1, z.inTime)/z.unit)
+	return min(units*z.unit, z.most)
+}
+
+func (c *Cutter) take(cohorts int) Span {
 	gap := &c.gaps[0]
-	next := Span{gap.From, min(gap.To, gap.From+min(units*z.unit, z.most))}
+	next := Span{gap.From, min(gap.To, gap.From+cohorts)}
 	c.left -= next.To - next.From
 	if gap.From = next.To; gap.From == gap.To {
 		c.gaps = c.gaps[1:]
@@ -66,5 +75,5 @@ func (c *Cutter) cut(z Sizes, parts int) Span {
 	return next
 }
 
-// Took takes in a part's time.
-func (c *Cutter) Took(part Span, d time.Duration) { c.sizes.took(part, d) }
+// Took takes in a batch's time.
+func (c *Cutter) Took(batch []Span, d time.Duration) { c.sizes.took(countCohorts(batch), d) }

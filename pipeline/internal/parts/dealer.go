@@ -47,7 +47,7 @@ type Dealt struct {
 
 // Dealer is for workers whose parts have these sizes, by their kind of device.
 func (s *Images) Dealer(sizes func(kind string) Sizes) *Dealer {
-	return &Dealer{cutter: s.cutter(Sizes{}), sizes: sizes, hands: map[string]*hand{}}
+	return &Dealer{cutter: NewCutter(s.Missing(), Sizes{}), sizes: sizes, hands: map[string]*hand{}}
 }
 
 // More reports whether a part is left.
@@ -113,6 +113,6 @@ func (d *Dealer) Drawn(part Dealt, by string, took time.Duration) {
 	h.parts, h.cohorts = h.parts-1, h.cohorts-n
 	if h = d.hands[by]; h != nil {
 		h.drawn, h.seconds = decay*h.drawn+float64(n), decay*h.seconds+took.Seconds()
-		h.sizes.took(part.Span, underWay*took)
+		h.sizes.took(n, underWay*took)
 	}
 }

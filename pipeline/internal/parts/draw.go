@@ -48,3 +48,26 @@ func Ranges(indices []int) iter.Seq2[int, int] {
 		}
 	}
 }
+
+// CohortLanes is the field of Images for a generator.
+func CohortLanes(g *sampler.Generator) int {
+	if s, ok := sampler.First[sampler.Steerer](g); ok {
+		return s.CohortSize()
+	}
+	return 1
+}
+
+// DrawParts draws some parts at once, and stores them.
+func (s *Images) DrawParts(ctx context.Context, c *sampler.Compiled, batch []Span) error {
+	var indices []int
+	for _, part := range batch {
+		indices = append(indices, s.Indices(part)...)
+	}
+	pixels, labels, err := Draw(ctx, c, indices)
+	for i := 0; i < len(batch) && err == nil; i++ {
+		n := len(s.Indices(batch[i]))
+		err = s.Put(ctx, batch[i], pixels[:n*s.Size], labels[:n*s.LabelSize])
+		pixels, labels = pixels[n*s.Size:], labels[n*s.LabelSize:]
+	}
+	return err
+}

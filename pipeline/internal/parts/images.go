@@ -25,10 +25,16 @@ type Images struct {
 	LabelSize   int             // probabilities of an image
 	// ReleasedPart is the size of the numbered parts that releases up to 6cf3527 may have left in the store.
 	ReleasedPart int
+	// CohortLanes is how many lanes a cohort takes, even if the set has only some of its images.
+	CohortLanes int
+	// OnPart, unless nil, is shown each part that is found or stored.
+	OnPart func(indices []int, pixels []uint8)
 
 	order   []int        // the indices of all images, cohort by cohort
 	starts  []int        // of each cohort in order, and then its end
 	largest int          // cohort
+	length  int          // of order, unless the set was truncated
+	needed  int          // the cohorts that have images below length
 	parts   map[int]part // by their first cohort
 }
 
@@ -60,15 +66,24 @@ func (s *Images) first(label string) (first int, ours bool) {
 }
 
 // Len is the number of images.
-func (s *Images) Len() int { return len(s.order) }
+func (s *Images) Len() int { return s.length }
 
 func (s *Images) cohorts() int { return len(s.starts) - 1 }
 
-// CohortSize is the number of images in the largest cohort.
+// CohortSize is the number of images in a whole cohort.
 func (s *Images) CohortSize() int { return s.largest }
 
 // Indices are those of a part's images, in the order in which it stores them.
 func (s *Images) Indices(part Span) []int { return s.order[s.starts[part.From]:s.starts[part.To]] }
+
+func (s *Images) reset() {
+	s.parts, s.order, s.starts, s.largest = map[int]part{}, nil, []int{0}, max(1, s.CohortLanes)
+	for cohort := range s.Cohorts {
+		s.order = append(s.order, cohort...)
+		s.starts, s.largest = append(s.starts, len(s.order)), max(s.largest, len(cohort))
+	}
+	s.length, s.needed = len(s.order), s.cohorts()
+}
 
 // Scan finds the stored parts. It removes those that are damaged, or of other images.
 func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
@@ -76,18 +91,14 @@ func (s *Images) Scan(ctx context.Context, obs watch.Observer) error {
 	if err != nil {
 		return err
 	}
-	s.parts, s.order, s.starts, s.largest = map[int]part{}, nil, []int{0}, 1
-	for cohort := range s.Cohorts {
-		s.order = append(s.order, cohort...)
-		s.starts, s.largest = append(s.starts, len(s.order)), max(s.largest, len(cohort))
-	}
+	s.reset()
 	for _, ref := range refs {
 		if first, ours := s.first(ref.Label); !ours || s.admit(ref, first) {
 			continue
 		}
 		path := s.Store.Local.Path(ref)
 		obs.Note(path + " is damaged: its images are drawn again")
-		if err := os.Remove(path); err != nil {
+		if err := os.RemoveAll(path); err != nil { // another shard may have removed it
 			return err
 		}
 	}
@@ -113,9 +124,15 @@ func (s *Images) admit(ref checkpoint.Ref, first int) bool {
 	}
 	to, whole := slices.BinarySearch(s.starts, s.starts[first]+len(pixels)/s.Size)
 	if whole && to > s.parts[first].to {
-		s.parts[first] = part{ref, to, kind}
+		s.add(first, part{ref, to, kind}, pixels)
 	}
 	return whole
+}
+
+func (s *Images) add(first int, p part, pixels []uint8) {
+	if s.parts[first] = p; s.OnPart != nil {
+		s.OnPart(s.Indices(Span{first, p.to}), pixels)
+	}
 }
 
 func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, kind string, err error) {
@@ -139,8 +156,8 @@ func (s *Images) read(ref checkpoint.Ref) (pixels []uint8, labels []float32, kin
 func (s *Images) Missing() (gaps []Span) {
 	next := 0
 	for _, first := range append(slices.Sorted(maps.Keys(s.parts)), s.cohorts()) {
-		if first > next {
-			gaps = append(gaps, Span{next, first})
+		if to := min(first, s.needed); to > next {
+			gaps = append(gaps, Span{next, to})
 		}
 		next = max(next, s.parts[first].to)
 	}
@@ -148,12 +165,39 @@ func (s *Images) Missing() (gaps []Span) {
 }
 
 // Stored is the number of images that are not missing.
-func (s *Images) Stored() int {
-	n := s.Len()
-	for _, gap := range s.Missing() {
-		n -= len(s.Indices(gap))
+func (s *Images) Stored() int { return s.Len() - s.Count(s.Missing()) }
+
+// Count is the number of images in some spans.
+func (s *Images) Count(spans []Span) (n int) {
+	for _, span := range spans {
+		for _, i := range s.Indices(span) {
+			if i < s.length {
+				n++
+			}
+		}
 	}
 	return n
+}
+
+// EarlyEnd is the size of the set if it is ended now. A set is always the first images, so that the
+// classes keep their proportions. It ends at the first gap, unless that would lose over a tenth of the
+// stored images: then it has as many as are stored, and its gaps are still to be drawn.
+func (s *Images) EarlyEnd() int {
+	stored := s.Stored()
+	if gaps := s.Missing(); gaps != nil {
+		if first := slices.Min(s.order[s.starts[gaps[0].From]:]); 10*first >= 9*stored {
+			return first
+		}
+	}
+	return stored
+}
+
+// Truncate cuts the set to its first n images. It stays stored as it was, so this is not durable.
+func (s *Images) Truncate(n int) {
+	s.length = n
+	for slices.Min(s.Indices(Span{s.needed - 1, s.needed})) >= n {
+		s.needed--
+	}
 }
 
 // Put durably stores a part's images, one after another in CHW order, and their soft labels.
@@ -172,7 +216,7 @@ func (s *Images) PutFrom(ctx context.Context, kind string, span Span, pixels []u
 	}
 	ref, err := s.Store.put(ctx, s.label(span.From), sections)
 	if err == nil {
-		s.parts[span.From] = part{ref, span.To, kind}
+		s.add(span.From, part{ref, span.To, kind}, pixels)
 	}
 	return err
 }
@@ -182,8 +226,8 @@ func (s *Images) Kinds() map[string]int {
 	drawn, next := map[string]int{}, 0
 	for _, first := range slices.Sorted(maps.Keys(s.parts)) {
 		p := s.parts[first]
-		if from := max(first, next); from < p.to && p.kind != "" {
-			drawn[p.kind] += len(s.Indices(Span{from, p.to}))
+		if from := max(first, next); from < min(p.to, s.needed) && p.kind != "" {
+			drawn[p.kind] += s.Count([]Span{{from, p.to}})
 		}
 		next = max(next, p.to)
 	}
@@ -198,26 +242,18 @@ func (s *Images) Each(ctx context.Context, visit func(image []uint8) error) (sof
 	}
 	soft = make([]float32, s.Len()*s.LabelSize)
 	next, waiting := 0, map[int][]uint8{}
-	for _, first := range slices.Sorted(maps.Keys(s.parts)) {
-		if err := ctx.Err(); err != nil {
-			return nil, err
+	return soft, s.All(func(i int, image []uint8, labels []float32) error {
+		if i >= s.Len() {
+			return nil
 		}
-		pixels, labels, _, err := s.read(s.parts[first].ref)
-		if err != nil {
-			return nil, fmt.Errorf("%w; give the same command again, and it is drawn again", err)
-		}
-		for k, i := range s.Indices(Span{first, s.parts[first].to}) {
-			if i >= next && waiting[i] == nil { // the first part counts: another kind rounds otherwise
-				waiting[i] = slices.Clone(pixels[k*s.Size:][:s.Size])
-				copy(soft[i*s.LabelSize:], labels[k*s.LabelSize:][:s.LabelSize])
+		waiting[i] = slices.Clone(image)
+		copy(soft[i*s.LabelSize:], labels)
+		for ; waiting[next] != nil; next++ {
+			if err := visit(waiting[next]); err != nil {
+				return err
 			}
-			for ; waiting[next] != nil; next++ {
-				if err := visit(waiting[next]); err != nil {
-					return nil, err
-				}
-				delete(waiting, next)
-			}
+			delete(waiting, next)
 		}
-	}
-	return soft, nil
+		return ctx.Err()
+	})
 }

@@ -109,10 +109,10 @@ func TestPartsGrowWhileTheyAreQuick(t *testing.T) {
 		{10, time.Minute, []int{20, 20}},
 	} {
 		s := inCohorts(t, tc.cohort)
-		c := s.Cutter(16, 2, 200)
+		c := NewCutter(s.Missing(), s.Sizes(16, 2, 200))
 		for _, want := range tc.want {
-			part := c.Next(1)
-			got := len(s.Indices(part))
+			part := c.Next()
+			got := s.Count(part)
 			if c.Took(part, time.Duration(got)*tc.each); got != want {
 				t.Errorf("%+v: a part of %d images, not %d", tc, got, want)
 			}
@@ -121,10 +121,11 @@ func TestPartsGrowWhileTheyAreQuick(t *testing.T) {
 }
 
 func TestWorkersFinishWithinACohortOfEachOther(t *testing.T) {
-	c, drawn := inCohorts(t, 2).Cutter(16, 1, 1000), make([]int, 8)
+	s := inCohorts(t, 2)
+	c, drawn := NewCutter(s.Missing(), s.Sizes(2, 1, 1000)), make([]int, 8)
 	for c.More() {
-		part := c.Next(4 * len(drawn))
-		c.Took(part, time.Second)
+		part := c.cut(c.sizes, 4*len(drawn))
+		c.Took([]Span{part}, time.Second)
 		drawn[0] += part.To - part.From // the first to be idle
 		slices.Sort(drawn)
 	}

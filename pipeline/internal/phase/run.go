@@ -1,6 +1,7 @@
 package phase
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -27,7 +28,11 @@ type Run struct {
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
+	EndedAt    int                // the images of a sampling that was ended early; else 0
 }
+
+// SyntheticImages is how many images the run hands out.
+func (r *Run) SyntheticImages() int { return cmp.Or(r.EndedAt, r.Spec.Sample.Images) }
 
 // Add appends a method's phase, if the config asks for it.
 func (r *Run) Add(m Method) error {
@@ -62,7 +67,7 @@ func (r *Run) Epsilon(mechanisms ...plan.Mechanism) (float64, error) {
 
 // BaselineImages is the size of the training sets that the report compares with the run's: enough
 // for a fair figure, few enough not to cost more than the run.
-func (r *Run) BaselineImages() int { return min(600, r.Spec.Sample.Images) }
+func (r *Run) BaselineImages() int { return min(600, r.SyntheticImages()) }
 
 // Sigma is the noise's standard deviation in a released sum, in the units of the contributions.
 func Sigma(m plan.Mechanism) float64 { return float64(m.SigmaInt) * m.GridUnit() }

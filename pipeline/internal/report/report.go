@@ -34,14 +34,18 @@ type Run struct {
 
 // New holds what is known before anything is judged.
 func (r *Run) New(kind string) *results.Report {
-	return &results.Report{
+	rep := &results.Report{
 		Name: r.Spec.Name, TestMode: r.TestMode,
 		EpsilonBudget: r.Spec.Privacy.Epsilon, Delta: r.Spec.Privacy.Delta,
 		Workers: r.Spec.Workers.Count, Steps: r.Training().Steps, Parameters: r.Dim(),
-		SyntheticImages: r.Spec.Sample.Images, Device: choice.For(kind).String(), Version: buildinfo.Version,
+		SyntheticImages: r.SyntheticImages(), Device: choice.For(kind).String(), Version: buildinfo.Version,
 		BaselineImages: r.BaselineImages(), Classifiers: []*results.Classifier{}, Phases: map[string]*results.Phase{},
 		Base: r.Base.Traits.PublicData, BaseHash: r.Base.Hash, Settings: string(r.Spec.Shareable()),
 	}
+	if rep.SyntheticImages < r.Spec.Sample.Images {
+		rep.PlannedImages = r.Spec.Sample.Images
+	}
+	return rep
 }
 
 // sharedSeconds are the stages' wall times. Those in which private images are read or computed
@@ -83,7 +87,7 @@ func (r *Run) finishRates(rep *results.Report) {
 		rep.ImagesPerSecond = float64(r.Spec.Finetune.Batch*r.Spec.Finetune.Steps) / s
 	}
 	if s := rep.Seconds[rundir.StageSample]; s > 0 {
-		rep.SamplesPerSec = float64(r.Spec.Sample.Images) / s
+		rep.SamplesPerSec = float64(r.SyntheticImages()) / s
 	}
 }
 
@@ -155,7 +159,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	if r.Encoder != nil {
 		s.Describe("", fmt.Sprintf("holds only if the public encoder (DINOv2, sha256 %s) has not learned from the private images", r.Encoder.Hash))
 	}
-	if n := r.Spec.Sample.Images; g != nil {
+	if n := r.SyntheticImages(); g != nil {
 		origins := results.CountOrigins(n, g.Count(results.OriginDistilled, n), g.Credit(n))
 		s.HandsOut(origins.String(), origins.Public)
 	}

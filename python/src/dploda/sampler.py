@@ -45,6 +45,8 @@ class Sampler:
     def draw(self, n: int | None, fresh: bool, seed: int | None, proportions: Proportions | None,
              counts: Mapping[Any, int] | None, options: Mapping[str, Any]) -> Samples:
         options = keywords.as_flags(options, reserved=("run", "format"))
+        if options.keys() & {"shard", "finish"}:
+            raise TypeError("shard= and finish= need a folder that outlasts the call: use the command `dploda sample --out DIR`")
         if fresh and seed is not None:
             raise TypeError("fresh=True chooses a seed at random: leave seed= out")
         if counts is not None and len(counts) == 0:

@@ -101,7 +101,7 @@ func (p *clusters) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learne
 }
 
 func (p *clusters) Report(_ context.Context, o *phase.Outcome) error {
-	d := &results.Distilled{Images: o.Generator.Count(results.OriginDistilled, p.run.Spec.Sample.Images), Rounds: p.run.Spec.Distill.Rounds, EpsilonAlone: o.EpsilonAlone}
+	d := &results.Distilled{Images: o.Generator.Count(results.OriginDistilled, p.run.SyntheticImages()), Rounds: p.run.Spec.Distill.Rounds, EpsilonAlone: o.EpsilonAlone}
 	link, _ := sampler.First[*Link](o.Generator)
 	for k, motifs := range link.Motifs {
 		if d.Clusters += len(motifs); len(motifs) == 0 {

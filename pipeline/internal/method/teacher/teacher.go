@@ -127,7 +127,7 @@ func (p *Phase) Report(ctx context.Context, o *phase.Outcome) error {
 	link, _ := sampler.First[*Link](o.Generator)
 	t, e := link.Teacher, link.Encoder
 	section := &results.Teacher{EpsilonAlone: o.EpsilonAlone, Steps: p.spec.Steps, Encoder: e.Name, EncoderHash: e.Hash, Licence: e.Licence, Rule: p.rule(t)}
-	o.Report.Teacher, o.Report.PublicImages = section, o.Generator.Credit(p.run.Spec.Sample.Images)
+	o.Report.Teacher, o.Report.PublicImages = section, o.Generator.Credit(p.run.SyntheticImages())
 	for k, name := range p.run.Classes {
 		if !t.Knows(k) {
 			section.Unknown = append(section.Unknown, name)
