@@ -22,7 +22,7 @@ import (
 )
 
 // privatePackages compute contributions. The devices have a conformance suite of their own.
-var privatePackages = []string{"./internal/method/...", "./internal/phase", "./internal/phase/clipped", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/phase", "./internal/phase/clipped", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
@@ -30,11 +30,11 @@ var mayBeUnreached = map[string]string{
 	"Start: a.KeepClasses(p.run.Base.Base)": "copies public weights",
 	"contribute: t.scale[lane] = 0":         "zeroes an example whose loss is not a number",
 	"Accumulate: clear(sum)":                "wipes after an error",
-	"statistics: p = p.Thumbnails()":        "only steering takes thumbnails",
-	"compile: return nil, g.err":            "passes an error on",
-	"encode: return g.image":                "follows an error",
+	"Record: p = p.Thumbnails()":            "only steering takes thumbnails",
+	"Compile: return nil, g.err":            "passes an error on",
+	"Record: return g.Image":                "follows an error",
 	"prefetch: continue":                    "leaves an unknown unit to an error",
-	"encode: g.err = fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", e.Hash)": "makes an error",
+	"Record: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
 	"addClipped: return":                            "drops a vector that is not a number",
 	"State: panic(err) // a field of another type":  "depends on types alone",
 	"stretch: return":                               "leaves a zero vector",
@@ -154,10 +154,10 @@ func loadCode(t *testing.T) *privateCode {
 	return c
 }
 
-// reachableFromTasks are the methods Task and Accumulate, and the functions that these name, transitively.
+// reachableFromTasks are the methods Task and Accumulate, those of a statistics.Network, and the functions that these name, transitively.
 func (c *privateCode) reachableFromTasks() (found []*ast.FuncDecl) {
 	for _, f := range c.functions {
-		if f.Name.Name == "Task" || f.Name.Name == "Accumulate" {
+		if slices.Contains([]string{"Task", "Accumulate", "Record", "Augment"}, f.Name.Name) {
 			found = append(found, f)
 		}
 	}

@@ -126,8 +126,9 @@ var layers = map[string][]string{
 		"pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
+	"pipeline/internal/statistics": {"model", "internal"}, // of one image; no units, no sums
 	"pipeline/internal/method": {
-		"pipeline/internal/phase", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
+		"pipeline/internal/phase", "pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
 	// What is known before a run: no private image, no ledger's file, no noise.

@@ -159,7 +159,7 @@ func (t *training) setComponents(restore []float32) {
 	if offsets == nil {
 		return
 	}
-	t.structure.Denoise(offsets, noises)
+	t.Structure().Denoise(offsets, noises)
 	for _, offset := range offsets {
 		linalg.Multiply(offset, offset, restore)
 	}

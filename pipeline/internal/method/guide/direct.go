@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker/task"
@@ -29,7 +30,7 @@ func newDirect(r *phase.Run) (phase.Phase, error) {
 	s := newSettings(r, image, [2]int(image[1:]))
 	s.Direct, s.format3 = true, r.Encoder == nil
 	if !s.valid() || s.Classes < 2 || s.Classes > maxClasses {
-		return nil, fmt.Errorf("direct.kind guide takes sides of 1 to %d pixels and 2 to %d classes, not %dx%d and %d", maxSide, maxClasses, image[1], image[2], s.Classes)
+		return nil, fmt.Errorf("direct.kind guide takes sides of 1 to %d pixels and 2 to %d classes, not %dx%d and %d", statistics.MaxSide, maxClasses, image[1], image[2], s.Classes)
 	}
 	for t := &s.Thumbnail; t[0]*t[1] > maxMappedArea; {
 		t[0], t[1] = (t[0]+1)/2, (t[1]+1)/2
@@ -45,7 +46,7 @@ func newDirect(r *phase.Run) (phase.Phase, error) {
 		Releases: results.ClassifierFile + " also holds each class's noised count, and noised means of the private images' texture statistics and edge maps",
 	}
 	p.mentionEncoder()
-	filters, err := safetensors.Encode(newTextureModel(s).tensors()[:1], nil)
+	filters, err := safetensors.Encode(newRelease(s).tensors()[:1], nil)
 	r.SetDirect(p, filters, "its filters are fixed")
 	return p, err
 }

@@ -12,6 +12,9 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
 // withEncoder is the method in a run that has one.
@@ -38,7 +41,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 	if n := right(t, &release{r.settings, r.models[1:]}, encoder, data); n < data.Len()/2 {
 		t.Errorf("the encoder's classifier is right on %d of %d images, and chance on a third", n, data.Len())
 	}
-	e, err := newExtractor(m, square, encoder, cpu.New(), 1)
+	e, err := statistics.NewExtractor(m.kind, square, encoder, cpu.New(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -53,15 +56,13 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 			t.Fatal(err)
 		}
 		const crops = 256
-		examples := make([]example, crops)
-		for i := range examples {
-			examples[i] = example{image: c.Images[i%len(c.Images)], box: r.Encoder.box(random)}
-		}
-		statistics, err := e.extract(t.Context(), crops, func(i int) example { return examples[i] })
+		vectors, err := e.Extract(t.Context(), crops, func(i int) statistics.Example {
+			return statistics.Example{Image: c.Images[i%len(c.Images)], Random: random}
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
-		mean := linalg.Combine(slices.Concat(statistics...), slices.Repeat([]float32{1.0 / crops}, crops))
+		mean := linalg.Combine(slices.Concat(vectors...), slices.Repeat([]float32{1.0 / crops}, crops))
 		return linalg.Norm(linalg.Combine(slices.Concat(m.standardise(mean, mean), m.means[spotted*m.dim:][:m.dim]), []float32{1, -1}))
 	}
 	if with, without, against := mismatch(4), mismatch(0), mismatch(-4); !(with < without && without < against) {
@@ -104,7 +105,7 @@ func TestBothTrainingsGoOnFromAnyStep(t *testing.T) {
 }
 
 func TestAGuideRefusesAnotherEncoder(t *testing.T) {
-	s := settings{Image: [3]int{1, 12, 12}, Thumbnail: [2]int{12, 12}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0), Encoder: newEncoding(vit.Random(1), square)}
+	s := settings{Image: [3]int{1, 12, 12}, Thumbnail: [2]int{12, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0), Encoder: pooled.NewSettings(vit.Random(1), square)}
 	for _, encoder := range []*vit.Model{nil, vit.Random(2)} {
 		if _, err := (link{newRelease(s)}).Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder}); err == nil {
 			t.Error("it steers without its encoder")
@@ -115,8 +116,8 @@ func TestAGuideRefusesAnotherEncoder(t *testing.T) {
 // The means are random, so the encoder would change every pixel.
 func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
 	encoder := vit.Random(1)
-	s := settings{Image: [3]int{1, 48, 12}, Thumbnail: [2]int{48, 12}, Depth: compactDepth, Classes: 2, Steering: steeringFor(0)}
-	s.Encoder = newEncoding(encoder, s.image())
+	s := settings{Image: [3]int{1, 48, 12}, Thumbnail: [2]int{48, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0)}
+	s.Encoder = pooled.NewSettings(encoder, s.image())
 	s.Encoder.Pass.Steps, s.Encoder.Pass.Rate, s.Encoder.Gain = 4, 1e-4, 1000 // the textures hardly count
 	r, third := randomRelease(t, s, phasetest.Random(0)), s.image().Len()/3
 	groundOverThing := func() float32 {

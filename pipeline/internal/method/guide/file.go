@@ -5,6 +5,9 @@ import (
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
 // settings are the metadata of a guide's file.
@@ -14,11 +17,11 @@ type settings struct {
 	texture.Depth
 	Classes int `json:"classes"`
 	// Components are those of each class that have means of their own; 0 if it has only one mean.
-	Components int      `json:"components,omitempty"`
-	Steering   steering `json:"steering"`
+	Components int               `json:"components,omitempty"`
+	Steering   textures.Steering `json:"steering"`
 	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
-	Direct  bool      `json:"direct,omitempty"`
-	Encoder *encoding `json:"encoder,omitempty"`
+	Direct  bool             `json:"direct,omitempty"`
+	Encoder *pooled.Settings `json:"encoder,omitempty"`
 
 	format3 bool // a stopped run of release 43d9c5f must resume to the same bytes
 }
@@ -33,26 +36,32 @@ func (s settings) thumbnail() device.Shape {
 
 func (s settings) enlarges() bool { return s.image() != s.thumbnail() }
 
-// maxSide bounds an image's height and width.
-const maxSide = 256
-
 func (s settings) valid() bool {
 	const maxLevels = 8
 	i, t := s.image(), s.thumbnail()
-	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= maxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
-		s.Components >= 0 && s.Components <= maxCohort && s.Steering.valid() && (s.Encoder == nil || s.Encoder.valid())
+	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= statistics.MaxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
+		s.Components >= 0 && s.Components <= textures.MaxCohort && s.Steering.Valid() && (s.Encoder == nil || s.Encoder.Valid())
 }
 
 // A release is what a guide's file holds.
 type release struct {
 	settings
-	models []*model // of the texture statistics, and then of the encoder's if there is one
+	models []*model // one for each kind
+}
+
+// kinds are the guide's kinds of statistics, in the order of their training. The first is required.
+func (s *settings) kinds() []statistics.Kind {
+	kinds := []statistics.Kind{textures.New(s.image(), s.thumbnail(), s.Depth, &s.Steering)}
+	if s.Encoder != nil {
+		kinds = append(kinds, pooled.New(s.Encoder))
+	}
+	return kinds
 }
 
 func newRelease(s settings) *release {
-	r := &release{s, []*model{newTextureModel(s)}}
-	if s.Encoder != nil {
-		r.models = append(r.models, newEncoderModel(s))
+	r := &release{settings: s}
+	for _, k := range r.kinds() {
+		r.models = append(r.models, newModel(k, s.Classes, s.Components))
 	}
 	return r
 }
@@ -83,7 +92,7 @@ func decode(content []byte) (r *release, _ error) {
 		container = format3
 	}
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
-		if !s.valid() || s.Classes > values/minClassValues/(1+s.Components) || s.Encoder != nil && s.Classes*(1+s.Components)*s.Encoder.dim() > values {
+		if !s.valid() || s.Classes > values/minClassValues/(1+s.Components) || s.Encoder != nil && s.Classes*(1+s.Components)*s.Encoder.Dim() > values {
 			return nil
 		}
 		r = newRelease(s)

@@ -1,11 +1,12 @@
 // Package guide is the method that releases each class's mean statistics and a linear classifier of them. The
-// statistics describe textures and, given a pre-trained encoder, things. Drawn images are steered by the gradients of both.
+// statistics describe textures and, given a pre-trained encoder, objects. Drawn images are steered by the gradients of both.
 package guide
 
 import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
@@ -15,6 +16,9 @@ import (
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
@@ -32,7 +36,7 @@ type guide struct {
 	run      *phase.Run
 	settings settings
 	descent  float64 // the classifier's share of the steps
-	prior    prior
+	priors   priors
 	// encoderOnly gives the encoder all steps, so that an audit's few reach it.
 	encoderOnly bool
 }
@@ -57,11 +61,11 @@ func settingsOf(r *phase.Run) settings {
 }
 
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: steeringFor(0)}
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0)}
 	if r.Encoder != nil {
-		s.Encoder = newEncoding(r.Encoder, s.image())
+		s.Encoder = pooled.NewSettings(r.Encoder, s.image())
 		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
-			s.Encoder.Pass = encodedPass(g.EncoderSteps)
+			s.Encoder.Pass = pooled.PassOf(g.EncoderSteps)
 		}
 	}
 	return s
@@ -80,7 +84,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, nil
 	}
 	if !Fits(r) {
-		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", maxSide, maxClasses)
+		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", statistics.MaxSide, maxClasses)
 	}
 	return calibrate(r)
 }
@@ -108,7 +112,7 @@ func (p *guide) mentionEncoder() {
 
 // subsampled calibrates a mechanism, and sets the depth that its noise allows.
 func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan.Mechanism, error) {
-	if p.settings.Encoder != nil && encoderSteps(steps) < config.MinGuideSteps {
+	if p.settings.Encoder != nil && slices.Min(p.divideSteps(steps)) < config.MinGuideSteps {
 		return plan.Mechanism{}, fmt.Errorf("a guide with an encoder needs at least %d steps, not %d", 3*config.MinGuideSteps, steps)
 	}
 	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) (dim int) {
@@ -188,6 +192,6 @@ func auditedEncoder(r *phase.Run, steps int) error {
 	p, _ := phase.Find[*guide](r.Phases)
 	r.Encoder = vit.Random(1)
 	p.settings.format3, p.settings.Components = false, 2
-	p.settings.Encoder, p.encoderOnly = newEncoding(r.Encoder, p.settings.image()), true
+	p.settings.Encoder, p.encoderOnly = pooled.NewSettings(r.Encoder, p.settings.image()), true
 	return nil
 }

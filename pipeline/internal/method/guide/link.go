@@ -1,16 +1,11 @@
 package guide
 
 import (
-	"context"
 	_ "embed"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/resample"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -53,81 +48,14 @@ func describe(content []byte) (string, error) {
 
 // statistics names them for people.
 func (s settings) statistics() string {
-	if s.Encoder != nil {
-		return "texture statistics and features of a pre-trained encoder"
+	var names []string
+	for _, k := range s.kinds() {
+		names = append(names, k.About().Name)
 	}
-	return "texture statistics"
+	return strings.Join(names, " and ")
 }
 
 func (l link) CohortSize() int { return l.Steering.Cohort }
-
-// passes implements sampler.Steering. Those that a guide does not have are nil.
-type passes struct {
-	*release
-	prepare, finish, encoded, enlarged *optimizer
-}
-
-func (l link) Compile(g *sampler.Generator) (_ sampler.Steering, err error) {
-	compile := func(shape device.Shape, p pass, models []*model) (o *optimizer) {
-		if err == nil {
-			o, err = l.newOptimizer(g.Device, shape, p, models, g.Encoder)
-		}
-		return o
-	}
-	s, textures := l.Steering, l.models[:1]
-	p := &passes{release: l.release, prepare: compile(l.thumbnail(), s.Prepare, textures), finish: compile(l.thumbnail(), s.Finish, textures)}
-	if l.Encoder != nil {
-		p.encoded = compile(l.image(), l.Encoder.Pass, l.models)
-	}
-	if l.enlarges() && s.Enlarge.Steps > 0 {
-		p.enlarged = compile(l.image(), s.Enlarge, textures)
-	}
-	return p, err
-}
-
-func (p *passes) Prepare(ctx context.Context, cohorts []sampler.Cohort) error {
-	return p.prepare.steer(ctx, cohorts)
-}
-
-func (p *passes) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
-	return p.finish.steer(ctx, cohorts)
-}
-
-func (p *passes) Enlarge(ctx context.Context, cohorts []sampler.Cohort) (err error) {
-	if p.enlarges() {
-		for _, c := range cohorts {
-			p.interpolate(c)
-		}
-	}
-	for _, o := range []*optimizer{p.enlarged, p.encoded} {
-		if err == nil && o != nil {
-			err = o.steer(ctx, cohorts)
-		}
-	}
-	return err
-}
-
-func (p *passes) Close() {
-	for _, o := range []*optimizer{p.prepare, p.finish, p.encoded, p.enlarged} {
-		if o != nil {
-			device.Close(o.Executable)
-		}
-	}
-}
-
-// interpolate enlarges thumbnails, and adds the grain from which their detail grows.
-func (p *passes) interpolate(c sampler.Cohort) {
-	shape := p.image()
-	scaler, grain := resample.New(p.thumbnail(), shape.H, shape.W), make([]float32, shape.H*shape.W)
-	for i, thumbnail := range c.Images {
-		c.Images[i] = make([]float32, shape.Len())
-		resample.Scale(scaler, c.Images[i], thumbnail)
-		c.Random.Normals(grain)
-		for plane := range slices.Chunk(c.Images[i], len(grain)) {
-			linalg.AddScaled(plane, p.Steering.Grain, grain)
-		}
-	}
-}
 
 func (l link) ClassCounts() []float32 { return l.texture().counts }
 

@@ -25,10 +25,10 @@ func (t *training) setMeans(e clipped.Means) {
 		linalg.WeightedSum(difference, 1, mean, -1, pooled)
 	}
 	t.denoiseUnbiased(differences, noises)
-	t.structure.Denoise([][]float32{pooled}, []float32{pooledNoise})
+	t.Structure().Denoise([][]float32{pooled}, []float32{pooledNoise})
 
 	restore := slices.Clone(t.emphasis) // its inverse
-	if t.pyramid != nil {
+	if t.RawMetric {
 		linalg.Multiply(restore, t.gains, t.emphasis)
 	}
 	linalg.Multiply(t.Pooled, pooled, restore)
@@ -48,8 +48,8 @@ func (t *training) setMeans(e clipped.Means) {
 func (t *training) setRelevance() {
 	const priorClasses = 3
 	own := float32(t.classes-1) / float32(t.classes-1+priorClasses)
-	t.structure.Equalise(t.Relevance)
-	for _, b := range t.blocks {
+	t.Structure().Equalise(t.Relevance)
+	for _, b := range t.Blocks {
 		block := t.Relevance[b.From:b.To]
 		mean := linalg.Sum(block) / float32(len(block))
 		for j, v := range block {
@@ -71,7 +71,7 @@ func (t *training) denoiseUnbiased(differences [][]float32, noises []float32) {
 		variance := float32((1-float32(2*t.shares[k]))*noises[k]*noises[k]) + pooled
 		signals[k] = linalg.Inner(d, d) - float32(float32(len(d))*variance)
 	}
-	t.structure.Denoise(differences, noises)
+	t.Structure().Denoise(differences, noises)
 	for k, d := range differences {
 		linalg.Scale(d, min(max(signals[k]/(linalg.Inner(d, d)+1e-20), 1), maxStretch))
 	}

@@ -3,22 +3,21 @@ package guide
 import (
 	"slices"
 
-	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
 // A model knows one kind of statistics: each class's mean features, and a linear classifier of them for equally
 // likely classes. An image's features are its statistics, less their centre, times their gains.
 type model struct {
-	pyramid      *texture.Pyramid // of texture statistics; nil for an encoder's
-	encoding     *encoding        // of an encoder's; else nil
-	blocks       []texture.Block
+	statistics.Info
+	kind         statistics.Kind
 	classes, dim int
 	components   int // of each class, or 0
 
-	whitening     []float32 // [level][texture.WhiteningSize]
 	centre, gains []float32
 	means         []float32 // [class][feature]
 	noise         []float32 // [class]: the standard deviation of the noise in its means
@@ -29,30 +28,14 @@ type model struct {
 	known  []float32 // 1 for a class that the classifier recognises more often than chance, else 0
 }
 
-func newTextureModel(s settings) *model {
-	weights, biases := texture.Filters(s.Image[0])
-	p := texture.New(s.Image[0], [2]int(s.Image[1:]), s.Thumbnail, s.Depth, weights, biases)
-	return (&model{pyramid: p, blocks: p.Blocks, classes: s.Classes, components: s.Components, dim: p.Dim}).allocate()
-}
-
-func newEncoderModel(s settings) *model {
-	m := &model{encoding: s.Encoder, classes: s.Classes, components: s.Components}
-	for range len(s.Encoder.Layers) + 1 {
-		m.blocks = append(m.blocks, texture.Block{From: m.dim, To: m.dim + s.Encoder.Width})
-		m.dim += s.Encoder.Width
-	}
-	return m.allocate()
-}
-
-func (m *model) allocate() *model {
+func newModel(k statistics.Kind, classes, components int) *model {
+	m := &model{Info: k.About(), kind: k, classes: classes, components: components, dim: k.About().Dim()}
 	for _, t := range m.layout() {
 		size := 1
 		for _, n := range t.dims {
 			size *= n
 		}
-		if *t.data == nil {
-			*t.data = make([]float32, size)
-		}
+		*t.data = make([]float32, size)
 	}
 	return m
 }
@@ -64,13 +47,6 @@ type tensor struct {
 }
 
 func (m *model) layout() (tensors []tensor) {
-	if p := m.pyramid; p != nil {
-		tensors = []tensor{
-			{"filters", &p.Weights, texture.FilterDims(p.Colours)},
-			{"biases", &p.Biases, []int{len(p.Biases)}},
-			{"whitening", &m.whitening, []int{len(p.Levels), texture.WhiteningSize}},
-		}
-	}
 	if m.components > 0 {
 		tensors = append(tensors, tensor{"offsets", &m.offsets, []int{m.classes, m.components, m.dim}}, tensor{"proportions", &m.proportions, []int{m.classes, m.components}})
 	}
@@ -88,15 +64,19 @@ func (m *model) layout() (tensors []tensor) {
 }
 
 // name is that of one of the model's tensors, in the file and on a device.
-func (m *model) name(tensor string) string {
-	if m.encoding != nil {
-		return "encoder." + tensor
+func (m *model) name(tensor string) string { return m.Prefix + tensor }
+
+// fitted is the kind's part of the state.
+func (m *model) fitted() (fields phase.Fields) {
+	for _, t := range m.Fitted {
+		fields = append(fields, t.Data)
 	}
-	return tensor
+	return fields
 }
 
 // tensors share the model's memory.
-func (m *model) tensors() (tensors []safetensors.Tensor) {
+func (m *model) tensors() []safetensors.Tensor {
+	tensors := slices.Concat(m.Constant, m.Fitted)
 	for _, t := range m.layout() {
 		tensors = append(tensors, safetensors.Tensor{Name: m.name(t.name), Dims: t.dims, Data: *t.data})
 	}
@@ -104,8 +84,8 @@ func (m *model) tensors() (tensors []safetensors.Tensor) {
 }
 
 // standardise writes the features of an image's statistics.
-func (m *model) standardise(features, statistics []float32) []float32 {
-	copy(features, statistics)
+func (m *model) standardise(features, values []float32) []float32 {
+	copy(features, values)
 	linalg.AddScaled(features, -1, m.centre)
 	linalg.Multiply(features, features, m.gains)
 	return features

@@ -7,94 +7,72 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
-	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
-const className, targetName, velocityName, varianceName, rateName, averagingName = "class", "target", "velocity", "variance", "rate", "averaging"
+// The names of the op list's inputs and outputs.
+const (
+	className, targetName, statisticsName               = "class", "target", "statistics"
+	velocityName, varianceName, rateName, averagingName = "velocity", "variance", "rate", "averaging"
+)
 
 // An optimizer takes cohorts through a pass. Its op list is one step, and the pixels stay on the device between steps.
 type optimizer struct {
-	*program
-	*release
-	pass       pass
-	shape      device.Shape
-	models     []*model // that steer
-	statistics []int    // how many each has at this shape
+	*statistics.Program
+	settings
+	pass  pass
+	terms []term
 }
 
-func (r *release) newOptimizer(dev device.Device, shape device.Shape, p pass, models []*model, encoder *vit.Model) (_ *optimizer, err error) {
-	o, g, number := &optimizer{release: r, pass: p, shape: shape, models: models}, newGraph(shape, encoder), device.Shape{C: 1, H: 1, W: 1}
-	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, shape), g.Input(averagingName, number)
-	for _, m := range models {
-		statistics, target := g.statistics(m), g.Index(m.name(targetName), m.classes*(1+m.components))
+// A term is a model that steers.
+type term struct {
+	*model
+	statistics.Objective
+	length int // of its statistics at the pass's shape
+}
+
+func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, err error) {
+	o, g, number := &optimizer{settings: r.settings, pass: p}, statistics.NewGraph(p.shape, gen.Encoder), device.Shape{C: 1, H: 1, W: 1}
+	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
+	decay := p.Momentum
+	for _, m := range r.models {
+		if !p.takes(m) {
+			continue
+		}
+		values, target := m.kind.Record(g), g.Index(m.name(targetName), m.classes*(1+m.components))
 		if m.components > 0 {
-			g.Output(m.name(statisticsName), statistics)
+			g.Output(m.name(statisticsName), values)
 		}
-		o.statistics = append(o.statistics, g.Shape(statistics).Len())
-		momentum := device.Momentum{
-			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: shape.H, W: shape.W}), Averaging: averaging,
-			G: g.Pullback(statistics, g.Match(statistics, class, target, o.matching(g, m, g.Shape(statistics).Len())), g.image), X: g.image,
-			Smoothing: r.Steering.smoothing(), Decay: p.Momentum, Gain: 1,
-		}
-		if e := m.encoding; e != nil { // it adds to the velocity that the texture's gradient has left
-			momentum.Smoothing, momentum.Decay, momentum.Gain = e.Smoothing, 1, e.Gain
-		}
-		g.Momentum(momentum)
+		length := g.Shape(values).Len()
+		t := term{m, m.kind.Objective(p.Pass, m.gains, m.dim-length), length}
+		g.Momentum(device.Momentum{
+			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: p.shape.H, W: p.shape.W}), Averaging: averaging,
+			G: g.Pullback(values, g.Match(values, class, target, t.matching(g, r.Steering.Cohort)), g.Image), X: g.Image,
+			Smoothing: t.Smoothing, Decay: decay, Gain: t.Gain,
+		})
+		o.terms, decay = append(o.terms, t), 1 // later terms add to the velocity that the first has left
 	}
-	g.Step(g.image, velocity, g.Input(rateName, number))
-	g.Output(imageName, g.image)
-	o.program, err = g.compile(dev)
+	g.Step(g.Image, velocity, g.Input(rateName, number))
+	g.Output(statistics.ImageName, g.Image)
+	o.Program, err = g.Compile(gen.Device)
 	return o, err
 }
 
-// matching is for the last n of a model's statistics.
-func (o *optimizer) matching(g *graph, m *model, n int) device.Matching {
-	s, first := o.Steering, m.dim-n
+func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
 	vector := func(name string, values []float32) device.ParamID {
-		return g.constant(m.name(name), values, len(values))
+		return g.Constant(t.name(name), values, len(values))
 	}
-	match := device.Matching{
-		Cohort: s.Cohort, Classifier: s.Classifier, Temperature: s.Temperature,
-		Centre: vector("centre", m.centre), Gains: vector("gains", m.gains), Metric: vector("metric", o.metric(m, first)),
-		Pooled: vector("pooled", m.Pooled), Relevance: vector("relevance", m.Relevance), Known: vector("known", m.known),
-		Means: g.constant(m.name("means"), m.targets(s.Cohort), m.classes*(1+m.components), m.dim), Weights: g.constant(m.name("weights"), m.Weights, m.classes, logistic.Inputs(m.dim)),
+	return device.Matching{
+		Cohort: cohort, Classifier: t.Objective.Classifier, Temperature: t.Temperature, Skews: t.Skews,
+		Centre: vector("centre", t.centre), Gains: vector("gains", t.gains), Metric: vector("metric", t.Metric),
+		Pooled: vector("pooled", t.Pooled), Relevance: vector("relevance", t.Relevance), Known: vector("known", t.known),
+		Means:   g.Constant(t.name("means"), t.targets(cohort), t.classes*(1+t.components), t.dim),
+		Weights: g.Constant(t.name("weights"), t.Weights, t.classes, logistic.Inputs(t.dim)),
 	}
-	if e := m.encoding; e != nil {
-		match.Classifier, match.Temperature = e.Classifier, e.Temperature
-	}
-	for _, b := range m.blocks {
-		if b.Kind != texture.Peaks || b.From < first {
-			continue
-		}
-		outward := s.Fade
-		if b.Level > m.pyramid.Thumbnail {
-			outward = s.Grow
-		}
-		for least := b.From - first; least < b.To-first; least += 2 {
-			match.Skews = append(match.Skews, device.Skew{At: least, Up: s.Fade, Down: outward}, device.Skew{At: least + 1, Up: outward, Down: s.Fade})
-		}
-	}
-	return match
-}
-
-// metric is the weight of each feature's squared error, from the first on. Errors in textures count
-// without the gains, which suit the noise but stress what nobody sees.
-func (o *optimizer) metric(m *model, first int) []float32 {
-	if m.encoding != nil {
-		return slices.Repeat([]float32{1}, m.dim)
-	}
-	metric, weights := make([]float32, m.dim), [...]float32{texture.Gram: 1, texture.Peaks: o.pass.Peaks, texture.Plain: o.Steering.Maps}
-	for _, b := range m.blocks {
-		for j := max(b.From, first); j < b.To; j++ {
-			metric[j] = weights[b.Kind] / (m.gains[j] * m.gains[j])
-		}
-	}
-	return metric
 }
 
 // A member is an image of a cohort, in a lane.
@@ -108,11 +86,11 @@ type member struct {
 func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 	var members []member
 	for c := range cohorts {
-		for i, spread := range spreads(cohorts[c].Images, o.shape) {
+		for i, spread := range spreads(cohorts[c].Images, o.pass.shape) {
 			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * (o.Steering.MinSpread + spread)})
 		}
 	}
-	return o.withStream(func(s device.Stream) error {
+	return o.WithStream(func(s device.Stream) error {
 		err := o.load(s, members)
 		for step := 0; step < o.pass.Steps && err == nil; step++ {
 			if err = errors.Join(ctx.Err(), o.schedule(s, members, step)); err == nil {
@@ -122,7 +100,7 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 				err = o.retarget(s, members)
 			}
 		}
-		if err != nil || o.pass.Steps <= 0 {
+		if err != nil {
 			return err
 		}
 		return store(s, members)
@@ -130,11 +108,11 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 }
 
 func (o *optimizer) load(s device.Stream, members []member) (err error) {
-	zeros := make([]float32, o.shape.Len())
+	zeros := make([]float32, o.pass.shape.Len())
 	for lane, m := range members {
-		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(imageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
-		for _, model := range o.models {
-			err = errors.Join(err, s.SetIndex(model.name(targetName), lane, m.Class), s.SetInput(model.name(varianceName), lane, zeros[:o.shape.H*o.shape.W]))
+		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(statistics.ImageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
+		for _, t := range o.terms {
+			err = errors.Join(err, s.SetIndex(t.name(targetName), lane, m.Class), s.SetInput(t.name(varianceName), lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
 		}
 	}
 	return err
@@ -146,8 +124,8 @@ func (o *optimizer) schedule(s device.Stream, members []member, step int) (err e
 	for lane, m := range members {
 		rate[0] = m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)
 		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
-		if e := o.models[len(o.models)-1].encoding; e != nil {
-			err = errors.Join(err, s.SetInput(boxName, lane, e.box(m.Random)))
+		for _, t := range o.terms {
+			err = errors.Join(err, t.kind.Augment(s, lane, m.Random))
 		}
 	}
 	return err
@@ -155,17 +133,17 @@ func (o *optimizer) schedule(s device.Stream, members []member, step int) (err e
 
 // retarget gives each member a component of its class in place of the class, by its statistics of the last step.
 func (o *optimizer) retarget(s device.Stream, members []member) (err error) {
-	for i, m := range o.models {
+	for _, m := range o.terms {
 		for first := 0; first < len(members); first += o.Steering.Cohort {
-			class, statistics := members[first].Class, make([][]float32, o.Steering.Cohort)
+			class, values := members[first].Class, make([][]float32, o.Steering.Cohort)
 			if !m.hasComponents(class) {
 				continue
 			}
-			for j := range statistics {
-				statistics[j] = make([]float32, o.statistics[i])
-				err = errors.Join(err, s.Output(m.name(statisticsName), first+j, statistics[j]))
+			for j := range values {
+				values[j] = make([]float32, m.length)
+				err = errors.Join(err, s.Output(m.name(statisticsName), first+j, values[j]))
 			}
-			for j, k := range m.assign(class, statistics, o.metric(m, m.dim-o.statistics[i])) {
+			for j, k := range m.assign(class, values, m.Metric) {
 				err = errors.Join(err, s.SetIndex(m.name(targetName), first+j, m.classes+class*m.components+k))
 			}
 		}
@@ -175,7 +153,7 @@ func (o *optimizer) retarget(s device.Stream, members []member) (err error) {
 
 func store(s device.Stream, members []member) error {
 	for lane, m := range members {
-		if err := s.Output(imageName, lane, m.image); err != nil {
+		if err := s.Output(statistics.ImageName, lane, m.image); err != nil {
 			return err
 		}
 		if !linalg.Clamp(m.image, 1) {

@@ -8,18 +8,24 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
 // A predictor classifies by the sum of its models' logits.
-type predictor []*extractor
+type predictor []extractor
+
+type extractor struct {
+	*statistics.Extractor
+	model *model
+}
 
 func (r *release) newPredictor(encoder *vit.Model, dev device.Device, threads int) (p predictor, _ error) {
 	for _, m := range r.models {
-		e, err := newExtractor(m, r.image(), encoder, dev, threads)
+		e, err := statistics.NewExtractor(m.kind, r.image(), encoder, dev, threads)
 		if err != nil {
 			return nil, err
 		}
-		p = append(p, e)
+		p = append(p, extractor{e, m})
 	}
 	return p, nil
 }
@@ -30,12 +36,12 @@ func (p predictor) Predict(ctx context.Context, images classifier.Images) (predi
 		n, classes := min(prefetchImages, images.Len()-first), p[0].model.classes
 		logits := make([]float32, n*classes)
 		for _, e := range p {
-			statistics, err := e.extract(ctx, n, func(i int) example { return e.read(images, first+i) })
+			vectors, err := e.Extract(ctx, n, func(i int) statistics.Example { return statistics.ExampleOf(images.Image(first + i)) })
 			if err != nil {
 				return nil, err
 			}
 			input := make([]float32, logistic.Inputs(e.model.dim))
-			for i, s := range statistics {
+			for i, s := range vectors {
 				linalg.AddScaled(logits[i*classes:][:classes], 1, e.model.Logits(input, e.model.standardise(s, s)))
 			}
 		}

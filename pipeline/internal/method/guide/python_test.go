@@ -9,8 +9,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/numeric/linalg"
@@ -18,9 +16,11 @@ import (
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/internal/vit/vittest"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
 // The error of steered images is measured against how far the steering moved them.
@@ -57,8 +57,8 @@ for case in json.load(sys.stdin):
 func randomRelease(t *testing.T, s settings, random *draws.Stream) *release {
 	r := newRelease(s)
 	for _, m := range r.models {
-		fit, err := (&guide{run: &phase.Run{Spec: new(config.RunSpec)}}).newTraining(m, plan.Mechanism{})
-		if err != nil {
+		fit := &training{model: m, deviations: make([]float32, m.dim), emphasis: make([]float32, m.dim)}
+		if err := new(priors).apply(fit); err != nil {
 			t.Fatal(err)
 		}
 		fit.setGains(slices.Clone(fit.deviations), 0)
@@ -73,16 +73,16 @@ func randomRelease(t *testing.T, s settings, random *draws.Stream) *release {
 
 // pyTorchCase has what such a guide computes. folder is that of an encoder, or "".
 func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]any {
-	s.Classes, s.Steering = 3, steeringFor(1)
+	s.Classes, s.Steering = 3, textures.SteeringFor(1)
 	s.Steering.Cohort, s.Steering.Prepare.Steps, s.Steering.Finish.Steps, s.Steering.Enlarge.Steps = 3, 2, 1, 1
 	if s.format3 {
-		s.Steering = s.Steering.inFormat3()
+		s.Steering = s.Steering.InFormat3()
 	}
 	s.Steering.Classifier = 1 // so that its weight is not clipped
 	var encoder *vit.Model
 	if folder != "" {
 		encoder = loaded(t, folder)
-		s.Encoder = newEncoding(encoder, s.image())
+		s.Encoder = pooled.NewSettings(encoder, s.image())
 		s.Encoder.Pass.Steps, s.Encoder.Classifier = 2, 1
 	}
 	random := phasetest.Random(0)
@@ -101,14 +101,14 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 		cohortDraws.Normals(grain[i])
 	}
 	for s.Encoder != nil && len(boxes) < s.Encoder.Pass.Steps*s.Steering.Cohort {
-		boxes = append(boxes, s.Encoder.box(cohortDraws))
+		boxes = append(boxes, s.Encoder.Box(cohortDraws))
 	}
 	m, image, passes := r.texture(), noise(s.image()), compiled(t, r, encoder)
-	e, err := newExtractor(m, s.image(), nil, cpu.New(), 1)
+	e, err := statistics.NewExtractor(m.kind, s.image(), nil, cpu.New(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
-	statistics, extracting := e.extract(t.Context(), 1, func(int) example { return example{image: image} })
+	vectors, extracting := e.Extract(t.Context(), 1, func(int) statistics.Example { return statistics.Example{Image: image} })
 	file, encoding := r.encode()
 	cohorts := []sampler.Cohort{{Class: class, Images: finished, Random: phasetest.Random(1)}}
 	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared}}),
@@ -116,7 +116,7 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 	if err != nil {
 		t.Fatal(err)
 	}
-	features := m.standardise(statistics[0], statistics[0])
+	features := m.standardise(vectors[0], vectors[0])
 	return map[string]any{
 		"file": file, "settings": s, "class": class, "encoder": folder, "image": image, "features": features,
 		"logits": m.Logits(make([]float32, logistic.Inputs(m.dim)), features),

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
 // A schedule trains a guide's models one after the other, in the steps of one mechanism. It implements phase.Estimator.
@@ -17,31 +18,43 @@ type schedule struct {
 	trainings []*training
 }
 
-// encoderSteps are those of so many that go to an encoder's statistics. They are fewer than the texture's, and need less of ε.
-func encoderSteps(steps int) int { return steps / 3 }
-
-// divide returns each model's part of a mechanism.
-func (p *guide) divide(m plan.Mechanism) []plan.Mechanism {
-	if p.settings.Encoder == nil {
-		return []plan.Mechanism{m}
-	}
-	first, second := m, m
-	second.Steps = encoderSteps(m.Steps)
+// divideSteps gives each kind its share, and the first what rounding leaves.
+func (p *guide) divideSteps(steps int) []int {
+	kinds, total := p.settings.kinds(), 0
+	parts := make([]int, len(kinds))
 	if p.encoderOnly {
-		second.Steps = m.Steps
+		parts[len(parts)-1] = steps
+		return parts
 	}
-	first.Steps -= second.Steps
-	return []plan.Mechanism{first, second}
+	for _, k := range kinds {
+		total += k.About().Share
+	}
+	parts[0] = steps
+	for i := 1; i < len(kinds); i++ {
+		parts[i] = steps * kinds[i].About().Share / total
+		parts[0] -= parts[i]
+	}
+	return parts
+}
+
+// plan returns the trainings of a mechanism, without their priors.
+func (p *guide) plan(m plan.Mechanism) (trainings []*training) {
+	steps := p.divideSteps(m.Steps)
+	for i, model := range newRelease(p.settings).models {
+		part := m
+		part.Steps = steps[i]
+		trainings = append(trainings, p.newTraining(model, part, p.thinning(model, m)))
+	}
+	return trainings
 }
 
 func (p *guide) newSchedule(m plan.Mechanism) (*schedule, error) {
-	s, parts := &schedule{settings: p.settings, mechanism: m}, p.divide(m)
-	for i, model := range newRelease(p.settings).models {
-		t, err := p.newTraining(model, parts[i])
-		if err != nil {
+	s := &schedule{settings: p.settings, mechanism: m, trainings: p.plan(m)}
+	for _, t := range s.trainings {
+		if err := p.priors.apply(t); err != nil {
 			return nil, err
 		}
-		s.trainings, s.Fields = append(s.trainings, t), append(s.Fields, t.fields()...)
+		s.Fields = append(s.Fields, t.fields()...)
 	}
 	return s, nil
 }
@@ -94,9 +107,9 @@ func (s *schedule) Update(step int, sum []float32) error {
 func (s *schedule) Encode() ([]byte, error) {
 	first, last := s.trainings[0], s.trainings[len(s.trainings)-1]
 	r := &release{s.settings, []*model{first.model}}
-	r.Steering = steeringFor(linalg.Dot(first.shares, first.noise))
+	r.Steering = textures.SteeringFor(linalg.Dot(first.shares, first.noise))
 	if r.format3 {
-		r.Steering = r.Steering.inFormat3()
+		r.Steering = r.Steering.InFormat3()
 	}
 	if r.Encoder != nil && last.informative() {
 		r.models, r.Steering.Enlarge = append(r.models, last.model), warmupFor(first.skill(), last.skill())

@@ -1,103 +1,121 @@
 package guide
 
 import (
-	"cmp"
+	"context"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/resample"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
-// steering says how images are steered. The file carries it, so that new defaults leave stored runs as they are.
-type steering struct {
-	Cohort int `json:"cohort"` // the images whose mean features are matched to their class's
-	// The passes before the network, after it, and on enlarged thumbnails.
-	Prepare pass    `json:"prepare"`
-	Finish  pass    `json:"finish"`
-	Enlarge pass    `json:"enlarge"`
-	Grain   float32 `json:"grain"` // the noise from which an enlarged thumbnail grows its detail
+// A hook is a method of sampler.Steering.
+type hook int
 
-	// Maps weighs their squared errors beside the Gram matrices'.
-	Maps float32 `json:"maps"`
-	// A peak's gradient is multiplied by Grow where it strengthens a spot at a coarse level. Elsewhere it
-	// would leave specks, and is multiplied by Fade.
-	Grow float32 `json:"grow"`
-	Fade float32 `json:"fade"`
-	// The classifier's gradient has this weight times its probability of another class at Temperature. It is never
-	// stronger than the means', which keep it from writing its answer into patterns that real images lack.
-	Classifier  float32 `json:"classifier"`
-	Temperature float32 `json:"temperature"`
+const (
+	prepare hook = iota
+	finish
+	enlarge
+)
 
-	// The image's gradient is blurred by so many pixels, and its chroma is weighted down.
-	Blur       float64 `json:"blur"`
-	ChromaBlur float64 `json:"chroma_blur"`
-	Chroma     float32 `json:"chroma"`
-	Coarse     float32 `json:"coarse,omitempty"` // only format 3 weights the low frequencies up
-	// As in Adam, the gradient is divided by the root of its second moment, over about Memory steps and a Window of pixels.
-	Memory  int     `json:"memory"`
-	Window  float64 `json:"window,omitempty"`
-	Epsilon float32 `json:"epsilon"`
-	// A rate is multiplied by MinSpread plus an image's deviation from its cohort: what all images share needs little change.
-	MinSpread float32 `json:"min_spread"`
-}
-
-// A pass is gradient descent whose rate falls to zero.
+// A pass has its place in the sampling chain.
 type pass struct {
-	Steps    int     `json:"steps"`
-	Rate     float32 `json:"rate"`
-	Momentum float32 `json:"momentum"`
-	Peaks    float32 `json:"peaks"` // as Maps; one pixel says less about a large image
+	statistics.Pass
+	hook  hook
+	shape device.Shape
+	slow  bool // slow statistics steer too
 }
 
-// steeringFor is for class means with so much noise in a feature. With more, it trusts the many fine
-// statistics less, and the few peaks more.
-func steeringFor(noise float32) steering {
-	noise = min(noise, 2)
-	return steering{
-		Prepare: pass{Steps: 12, Rate: 0.14, Momentum: 0.75, Peaks: 0.2},
-		Finish:  pass{Steps: 24, Rate: 0.04, Momentum: 0.85, Peaks: 0.2},
-		Enlarge: pass{Steps: 36, Rate: 0.06, Momentum: 0.87, Peaks: 0.02},
+func (p pass) takes(m *model) bool { return p.slow || !m.Slow }
 
-		Cohort: 16, Grain: 0.015, Maps: 0.3, Grow: 1 + float32(2*noise), Fade: 0.1, Classifier: 3, Temperature: 2.3,
-		Blur: float64(0.43 + float32(noise/8)), ChromaBlur: 0.6, Chroma: 0.25,
-		Memory: 5, Window: 1, Epsilon: 0.1, MinSpread: 0.1,
+// passes are the guide's, in their order.
+func (s settings) passes() []pass {
+	passes := []pass{{s.Steering.Prepare, prepare, s.thumbnail(), false}, {s.Steering.Finish, finish, s.thumbnail(), false}}
+	if s.enlarges() {
+		passes = append(passes, pass{s.Steering.Enlarge, enlarge, s.image(), false})
 	}
-}
-
-// Format 3 has no keys for these blurs.
-const format3CoarseBlur, format3Window = 2, 1
-
-func (s steering) inFormat3() steering {
-	s.Coarse, s.Window = 1.5, 0
-	return s
+	if s.Encoder != nil {
+		passes = append(passes, pass{s.Encoder.Pass, enlarge, s.image(), true})
+	}
+	return slices.DeleteFunc(passes, func(p pass) bool { return p.Steps <= 0 })
 }
 
 // warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
-var warmup = pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
+var warmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
 // warmupFor takes the skills of both classifiers. Where textures tell clearly less than the encoder, they would fix
 // the wrong outlines.
-func warmupFor(textures, encoder float32) pass {
+func warmupFor(textures, encoder float32) statistics.Pass {
 	const clearly = 1.1
 	if encoder > clearly*textures {
-		return pass{}
+		return statistics.Pass{}
 	}
 	return warmup
 }
 
-// smoothing is that of the texture's gradient.
-func (s steering) smoothing() device.Smoothing {
-	return device.Smoothing{
-		Blur: s.Blur, ChromaBlur: s.ChromaBlur, Chroma: s.Chroma, CoarseBlur: format3CoarseBlur, Coarse: s.Coarse,
-		Window: cmp.Or(s.Window, format3Window), Epsilon: s.Epsilon,
+// steering implements sampler.Steering.
+type steering struct {
+	*release
+	optimizers []*optimizer
+}
+
+func (l link) Compile(g *sampler.Generator) (sampler.Steering, error) {
+	s := &steering{release: l.release}
+	for _, p := range l.passes() {
+		o, err := l.newOptimizer(g, p)
+		if err != nil {
+			s.Close()
+			return nil, err
+		}
+		s.optimizers = append(s.optimizers, o)
+	}
+	return s, nil
+}
+
+func (s *steering) run(ctx context.Context, h hook, cohorts []sampler.Cohort) (err error) {
+	for _, o := range s.optimizers {
+		if o.pass.hook == h && err == nil {
+			err = o.steer(ctx, cohorts)
+		}
+	}
+	return err
+}
+
+func (s *steering) Prepare(ctx context.Context, cohorts []sampler.Cohort) error {
+	return s.run(ctx, prepare, cohorts)
+}
+
+func (s *steering) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
+	return s.run(ctx, finish, cohorts)
+}
+
+func (s *steering) Enlarge(ctx context.Context, cohorts []sampler.Cohort) error {
+	if s.enlarges() {
+		for _, c := range cohorts {
+			s.interpolate(c)
+		}
+	}
+	return s.run(ctx, enlarge, cohorts)
+}
+
+func (s *steering) Close() {
+	for _, o := range s.optimizers {
+		device.Close(o.Executable)
 	}
 }
 
-const (
-	maxCohort = 16 // the processor's lanes
-	maxSteps  = 1000
-	minBlur   = 0.1
-)
-
-func (s steering) valid() bool {
-	return min(s.Cohort, s.Memory) >= 1 && s.Cohort <= maxCohort && s.Temperature > 0 && min(s.Blur, s.ChromaBlur, s.smoothing().Window) >= minBlur &&
-		max(s.Prepare.Steps, s.Finish.Steps, s.Enlarge.Steps) <= maxSteps
+// interpolate enlarges thumbnails, and adds the grain from which their detail grows.
+func (s *steering) interpolate(c sampler.Cohort) {
+	shape := s.image()
+	scaler, grain := resample.New(s.thumbnail(), shape.H, shape.W), make([]float32, shape.H*shape.W)
+	for i, thumbnail := range c.Images {
+		c.Images[i] = make([]float32, shape.Len())
+		resample.Scale(scaler, c.Images[i], thumbnail)
+		c.Random.Normals(grain)
+		for plane := range slices.Chunk(c.Images[i], len(grain)) {
+			linalg.AddScaled(plane, s.Steering.Grain, grain)
+		}
+	}
 }

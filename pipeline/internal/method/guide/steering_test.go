@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
 var square = device.Shape{C: 1, H: 12, W: 12}
@@ -176,7 +177,8 @@ func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
 				t.Errorf("format %d is wrong about the key %s", format, key)
 			}
 		}
-		if window := decoded(t, file).Steering.smoothing().Window; window != 1 {
+		m := decoded(t, file).texture()
+		if window := m.kind.Objective(warmup, m.gains, 0).Smoothing.Window; window != 1 {
 			t.Errorf("format %d has a window of %v", format, window)
 		}
 	}
@@ -184,7 +186,7 @@ func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
 
 // The settings are fuzzed, since changes at random places of a file would nearly all hit its tensors.
 func FuzzDecode(f *testing.F) {
-	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Components: 2, Steering: steeringFor(0)}
+	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Components: 2, Steering: textures.SteeringFor(0)}
 	s.Steering.Cohort = 1
 	m := newRelease(s)
 	linalg.Fill(m.texture().gains, 1)

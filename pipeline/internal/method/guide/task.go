@@ -2,6 +2,7 @@ package guide
 
 import (
 	"context"
+	"errors"
 	"hash/crc32"
 	"sync"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/worker/task"
 )
 
@@ -31,10 +33,10 @@ type guideTask struct {
 // A source has the statistics of a worker's images for one training.
 type source struct {
 	*training
-	*extractor
+	*statistics.Extractor
 	worker     *phase.Worker
 	codes      *phase.Cache[uint8]   // the quantised features
-	encoded    *phase.Cache[float32] // an encoder's statistics, which outlast the changes of centre and gains; else nil
+	encoded    *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains; else nil
 	prefetched map[uint32][]float32
 	readers    sync.Pool
 }
@@ -61,21 +63,22 @@ func (t *guideTask) SetParameters(state []byte) error {
 			return err
 		}
 	}
-	t.source.codes.SetKey(current.whitening, current.centre, current.gains)
-	if current.pyramid == nil {
-		return nil
+	key := [][]float32{current.centre, current.gains}
+	for _, tensor := range current.Fitted {
+		key, err = append(key, tensor.Data), errors.Join(err, t.source.SetParam(tensor.Name, tensor.Data))
 	}
-	return t.source.SetParam("whitening", current.whitening)
+	t.source.codes.SetKey(key...)
+	return err
 }
 
 func (t *guideTask) newSource(of *training) (*source, error) {
 	w := t.worker
-	e, err := newExtractor(of.model, t.schedule.image(), t.encoder, w.Device, w.Threads)
+	e, err := statistics.NewExtractor(of.kind, t.schedule.image(), t.encoder, w.Device, w.Threads)
 	if err != nil {
 		return nil, err
 	}
-	s := &source{training: of, extractor: e, worker: w, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
-	if of.encoding != nil {
+	s := &source{training: of, Extractor: e, worker: w, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
+	if of.Slow {
 		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)
 	}
 	s.readers.New = func() any { return &reader{s, make([]float32, of.dim), make([]float32, logistic.Inputs(of.dim))} }
@@ -101,8 +104,8 @@ func (t *guideTask) Accumulate(ctx context.Context, step uint64, key [32]byte, i
 		if err == nil {
 			err = t.blocks.Accumulate(ctx, step, key, ids[:n], sum)
 		}
-		for _, statistics := range t.source.prefetched {
-			clear(statistics)
+		for _, values := range t.source.prefetched {
+			clear(values)
 		}
 		if err != nil {
 			clear(sum)
@@ -126,10 +129,10 @@ func (s *source) prefetch(ctx context.Context, ids []uint32) (n int, _ error) {
 			}
 		}
 	}
-	statistics, err := s.extract(ctx, len(missing), func(j int) example { return s.read(s.worker.Data, int(missing[j])) })
+	vectors, err := s.Extract(ctx, len(missing), func(j int) statistics.Example { return statistics.ExampleOf(s.worker.Data.Image(int(missing[j]))) })
 	s.prefetched = make(map[uint32][]float32, len(missing))
 	for j, i := range missing {
-		s.prefetched[i] = statistics[j]
+		s.prefetched[i] = vectors[j]
 	}
 	return n, err
 }
@@ -143,11 +146,11 @@ type reader struct {
 func (r *reader) label(i int) int { return r.worker.Data.Label(i) }
 
 func (r *reader) exact(i int) []float32 {
-	statistics := r.prefetched[uint32(i)]
+	values := r.prefetched[uint32(i)]
 	if r.encoded != nil {
-		statistics = r.encoded.Get(i, func() []float32 { return append([]float32(nil), statistics...) })
+		values = r.encoded.Get(i, func() []float32 { return append([]float32(nil), values...) })
 	}
-	return r.standardise(r.features, statistics)
+	return r.standardise(r.features, values)
 }
 
 // quantised features are the same whether or not the cache has room for them.

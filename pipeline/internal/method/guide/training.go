@@ -6,7 +6,6 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
@@ -34,8 +33,7 @@ const (
 type training struct {
 	*model
 	direct    bool
-	mechanism plan.Mechanism // with its own steps alone
-	structure shrinkage.Structure
+	mechanism plan.Mechanism    // with its own steps alone
 	ends      [descentStage]int // the step after each stage's last
 	margin    float32
 	thinning  uint32 // one unit in so many is selected
@@ -56,22 +54,17 @@ func (m *model) classDim() int { return max(clipped.Dim(m.classes, m.dim), len(m
 // sumDim is that of the longest sum.
 func (m *model) sumDim() int { return max(m.classDim(), clipped.Dim(m.classes*m.components, m.dim)) }
 
-func (p *guide) newTraining(m *model, part plan.Mechanism) (*training, error) {
+func (p *guide) newTraining(m *model, part plan.Mechanism, thinning uint32) *training {
 	floats := func(n int) []float32 { return make([]float32, n) }
 	t := &training{
-		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part), thinning: p.thinning(m, part),
+		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part), thinning: thinning,
 		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
 	centred := p.centreSteps(m, part)
 	t.ends = [...]int{centred, centred + 1, max(centred+2, part.Steps-int(p.descent*float64(part.Steps-centred)))}
 	t.initClustering()
-	if m.encoding != nil {
-		t.setEncoderPrior()
-		return t, nil
-	}
-	t.structure = m.pyramid.Structure()
-	return t, p.prior.apply(t)
+	return t
 }
 
 // fields are its state.
@@ -101,7 +94,7 @@ func (p *guide) margin(part plan.Mechanism) float32 {
 }
 
 func (p *guide) thinning(m *model, part plan.Mechanism) uint32 {
-	if m.encoding != nil {
+	if m.Slow {
 		return uint32(max(1, p.run.Spec.Nominal()/maxBatch))
 	}
 	return uint32(max(1, p.run.Batch(part)/max(part.NoiseMultiplier(), 1)/uncachedSignal))
@@ -131,7 +124,7 @@ func (t *training) estimator() clipped.Means {
 
 // broadcast is all of the state that the workers read in the next step.
 func (t *training) broadcast() phase.Fields {
-	fields := phase.Fields{&t.step, &t.totals.Radius, t.whitening, t.centre, t.gains, t.emphasis, t.Pooled}
+	fields := slices.Concat(phase.Fields{&t.step, &t.totals.Radius}, t.fitted(), phase.Fields{t.centre, t.gains, t.emphasis, t.Pooled})
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
@@ -144,7 +137,7 @@ func (t *training) broadcast() phase.Fields {
 // selected are those of a unit's images that the next step reads. That depends on no other unit.
 func (t *training) selected(images []uint32, data classifier.Images) []uint32 {
 	most, round := maxUncached, int(t.step)
-	if t.encoding != nil {
+	if t.Slow {
 		most, round = maxEncoded, 0
 	} else if t.stage() >= meanStage {
 		return images
@@ -183,7 +176,8 @@ func (t *training) update(sum []float32) {
 	switch e := t.estimator(); t.stage() {
 	case centreStage:
 		e.Add(sum)
-		t.recentre(e.Mean(0, 1))
+		mean, noise := e.Mean(0, 1)
+		t.kind.Recentre(t.centre, mean, noise)
 		e.Reset(e.Radius)
 	case deviationStage:
 		e.Add(sum)

@@ -1,4 +1,4 @@
-package guide
+package pooled
 
 import (
 	"math"
@@ -9,11 +9,12 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
-// encoding says how a pre-trained encoder sees an image, and how its statistics steer. These are the mean patch
+// Settings say how a pre-trained encoder sees an image, and how its statistics steer. These are the mean patch
 // tokens of some layers, and the last one's class token, of a random crop.
-type encoding struct {
+type Settings struct {
 	Hash   string `json:"sha256"`
 	Layers []int  `json:"layers"`
 	Width  int    `json:"width"` // of a token
@@ -23,7 +24,7 @@ type encoding struct {
 	MinZoom float64 `json:"min_zoom"`
 
 	// Pass steers the images at their full size by both kinds of statistics. The encoder's direction counts Gain times the texture's.
-	Pass        pass             `json:"pass"`
+	Pass        statistics.Pass  `json:"pass"`
 	Gain        float32          `json:"gain"`
 	Classifier  float32          `json:"classifier"` // as in steering
 	Temperature float32          `json:"temperature"`
@@ -34,10 +35,11 @@ type encoding struct {
 // maxView is the side of a square with the most pixels that the encoder sees. Its time is linear in them.
 const maxView = 84
 
-func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
-	e := &encoding{
+// NewSettings are those of a new run.
+func NewSettings(encoder *vit.Model, image device.Shape) *Settings {
+	e := &Settings{
 		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
-		Pass: encodedPass(config.DefaultEncoderSteps), Gain: 3, Classifier: 3, Temperature: 2.3,
+		Pass: PassOf(config.DefaultEncoderSteps), Gain: 3, Classifier: 3, Temperature: 2.3,
 		// The encoder's gradient is largest on flat ground, where it would leave specks if it were sharper, less evened out or unmasked.
 		Smoothing: device.Smoothing{Blur: 1.2, ChromaBlur: 1.5, Chroma: 0.35, CoarseBlur: 3, Coarse: 3, Window: 2, Epsilon: 0.2, Masking: 2},
 		Damping:   vit.Damping{Attention: 0.5, MLP: 0.3},
@@ -54,25 +56,27 @@ func newEncoding(encoder *vit.Model, image device.Shape) *encoding {
 	return e
 }
 
-// encodedPass takes shorter steps the more there are, since the noise of their random crops adds up in the image.
-func encodedPass(steps int) pass {
-	return pass{Steps: steps, Rate: 0.13 / linalg.Sqrt(float32(steps)), Momentum: 0.8, Peaks: 0.02}
+// PassOf takes shorter steps the more there are, since the noise of their random crops adds up in the image.
+func PassOf(steps int) statistics.Pass {
+	return statistics.Pass{Steps: steps, Rate: 0.13 / linalg.Sqrt(float32(steps)), Momentum: 0.8, Peaks: 0.02}
 }
 
 // maxMagnification keeps several of a small image's pixels in each patch.
 const maxMagnification = 2
 
-func (e *encoding) dim() int { return (len(e.Layers) + 1) * e.Width }
+// Dim is the number of statistics.
+func (e *Settings) Dim() int { return (len(e.Layers) + 1) * e.Width }
 
-func (e *encoding) valid() bool {
+// Valid checks settings that were read from a file.
+func (e *Settings) Valid() bool {
 	const maxLayers, maxWidth = 64, 1 << 12
 	s := e.Smoothing
-	return min(len(e.Layers), e.Width, e.Size[0], e.Size[1]) >= 1 && len(e.Layers) <= maxLayers && e.Width <= maxWidth && max(e.Size[0], e.Size[1]) <= maxMagnification*maxSide &&
-		e.MinZoom > 0 && e.MinZoom <= 1 && e.Pass.Steps <= maxSteps && e.Temperature > 0 && s.Masking >= 0 && min(s.Blur, s.ChromaBlur, s.CoarseBlur, s.Window) >= minBlur
+	return min(len(e.Layers), e.Width, e.Size[0], e.Size[1]) >= 1 && len(e.Layers) <= maxLayers && e.Width <= maxWidth && max(e.Size[0], e.Size[1]) <= maxMagnification*statistics.MaxSide &&
+		e.MinZoom > 0 && e.MinZoom <= 1 && e.Pass.Steps <= statistics.MaxSteps && e.Temperature > 0 && s.Masking >= 0 && min(s.Blur, s.ChromaBlur, s.CoarseBlur, s.Window) >= statistics.MinBlur
 }
 
-// box draws a crop: its top, left, height and width.
-func (e *encoding) box(random *draws.Stream) []float32 {
+// Box draws a crop: its top, left, height and width.
+func (e *Settings) Box(random *draws.Stream) []float32 {
 	zoom := random.Uniform(e.MinZoom, 1)
 	return []float32{float32(random.Uniform(0, 1-zoom)), float32(random.Uniform(0, 1-zoom)), float32(zoom), float32(zoom)}
 }

@@ -1,0 +1,55 @@
+package guide
+
+import (
+	"sync"
+
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
+
+// minPriorScale bounds how far noised deviations can shrink their prior.
+const minPriorScale = 0.1
+
+// priors caches each kind's prior, which takes seconds on large images, for all tasks and learners of a phase.
+type priors struct {
+	mu     sync.Mutex
+	states map[string][]byte
+}
+
+func (p *priors) apply(t *training) (err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	linalg.Fill(t.gains, 1)
+	fields := append(t.fitted(), &t.totals.Radius, t.centre, t.deviations)
+	if state, ok := p.states[t.Name]; ok {
+		return fields.SetState(state)
+	}
+	if t.totals.Radius, err = t.kind.Prior(t.centre, t.deviations); err != nil {
+		return err
+	}
+	if p.states == nil {
+		p.states = map[string][]byte{}
+	}
+	p.states[t.Name] = fields.State()
+	return nil
+}
+
+// setGains evens the statistics' deviations out, and returns the factor by which the vectors of the means are longer than the statistics.
+func (t *training) setGains(deviations []float32, noise float32) (stretch float32) {
+	prior := linalg.Scaled(max(linalg.Sum(deviations)/linalg.Sum(t.deviations), minPriorScale), t.deviations)
+	linalg.JamesStein(deviations, prior, noise)
+	t.Structure().Equalise(deviations)
+	before := linalg.Norm(deviations)
+	for _, b := range t.Blocks {
+		for j := b.From; j < b.To; j++ {
+			t.gains[j] = 1 / (max(deviations[j], 0)/b.Weight() + t.MinDeviation)
+		}
+	}
+	// Where errors count without the gains, their sum is least when the features are weighted by the gains' inverse roots.
+	linalg.Fill(t.emphasis, 1)
+	if t.RawMetric {
+		linalg.InverseSqrt(t.emphasis, t.gains)
+	}
+	linalg.Multiply(deviations, deviations, t.gains)
+	linalg.Multiply(deviations, deviations, t.emphasis)
+	return linalg.Norm(deviations) / before
+}

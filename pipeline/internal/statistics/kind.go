@@ -1,0 +1,93 @@
+// Package statistics is the interface between the private phases and the ways to describe an image by a vector.
+// Each kind of statistics is a package below this one. See docs/adding.md.
+package statistics
+
+import (
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/draws"
+)
+
+// A Network computes a vector from an image. That of one image depends on no other.
+type Network interface {
+	// Record appends its ops. On a thumbnail they may give only the vector's last values.
+	Record(*Graph) device.Value
+	// Augment draws a lane's random inputs, such as a crop.
+	Augment(s device.Stream, lane int, random *draws.Stream) error
+}
+
+// A Kind is statistics of which a guide releases class means and a classifier, and by which it steers.
+type Kind interface {
+	Network
+	About() Info
+	// Prior fills in the statistics' centre and mean absolute deviations for public images, and returns their typical
+	// distance from that centre. Every machine finds the same bits.
+	Prior(centre, deviations []float32) (radius float32, err error)
+	// Recentre moves the centre by a noised mean of the centred statistics, and may change Info.Fitted.
+	Recentre(centre, mean []float32, noise float32)
+	// Objective is for a pass that has the statistics from the first on.
+	Objective(p Pass, gains []float32, first int) Objective
+	Cost(Load) Cost
+}
+
+// Info is what training must know of a Kind. Kinds embed it.
+type Info struct {
+	Name   string // for people
+	Prefix string // of its tensors, in the file and on a device
+	Blocks []texture.Block
+	// Structure is what denoising may assume.
+	Structure func() shrinkage.Structure
+	// Constant and Fitted are its own tensors, which share its memory. Fitted ones are parameters of its ops.
+	Constant, Fitted []safetensors.Tensor
+	Share            int     // of the private steps, relative to the other kinds'
+	MinDeviation     float32 // added to a statistic's deviation before that is inverted to its gain
+	RawMetric        bool    // errors count without the gains
+	// Slow statistics are computed once, for a few images of some units. They have no Fitted tensors.
+	Slow bool
+}
+
+// About implements Kind.
+func (i Info) About() Info { return i }
+
+// Dim is the number of statistics.
+func (i Info) Dim() int { return i.Blocks[len(i.Blocks)-1].To }
+
+// A Pass is gradient descent whose rate falls to zero.
+type Pass struct {
+	Steps    int     `json:"steps"`
+	Rate     float32 `json:"rate"`
+	Momentum float32 `json:"momentum"`
+	Peaks    float32 `json:"peaks"` // the weight of the textures' peaks; one pixel says less about a large image
+}
+
+// Limits of the settings in a file.
+const (
+	MaxSide  = 256
+	MaxSteps = 1000
+	MinBlur  = 0.1
+)
+
+// An Objective says how a kind's gradient moves an image. Its fields are those of [device.Matching] and [device.Momentum].
+type Objective struct {
+	Metric                        []float32
+	Skews                         []device.Skew
+	Classifier, Temperature, Gain float32
+	Smoothing                     device.Smoothing
+}
+
+// A Load is what a run asks of a kind.
+type Load struct {
+	Steps, ThumbnailSteps int // of steering, for each synthetic image
+	Encoder               *vit.Model
+}
+
+// A Cost is in forward passes of the kind on one image.
+type Cost struct {
+	Name        string  // of its rate in a forecast
+	Cached      float64 // to sum statistics that are in the cache
+	Steering    float64 // for each synthetic image
+	DeviceBytes int64
+}

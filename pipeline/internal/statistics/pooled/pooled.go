@@ -1,0 +1,89 @@
+// Package pooled is the kind of statistics that a pre-trained encoder gives, pooled over the positions of a crop.
+package pooled
+
+import (
+	"fmt"
+	"runtime"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+)
+
+const boxName = "box"
+
+// Kind implements statistics.Kind.
+type Kind struct {
+	statistics.Info
+	settings *Settings
+}
+
+// New has a block for each layer, and one for the class token.
+func New(s *Settings) *Kind {
+	var structure shrinkage.Structure
+	k := &Kind{settings: s, Info: statistics.Info{
+		Name: "features of a pre-trained encoder", Prefix: "encoder.", Structure: func() shrinkage.Structure { return structure }, Slow: true,
+		Share:        1,   // they are fewer than the textures', and need less of ε
+		MinDeviation: 0.1, // those that hardly vary are not the telling ones
+	}}
+	for end := s.Width; end <= s.Dim(); end += s.Width {
+		k.Blocks, structure.Ends = append(k.Blocks, texture.Block{From: end - s.Width, To: end}), append(structure.Ends, end)
+	}
+	return k
+}
+
+// Record implements statistics.Network.
+func (k *Kind) Record(g *statistics.Graph) device.Value {
+	s := k.settings
+	if g.Encoder == nil || g.Encoder.Hash != s.Hash {
+		g.Fail(fmt.Errorf("the guide needs the encoder that it was trained with, whose SHA-256 is %s", s.Hash))
+		return g.Image
+	}
+	net := g.Network()
+	net.Damping = s.Damping
+	features, err := net.Features(g.Crop(g.Image, g.Input(boxName, device.Shape{C: 4, H: 1, W: 1}), s.Size[0], s.Size[1]), s.Layers)
+	g.Fail(err)
+	return features
+}
+
+// Augment implements statistics.Network.
+func (k *Kind) Augment(s device.Stream, lane int, random *draws.Stream) error {
+	return s.SetInput(boxName, lane, k.settings.Box(random))
+}
+
+// Prior implements statistics.Kind. It needs no images: a layer norm bounds each token's root mean square by 1. A mean over
+// the patches varies less than the class token.
+func (k *Kind) Prior(_, deviations []float32) (radius float32, _ error) {
+	const meanDeviation, tokenDeviation, firstRadius = 0.25, 0.65, 0.7
+	linalg.Fill(deviations, meanDeviation)
+	linalg.Fill(deviations[len(deviations)-k.settings.Width:], tokenDeviation)
+	return firstRadius * linalg.Sqrt(float32(len(deviations))), nil
+}
+
+// Recentre implements statistics.Kind.
+func (k *Kind) Recentre(centre, mean []float32, noise float32) {
+	k.Structure().Denoise([][]float32{mean}, []float32{noise})
+	linalg.AddScaled(centre, 1, mean)
+}
+
+// Objective implements statistics.Kind.
+func (k *Kind) Objective(statistics.Pass, []float32, int) statistics.Objective {
+	s := k.settings
+	return statistics.Objective{Metric: slices.Repeat([]float32{1}, s.Dim()), Classifier: s.Classifier, Temperature: s.Temperature, Gain: s.Gain, Smoothing: s.Smoothing}
+}
+
+// Cost implements statistics.Kind. Memory is that of the weights as loaded, packed and transposed, and of each thread's activations.
+func (k *Kind) Cost(l statistics.Load) statistics.Cost {
+	const step = 2.1
+	const weightsPerLayer, keptPerToken, lanes = 12, 11, 16 // times the squared width, and times the width
+	s := k.settings
+	tokens := s.Size[0]*s.Size[1]/(l.Encoder.Patch*l.Encoder.Patch) + 1
+	return statistics.Cost{
+		Name: "guide's encoder", Steering: step * float64(l.Steps),
+		DeviceBytes: 4 * int64(l.Encoder.Layers*s.Width) * int64(3*weightsPerLayer*s.Width+keptPerToken*tokens*lanes*runtime.NumCPU()),
+	}
+}
