@@ -67,6 +67,16 @@ func (r *jobReplica) KnowsMechanisms(classCounts bool) bool {
 	return !r.n.site.Lacks(headroom)
 }
 
+// KnowsUnitCoins reports whether all coordinators and workers select a guide's units by all their images.
+func (r *jobReplica) KnowsUnitCoins() bool {
+	for _, m := range r.n.fleets.members() {
+		if m.Why == "" && !m.UnitCoins {
+			return false
+		}
+	}
+	return !r.n.site.Lacks(unitCoins)
+}
+
 // Fleet implements crew.Replica.
 func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.Fleet, error) {
 	r.n.prepared()

@@ -21,11 +21,14 @@ const npzLabels = "data.labels for images of kind npz"
 // headroom is asked for by Site.Lacks: see jobReplica.KnowsMechanisms.
 const headroom = "grids with headroom and scores by class"
 
+// unitCoins likewise: see jobReplica.KnowsUnitCoins.
+const unitCoins = "a guide that selects units by all their images"
+
 // thisProgram is what a coordinator tells the others of its program. Config keys are known by
 // themselves; name here whatever else a cluster's log may hold that the first release could
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
-	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, chunkedArchives}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
+	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, unitCoins, chunkedArchives}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
 		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())))
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }

@@ -25,13 +25,13 @@ type mode struct {
 	latent     bool
 	pixel      func(image, x, y int) int // nil: the audit's images
 	components int                       // of a mixture
-	totalsOnly bool                      // a score as earlier releases count it
+	legacy     bool                      // a score and a guide as earlier releases compute them
 	enlarged   bool                      // with thumbnails and little noise, for the methods that know thumbnails
 }
 
 var (
 	onLatents = mode{name: "latents", latent: true, components: 2}
-	posed     = mode{name: "poses", pixel: shiftedBlob, components: 1, totalsOnly: true}
+	posed     = mode{name: "poses", pixel: shiftedBlob, components: 1, legacy: true}
 	rotated   = mode{name: "rotations", pixel: rotatedStripes, components: 2, enlarged: true}
 	modes     = []mode{onLatents, posed, rotated}
 )
@@ -116,9 +116,10 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 		}
 		return r.Add(method)
 	}})
-	if s.mode = m; m.totalsOnly && s.name == "score" {
+	if s.mode = m; m.legacy && s.name == "score" {
 		s.mechanisms[s.own].Dim = task.ScoreDim
 	}
+	s.LegacySelection = m.legacy
 	s.addHeadroom()
 	return s
 }

@@ -32,6 +32,7 @@ func (r *run) identify() error {
 	if err == nil && !r.identity.Headroom {
 		r.UseLegacyMechanisms()
 	}
+	r.LegacySelection = !r.identity.UnitCoins
 	return err
 }
 
@@ -135,6 +136,7 @@ func (r *run) makeIdentity() ([]byte, error) {
 		return nil, err
 	}
 	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base) + r.EncoderHash(), Kinds: kinds, Contributions: task.Version, Headroom: r.clusterUpgraded()}
+	id.UnitCoins = r.takesUnitCoins()
 	rand.Read(id.DataKey)
 	rand.Read(id.RunID[:])
 	if r.opts.TestSeed != nil {

@@ -23,13 +23,25 @@ func (r *run) clusterUpgraded() bool {
 	return !ok || cluster.KnowsMechanisms(countsByClass(r.Mechanisms))
 }
 
+// takesUnitCoins reports whether a new run has a guide, and all machines select its units as this one does.
+func (r *run) takesUnitCoins() bool {
+	cluster, ok := r.opts.Replica.(interface{ KnowsUnitCoins() bool })
+	return (r.Spec.Guide != nil || r.Spec.Direct.IsGuide()) && (!ok || cluster.KnowsUnitCoins())
+}
+
+// unitCoinsVersion is the version of such a run's contributions, which workers up to 2e45fd8 refuse.
+const unitCoinsVersion = task.Version + 2
+
 func countsByClass(mechanisms []plan.Mechanism) bool {
 	return slices.ContainsFunc(mechanisms, func(m plan.Mechanism) bool { return m.Phase == domain.PhaseScore && m.Dim > task.ScoreDim })
 }
 
 // contributionVersion is the version that a job demands of its workers. Those of releases up to
 // 6cf3527 would count only the totals of a score by class, so they must refuse such a job.
-func contributionVersion(mechanisms []plan.Mechanism) int {
+func contributionVersion(mechanisms []plan.Mechanism, unitCoins bool) int {
+	if unitCoins {
+		return unitCoinsVersion
+	}
 	if countsByClass(mechanisms) {
 		return task.Version + 1
 	}

@@ -97,7 +97,7 @@ func (r *run) job() ([]byte, error) {
 	return json.Marshal(crew.Job{
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
-		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms), Trained: r.trained(),
+		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms, r.identity.UnitCoins), Trained: r.trained(),
 		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey),
 	})
 }

@@ -13,6 +13,7 @@ type Program struct {
 	Segments    bool   // it reads Assign.Segments
 	Proves      bool   // it answers a Challenge
 	ClassCounts bool   // it can count a score by class
+	UnitCoins   bool   // it selects a guide's units by all their images
 }
 
 const (
@@ -21,6 +22,7 @@ const (
 	knowsSegments    = "segments"
 	knowsProof       = "proof"
 	knowsClassCounts = "class-counts"
+	knowsUnitCoins   = "unit-coins"
 )
 
 // AddTo returns the header, which may be nil, with the program in it.
@@ -40,6 +42,9 @@ func (p Program) AddTo(header map[string][]string) map[string][]string {
 	if p.ClassCounts {
 		header[knowsKey] = append(header[knowsKey], knowsClassCounts)
 	}
+	if p.UnitCoins {
+		header[knowsKey] = append(header[knowsKey], knowsUnitCoins)
+	}
 	return header
 }
 
@@ -48,7 +53,7 @@ func ProgramIn(header map[string][]string) Program {
 	knows := header[knowsKey]
 	p := Program{
 		Version: strings.Join(header[versionKey], " "), Segments: slices.Contains(knows, knowsSegments),
-		Proves: slices.Contains(knows, knowsProof), ClassCounts: slices.Contains(knows, knowsClassCounts),
+		Proves: slices.Contains(knows, knowsProof), ClassCounts: slices.Contains(knows, knowsClassCounts), UnitCoins: slices.Contains(knows, knowsUnitCoins),
 	}
 	if len(p.Version) > MaxName || strings.ContainsFunc(p.Version, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		p.Version = ""

@@ -11,6 +11,7 @@ func TestProgramInAHeader(t *testing.T) {
 		{Version: "v1.2.3+dirty", Segments: true}: {Version: "v1.2.3+dirty", Segments: true},
 		{Version: "v1\x1b[2J", Segments: true}:    {Segments: true},
 		{Version: strings.Repeat("9", 65)}:        {},
+		{UnitCoins: true}:                         {UnitCoins: true},
 		{Proves: true, ClassCounts: true}:         {Proves: true, ClassCounts: true},
 	} {
 		if got := ProgramIn(said.AddTo(nil)); got != heard {

@@ -45,6 +45,8 @@ type Identity struct {
 	// Headroom says that the run's grids have headroom and that its score counts by class. Runs
 	// that a release up to 6cf3527 began have neither.
 	Headroom bool `json:"headroom,omitempty"`
+	// UnitCoins says that the run has a guide, which selects units by all their images. Runs that a release up to 2e45fd8 began lack it.
+	UnitCoins bool `json:"unit_coins,omitempty"`
 }
 
 // Timings are the stages' wall times; a resumed stage's parts add up.

@@ -28,7 +28,9 @@ type Run struct {
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
-	EndedAt    int                // the images of a sampling that was ended early; else 0
+	// LegacySelection makes a guide thin and validate its units as releases up to 2e45fd8 do, for the runs that these began.
+	LegacySelection bool
+	EndedAt         int // the images of a sampling that was ended early; else 0
 }
 
 // SyntheticImages is how many images the run hands out.

@@ -11,3 +11,8 @@ import (
 func (r *Run) ClassSignal(m plan.Mechanism) float64 {
 	return r.Batch(m) / float64(len(r.Classes)) / m.NoiseMultiplier() * math.Sqrt(float64(m.Charges())/12)
 }
+
+// Signal is the units of a step over the noise multiplier of all steps together.
+func (r *Run) Signal(m plan.Mechanism) float64 {
+	return r.Batch(m) / m.NoiseMultiplier() * math.Sqrt(float64(m.Steps))
+}

@@ -296,6 +296,8 @@ type Member struct {
 	Version string // of its program; empty if it does not say
 	// ClassCounts says that it is a member and can count a score by class.
 	ClassCounts bool
+	// UnitCoins says that it is a member and selects a guide's units by all their images.
+	UnitCoins bool
 }
 
 // Kinds are those that the worker offers, the best first.
@@ -307,7 +309,7 @@ func (f *Fleet) Members() []Member {
 	defer f.mu.Unlock()
 	list := []Member{}
 	for name, m := range f.members {
-		list = append(list, Member{Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version, ClassCounts: m.program.ClassCounts})
+		list = append(list, Member{Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version, ClassCounts: m.program.ClassCounts, UnitCoins: m.program.UnitCoins})
 	}
 	for name, m := range f.outside {
 		if f.members[name] == nil {

@@ -14,8 +14,6 @@ const (
 	// The learning rate lets the noise of all steps add up to about logitNoise in a logit. Beyond
 	// maxRate over the units of an average class, the descent would oscillate.
 	logitNoise, maxRate = 1.5, 25
-	// One unit in so many gives no gradient. On the others, a classifier that has memorised them would beat chance.
-	validationEvery = 8
 	// The rate falls to zero in the last 1/cooldown of the steps, so that oscillations die down.
 	cooldown = 4
 	// A class is known if its tally is so many standard deviations above a guess's.
@@ -26,7 +24,7 @@ const (
 // rare classes are learnt too (Menon et al. 2021, logit adjustment).
 func (t *training) gradient(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	weight := 1 / linalg.Sqrt(float32(len(images)))
-	if !t.direct && r.hash(int(images[0]))%validationEvery == 0 {
+	if !t.direct && r.validates(images) {
 		t.validate(dst[len(t.Weights):], images, weight, r)
 		touch(len(t.Weights), len(t.Weights)+t.classes)
 		return
@@ -89,7 +87,7 @@ func (t *training) tally(sums []float32) {
 	}
 }
 
-// skill is how many more answers were right than a guess's, in a step of the finished descent. The first has no weights yet.
+// skill is how many more answers were right than a guess's, in a whole batch of the finished descent. The first step has no weights yet.
 func (t *training) skill() float32 {
-	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[meanStage]-1))
+	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[meanStage]-1)) / float32(t.scale(t.model))
 }

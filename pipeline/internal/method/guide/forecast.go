@@ -60,10 +60,10 @@ func (p *guide) load(m *model) statistics.Load {
 func (p *guide) passes(t *training, cost statistics.Cost) float64 {
 	batch, nominal := p.run.Batch(t.mechanism), float64(p.run.Spec.Nominal())
 	if t.Slow {
-		return nominal / float64(t.thinning)
+		return p.run.Misses(t.mechanism, t.fraction, 4*t.dim)
 	}
 	cached, visits := min(nominal, float64(phase.CacheBytes/t.dim)), batch*float64(t.mechanism.Steps)
-	return batch*float64(t.ends[deviationStage])/float64(t.thinning) + cached + float64(visits*(1-cached/nominal+cost.Cached))
+	return float64(batch*float64(t.ends[deviationStage])*t.fraction) + cached + float64(visits*(1-cached/nominal+cost.Cached))
 }
 
 func (p *guide) timeStatistics(k statistics.Kind) func(context.Context, *phase.Worker) (*bench.Step, error) {

@@ -43,7 +43,7 @@ func (p *guide) plan(m plan.Mechanism) (trainings []*training) {
 	for i, model := range newRelease(p.settings).models {
 		part := m
 		part.Steps = steps[i]
-		trainings = append(trainings, p.newTraining(model, part, p.thinning(model, m)))
+		trainings = append(trainings, p.newTraining(model, part, p.selection(model, m)))
 	}
 	return trainings
 }

@@ -3,7 +3,6 @@ package guide
 import (
 	"context"
 	"errors"
-	"hash/crc32"
 	"sync"
 
 	"github.com/dploda/dploda/internal/device"
@@ -27,6 +26,7 @@ type guideTask struct {
 	worker   *phase.Worker
 	encoder  *vit.Model
 	schedule *schedule
+	coins    phase.Coins
 	source   *source // of the training under way
 }
 
@@ -35,6 +35,7 @@ type source struct {
 	*training
 	*statistics.Extractor
 	worker     *phase.Worker
+	coins      phase.Coins
 	codes      *phase.Cache[uint8]   // the quantised features
 	encoded    *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains; else nil
 	prefetched map[uint32][]float32
@@ -42,11 +43,11 @@ type source struct {
 }
 
 func newTask(s *schedule, encoder *vit.Model, w *phase.Worker) *guideTask {
-	t := &guideTask{worker: w, encoder: encoder, schedule: s}
+	t := &guideTask{worker: w, encoder: encoder, schedule: s, coins: w.Coins(name)}
 	t.blocks = task.Blocks{Mechanism: s.mechanism, Units: w.Units, Threads: w.Threads, Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
 		r := t.source.readers.Get().(*reader)
 		defer t.source.readers.Put(r)
-		t.source.contribute(dst, t.source.selected(images, w.Data), touch, r)
+		t.source.contribute(dst, t.source.selected(images), touch, r)
 	}}
 	return t
 }
@@ -77,7 +78,7 @@ func (t *guideTask) newSource(of *training) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{training: of, Extractor: e, worker: w, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
+	s := &source{training: of, Extractor: e, worker: w, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
 	if of.Slow {
 		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)
 	}
@@ -123,7 +124,7 @@ func (s *source) prefetch(ctx context.Context, ids []uint32) (n int, _ error) {
 		if int(ids[n]) >= s.worker.Units.Len() { // which task.Blocks refuses
 			continue
 		}
-		for _, i := range s.selected(s.worker.Units.Images(int(ids[n])), s.worker.Data) {
+		for _, i := range s.selected(s.worker.Units.Images(int(ids[n]))) {
 			if !(s.stage() >= meanStage && s.codes.Has(int(i)) || s.encoded != nil && s.encoded.Has(int(i))) {
 				missing = append(missing, i)
 			}
@@ -169,6 +170,3 @@ func (r *reader) cached(i int) []float32 {
 	linalg.Dequantize(r.features, r.quantised(i), quantum)
 	return r.features
 }
-
-// hash depends on no other image.
-func (r *reader) hash(i int) uint32 { return crc32.ChecksumIEEE(r.quantised(i)) }

@@ -1,12 +1,10 @@
 package guide
 
 import (
-	"hash/crc32"
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
@@ -21,14 +19,6 @@ const (
 	descentStage                // the classifier's gradient
 )
 
-const (
-	// The steps before the means change the texture's features, which so cannot be cached. They take at most maxUncached
-	// images of a unit, and about uncachedSignal times as many units as their noise multiplier.
-	maxUncached, uncachedSignal = 16, 700
-	// An encoder is slow, so all its steps take the same images: at most maxEncoded of a unit, and about maxBatch units.
-	maxEncoded = 8
-)
-
 // training is a model under way.
 type training struct {
 	*model
@@ -36,7 +26,7 @@ type training struct {
 	mechanism plan.Mechanism    // with its own steps alone
 	ends      [descentStage]int // the step after each stage's last
 	margin    float32
-	thinning  uint32 // one unit in so many is selected
+	selection
 
 	step       int32
 	deviations []float32 // their prior
@@ -54,10 +44,10 @@ func (m *model) classDim() int { return max(clipped.Dim(m.classes, m.dim), len(m
 // sumDim is that of the longest sum.
 func (m *model) sumDim() int { return max(m.classDim(), clipped.Dim(m.classes*m.components, m.dim)) }
 
-func (p *guide) newTraining(m *model, part plan.Mechanism, thinning uint32) *training {
+func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *training {
 	floats := func(n int) []float32 { return make([]float32, n) }
 	t := &training{
-		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part), thinning: thinning,
+		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part, s.scale(m)), selection: s,
 		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
@@ -88,16 +78,9 @@ func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
 }
 
 // margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
-func (p *guide) margin(part plan.Mechanism) float32 {
+func (p *guide) margin(part plan.Mechanism, fraction float64) float32 {
 	const neutralSignal, least, most = 300, 0.9, 1.8
-	return min(max(linalg.Sqrt(linalg.Sqrt(float32(p.run.ClassSignal(part)/neutralSignal))), least), most)
-}
-
-func (p *guide) thinning(m *model, part plan.Mechanism) uint32 {
-	if m.Slow {
-		return uint32(max(1, p.run.Spec.Nominal()/maxBatch))
-	}
-	return uint32(max(1, p.run.Batch(part)/max(part.NoiseMultiplier(), 1)/uncachedSignal))
+	return min(max(linalg.Sqrt(linalg.Sqrt(float32(fraction*p.run.ClassSignal(part)/neutralSignal))), least), most)
 }
 
 func (t *training) stage() stage {
@@ -132,20 +115,6 @@ func (t *training) broadcast() phase.Fields {
 		fields = append(fields, &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
 	}
 	return fields
-}
-
-// selected are those of a unit's images that the next step reads. That depends on no other unit.
-func (t *training) selected(images []uint32, data classifier.Images) []uint32 {
-	most, round := maxUncached, int(t.step)
-	if t.Slow {
-		most, round = maxEncoded, 0
-	} else if t.stage() >= meanStage {
-		return images
-	}
-	if t.thinning > 1 && (crc32.ChecksumIEEE(data.Image(int(images[0])))+uint32(round))%t.thinning != 0 {
-		return nil
-	}
-	return phase.Subsample(images, most, round)
 }
 
 // contribute writes a unit's part of the next sum, from its selected images. Goroutines may share a training for it.

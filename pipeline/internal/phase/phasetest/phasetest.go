@@ -40,16 +40,22 @@ func Images(t testing.TB, shape device.Shape, classes, n int, draw func(class in
 // It returns the file, and calls after, unless that is nil, after every step.
 func Fit(t testing.TB, method phase.Method, spec config.RunSpec, data dataset.Dataset, after func(*phase.Fit)) []byte {
 	t.Helper()
+	return FitUnits(t, method, spec, data, dataset.EachImage(data.Len()), after)
+}
+
+// FitUnits is Fit for units of several images.
+func FitUnits(t testing.TB, method phase.Method, spec config.RunSpec, data dataset.Dataset, units *dataset.Units, after func(*phase.Fit)) []byte {
+	t.Helper()
 	c, h, w := data.Shape()
-	spec.Data.NominalSize, spec.Privacy.Delta = data.Len(), 1e-5
+	spec.Data.NominalSize, spec.Privacy.Delta = units.Len(), 1e-5
 	p, err := method.New(&phase.Run{Spec: &spec, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{c, h, w}}}})
 	must(t, err)
 	m := p.About().Mechanisms[0]
-	task, err := p.Task(m, &phase.Worker{Data: data, Units: dataset.EachImage(data.Len()), Device: cpu.New()})
+	task, err := p.Task(m, &phase.Worker{Data: data, Units: units, Device: cpu.New()})
 	must(t, err)
 	learner, err := p.Learner(m, nil)
 	must(t, err)
-	fit, noise, ids := learner.(*phase.Fit), Random(-1), make([]uint32, data.Len())
+	fit, noise, ids := learner.(*phase.Fit), Random(-1), make([]uint32, units.Len())
 	for i := range ids {
 		ids[i] = uint32(i)
 	}

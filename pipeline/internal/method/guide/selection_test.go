@@ -1,0 +1,95 @@
+package guide
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+)
+
+// Volumes begin with a black slice. By its hash, all units validate or none does.
+func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
+	const units, depth = 300, 3
+	random, unitOf := phasetest.Random(1), []uint32{}
+	data := phasetest.Images(t, square, 3, depth*units, func(class int) []float32 {
+		if unitOf = append(unitOf, uint32(len(unitOf)%units)); len(unitOf) <= units {
+			return slices.Repeat([]float32{-1}, square.Len())
+		}
+		return textured(class, random)
+	})
+	for legacy, want := range map[bool]int{false: 3, true: 0} {
+		method := phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+			r.LegacySelection = legacy
+			return newPhase(r)
+		}}
+		if got := decoded(t, phasetest.FitUnits(t, method, guideAt(100, 20), data, dataset.Grouped(unitOf), nil)).texture().steered(); got != want {
+			t.Errorf("legacy %v: the classifier knows %d classes, want %d", legacy, got, want)
+		}
+	}
+
+	w := &phase.Worker{Data: data, Units: dataset.Grouped(unitOf)}
+	s, read := &source{training: &training{selection: selection{fraction: 0.5}}, coins: w.Coins(name)}, 0
+	for u := range units {
+		first := s.reads(w.Units.Images(u), 0)
+		if first == s.reads(w.Units.Images(u), 1) {
+			t.Fatalf("unit %d is not read once in two rounds", u)
+		} else if first {
+			read++
+		}
+	}
+	if read < 110 || read > 190 { // fair coins would fail with probability 3e-6
+		t.Errorf("%d of %d units are read", read, units)
+	}
+}
+
+func TestThinningLosesNoSignalAsTheUnitsGrow(t *testing.T) {
+	t.Parallel()
+	epsilons := []float64{10}
+	if testtier.Full(t) {
+		epsilons = append(epsilons, 1, 50)
+	}
+	for _, epsilon := range epsilons {
+		type curve struct {
+			kind   string
+			legacy bool
+		}
+		best, falls := map[curve]float64{}, map[curve]bool{}
+		for _, units := range []int{100, 1000, 7000, 8000, 16_000, 31_000, 32_000, 112_000, 1_000_000, 10_000_000} {
+			spec := format4At(epsilon, 72)
+			spec.Guide.Share, spec.Data.NominalSize, spec.Privacy.Delta = 0.78, units, 1e-8
+			r := &phase.Run{Spec: &spec, Classes: []string{"a", "b"}, Encoder: vit.Random(1), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{1, 12, 12}}}}
+			p, err := newPhase(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, r.LegacySelection = range []bool{false, true} {
+				for _, fit := range p.(*guide).plan(p.About().Mechanisms[0]) {
+					c, signal := curve{fit.Name, r.LegacySelection}, fit.fraction*r.Signal(fit.mechanism)
+					best[c], falls[c] = max(best[c], signal), falls[c] || signal < 0.999*best[c]
+					t.Logf("ε %g, %d units, %v: %.0f in a step, from %.0f passes", epsilon, units, c, signal/math.Sqrt(float64(fit.mechanism.Steps)), r.Misses(fit.mechanism, fit.fraction, 9216))
+				}
+			}
+		}
+		for c, fell := range falls {
+			if fell != c.legacy {
+				t.Errorf("ε %g, %+v: the signal falls somewhere: %v", epsilon, c, fell)
+			}
+		}
+	}
+}
+
+func TestSkillsAreComparedOverWholeBatches(t *testing.T) {
+	t.Parallel()
+	whole := &training{model: new(model), tallies: []float32{100}, selection: selection{fraction: 0.1}} // thinned before its means only
+	thinned := &training{model: &model{Info: statistics.Info{Slow: true}}, tallies: []float32{25}, selection: selection{fraction: 0.25}}
+	if whole.skill() != thinned.skill() {
+		t.Errorf("equally good classifiers have the skills %v and %v", whole.skill(), thinned.skill())
+	}
+}

@@ -1,0 +1,39 @@
+package phase
+
+import (
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+)
+
+// Coins have a number in [0, 1) for each unit, which is a hash of all its images and depends on no other unit.
+type Coins []float64 // by image
+
+// Coins are independent for different purposes.
+func (w *Worker) Coins(purpose string) Coins {
+	coins := make(Coins, w.Data.Len())
+	for unit, coin := range dataset.Coins([]byte(purpose), w.Data, w.Units) {
+		for _, image := range w.Units.Images(unit) {
+			coins[image] = coin
+		}
+	}
+	return coins
+}
+
+// Of takes any of a unit's images.
+func (c Coins) Of(images []uint32) float64 { return c[images[0]] }
+
+// Thinning is the fraction of the units that a mechanism passes through an encoder. It caps their signal over the noise, and
+// not their number: a Poisson sample of a fixed number would shrink as the data grow. The cap is about what 32,000 units give at ε = 10.
+func (r *Run) Thinning(m plan.Mechanism) float64 {
+	const signalPerEpsilon, minEpsilon = 5300, 10
+	return min(1, signalPerEpsilon*max(r.Spec.Privacy.Epsilon, minEpsilon)/r.Signal(m))
+}
+
+// Misses is the expected number of misses of a Cache with entries of this size, over a mechanism's steps on a fraction of the units.
+func (r *Run) Misses(m plan.Mechanism, fraction float64, bytes int) (misses float64) {
+	units := float64(fraction * float64(r.Spec.Nominal()))
+	for range m.Steps {
+		misses += float64(m.SampleRate() * (units - min(misses, float64(CacheBytes/bytes))))
+	}
+	return misses
+}
