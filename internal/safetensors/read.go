@@ -116,6 +116,10 @@ func readHeader(r io.Reader, size int64) (header []byte, dataSize uint64, err er
 	n := binary.LittleEndian.Uint64(length[:])
 	rest := uint64(size) - 8
 	switch {
+	case string(length[:]) == "version ":
+		return nil, 0, errors.New("it is a Git LFS pointer, not the weights: run 'git lfs pull' in the clone, or fetch the model with 'hf download'")
+	case n > rest && (bytes.HasPrefix(length[:], []byte("PK\x03\x04")) || bytes.HasPrefix(length[:], []byte("\x80\x02\x8a\x0a"))):
+		return nil, 0, errors.New("it is a PyTorch pickle (.pth) or a zip archive under this name: take the model's safetensors file")
 	case n > maxHeader:
 		return nil, 0, fmt.Errorf("its header claims %d bytes, more than the format's limit of %d", n, maxHeader)
 	case n > rest:

@@ -87,6 +87,9 @@ func (l linear) before(scale []float32) linear {
 // Load reads a folder of transformers' Dinov2Model or Dinov2WithRegistersModel. A classifier's head
 // is left out.
 func Load(folder string) (*Model, error) {
+	if err := checkFormat(folder); err != nil {
+return nil, err
+}
 	c, err := readConfig(folder)
 	if err != nil {
 		return nil, err

@@ -46,6 +46,10 @@ func TestRefusalsNameTheCause(t *testing.T) {
 	}
 	for want, damage := range map[string]func(folder string){
 		"hf:facebook/dinov2-small":      without(vit.ConfigFile),
+"Git LFS pointer": file(vit.WeightsFile, "version https://git-lfs.github.com/spec/v1\noid sha256:"+vit.DefaultHash+"\nsize 88249960\n"),
+"pickle (.pth)": file(vit.WeightsFile, "PK\x03\x04\x00\x00\x08\x08"),
+"pickle dinov2.pth": func(folder string) { without(vit.WeightsFile)(folder); file("dinov2.pth", "")(folder) },
+"a model of timm": file(vit.ConfigFile, `{"architecture": "vit_small_patch14_dinov2"}`),
 		"as safetensors only":           without(vit.WeightsFile),
 		"is not a model's config":       file(vit.ConfigFile, "<html>"),
 		`model_type is "vit"`:           config(`"model_type": "vit"`),
@@ -64,6 +68,36 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		damage(folder)
 		if _, err := vit.Load(folder); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("want an error with %q, got %v", want, err)
+		}
+	}
+}
+
+func TestAFileIsNoEncoder(t *testing.T) {
+	for name, want := range map[string]string{"dinov2.pth": "is a PyTorch pickle", vit.WeightsFile: "is a file"} {
+		path := filepath.Join(t.TempDir(), name)
+		check(t, os.WriteFile(path, nil, 0o644))
+		if _, err := vit.Load(path); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want an error with %q, got %v", want, err)
+		}
+	}
+}
+
+func TestSettingsTellModelsOfEqualWeightsApart(t *testing.T) {
+	const config = `{"model_type": "dinov2", "num_hidden_layers": 3, "num_attention_heads": `
+	for _, c := range []struct{ file, content, want string }{
+		{vit.ConfigFile, config + `1}`, "num_attention_heads"},
+		{vit.ConfigFile, config + `2, "layer_norm_eps": 1e-5}`, "layer_norm_eps"},
+		{vit.PreprocessorFile, `{"image_mean": [0.5, 0.5, 0.5]}`, "image_mean"},
+		{vit.PreprocessorFile, `{"image_std": [0.5, 0.5, 0.5]}`, "image_std"},
+		{vit.PreprocessorFile, `{"do_normalize": false}`, "image_mean"},
+		{vit.PreprocessorFile, `{"image_mean": [0.485, 0.456, 0.406], "size": 256}`, "<nil>"},
+	} {
+		folder := vittest.Write(t, 1)
+		check(t, os.WriteFile(filepath.Join(folder, c.file), []byte(c.content), 0o644))
+		m := must(vit.Load(folder))(t)
+		check(t, m.CheckSettings(vit.Settings{}))
+		if err := m.CheckSettings(vit.Random(1).Settings()); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%s: %v, want %s", c.content, err, c.want)
 		}
 	}
 }

@@ -24,6 +24,14 @@ const (
 	anonymousVariable = "HF_HUB_DISABLE_IMPLICIT_TOKEN"
 	// offlineVariable, set to 1, takes models from the cache only.
 	offlineVariable = "HF_HUB_OFFLINE"
+	// legacyOfflineVariable is the earlier name of HF_HUB_OFFLINE, and is read if that is not set.
+	legacyOfflineVariable = "TRANSFORMERS_OFFLINE"
+	// bundleVariable is a PEM file, or a folder of them, with certificate authorities that downloads trust besides the system's.
+	bundleVariable = "REQUESTS_CA_BUNDLE"
+	// curlBundleVariable is read in the place of REQUESTS_CA_BUNDLE, if that is not set.
+	curlBundleVariable = "CURL_CA_BUNDLE"
+	// opensslBundleVariable is read in the place of REQUESTS_CA_BUNDLE and CURL_CA_BUNDLE, if neither is set.
+	opensslBundleVariable = "SSL_CERT_FILE"
 	// homeVariable is the folder of the hub's cache and token; by default $XDG_CACHE_HOME/huggingface.
 	homeVariable = "HF_HOME"
 	// cacheVariable is the cache of downloaded models; by default $HF_HOME/hub.
@@ -56,12 +64,21 @@ func FromEnvironment() (*Client, error) {
 		Endpoint:  strings.TrimRight(cmp.Or(os.Getenv(endpointVariable), "https://huggingface.co"), "/"),
 		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),
 		Cache:     cache,
-		Offline:   isTrue(os.Getenv(offlineVariable)),
+		Offline:   isTrue(os.Getenv(offlineSwitch())),
+		CABundle: cmp.Or(path(bundleVariable), path(curlBundleVariable), path(opensslBundleVariable)),
 		Anonymous: isTrue(os.Getenv(anonymousVariable)),
 		Timeout:   time.Duration(cmp.Or(seconds, 10)) * time.Second,
 		Retries:   5,
 		Backoff:   time.Second,
 	}, err
+}
+
+// offlineSwitch is the variable that decides whether the hub is asked.
+func offlineSwitch() string {
+	if os.Getenv(offlineVariable) == "" && os.Getenv(legacyOfflineVariable) != "" {
+		return legacyOfflineVariable
+	}
+	return offlineVariable
 }
 
 func isTrue(value string) bool {

@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"net/http"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -21,6 +22,7 @@ type Client struct {
 	Anonymous bool // the token is not sent
 	Cache     string
 	Offline   bool
+	CABundle string // a PEM file, or a folder of them
 	Timeout   time.Duration // of silence, in any request
 	Retries   int           // after a transient failure
 	Backoff   time.Duration // before the first retry
@@ -28,6 +30,8 @@ type Client struct {
 	Retrying func(cause error, wait time.Duration)
 	// Progress, if set, is told how many bytes of a model's download have come.
 	Progress func(done, total int64)
+
+	transport *http.Transport // of one Fetch
 }
 
 // Model is a model in the cache.
@@ -43,10 +47,18 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 	s := cache.snapshot(cache.commit(ref.Revision))
 	if !s.complete(kind) {
 		client := *c
+client.transport = c.newTransport()
+defer client.transport.CloseIdleConnections()
 		if s.usable(kind) {
 			client.Retries = 0 // the cache will do
 		}
 		fetched, err := client.download(ctx, ref, s, kind)
+		if errors.Is(err, errToken) { // a public model needs none
+			client.Anonymous = true
+			if public, failure := client.download(ctx, ref, s, kind); failure == nil || errors.As(failure, new(unreachable)) {
+				fetched, err = public, failure
+			}
+		}
 		switch away := errors.As(err, new(unreachable)); {
 		case err == nil:
 			s = fetched
@@ -69,7 +81,7 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 // download completes the snapshot that the cache has begun, or else that of the revision's commit today.
 func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (snapshot, error) {
 	if c.Offline {
-		return s, unreachable{error: errors.New(offlineVariable + " is set")}
+		return s, unreachable{error: errors.New(offlineSwitch() + " is set")}
 	}
 	revision := ref.Revision
 	if s.commit != "" {

@@ -38,7 +38,7 @@ func (c *Client) listing(ctx context.Context, repo, revision string) (commit str
 	}
 	err = c.retry(ctx, func() (bool, error) {
 		err := c.do(ctx, http.MethodGet, address, 0, read)
-		if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		if op, ok := errors.AsType[*net.OpError](err); ok && (op.Op == "dial" || op.Op == "proxyconnect") {
 			err = unreachable{error: err} // a machine without a network is told so at once
 		}
 		return false, err
@@ -118,7 +118,7 @@ func (c *Client) do(ctx context.Context, method, address string, offset int64, r
 	if c.sendsToken() {
 		request.Header.Set("Authorization", "Bearer "+c.Token)
 	}
-	response, err := (&http.Client{CheckRedirect: redirect}).Do(request)
+	response, err := (&http.Client{Transport: c.transport, CheckRedirect: redirect}).Do(request)
 	if err != nil {
 		return c.lost(ctx, err)
 	}
@@ -154,6 +154,9 @@ func redirect(next *http.Request, via []*http.Request) error {
 
 // lost leaves the address out of a network's error: that of a large file is signed.
 func (c *Client) lost(ctx context.Context, err error) error {
+	if rejected := c.certificateError(err); rejected != nil {
+		return rejected
+	}
 	if inner := new(url.Error); errors.As(err, &inner) {
 		err = inner.Err
 	}

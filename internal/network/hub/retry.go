@@ -22,6 +22,8 @@ type unreachable struct {
 
 func (u unreachable) Unwrap() error { return u.error }
 
+var errToken = errors.New("does not accept the token")
+
 // maxWait is twice the window of the hub's rate limits. A hub that asks for more is not waited for.
 const maxWait = 10 * time.Minute
 
@@ -77,7 +79,7 @@ func (c *Client) statusError(r *http.Response) error {
 	case status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, status >= http.StatusInternalServerError:
 		return unreachable{errors.New(answer), true, requestedWait(r.Header)}
 	case status == http.StatusUnauthorized && c.sendsToken():
-		return fmt.Errorf("%s does not accept the token: set %s to a valid one, or run 'hf auth login'", c.host(), tokenVariable)
+		return fmt.Errorf("%s %w: set %s to a valid one, or run 'hf auth login'", c.host(), errToken, tokenVariable)
 	case cause == "GatedRepo" && c.sendsToken():
 		return fmt.Errorf("the model is gated, and this token has no access: request it on the model's page at %s, and let the token read gated repositories", c.host())
 	case cause == "GatedRepo":

@@ -1,6 +1,7 @@
 package hub
 
 import (
+	"errors"
 	"bytes"
 	"context"
 	"fmt"
@@ -102,7 +103,11 @@ func TestRefusalsNameTheirCause(t *testing.T) {
 		c.Token, c.Retries = row.token, 5
 		h.Fail = func(answer http.Header) int { answer.Set("X-Error-Code", row.cause); return row.status }
 		_, err := fetch(t, c, "")
-		if refused(t, err, row.want); h.Requests.Load() != 1 {
+		requests := int64(1)
+		if errors.Is(err, errToken) {
+			requests++ // without it
+		}
+		if refused(t, err, row.want); h.Requests.Load() != requests {
 			t.Errorf("%+v was retried", row)
 		}
 	}
