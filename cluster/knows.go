@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/process/buildinfo"
+	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
 // npzLabels is a key that the first release knew, and refused for this kind of images.
@@ -29,7 +30,7 @@ const unitCoins = "a guide that selects units by all their images"
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
 	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, unitCoins, chunkedArchives}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
-		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())))
+		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())), []string{rundir.KnowsEncoderSettings})
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }
 

@@ -45,6 +45,9 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 	if err != nil {
 		return nil, err
 	}
+	if err := r.sameEncoderAsFinished(); err != nil {
+		return nil, err
+	}
 	images, testedOn, err := r.imagesToTest()
 	if err != nil {
 		return nil, err

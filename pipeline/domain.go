@@ -74,8 +74,9 @@ func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *DomainP
 	if err := domain.Try(trial, ledger.Attach{Prev: head, Domain: p.Name, Version: a.Version}); err != nil {
 		return nil, err
 	}
+	before := trial.View()
 	if _, err := domain.TryAdmit(trial, a); err != nil {
-		p.Verdict = "this run would be refused: " + err.Error()
+		p.Verdict = "this run would be refused: " + withEarlierRuns(err, before, r).Error()
 		return p, nil
 	}
 	p.Admitted, p.Verdict = true, "this run would be admitted"

@@ -22,13 +22,13 @@ type Draft struct {
 	// Forecast is for the config's own ε, not measured.
 	Forecast *Forecast
 
-	image    [3]int
-	baseName string
+	image          [3]int
+	baseName, hint string
 }
 
 // inner is made of the fields, which callers may have set or changed.
 func (d *Draft) inner() *draft.Draft {
-	return &draft.Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Image: d.image, BaseName: d.baseName}
+	return &draft.Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Image: d.image, BaseName: d.baseName, Hint: d.hint}
 }
 
 // NewDraft surveys a folder and writes a config for it.
@@ -38,14 +38,21 @@ func NewDraft(ctx context.Context, dir string, o DraftOptions) (*Draft, error) {
 		return nil, err
 	}
 	f, err := PlanAhead(ctx, d.Spec, ForecastOptions{Epsilons: []float64{o.Epsilon}})
-	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image, baseName: d.BaseName}, err
+	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image, baseName: d.BaseName, hint: d.Hint}, err
 }
 
 // Owner is what only the owner of private images may read: it goes to the terminal.
 func (d *Draft) Owner() string { return d.inner().Owner() }
 
 // Next is what to type after the config was written to path.
-func (d *Draft) Next(path string) string { return d.inner().Next(path, d.verdict()) }
+func (d *Draft) Next(path string) string {
+	verdict := d.verdict()
+	_, registered := siteLedger("").Domain(d.Spec.Privacy.Domain)
+	if registered {
+		verdict += "\n" + d.Forecast.Rows[0].Domain
+	}
+	return d.inner().Next(path, verdict, registered)
+}
 
 // NextOnCluster is Next for a cluster with this ledger, which is nil for images declared public.
 func (d *Draft) NextOnCluster(path string, l *ClusterLedger) string {

@@ -16,15 +16,24 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker/task"
 )
 
 var identityFile = filepath.Join("private", "identity.json")
+
+// identityIn reads the identity in a run's folder, without locking that.
+func identityIn(folder string) (id rundir.Identity, ok bool) {
+	content, err := disk.ReadRegular(filepath.Join(folder, identityFile), config.MaxFile)
+	ok = err == nil && json.Unmarshal(content, &id) == nil
+	return id, ok
+}
 
 // identify fixes the run's identity, and with it the mechanisms that the run was admitted with.
 func (r *run) identify() error {
@@ -49,7 +58,7 @@ func (r *run) loadIdentity() error {
 		if spelled := r.units.Spelled(); spelled != nil && r.beganWith(r.train, spelled) {
 			return fmt.Errorf("this run counted people as several units whose names differ only in characters that nobody sees, or as 17 and 17.0 do; they are one now, as they should have been: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'", ledger.RunID(r.identity.RunID))
 		}
-		return fmt.Errorf("the images, or their units, are not those that this run began with; restore the data folder, or begin a new run with another --out")
+		return fmt.Errorf("the images, or their units, are not those that this run began with; %s", r.remedyForOtherImages())
 	}
 	return nil
 }
@@ -74,10 +83,10 @@ func (r *run) sameImages() (same bool) {
 
 // sameBase holds the base against the one that the run began with.
 func (r *run) sameBase() error {
-	began, ok := strings.CutSuffix(r.identity.Base, r.EncoderHash())
-	if !ok {
-		return fmt.Errorf("encoder %s is not what it was when this run began; restore it, or begin a new run with another --out", r.Spec.Encoder())
+	if err := r.sameEncoder(r.identity); err != nil {
+		return err
 	}
+	began := strings.TrimSuffix(r.identity.Base, r.EncoderHash())
 	if began == "" || began == wholeBase(r.Base) {
 		return nil
 	}
@@ -137,6 +146,7 @@ func (r *run) makeIdentity() ([]byte, error) {
 	}
 	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base) + r.EncoderHash(), Kinds: kinds, Contributions: task.Version, Headroom: r.clusterUpgraded()}
 	id.UnitCoins = r.takesUnitCoins()
+	id.EncoderSettings = r.encoderSettings()
 	rand.Read(id.DataKey)
 	rand.Read(id.RunID[:])
 	if r.opts.TestSeed != nil {
@@ -166,16 +176,19 @@ func (r *run) drawID() [16]byte {
 	return r.identity.RunID
 }
 
-// placed is the config as the run folder keeps it: 'dploda sample' and 'export' find the base by it,
+// placed is the config as the run folder keeps it: 'dploda sample' and 'export' find base and encoder by it,
 // wherever they are called.
 func placed(spec *config.RunSpec, opts RunOptions) *config.RunSpec {
 	base := cmp.Or(opts.Base, spec.Base)
-	if opts.Replica != nil || pretrained.IsBuiltin(base) {
+	if opts.Replica != nil {
 		return spec
 	}
 	kept := *spec
-	if path, err := disk.Abs(base); err == nil {
+	if path, err := disk.Abs(base); err == nil && !pretrained.IsBuiltin(base) {
 		kept.Base = path
+	}
+	if path, err := disk.Abs(runplan.EncoderFolder(spec)); err == nil && !hub.IsRef(spec.Encoder()) {
+		kept.NameEncoder(path)
 	}
 	return &kept
 }
@@ -197,6 +210,9 @@ func (r *run) sameInputs(report *results.Report) error {
 	}
 	if report.BaseHash != r.Base.Hash {
 		return other("on another base")
+	}
+	if err := r.sameEncoderAsFinished(); err != nil {
+		return err
 	}
 	if now := r.Spec.Evaluate.Features; now != then.Evaluate.Features {
 		f, err := loadFeatures(disk.Find(now, r.Spec.Data.Beside), r.Base)

@@ -74,6 +74,6 @@ func (r *run) recipe() *results.Recipe {
 	return &results.Recipe{
 		Format: results.RecipeFormat, Name: r.Spec.Name, RunID: ledger.RunID(r.drawID()).String(), Public: r.Spec.Data.Public, Classes: r.train.Classes(),
 		TimeRange: [2]int{times.From, times.To}, Sample: r.Spec.Sample, Autoencoder: r.Base.Traits.Autoencoder, Image: r.Spec.Image, Thumbnail: r.Spec.Thumbnail,
-		Encoder: r.EncoderHash(),
+		Encoder: r.EncoderHash(), EncoderSettings: r.identity.EncoderSettings,
 	}
 }

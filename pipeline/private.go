@@ -194,7 +194,7 @@ func (r *run) openCoordinator(ctx context.Context, f func(term uint64) (fleet.Fl
 		Logger: r.log, MinWorkers: r.Spec.Workers.Min, CheckpointEvery: r.Spec.CheckpointEvery,
 	})
 	if err != nil {
-		return nil, err
+		return nil, r.remedyForBudget(err, state)
 	}
 	err = r.checkLedger(c.Ledger(), state)
 	if err == nil && site == nil {

@@ -111,7 +111,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	}
 	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), placed(spec, opts).Resolved())
 	if err != nil {
-		return nil, err
+		return nil, remedyForOtherConfig(err, opts.Out, spec)
 	}
 	defer folder.Close()
 	r := &run{Plan: resolved, opts: opts, folder: folder, obs: obs, dev: choice.Current()}

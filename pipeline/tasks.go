@@ -190,7 +190,7 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 		return nil, err
 	}
 	baseHash, ok := strings.CutSuffix(j.BaseHash, r.EncoderHash())
-	if !ok {
+	if !ok || r.Encoder.CheckSettings(j.EncoderSettings) != nil {
 		return nil, fmt.Errorf("encoder %s is not the coordinator's: copy the same folder to this machine", spec.Encoder())
 	}
 	if wholeBase(r.Base) != baseHash {

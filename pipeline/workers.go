@@ -84,10 +84,11 @@ func (r *run) job() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	spec, cores, kept := *r.Spec, r.Spec.Workers.Threads, ""
+	spec, cores, kept, encoder := *r.Spec, r.Spec.Workers.Threads, "", ""
 	if r.opts.Replica == nil { // else each worker has the base in a place of its own, and cores
 		spec.Base, cores, kept = cmp.Or(r.opts.Base, spec.Base), runplan.Threads(spec.Workers), r.keepsIn()
 		spec.NameEncoder(runplan.EncoderFolder(r.Spec))
+		encoder = r.Encoder.Settings()
 		if spec.Data.Units, err = inputs.UnitFile(spec.Data, r.opts.Data); err != nil {
 			return nil, err
 		}
@@ -98,7 +99,7 @@ func (r *run) job() ([]byte, error) {
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
 		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms, r.identity.UnitCoins), Trained: r.trained(),
-		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey),
+		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey), EncoderSettings: encoder,
 	})
 }
 

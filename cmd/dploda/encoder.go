@@ -10,7 +10,9 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline"
 )
 
 // downloadGuide notes where this machine has the guide's encoder, after downloading one of the hub.
@@ -19,8 +21,30 @@ func (o output) downloadGuide(cmd *cobra.Command, spec *config.RunSpec) error {
 		return nil
 	}
 	spec.EncoderFolder = disk.Find(spec.Encoder(), spec.Data.Beside)
-	_, err := o.download(cmd, &spec.EncoderFolder, hub.Transformer)
-	return err
+	key := "guide.encoder"
+	if spec.Direct.IsGuide() {
+		key = "direct.encoder"
+	}
+	if _, err := o.download(cmd, &spec.EncoderFolder, hub.Transformer); err != nil {
+		return fmt.Errorf("%s: %w", key, err)
+	}
+	return nil
+}
+
+// resolveEncoder fetches the encoder that init's flag names, and loads it before any image is read.
+func resolveEncoder(cmd *cobra.Command, o *pipeline.DraftOptions) (err error) {
+	if o.NoEncoder = o.Encoder == "none"; o.NoEncoder || o.Encoder == "" {
+		o.Encoder = ""
+		return nil
+	}
+	o.Encoder = disk.Find(o.Encoder, "")
+	if o.EncoderName, err = (output{}).download(cmd, &o.Encoder, hub.Transformer); err == nil {
+		_, err = vit.Load(o.Encoder)
+	}
+	if err != nil {
+		return fmt.Errorf("--encoder: %w", err)
+	}
+	return nil
 }
 
 // openGuide returns the encoder that a cluster must be given, or nil.

@@ -58,6 +58,11 @@ func TestAnEncoderByItsName(t *testing.T) {
 		}
 	}
 	refused("is not the run's", "--encoder", vittest.Write(t, 2))
+	other := vittest.WithOwnPixels(t, 1)
+	refused("image_mean in preprocessor_config.json must be [0.485", "--encoder", other)
+	if code, _, stderr := run(t, "run", encoderConfig(t, other), "--out", out); code == 0 || !strings.Contains(stderr, "image_mean") {
+		t.Errorf("the run with other pixel means: exit code %d\n%s", code, stderr)
+	}
 	for _, args := range [][]string{{"--run", out}, {"--run", share, "--base", "testdata/base", "--encoder", vittest.Write(t, 1)}} {
 		again := t.TempDir()
 		succeeds(t, append([]string{"sample", "--out", again}, args...)...)

@@ -26,11 +26,11 @@ func completeFolder(t *testing.T, out string) {
 	if err := json.Unmarshal([]byte(stdout), &report); err != nil || report.Name != "tiny" || report.Epsilon != nil {
 		t.Errorf("--json: %v\n%s", err, stdout)
 	}
-	want := out + " is complete: read " + filepath.Join(out, "share", "report.json") + ", or choose another folder with --out\n"
+	want := out + " is complete: read " + filepath.Join(out, "share", "report.json") + "; 'dploda sample' draws more images from it, at no cost in ε\n"
 	if code != 0 || stderr != want {
 		t.Errorf("exit code %d\n%s\nwant\n%s", code, stderr, want)
 	}
-	other := out + " belongs to a run of another config (" + filepath.Join(out, "config.yaml") + "); choose another folder with --out or restore that config"
+	other := out + " belongs to a run of another config (" + filepath.Join(out, "config.yaml") + "); restore that config, or begin a new run with another --out"
 	refused(t, exitFailed, other, tiny(out, 2)...)
 	refused(t, exitFailed, other, "run", "testdata/tiny.yaml", "--out", out)
 	refused(t, exitFailed, other, "run", "testdata/private.yaml", "--out", out)

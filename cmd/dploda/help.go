@@ -13,6 +13,7 @@ const helpWidth = 100
 func init() {
 	cobra.EnableCommandSorting = false // addCommands has the order
 	cobra.AddTemplateFunc("wrap", wrap)
+	cobra.AddTemplateFunc("flagSections", flagSections)
 	cobra.AddTemplateFunc("width", func() int { return helpWidth })
 }
 
@@ -37,6 +38,7 @@ func setHelp(root *cobra.Command) {
 	root.SetHelpTemplate("{{.Short}}\n\n{{with .Long}}{{wrap .}}\n\n{{end}}{{.UsageString}}")
 	root.SetUsageTemplate(strings.NewReplacer(
 		"  {{.UseLine}}", `{{wrap (print "  " .UseLine)}}`,
+		"Flags:\n{{.LocalFlags.FlagUsages |", "{{flagSections . |",
 		"FlagUsages |", "FlagUsagesWrapped width |",
 	).Replace(root.UsageTemplate()))
 	root.SetHelpCommandGroupID(root.Groups()[len(root.Groups())-1].ID)

@@ -1,9 +1,13 @@
 package main
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/spf13/pflag"
 
 	"github.com/dploda/dploda/cmd/internal/reference"
 )
@@ -35,6 +39,22 @@ func TestHelpCanBeSkimmed(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestInitListsItsUsualFlagsFirst(t *testing.T) {
+	cmd, _, _ := newRoot().Find([]string{"init"})
+	var listed []string
+	for _, m := range regexp.MustCompile(`(?m)^ {6}--([\w-]+)`).FindAllStringSubmatch(cmd.UsageString(), -1) {
+		listed = append(listed, m[1])
+	}
+	if !strings.HasPrefix(strings.Join(listed, " "), "nominal-size epsilon size hours out ") {
+		t.Errorf("the order is %v", listed)
+	}
+	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+		if !slices.Contains(listed, f.Name) || regexp.MustCompile(`^(its?|their|that|the same) `).MatchString(f.Usage) {
+			t.Errorf("--%s is not listed, or its text leans on another: %s", f.Name, f.Usage)
+		}
+	})
 }
 
 // checkExample parses an example's flags and arguments, and runs nothing.

@@ -38,7 +38,7 @@ real images as the run will see them: look at it, and do not share it.
 
 Where tables or archives do not give the images' exact paths, it resolves them into
 NAME.manifest.private.csv, which a run then reads. With a config in the place of DIR
-it writes only that config's manifest again.`,
+it writes only that config's manifest again, and keeps the earlier one for stopped runs.`,
 		Args: oneArg("the folder of the images"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if isConfig(args[0]) {
@@ -61,7 +61,10 @@ it writes only that config's manifest again.`,
 			if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 				return err
 			}
-			if o.Hours > 0 || o.Size > 0 || o.Resize != [2]int{} { // else nothing is timed
+			if err := resolveEncoder(cmd, &o); err != nil {
+				return err
+			}
+			if o.Hours > 0 || o.Encoder != "" || o.Size > 0 || o.Resize != [2]int{} { // else nothing is timed
 				o.GPU = useRunsDevice(cmd)
 			}
 			o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(out)
@@ -88,17 +91,18 @@ it writes only that config's manifest again.`,
 	flags := cmd.Flags()
 	flags.StringVar(&out, "out", "run.yaml", "the config file to write")
 	flags.StringVar(&o.Name, "name", "", "name of the run and of the data domain (default: the folder's)")
-	flags.Float64Var(&o.Epsilon, "epsilon", 8, "ε of the run")
+	flags.Float64Var(&o.Epsilon, "epsilon", 8, "the privacy budget ε that the run spends: 1 is strong, and 10 is weak")
 	flags.Float64Var(&o.Delta, "delta", 0, "δ of the run (default: a power of ten well below one over the number of images)")
 	flags.BoolVar(&o.Public, "public", false, "declare the images public: anybody may see them")
-	flags.IntVar(&o.Nominal, "nominal-size", 0, "about how many images there are, in a number that anybody may know (default with --public: the number found)")
+	flags.IntVar(&o.Nominal, "nominal-size", 0, "about how many images there are (or people, if images are grouped), in a number that anybody may know (default with --public: the number found)")
 	flags.StringVar(&o.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general)")
 	flags.Float64Var(&o.Hours, "hours", 0, "how long the run should take on this machine; with enough, downloads hf:facebook/dinov2-small for images of 64 pixels or more, or else hf:google/ddpm-cifar10-32 unless --base names another")
+	flags.StringVar(&o.Encoder, "encoder", "", "the pre-trained DINOv2 that steers the images: a folder, hf:OWNER/NAME, or none (guide.encoder; default: downloaded if --hours or a GPU leave time for it)")
 	flags.IntVar(&o.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 5000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")
 	flags.IntVar(&o.Size, "size", 0, "longer side of the synthetic images, in pixels (default: the base's)")
 	o.Known = new(inspect.Known)
 	layoutFlags(flags, o.Known)
-	flags.IntVar(&o.UnitFolder, "unit-folder", 0, "folders that are persons or objects, whose images belong together: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
+	flags.IntVar(&o.UnitFolder, "unit-folder", 0, "the level of the folders that each hold one person or object: 1 for the folders that the images lie in, 2 for those above (data.unit_folder)")
 	flags.StringVar(&o.UnitTag, "unit-tag", "", "the DICOM tag whose value is the unit: PatientID, StudyInstanceUID, SeriesInstanceUID or SOPInstanceUID (data.unit_tag)")
 	flags.StringVar(&o.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
 	flags.StringVar(&o.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")

@@ -118,9 +118,9 @@ func listConfig(cmd *cobra.Command, f output, file string) (err error) {
 // layoutFlags take what the owner knows of how a folder of images is read.
 func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.StringVar(&y.Table.File, "table", "", "a table in the folder that gives the images their classes (data.table)")
-	flags.StringVar(&y.Table.Image, "image", "", "its column that names the images")
-	flags.StringVar(&y.Table.Label, "label", "", "its column of classes")
-	flags.StringVar(&y.Table.Sheet, "sheet", "", "its sheet, if it is a workbook")
+	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images")
+	flags.StringVar(&y.Table.Label, "label", "", "the column of --table that holds the classes")
+	flags.StringVar(&y.Table.Sheet, "sheet", "", "the sheet to read, if --table is a workbook")
 	flags.StringVar(&y.Split.Train, "train", "", "the folder of the training images, . for all of DIR (data.split.train)")
 	flags.StringArrayVar(&y.Split.Test, "test", nil, "a folder of held-out images; may be repeated (data.split.test)")
 	flags.Func("archives", "`HOW` archives are placed: folders, each in one of its name, or merge (data.archives)", func(mode string) error {
@@ -129,13 +129,13 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 		}
 		return nil
 	})
-	flags.StringVar(&y.Paths, "paths", "", "what the images' paths are like, such as CLASS/*/* (data.paths)")
+	flags.StringVar(&y.Paths, "paths", "", "a pattern of the images' paths that says which folder names the class, such as CLASS/*/* (data.paths)")
 	flags.StringArrayVar(&y.Ignore, "ignore", nil, "files and folders that are not read, with * for anything; may be repeated (data.ignore)")
 	flags.BoolVar(&y.FollowLinks, "follow-links", false, "read what symbolic links out of the folder lead to (data.links)")
 	flags.IntVar(&y.Slices.Count, "slices", 0, "read this many evenly spaced slices of each volume, with the volume as the unit (data.slices.count)")
 	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
 	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
-	flags.Func("state", "keep in this private `DIR`, as --state of run, what was read of each file, so that it is decoded once (default: nothing is kept)", func(dir string) error {
+	flags.Func("state", "cache decoded images in this private `DIR`; a run with the same state folder reuses them (default: nothing is kept)", func(dir string) error {
 		y.Kept = pipeline.KeptIn(dir)
 		return nil
 	})

@@ -104,8 +104,11 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 		if !spec.Data.Drawn() {
 			f.unused(cmd, "the run is complete", "data")
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s is complete: read %s, or choose another folder with --out\n",
-			f.out, filepath.Join(f.out, "share", "report.json"))
+		more := "; 'dploda sample' draws more images from it, at no cost in ε"
+		if report.Direct {
+			more = ""
+		}
+		fmt.Fprintf(cmd.ErrOrStderr(), "%s is complete: read %s%s\n", f.out, filepath.Join(f.out, "share", "report.json"), more)
 	case errors.Is(err, context.Canceled):
 		fmt.Fprintf(cmd.ErrOrStderr(), "stopped; the same command goes on from the last checkpoint in %s\n", f.out)
 		if disk.Exists(f.out, "private", rundir.PartsFolder+"-"+rundir.StageSample) {

@@ -40,7 +40,7 @@ func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out s
 		files.Encoder = sampling.FindEncoder(*files)
 	}
 	if _, err := o.download(cmd, &files.Encoder, hub.Transformer); err != nil {
-		return err
+		return fmt.Errorf("--encoder: %w", err)
 	}
 	var report summarized
 	if done, err := o.observed(cmd, "the same command goes on with "+out, func(obs watch.Observer) (err error) {

@@ -220,8 +220,8 @@ func (d *domain) affords(r *run) error {
 	a := r.admit
 	if !d.charged {
 		if a.Declared > d.budget.EpsilonMicro {
-			return fmt.Errorf("%w: with it the runs declared in data domain %q could reach epsilon %s of %s; choose a smaller privacy.epsilon, or close a run that is given up with 'dploda ledger close RUN'",
-				ErrBudget, a.Domain, micro(a.Declared), micro(d.budget.EpsilonMicro))
+			return fmt.Errorf("%w: with it the runs declared in data domain %q could reach epsilon %s of %s; %s",
+				ErrBudget, a.Domain, micro(a.Declared), micro(d.budget.EpsilonMicro), d.remedy())
 		}
 		return nil
 	}
@@ -233,10 +233,18 @@ func (d *domain) affords(r *run) error {
 	}
 	used, needed := d.used(), r.reserved()
 	if sum(used, needed) > d.limit {
-		return fmt.Errorf("%w: it could take %s of the budget of data domain %q, of which %s is left (runs chosen after the first charge add up at Rényi order %v); choose a smaller privacy.epsilon, or close a run that is given up with 'dploda ledger close RUN'",
-			ErrBudget, share(needed, d.limit), a.Domain, share(d.limit-min(used, d.limit), d.limit), d.register.Order)
+		return fmt.Errorf("%w: it could take %s of the budget of data domain %q, of which %s is left (runs chosen after the first charge add up at Rényi order %v); %s",
+			ErrBudget, share(needed, d.limit), a.Domain, share(d.limit-min(used, d.limit), d.limit), d.register.Order, d.remedy())
 	}
 	return nil
+}
+
+// remedy is for a run that the budget does not allow.
+func (d *domain) remedy() string {
+	if slices.ContainsFunc(d.runs, func(r *run) bool { return !r.closed && r.current() >= 0 }) {
+		return "choose a smaller privacy.epsilon, or close a run that is given up with 'dploda ledger close RUN'"
+	}
+	return "choose a smaller privacy.epsilon"
 }
 
 // used is what the domain's runs have spent or still may spend.

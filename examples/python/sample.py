@@ -55,7 +55,8 @@ class Model:
         self.mixture = load_file(share / "mixture.safetensors") if "mixture" in self.run else None
         self.format4 = settings_of(share / "mixture.safetensors") if self.mixture else {}
         path = share / "guide.safetensors"
-        self.guide = from_guide.Guide(load_file(path), settings_of(path), DEVICE) if path.name in self.run.get("files", {}) else None
+        guided, recorded = path.name in self.run.get("files", {}), self.run.get("encoder_settings", "")
+        self.guide = from_guide.Guide(load_file(path), settings_of(path), DEVICE, encoder_settings=recorded) if guided else None
         self.grey = "image" in self.run and self.run["image"][0] < self.unet.config.out_channels // self.traits["unshuffle"] ** 2
         keys = "num_train_timesteps", "beta_schedule", "beta_start", "beta_end", "prediction_type"
         schedule = {k: self.traits[k] for k in keys if k in self.traits}

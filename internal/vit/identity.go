@@ -1,29 +1,43 @@
 package vit
 
-import "fmt"
+import (
+	"encoding/json"
+	"fmt"
+)
 
-// Settings are all that a model's two config files decide of its features, beyond what the names and
+// settings are all that a model's two config files decide of its features, beyond what the names and
 // shapes of its tensors fix. With the hash of the weights, they identify it.
-type Settings struct {
+type settings struct {
 	Heads int              `json:"num_attention_heads"`
 	Eps   float32          `json:"layer_norm_eps"`
 	Mean  [colours]float32 `json:"image_mean"`
 	Std   [colours]float32 `json:"image_std"`
 }
 
-// Settings are zero for a nil model.
-func (m *Model) Settings() Settings {
-	if m == nil {
-		return Settings{}
-	}
+func (m *Model) settings() settings {
 	c := m.config
-	return Settings{c.Heads, c.Eps, [colours]float32(c.pixels.Mean), [colours]float32(c.pixels.Std)}
+	return settings{c.Heads, c.Eps, [colours]float32(c.pixels.Mean), [colours]float32(c.pixels.Std)}
 }
 
-// CheckSettings names the first setting that differs from a run's. Zero settings accept any, since
-// releases up to 2e45fd8 recorded only the hash.
-func (m *Model) CheckSettings(run Settings) error {
-	own := m.Settings()
+// Settings returns them as JSON, and "" for a nil model.
+func (m *Model) Settings() string {
+	if m == nil {
+		return ""
+	}
+	text, _ := json.Marshal(m.settings()) // they were read from JSON
+	return string(text)
+}
+
+// CheckSettings names the first setting that differs from those that a run recorded. It accepts any
+// for "", since releases up to 2e45fd8 recorded only the hash.
+func (m *Model) CheckSettings(recorded string) error {
+	if m == nil || recorded == "" {
+		return nil
+	}
+	own, run := m.settings(), settings{}
+	if err := json.Unmarshal([]byte(recorded), &run); err != nil {
+		return fmt.Errorf("the run's record of its settings is damaged: %w", err)
+	}
 	for _, s := range []struct {
 		file, key string
 		own, run  any
@@ -33,7 +47,7 @@ func (m *Model) CheckSettings(run Settings) error {
 		{PreprocessorFile, "image_mean", own.Mean, run.Mean},
 		{PreprocessorFile, "image_std", own.Std, run.Std},
 	} {
-		if s.own != s.run && run != (Settings{}) {
+		if s.own != s.run {
 			return fmt.Errorf("%s in %s must be %v, not %v", s.key, s.file, s.run, s.own)
 		}
 	}

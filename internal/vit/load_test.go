@@ -46,10 +46,10 @@ func TestRefusalsNameTheCause(t *testing.T) {
 	}
 	for want, damage := range map[string]func(folder string){
 		"hf:facebook/dinov2-small":      without(vit.ConfigFile),
-"Git LFS pointer": file(vit.WeightsFile, "version https://git-lfs.github.com/spec/v1\noid sha256:"+vit.DefaultHash+"\nsize 88249960\n"),
-"pickle (.pth)": file(vit.WeightsFile, "PK\x03\x04\x00\x00\x08\x08"),
-"pickle dinov2.pth": func(folder string) { without(vit.WeightsFile)(folder); file("dinov2.pth", "")(folder) },
-"a model of timm": file(vit.ConfigFile, `{"architecture": "vit_small_patch14_dinov2"}`),
+		"Git LFS pointer":               file(vit.WeightsFile, "version https://git-lfs.github.com/spec/v1\noid sha256:"+vit.DefaultHash+"\nsize 88249960\n"),
+		"pickle (.pth)":                 file(vit.WeightsFile, "PK\x03\x04\x00\x00\x08\x08"),
+		"pickle dinov2.pth":             func(folder string) { without(vit.WeightsFile)(folder); file("dinov2.pth", "")(folder) },
+		"a model of timm":               file(vit.ConfigFile, `{"architecture": "vit_small_patch14_dinov2"}`),
 		"as safetensors only":           without(vit.WeightsFile),
 		"is not a model's config":       file(vit.ConfigFile, "<html>"),
 		`model_type is "vit"`:           config(`"model_type": "vit"`),
@@ -95,7 +95,7 @@ func TestSettingsTellModelsOfEqualWeightsApart(t *testing.T) {
 		folder := vittest.Write(t, 1)
 		check(t, os.WriteFile(filepath.Join(folder, c.file), []byte(c.content), 0o644))
 		m := must(vit.Load(folder))(t)
-		check(t, m.CheckSettings(vit.Settings{}))
+		check(t, m.CheckSettings(""))
 		if err := m.CheckSettings(vit.Random(1).Settings()); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s: %v, want %s", c.content, err, c.want)
 		}

@@ -15,6 +15,8 @@ type Job struct {
 	Config   string `json:"config"`             // resolved YAML
 	Pretrain bool   `json:"pretrain,omitempty"` // of a pre-training
 	Data     string `json:"data"`               // folder, absolute
+	// EncoderSettings are for workers of the same machine. A cluster names an encoder by the hash of all its files.
+	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Kept is the folder in which decoded images are kept, for workers of the same machine.
 	Kept        string `json:"kept,omitempty"`
 	BaseHash    string `json:"base_hash"`

@@ -47,5 +47,8 @@ func WriteManifest(d config.Data, folder, file string) error {
 	if err != nil {
 		return ownersError(folder, folder+": "+err.Error())
 	}
+	if err := keepManifest(file, content); err != nil {
+		return err
+	}
 	return disk.Replace(file, content, 0o600)
 }

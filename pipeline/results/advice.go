@@ -2,6 +2,7 @@ package results
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -66,9 +67,9 @@ func (r *Report) advice(runDir string) string {
 	if flags == "" {
 		return fmt.Sprintf("That is poor, and the images are the likely cause, not the classifier: %s. Looking at the images beside real ones, with 'dploda nearest', costs no ε. %s", cause, costly)
 	}
-	return fmt.Sprintf("That is poor, but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'. "+
+	return fmt.Sprintf("That is poor, but the classifier may be the cause, not the generator: %s. This costs no ε: 'dploda retrain --run %s %s --out retrained'%s. "+
 		"The owner can measure the result with 'dploda accuracy CONFIG --classifier retrained/%s'. Only if that is poor, too, is the generator to blame. %s",
-		cause, terminal.Quote(runDir), flags, RetrainedFile, costly)
+		cause, terminal.Quote(runDir), flags, r.retrainingTime(r.Classifiers[0]), RetrainedFile, costly)
 }
 
 // diagnose says how the classifier was trained, and which flags of `dploda retrain` would train a better one, if any.
@@ -77,13 +78,33 @@ func (r *Report) diagnose(c *Classifier) (cause, flags string) {
 	if c.Fit != nil {
 		cause += fmt.Sprintf(" and gets %s of them right", percent(*c.Fit))
 	}
-	switch trained := max(1, c.TrainedImages); {
-	case r.SyntheticImages <= plentyOfImages/4:
+	switch {
+	case r.fewImages():
 		return cause + ", but so few images teach little", fmt.Sprintf("--n %d", plentyOfImages)
-	case c.Epochs*trained < plentySeen:
-		return cause + ", but that is a short training", fmt.Sprintf("--epochs %d", max(2*c.Epochs, 4*plentySeen/trained))
+	case c.Epochs*c.TrainedImages < plentySeen:
+		return cause + ", but that is a short training", fmt.Sprintf("--epochs %d", c.moreEpochs())
 	}
 	return cause, ""
+}
+
+func (r *Report) fewImages() bool { return r.SyntheticImages <= plentyOfImages/4 }
+
+func (c *Classifier) moreEpochs() int { return max(2*c.Epochs, 4*plentySeen/max(1, c.TrainedImages)) }
+
+// retrainingTime is a clause on how long the command of diagnose takes.
+func (r *Report) retrainingTime(c *Classifier) string {
+	switch {
+	case !r.fewImages():
+		return fmt.Sprintf(", which trains %d times as long as the run's classifier did", c.moreEpochs()/max(1, c.Epochs))
+	case r.SamplesPerSec <= 0:
+		return fmt.Sprintf(", which draws for %d times as long as the run did", plentyOfImages/max(1, r.SyntheticImages))
+	}
+	minutes := int(math.Ceil(plentyOfImages / r.SamplesPerSec / 60))
+	takes := terminal.Count(minutes, "minute")
+	if minutes >= 120 {
+		takes = terminal.Count((minutes+30)/60, "hour")
+	}
+	return fmt.Sprintf(", which draws for about %s at this run's speed, and then trains", takes)
 }
 
 // Unmeasured reports that the run has no accuracy on real images, noisy or exact.

@@ -61,3 +61,22 @@ func TestAdviceNamesWhatIsFreeFirst(t *testing.T) {
 		}
 	}
 }
+
+func TestRetrainingIsAdvisedWithItsTime(t *testing.T) {
+	for speed, want := range map[float64]string{0.55: "about 10 hours", 20: "about 17 minutes", 0: "10 times as long"} {
+		r := &Report{Score: NewScore(50, 50, 1), SyntheticImages: 2000, SamplesPerSec: speed, Classifiers: []*Classifier{{TrainedImages: 1800, Epochs: 80}}}
+		if r.Score.Chance = 0.5; !strings.Contains(r.Advice(), want) {
+			t.Errorf("want %q in: %s", want, r.Advice())
+		}
+	}
+}
+
+func TestAnAccuracyClearOfTheMajorityShowsLearning(t *testing.T) {
+	for right, doubted := range map[float64]bool{100: false, 80: true, 62: true} {
+		s := NewScore(right, 100-right, 10)
+		s.ByClass = &ScoreByClass{Measured: 1, MajorityAccuracy: new(0.62), Classes: make([]NoisyRecall, 2)}
+		if strings.Contains(s.Advice(), "does not show") != doubted {
+			t.Errorf("%s: %q", s.Sentence(), s.Advice())
+		}
+	}
+}

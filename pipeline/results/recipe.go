@@ -31,6 +31,8 @@ type Recipe struct {
 	Image       []int         `json:"image,omitempty"`     // the config's key
 	Thumbnail   []int         `json:"thumbnail,omitempty"` // likewise
 	Sample      config.Sample `json:"sample"`              // of the run's own images
+	// EncoderSettings complete the identity of Encoder, as JSON. Releases up to 2e45fd8 wrote none.
+	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Files has the SHA-256 of each file beside the adapter that carries its own sampling settings.
 	Files map[string]string `json:"files,omitempty"`
 }

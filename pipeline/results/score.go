@@ -115,7 +115,13 @@ func majoritySentence(class string, accuracy float64) string {
 // inconclusive reports that the accuracy may be that of a constant answer.
 func (s *Score) inconclusive() bool {
 	c := s.ByClass
-	return c != nil && c.Measured == 1 && len(c.Classes) > 1 && c.MajorityAccuracy != nil && *c.MajorityAccuracy > 0.5
+	return c != nil && c.Measured == 1 && len(c.Classes) > 1 && c.MajorityAccuracy != nil && *c.MajorityAccuracy > 0.5 && !s.beats(*c.MajorityAccuracy)
+}
+
+// beats reports that the accuracy exceeds the majority class's by two standard deviations. Their difference
+// is the other classes' right answers less that class's wrong ones, so its noise is that of an accuracy of 1.
+func (s *Score) beats(majority float64) bool {
+	return s.Accuracy != nil && *s.Accuracy-majority > 2*s.Error/math.Hypot(*s.Accuracy, 1-*s.Accuracy)
 }
 
 // halfway is the balanced accuracy between that of a constant answer and no error.

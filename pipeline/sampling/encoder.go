@@ -1,15 +1,16 @@
 package sampling
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -30,14 +31,19 @@ func FindEncoder(files SharedFiles) string {
 	if err != nil || recipe.Encoder == "" {
 		return ""
 	}
-	return files.findEncoder(recipe.Encoder)
+	return files.findEncoder(recipe)
 }
 
 // findEncoder looks where the run's config says, and near the adapter.
-func (f SharedFiles) findEncoder(hash string) string {
+func (f SharedFiles) findEncoder(recipe *results.Recipe) string {
+	sameWeights := "" // the last resort, so that openEncoder says what differs
 	holds := func(folder string) bool {
-		found, err := encoder.WeightsHash(folder)
-		return err == nil && found == hash
+		m, err := vit.Load(folder)
+		if err != nil || m.Hash != recipe.Encoder {
+			return false
+		}
+		sameWeights = cmp.Or(sameWeights, folder)
+		return m.CheckSettings(recipe.EncoderSettings) == nil
 	}
 	named := ""
 	if spec, err := config.ReadRun(filepath.Join(f.Run, "config.yaml")); f.Run != "" && err == nil {
@@ -52,16 +58,17 @@ func (f SharedFiles) findEncoder(hash string) string {
 		}
 	}
 	switch {
-	case hash == vit.DefaultHash:
-		return vit.Default
-	case hub.IsRef(named):
+	case hub.IsRef(named) && (recipe.Encoder != vit.DefaultHash || !strings.HasPrefix(vit.Default, named)): // Default pins its commit
 		return named
+	case recipe.Encoder == vit.DefaultHash:
+		return vit.Default
 	}
-	return ""
+	return sameWeights
 }
 
-// openEncoder loads the one that is given or, if none is, the one with the hash. It returns nil for no hash.
-func (f SharedFiles) openEncoder(hash string) (*vit.Model, error) {
+// openEncoder loads the one that is given or, if none is, the recipe's. It returns nil if that names none.
+func (f SharedFiles) openEncoder(recipe *results.Recipe) (*vit.Model, error) {
+	hash := recipe.Encoder
 	if hash == "" {
 		if f.Encoder != "" {
 			return nil, badOption("this run has no encoder: leave --encoder out")
@@ -70,7 +77,7 @@ func (f SharedFiles) openEncoder(hash string) (*vit.Model, error) {
 	}
 	folder := f.Encoder
 	if folder == "" {
-		folder = f.findEncoder(hash)
+		folder = f.findEncoder(recipe)
 	}
 	if hub.IsRef(folder) && !disk.Exists(folder) {
 		return nil, fmt.Errorf("%s is sampled with the encoder %s: download it, and give its folder", f.Adapter, folder)
@@ -80,7 +87,10 @@ func (f SharedFiles) openEncoder(hash string) (*vit.Model, error) {
 	}
 	m, err := vit.Load(folder)
 	if err == nil && m.Hash != hash {
-		return nil, fmt.Errorf("the encoder in %s is not the run's (sha256 %.12s…, not %.12s…): give that one with --encoder", folder, m.Hash, hash)
+		return nil, fmt.Errorf("the encoder in %s is not the run's (sha256 %.12s…, not %.12s…): it must be the one that the run was trained with", folder, m.Hash, hash)
+	}
+	if err := m.CheckSettings(recipe.EncoderSettings); err != nil {
+		return nil, fmt.Errorf("the encoder in %s is not the run's, though it has its weights: %w", folder, err)
 	}
 	return m, err
 }

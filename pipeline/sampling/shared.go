@@ -92,7 +92,7 @@ func openShared(files SharedFiles) (*sharedModel, error) {
 	}
 	m.files[AdapterFile] = content
 	m.linked = &sampler.Generator{Base: m.base, Times: m.Times(), Classes: m.Classes, Settings: m.Sample}
-	if m.linked.Encoder, err = files.openEncoder(m.Encoder); err != nil {
+	if m.linked.Encoder, err = files.openEncoder(m.Recipe); err != nil {
 		return nil, err
 	}
 	if err := m.linked.Attach(runplan.Formats(), m.Recipe, m.files); err != nil {

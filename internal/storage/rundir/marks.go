@@ -35,6 +35,8 @@ type Identity struct {
 	// Base names the base that the run began with; empty in runs that began before this was
 	// written.
 	Base string `json:"base,omitempty"`
+	// EncoderSettings are the encoder's configuration and pixel statistics; empty in runs that a release up to 2e45fd8 began.
+	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Kinds are those of the devices that the run began on, ascending; none in such runs.
 	Kinds []string `json:"kinds,omitempty"`
 	// Retaken are those on which a step was computed whose Plan names others.
@@ -48,6 +50,9 @@ type Identity struct {
 	// UnitCoins says that the run has a guide, which selects units by all their images. Runs that a release up to 2e45fd8 began lack it.
 	UnitCoins bool `json:"unit_coins,omitempty"`
 }
+
+// KnowsEncoderSettings is declared by coordinators that can read an adapter with Identity.EncoderSettings.
+const KnowsEncoderSettings = "the settings of an encoder"
 
 // Timings are the stages' wall times; a resumed stage's parts add up.
 type Timings struct {

@@ -140,6 +140,9 @@ func ConfigHash(path string, content []byte) (string, error) {
 	return id.ConfigHash, nil
 }
 
+// ErrOtherConfig is wrapped by Open, after the name of a folder.
+var ErrOtherConfig = errors.New("belongs to a run of another config")
+
 // identify compares the config's hash with the one the folder was made with.
 func (f *Folder) identify(hash string, resolved []byte) error {
 	content, err := os.ReadFile(f.Path(identityFile))
@@ -156,7 +159,7 @@ func (f *Folder) identify(hash string, resolved []byte) error {
 	case own != hash && !f.begun():
 		return f.adopt(hash, resolved)
 	case own != hash:
-		return fmt.Errorf("%s belongs to a run of another config (%s); choose another folder with --out or restore that config", f.path, f.Path(configFile))
+		return fmt.Errorf("%s %w (%s); restore that config, or begin a new run with another --out", f.path, ErrOtherConfig, f.Path(configFile))
 	}
 	return nil
 }

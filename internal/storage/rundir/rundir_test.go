@@ -82,7 +82,7 @@ func TestOpenRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	begun.Close()
-	refused(ours, ours+" belongs to a run of another config ("+ours+"/config.yaml); choose another folder with --out or restore that config")
+	refused(ours, ours+" belongs to a run of another config ("+ours+"/config.yaml); restore that config, or begin a new run with another --out")
 
 	// A refusal changes nothing and leaves no lock.
 	if content, _ := os.ReadFile(filepath.Join(ours, "config.yaml")); string(content) != "name: x\n" {

@@ -20,3 +20,13 @@ func Write(t testing.TB, seed int) string {
 	}
 	return folder
 }
+
+// WithOwnPixels is Write with other pixel statistics than ImageNet's.
+func WithOwnPixels(t testing.TB, seed int) string {
+	t.Helper()
+	folder := Write(t, seed)
+	if err := os.WriteFile(filepath.Join(folder, vit.PreprocessorFile), []byte(`{"image_mean": [0.5, 0.6, 0.3], "image_std": [0.3, 0.2, 0.4]}`), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	return folder
+}

@@ -38,6 +38,10 @@ type Options struct {
 	Public    bool // the images may be seen by anybody
 	// BaseName, if set, is how the config names Base: a model of the hub, whose folder Base is.
 	BaseName string
+	// Encoder is the folder of an encoder that the guide must use, and EncoderName is to it what BaseName
+	// is to Base. Without one, Hours or a GPU lead to the hub's, unless NoEncoder.
+	Encoder, EncoderName string
+	NoEncoder            bool
 	// Nominal is how many images there are, in a number that anybody may know. Only of
 	// public images it may be 0: the number found.
 	Nominal int
@@ -81,6 +85,8 @@ type Draft struct {
 
 	Image    [3]int // of the run; zero if unknown
 	BaseName string // as Options has it
+	// Hint says which flags would lead to the encoder; "" if they were given.
+	Hint string
 }
 
 // draft is the state of New.
@@ -139,7 +145,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Found: d.found}
+	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Hint: d.encoderHint(), Found: d.found}
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}
@@ -162,12 +168,17 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 	if err := d.decide(ctx); err != nil {
 		return nil, err
 	}
+	if d.Gradients > 0 {
+		if err := d.withGradients(ctx, d.Gradients); err != nil {
+			return nil, err
+		}
+	}
 	switch {
-	case d.Gradients > 0:
-		return d, d.withGradients(ctx, d.Gradients)
+	case d.Encoder != "":
+		return d.withNamedEncoder(ctx)
 	case d.Hours > 0:
 		return d.fitToHours(ctx, surveyed)
-	case d.GPU && encodable(&d.settings, d.base.Traits.Image):
+	case d.GPU && d.Gradients == 0 && d.encodable():
 		return d.fitToGPU(ctx)
 	}
 	return d, nil

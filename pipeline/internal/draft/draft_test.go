@@ -150,8 +150,8 @@ func TestDraftTellsNoCounts(t *testing.T) {
 		if !strings.Contains(d.Owner(), fmt.Sprint(n)) {
 			t.Errorf("the owner is not told of %d images:\n%s", n, d.Owner())
 		}
-		if strings.Contains(d.Next("run.yaml", ""), fmt.Sprint(n)) {
-			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml", ""))
+		if strings.Contains(d.Next("run.yaml", "", false), fmt.Sprint(n)) {
+			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml", "", false))
 		}
 		if _, err := runplan.Resolve(d.Spec); err != nil {
 			t.Errorf("the draft has no plan: %v", err)

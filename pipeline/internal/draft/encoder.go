@@ -3,6 +3,7 @@ package draft
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/dploda/dploda/internal/config"
@@ -12,7 +13,7 @@ import (
 )
 
 const (
-	// minEncodedSide is that of the smallest square whose things an encoder can draw.
+	// minEncodedSide is that of the smallest square whose objects an encoder can draw.
 	minEncodedSide = 64
 	// Time goes to images until there are enoughImages, then to the steps of steering, and then to images again.
 	// Fewer than minImages teach too little to be worth the encoder.
@@ -22,45 +23,105 @@ const (
 	minEncoderCost = 1.5
 )
 
-// encodable reports that an encoder would improve a run's images, given time.
-func encodable(spec *config.RunSpec, image [3]int) bool {
-	return spec.Guide != nil && spec.Encoder() == "" && image[1]*image[2] >= minEncodedSide*minEncodedSide
+// lacksEncoder reports that the guide has none, and that the owner has not declined one.
+func (d *draft) lacksEncoder() bool {
+	return d.settings.Guide != nil && d.settings.Encoder() == "" && !d.NoEncoder
 }
 
-// withEncoder returns the draft with a pre-trained encoder in its guide, scaled to Options.Hours. It is nil, and a
-// note says why, where the encoder does not fit. without is the time of d.
+func (d *draft) largeEnough() bool {
+	return d.base.Traits.Image[1]*d.base.Traits.Image[2] >= minEncodedSide*minEncodedSide
+}
+
+// encodable reports that an encoder would improve the run's images, given time.
+func (d *draft) encodable() bool { return d.lacksEncoder() && d.largeEnough() }
+
+// encoderHint names only what the owner has not decided yet.
+func (d *draft) encoderHint() string {
+	flags, condition := "", ""
+	if !d.largeEnough() {
+		if d.Size != 0 || d.Resize != [2]int{} {
+			return ""
+		}
+		flags, condition = " --size 128", ", if your images are that large"
+	}
+	if d.Hours == 0 {
+		flags += " --hours 1"
+	}
+	if flags == "" || d.Gradients > 0 || !d.lacksEncoder() {
+		return ""
+	}
+	return "with" + flags + ", a pre-trained encoder (a download of 88 MB) draws objects rather than textures" + condition
+}
+
+// tooShort is the hours that a run with the encoder would need.
+type tooShort float64
+
+func (hours tooShort) Error() string {
+	return "needs at least " + forecast.FormatHours(float64(hours)) + " on this machine"
+}
+
+// unavailable is a failed download of the encoder.
+type unavailable struct{ error }
+
+// withEncoder returns the draft with the hub's encoder. It is nil, and a note says why, where Options.Hours
+// are too few. without is the time of d.
 func (d *draft) withEncoder(ctx context.Context, without *forecast.Hours) (*draft, error) {
-	if d.Hub == nil || !encodable(&d.settings, d.base.Traits.Image) {
+	if d.Hub == nil || !d.encodable() {
 		return nil, nil
 	}
-	tooShort := func(hours float64) {
-		d.notes = append(d.notes, fmt.Sprintf("a pre-trained encoder would draw things rather than textures, but needs at least %s on this machine", forecast.FormatHours(hours)))
+	least := tooShort(d.costOf(without).hours(minImages, minEncoderCost))
+	if float64(least) <= d.Hours { // else nothing is downloaded
+		folder, _, err := d.Hub.Download(vit.Default)
+		if err != nil {
+			return nil, unavailable{fmt.Errorf("--hours %g asks for the pre-trained encoder, which is not on this machine: "+
+				"name its folder with --encoder FOLDER, or accept poorer images with --encoder none. %w", d.Hours, err)}
+		}
+		if encoded, err := d.encoded(ctx, vit.Default, folder, "facebook/dinov2-small, 88 MB, downloaded"); !errors.As(err, &least) {
+			return encoded, err
+		}
 	}
-	if least := d.costOf(without).hours(minImages, minEncoderCost); least > d.Hours { // before anything is downloaded
-		tooShort(least)
-		return nil, nil
+	d.notes = append(d.notes, fmt.Sprintf("a pre-trained encoder would draw objects rather than textures, but %v", least))
+	return nil, nil
+}
+
+// withNamedEncoder returns the draft with Options.Encoder, and never one without it.
+func (d *draft) withNamedEncoder(ctx context.Context) (*draft, error) {
+	if d.settings.Guide == nil {
+		return nil, terminal.Usage(errors.New("--encoder needs a base that draws pixels, and at most 500 classes"))
 	}
-	folder, _, err := d.Hub.Download(vit.Default)
+	name, err := fromConfig(d.Encoder, d.Beside)
 	if err != nil {
-		d.notes = append(d.notes, fmt.Sprintf("there may be time for a pre-trained encoder, but the config has none: %v", err))
-		return nil, nil
+		return nil, err
 	}
+	if name = cmp.Or(d.EncoderName, name); !d.largeEnough() {
+		d.notes = append(d.notes, fmt.Sprintf("the encoder draws no objects in images of less than %dx%[1]d pixels: a larger --size makes better use of it", minEncodedSide))
+	}
+	encoded, err := d.encoded(ctx, name, d.Encoder, name)
+	if errors.As(err, new(tooShort)) {
+		return nil, terminal.Usage(fmt.Errorf("--hours %g is too short for the encoder, which %w", d.Hours, err))
+	}
+	return encoded, err
+}
+
+// encoded returns a copy of the draft with an encoder in its guide, scaled to Options.Hours if there are any.
+func (d *draft) encoded(ctx context.Context, name, folder, description string) (*draft, error) {
 	encoded, guide := *d, *d.settings.Guide
-	guide.Encoder, guide.Steps = vit.Default, guide.Steps*3/2 // the textures keep their number
+	guide.Encoder, guide.Steps = name, guide.Steps*3/2 // the textures keep their number
 	encoded.settings.Guide, encoded.settings.EncoderFolder = &guide, folder
 	h, err := encoded.measure(ctx)
 	if err != nil {
 		return nil, err
 	}
-	cost := d.costOf(h)
-	if least := cost.hours(minImages, 1); least > d.Hours {
-		tooShort(least)
-		return nil, nil
+	cost, steps, images := d.costOf(h), config.DefaultEncoderSteps, d.boundImages(min(enoughImages, d.settings.Sample.Images))
+	if d.Hours > 0 {
+		if least := cost.hours(minImages, 1); least > d.Hours {
+			return nil, tooShort(least)
+		}
+		steps, images = cost.spend(d.Hours, steps, d.settings.Sample.Images)
 	}
-	guide.EncoderSteps, encoded.settings.Sample.Images = cost.spend(d.Hours, config.DefaultEncoderSteps, d.settings.Sample.Images)
-	encoded.notes = append(encoded.notes, fmt.Sprintf("the guide uses DINOv2 (facebook/dinov2-small, 88 MB, downloaded), which must not have seen your images; %s images take %d steps each, in about %s",
-		terminal.Grouped(encoded.settings.Sample.Images), guide.EncoderSteps,
-		forecast.FormatHours(cost.hours(encoded.settings.Sample.Images, float64(guide.EncoderSteps)/config.DefaultEncoderSteps))))
+	guide.EncoderSteps, encoded.settings.Sample.Images = steps, images
+	encoded.notes = append(encoded.notes, fmt.Sprintf("the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each, in about %s",
+		description, terminal.Grouped(images), steps, forecast.FormatHours(cost.hours(images, float64(steps)/config.DefaultEncoderSteps))))
 	return &encoded, encoded.fitToNoise(ctx)
 }
 
@@ -75,6 +136,10 @@ func (d *draft) fitToGPU(ctx context.Context) (*draft, error) {
 	}
 	d.Hours = gpuHours
 	encoded, err := d.withEncoder(ctx, h)
+	if missing, ok := errors.AsType[unavailable](err); ok {
+		d.notes = append(d.notes, fmt.Sprintf("this GPU has time for a pre-trained encoder, but the config has none, unless --encoder names its folder: %v", errors.Unwrap(missing.error)))
+		return d, nil
+	}
 	return cmp.Or(encoded, d), err
 }
 
@@ -87,7 +152,7 @@ func (d *draft) costOf(h *forecast.Hours) cost {
 	return cost{h.Total - drawing, h.Steering() / images, (drawing - h.Steering()) / images}
 }
 
-// hours are for so many images, and steering that is so many times as long.
+// hours are for a number of images, with steering that is longer by a factor.
 func (c cost) hours(images int, longer float64) float64 {
 	return c.fixed + float64(images)*(longer*c.steering+c.other)
 }

@@ -2,7 +2,7 @@ package draft
 
 import (
 	"errors"
-	"slices"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -45,24 +45,31 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 	defer func(before time.Duration) { measureTime = before }(measureTime)
 	defer func(before float64) { gpuHours = before }(gpuHours)
 	measureTime, gpuHours = 100*time.Millisecond, 9000
+	folder := vittest.Write(t, 1)
 	for _, c := range []struct {
-		hours              float64
-		folder, said       string
-		named, loaded, gpu bool
+		Options
+		onHub, encoder, said string
+		downloads            int
+		refused              bool
 	}{
-		{0, vittest.Write(t, 1), "", false, false, false},
-		{0, vittest.Write(t, 1), "88 MB", true, true, true},
-		{9000, vittest.Write(t, 1), "88 MB", true, true, false},
-		{9000, "", "has none: no network", false, true, false},
+		{Options{}, folder, "", "with --hours 1,", 0, false},
+		{Options{GPU: true}, folder, vit.Default, "88 MB", 1, false},
+		{Options{GPU: true}, "", "", "names its folder: no network", 1, false},
+		{Options{Hours: 9000}, folder, vit.Default, "88 MB", 1, false},
+		{Options{Hours: 9000}, "", "", "--encoder FOLDER", 1, true},
+		{Options{Hours: 9000, NoEncoder: true}, folder, "", "", 0, false},
+		{Options{Encoder: folder}, "", folder, "2,000 images", 0, false},
+		{Options{Hours: 1e-6, Encoder: folder}, "", "", "too short for the encoder", 0, true},
 	} {
-		hub := &encoderHub{folder: c.folder}
-		d, err := New(t.Context(), twoClasses(t), Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 300, Size: 64, Hours: c.hours, GPU: c.gpu, Hub: hub})
-		if err != nil {
-			t.Fatal(err)
+		o, hub := c.Options, &encoderHub{folder: c.onHub}
+		o.SkipChecks, o.Epsilon, o.Nominal, o.Size, o.Hub = "nominal_size", 8, 300, 64, hub
+		d, err := New(t.Context(), twoClasses(t), o)
+		said, encoder := fmt.Sprint(err), ""
+		if err == nil {
+			said, encoder = fmt.Sprint(d.Problems, d.Next("run.yaml", "", false)), d.Spec.Encoder()
 		}
-		said := c.said == "" || slices.ContainsFunc(d.Problems, func(p string) bool { return strings.Contains(p, c.said) })
-		if (d.Spec.Encoder() == vit.Default) != c.named || (hub.downloads > 0) != c.loaded || !said || strings.Contains(d.Next("run.yaml", ""), "--hours 1") == c.named {
-			t.Errorf("%+v: encoder %q after %d downloads, notes %q", c, d.Spec.Encoder(), hub.downloads, d.Problems)
+		if (err != nil) != c.refused || encoder != c.encoder || hub.downloads != c.downloads || !strings.Contains(said, c.said) || o.Hours > 0 && strings.Contains(said, "with --hours") {
+			t.Errorf("%+v: encoder %q after %d downloads: %s", c, encoder, hub.downloads, said)
 		}
 	}
 }

@@ -139,7 +139,7 @@ func (d *draft) withLayouts(ctx context.Context, surveyed draft, h *forecast.Hou
 			err = larger.decide(ctx)
 		}
 		if err != nil {
-			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s: %v", pretrained.Published, pretrained.General, err))
+			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s, unless --base names its folder: %v", pretrained.Published, pretrained.General, err))
 			return nil, nil
 		}
 		if h, err = larger.measure(ctx); err != nil {

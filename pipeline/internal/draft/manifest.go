@@ -3,6 +3,7 @@ package draft
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -38,5 +39,8 @@ func (d *draft) makeExact() error {
 	}
 	d.manifest = d.Manifest
 	d.notes = append(d.notes, fmt.Sprintf("Look at the manifest %s: it gives each file the class and split that a run will read. It is as private as the images.", terminal.Quote(file)))
+	if earlier := inputs.EarlierManifests(file); earlier != nil {
+		d.notes = append(d.notes, "earlier manifests are kept for runs that began with them: "+strings.Join(earlier, ", "))
+	}
 	return nil
 }

@@ -95,7 +95,9 @@ func yamlNames(names []string) string {
 }
 
 // Next is what to type after the config was written to path; verdict is the forecast's.
-func (d *Draft) Next(path, verdict string) string { return d.next(path, verdict, true, "run %s") }
+func (d *Draft) Next(path, verdict string, registered bool) string {
+	return d.next(path, verdict, !registered, "run %s")
+}
 
 // NextOnCluster is Next where a cluster is to carry the run out, and has the data domain or not.
 func (d *Draft) NextOnCluster(path, verdict string, registered bool) string {
@@ -121,10 +123,8 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 		fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
 	}
 	fmt.Fprintf(&b, "at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
-	if encodable(d.Spec, d.Image) {
-		b.WriteString("with --hours 1 or more, a pre-trained encoder (a download of 88 MB) draws things rather than textures\n")
-	} else if d.Spec.Guide != nil && d.Spec.Encoder() == "" {
-		b.WriteString("with --size 128 --hours 1, a pre-trained encoder (a download of 88 MB) draws things rather than textures, if your images are that large\n")
+	if d.Hint != "" {
+		fmt.Fprintln(&b, d.Hint)
 	}
 	b.WriteString("\nRead it, then:\n\n")
 	if register && !d.Spec.Data.Public {

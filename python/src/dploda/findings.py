@@ -58,6 +58,11 @@ SENTENCES = {
     "has floats that|numbers outside 0 to 255|nothing but 0 and 1": "the range of the array's values is unclear: save uint8, or pass the array itself with window=",
     "has the shape|dimensions; images": "an array does not have the shape of images [n, height, width, channels], or of one label for each",
     "different lengths": "the arrays of images and labels differ in length",
+    "encoder would draw": "the run has no pre-trained encoder, which draws objects rather than textures: it needs more hours= on this machine",
+    "encoder, but the config has none": "the run has no pre-trained encoder, since it could not be downloaded: pass its folder as encoder=",
+    "encoder draws no objects": "the images are too small for the encoder to draw objects: pass a larger size=",
+    "the guide uses DINOv2": "the guide uses the pre-trained encoder DINOv2, which must not have seen your images",
+    "but the config keeps builtin": "there is time for a larger base, but it could not be loaded: pass its folder as base=",
     "is no base|there is no base|not a base": "the base cannot be loaded: check base=",
 }
 

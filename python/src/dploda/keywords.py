@@ -9,7 +9,8 @@ from dploda.config import Config, plain
 # Flags of init that the constructor's arguments fill in, and the config keys of those.
 DECLARED = {"epsilon": "privacy.epsilon", "delta": "privacy.delta", "nominal_size": "data.nominal_size", "class": "data.class_names"}
 # The keys that other flags set, where those are not data.FLAG or data.transform.FLAG.
-KEYS = {"size": "image", "base": "base", "table": "data.table.file", "image": "data.table.image", "label": "data.table.label", "sheet": "data.table.sheet",
+KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
+        "table": "data.table.file", "image": "data.table.image", "label": "data.table.label", "sheet": "data.table.sheet",
         "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane"}
 FOR_FOLDERS = ("table", "image", "label", "sheet", "paths", "ignore", "train", "test", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
 REPEATED = ("class", "test", "ignore", "classes")

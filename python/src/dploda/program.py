@@ -20,8 +20,8 @@ StrPath = str | os.PathLike[str]
 
 PRIVATE_MARK = "for the owner's eyes only: "
 WITHHELD = "dploda: the whole message may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
-# Errors in the command line, which are reported before any image is read.
-USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |.* exists already; choose another)")
+# Errors in the command line, which are reported before any image is read, and those about the public encoder.
+USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |--encoder[: ]|--hours \S+ (asks|is too short) for the |.* exists already; choose another)")
 # A run's refusal whose cause is only in the owner's notes.
 SAVED_CAUSE = re.compile(r"cannot be used as they are\nThe details, for the owner of the images, are in (.+)")
 

@@ -38,6 +38,11 @@ class Input:
     labels_are_names: bool = False
 
 
+def local_folder(model: str | None) -> str | None:
+    path = os.path.expanduser(model or "")
+    return os.path.abspath(path) if os.path.isdir(path) else None
+
+
 class Synthesizer:
     """Learns from private images under differential privacy, and samples synthetic ones.
 
@@ -51,6 +56,8 @@ class Synthesizer:
         domain: the data domain that the run is charged to. The first fit registers it; beside another
             private domain, only if it is named here.
         domain_epsilon: the budget of all runs of that domain. By default this run takes all of it.
+        encoder: the pre-trained DINOv2 that steers the images: a folder, "hf:OWNER/NAME", or "none". By default
+            fit downloads it if hours= leaves time for it, and raises Error before spending anything if that fails.
         state: the state folder, which holds the ledger and this synthesizer's files.
         cluster, identity: a coordinator's HOST:PORT, and the folder of the operator's certificate.
         progress: whether to show progress bars.
@@ -60,7 +67,7 @@ class Synthesizer:
 
     def __init__(self, name: str, *, epsilon: float, nominal_size: int, class_names: Iterable[Any], delta: float | None = None,
                  domain: str | None = None, domain_epsilon: float | None = None, state: StrPath | None = None,
-                 cluster: str | None = None, identity: StrPath | None = None,
+                 cluster: str | None = None, identity: StrPath | None = None, encoder: StrPath | None = None,
                  progress: bool = True, show_private: bool = False, **keys: Any) -> None:
         if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,47}", name):
             raise ValueError("a name has up to 48 letters, digits, dots, dashes and underscores, and begins with a letter or digit")
@@ -70,6 +77,8 @@ class Synthesizer:
             raise TypeError("identity= is for a cluster: pass cluster= too")
         self.name = name
         self.class_names: list[Any] = config.plain(list(class_names))
+        if encoder is not None:
+            keys["guide.encoder"] = None if encoder == "none" else encoder
         self._keys = config.from_keywords(keys | ({} if domain is None else {"privacy.domain": domain}))
         self.domain: str = self._named_domain() or name
         self._declared = config.plain({"epsilon": epsilon, "delta": delta, "nominal_size": nominal_size, "class": [str(c) for c in self.class_names]})
@@ -127,7 +136,9 @@ class Synthesizer:
         """
         self._require_fitted()
         base = self._local_base() or (self._workspace.stored_config().get("base") if self._on_cluster else None)
-        samples = self._sampler.draw(n, fresh, seed, proportions, counts, {"base": base} | options)
+        stored = self._workspace.stored_config().get("guide", {}).get("encoder")
+        encoder = stored and (local_folder(self._encoder({})) or (stored if self._on_cluster else None))
+        samples = self._sampler.draw(n, fresh, seed, proportions, counts, {"base": base, "encoder": encoder} | options)
         named = self._workspace.recorded()["labels_are_names"]
         return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
 
@@ -231,8 +242,13 @@ class Synthesizer:
         return self._on_cluster and jobs.job_name(workspace, workspace.stored_config()) in jobs.begun_jobs(workspace, self._site)
 
     def _local_base(self) -> str | None:
-        base = os.path.expanduser(self._keys.get("base") or "")
-        return os.path.abspath(base) if os.path.isdir(base) else None
+        return local_folder(self._keys.get("base"))
+
+    def _encoder(self, options: Mapping[str, Any]) -> str | None:
+        """The value of `dploda init --encoder`."""
+        key = keywords.lookup(self._keys, "guide.encoder")
+        named = options.get("encoder") if key is keywords.ABSENT else key or "none"
+        return local_folder(named) or named
 
     def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any]) -> Input:
         options = keywords.as_flags(options, reserved=("name", "state", "force"))
@@ -260,12 +276,16 @@ class Synthesizer:
             raise TypeError("data.folder is for a cluster: pass the folder in the place of the images")
         draft = self._workspace.folder / f"{draft_name}.yaml"
         base = self._local_base() or self._keys.get("base")
-        args = flags(data.options | {"name": self.name, "base": base or data.options.get("base")} | self._declared)
+        args = flags(data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | self._declared)
         found = command("init", data.folder, *args, "--out", draft, "--force", show_private=self._show_private)
         draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
         keywords.refuse_unknown(self._keys, json.loads(draft.with_name(".dploda-run.schema.json").read_bytes()))
         drafted = config.read(draft)
         spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
+        if encoder := drafted.get("guide", {}).get("encoder"):  # with its whole path, or pinned
+            spec["guide"]["encoder"] = encoder
+        elif "guide" not in drafted and self._keys.get("guide") == {"encoder": None}:
+            del spec["guide"]
         has_units = any(key.startswith("unit") for key in spec.get("data", {}))
         return spec, data.remarks + findings.of_init(found, has_units)
 
@@ -295,7 +315,9 @@ class Synthesizer:
                 config.write(workspace.request, request | {"labels_are_names": data.labels_are_names})
                 return config.without_none(config.merge(config.merge(config.read(workspace.run / "config.yaml"), stated), keys))
         workspace.refuse_changes(request)
-        free = {"workers": self._keys.get("workers"), "base": None if self._on_cluster else self._local_base()}
+        free: dict[str, Any] = {"workers": self._keys.get("workers"), "base": None if self._on_cluster else self._local_base()}
+        if not self._on_cluster and (encoder := local_folder(self._encoder(data.options))):
+            free["guide"] = {"encoder": encoder}
         return config.without_none(config.merge(workspace.stored_config(), {key: value for key, value in free.items() if value}))
 
     def _forecast(self, spec: config.Config, measure: bool) -> Plan:

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from dploda import config, keywords
 from dploda.program import Refused
 
 
@@ -64,12 +65,13 @@ class Workspace:
     def changed(self, what: str) -> Refused:
         state = "is fitted already" if self.finished() else "has begun its run"
         return Refused(f"{self.folder.name!r} {state}, and this differs from then: {what}. Nothing was spent. "
-                       "Restore what was given then; after a finished run, sample() needs no fit. To spend more, choose a new name and the same domain=")
+                       "Restore what was given then; after a finished run, sample(n) draws any number of images without a fit. To spend more, choose a new name and the same domain=")
 
 
 def comparable(request: dict[str, Any]) -> dict[str, Any]:
-    """Leaves out where a local base lies. The program compares its hash."""
-    keys = request["config keys"]
-    if request["cluster"] or str(keys.get("base") or "builtin:").startswith(("builtin:", "hf:")):
-        return request
-    return request | {"config keys": keys | {"base": "a folder"}}
+    """Leaves out where a local base or encoder lies. The program compares their hashes."""
+    for key in () if request["cluster"] else ("config keys.base", "config keys.guide.encoder", "options.encoder"):
+        model = keywords.lookup(request, key)
+        if isinstance(model, str) and model not in ("", "none") and not model.startswith(("builtin:", "hf:")):
+            request = config.merge(request, config.from_keywords({key: "a folder"}))
+    return request

@@ -1,9 +1,12 @@
 """Steers and classifies images by the guide of a dploda run, in PyTorch. Images are from -1 to 1."""
 
+import hashlib
+import json
 import math
 import os
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache
+from pathlib import Path
 from typing import Any
 
 import torch
@@ -18,7 +21,7 @@ MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
 SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1}  # where the file has no such keys
 BIAS_INPUT, CONTRAST_FLOOR = 0.2, 5e-6
-IMAGENET_MEAN, IMAGENET_STD = torch.tensor([[0.485, 0.456, 0.406], [0.229, 0.224, 0.225]]).reshape(2, 3, 1, 1)
+PIXELS = {"image_mean": [0.485, 0.456, 0.406], "image_std": [0.229, 0.224, 0.225]}  # ImageNet's, for an encoder that names none
 
 
 def coordinates(n: int) -> Tensor:
@@ -138,15 +141,41 @@ class Model:
 Assigned = dict[Model, Tensor]  # the components of a cohort's images, within one pass
 
 
+def encoder_folder(source: str, sha256: str) -> Path:
+    """Finds a folder, or a name on the hub, and refuses other weights than the run's."""
+    from huggingface_hub import snapshot_download
+
+    if not os.path.isdir(source):
+        name, _, revision = source.partition("@")
+        source = snapshot_download(name, revision=revision or "main", allow_patterns=["*config.json", "model*.safetensors*"])
+    folder, digest = Path(source), hashlib.sha256()
+    for file in list(folder.glob("model.safetensors")) or sorted(folder.glob("model-*.safetensors")):
+        digest.update(file.read_bytes())
+    if digest.hexdigest() != sha256:
+        raise ValueError(f"the encoder in {folder} is not the run's, whose model.safetensors has the SHA-256 {sha256}")
+    return folder
+
+
+def pixel_statistics(folder: Path) -> dict[str, Any]:
+    file = folder / "preprocessor_config.json"
+    pixels: dict[str, Any] = PIXELS | (json.loads(file.read_bytes()) if file.exists() else {})
+    return {"image_mean": [0] * 3, "image_std": [1] * 3} if pixels.get("do_normalize") is False else pixels
+
+
 class Encoder(Model):
     """The model of a pre-trained encoder's features. source is its folder, or its name on the hub."""
 
-    def __init__(self, tensors: dict[str, Tensor], steering: dict[str, Any], source: str) -> None:
+    def __init__(self, tensors: dict[str, Tensor], steering: dict[str, Any], source: str, recorded: str = "") -> None:
         import transformers
 
         super().__init__(tensors, steering)
-        name, _, revision = source.partition("@") if not os.path.isdir(source) else (source, "", "")
-        self.network = transformers.AutoModel.from_pretrained(name, revision=revision or "main").to(tensors["means"]).eval().requires_grad_(False)
+        folder = encoder_folder(source, steering["sha256"])
+        self.network = transformers.AutoModel.from_pretrained(folder).to(tensors["means"]).eval().requires_grad_(False)
+        own = self.network.config.to_dict() | pixel_statistics(folder)
+        for key, value in json.loads(recorded or "{}").items():
+            if not torch.equal(torch.tensor(own[key]).float(), torch.tensor(value).float()):
+                raise ValueError(f"the encoder in {folder} is not the run's: {key} must be {value}, not {own[key]}")
+        self.mean, self.std = torch.tensor([own["image_mean"], own["image_std"]]).reshape(2, 3, 1, 1)
         if damping := steering.get("damping"):
             for layer in self.network.encoder.layer:
                 damp(layer.norm1, damping["attention"])
@@ -160,7 +189,7 @@ class Encoder(Model):
 
     def features(self, images: Tensor, boxes: Tensor) -> Tensor:
         rows, columns = (triangles(images.shape[2 + a], self.steering["size"][a], boxes[:, a], boxes[:, 2 + a]) for a in range(2))
-        x = ((rows @ images @ columns.mT + 1) / 2 - IMAGENET_MEAN.to(images)) / IMAGENET_STD.to(images)
+        x = ((rows @ images @ columns.mT + 1) / 2 - self.mean.to(images)) / self.std.to(images)
         config, states = self.network.config, self.network(x, output_hidden_states=True).hidden_states
         layers = [F.layer_norm(states[i], [config.hidden_size], eps=config.layer_norm_eps) for i in self.steering["layers"]]
         leading = 1 + getattr(config, "num_register_tokens", 0)
@@ -174,9 +203,13 @@ class Encoder(Model):
 
 
 class Guide(Model):
-    """settings are the file's metadata under dploda.settings. encoder is the source of the Encoder, unless DPLODA_ENCODER names one."""
+    """settings are the file's metadata under dploda.settings. encoder is the source of the Encoder, unless DPLODA_ENCODER names one.
 
-    def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu", encoder: str = "") -> None:
+    encoder_settings are those in the adapter's recipe. An encoder with others is refused.
+    """
+
+    def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu", encoder: str = "",
+                 encoder_settings: str = "") -> None:
         super().__init__({name: tensor.to(device) for name, tensor in tensors.items()}, settings["steering"])
         self.mapped = settings["mapped"]
         self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid
@@ -189,7 +222,7 @@ class Guide(Model):
             if not encoder:
                 raise ValueError(f"set DPLODA_ENCODER to the folder of this run's encoder, whose SHA-256 is {settings['encoder']['sha256']}")
             own = {name.removeprefix("encoder."): tensor for name, tensor in self.tensors.items() if name.startswith("encoder.")}
-            self.encoder = Encoder(own, settings["encoder"], encoder)
+            self.encoder = Encoder(own, settings["encoder"], encoder, encoder_settings)
 
     def channels(self, images: Tensor, finer: Tensor | None) -> Tensor:
         """Describes each pixel of a level. finer are the channels of the level from which it inherits."""
@@ -283,6 +316,7 @@ class Guide(Model):
 @torch.inference_mode(False)
 def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline steer its cohorts. The tensors are cloned, since autograd refuses those loaded in inference mode."""
-    guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""))
+    guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""),
+                  settings.get("encoder_settings", ""))
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
     job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine)

@@ -63,13 +63,14 @@ func (l link) Note() string {
 	return "The images were steered toward their classes by differentially private " + l.statistics() + " and a private classifier, and may be easier to classify than real ones."
 }
 
-func (l link) Export(*sampler.Generator) sampler.Export {
+func (l link) Export(g *sampler.Generator) sampler.Export {
 	card := l.Note() + fmt.Sprintf(" The run's diffusers pipeline steers %d images of a class together, so fewer take as long. The network alone does not steer", l.CohortSize())
 	if l.enlarges() {
 		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail[0], l.Thumbnail[1])
 	}
 	settings := map[string]any{"guide": l.settings}
 	if l.Encoder != nil {
+		settings["encoder_settings"] = g.Encoder.Settings()
 		card += ". The pipeline needs transformers for the encoder, and takes it from the folder in DPLODA_ENCODER"
 		if l.Encoder.Hash == vit.DefaultHash {
 			settings["encoder"], _, _ = strings.Cut(strings.TrimPrefix(vit.Default, hub.Prefix), "#")
