@@ -175,6 +175,7 @@ func TestFromEnvironment(t *testing.T) {
 		{opensslBundleVariable, "/openssl.pem", func() { want.CABundle = "/openssl.pem" }},
 		{curlBundleVariable, "/curl.pem", func() { want.CABundle = "/curl.pem" }},
 		{bundleVariable, "/site.pem", func() { want.CABundle = "/site.pem" }},
+		{offlineVariable, "", func() {}},
 		{legacyOfflineVariable, "1", func() { want.Offline = true }},
 		{offlineVariable, "0", func() { want.Offline = false }},
 		{offlineVariable, "true", func() { want.Offline = true }},

@@ -48,7 +48,7 @@ func (d *draft) readOff() string {
 			keys = append(keys, k.name)
 		}
 	}
-	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, below, image"
+	return strings.Join(keys, ", ") + ",\n  # class_names, transform and, above, image"
 }
 
 // survey begins a draft with what a folder holds.

@@ -79,19 +79,24 @@ func yamlQuote(s string) string {
 	return b.String()
 }
 
-// shortList is how long a list may be to stand on its key's line.
-const shortList = 80
+// listWidth is how many bytes of a list stand on one line.
+const listWidth = 80
 
-// yamlNames writes a list below or beside its key, indented for it.
+// yamlNames writes a list beside its key. A long one is wrapped, so that it does not fill the first screen.
 func yamlNames(names []string) string {
-	quoted := make([]string, len(names))
-	for i, n := range names {
-		quoted[i] = yamlQuote(n)
+	var b strings.Builder
+	lineStart := 0
+	for i, name := range names {
+		quoted := yamlQuote(name)
+		if i > 0 && b.Len()-lineStart+len(quoted) > listWidth {
+			b.WriteString(",\n        ")
+			lineStart = b.Len()
+		} else if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString(quoted)
 	}
-	if line := " [" + strings.Join(quoted, ", ") + "]"; len(line) <= shortList {
-		return line
-	}
-	return "\n    - " + strings.Join(quoted, "\n    - ")
+	return " [" + b.String() + "]"
 }
 
 // Next is what to type after the config was written to path; verdict is the forecast's.
