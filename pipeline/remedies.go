@@ -133,19 +133,24 @@ func siteLedger(state string) ledger.View {
 
 // remedyForOtherImages names the earlier manifest that the run began with, if there is one.
 func (r *run) remedyForOtherImages() string {
+	anew := "begin a new run with another --out"
+	if r.opts.Replica != nil {
+		anew = "begin a new run with 'dploda submit --again'"
+	}
 	if r.Spec.Data.Manifest == "" {
-		return "restore the data folder, or begin a new run with another --out"
+		return "restore the data folder, or " + anew
 	}
 	folder, _ := inputs.Folder(r.Spec.Data, r.opts.Data) // the images were read from it
 	data, reader := r.Spec.Data, r.reader()
-	for _, data.Manifest = range inputs.EarlierManifests(inputs.ManifestFile(data, folder)) {
+	current := inputs.ManifestFile(data, folder)
+	for _, data.Manifest = range inputs.EarlierManifests(current) {
 		images, err := reader.Train(data, r.opts.Data)
 		if err != nil {
 			continue
 		}
 		if units, err := reader.Units(data, r.opts.Data, images); err == nil && r.beganWith(images, units) {
-			return fmt.Sprintf("its manifest has been written again since. To resume it at no further ε, set data.manifest to the earlier one, %s", data.Manifest)
+			return fmt.Sprintf("its manifest has been written again since. To resume it at no further ε, copy %s back to %s", data.Manifest, current)
 		}
 	}
-	return "restore the data folder and the manifest, or begin a new run with another --out"
+	return "restore the data folder and the manifest, or " + anew
 }

@@ -5,10 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/cmd/internal/reference"
 )
 
 // TestAdviceNamesCommandsThatExist: what messages, help and documentation tell a person to type
@@ -75,4 +78,93 @@ func mistake(cmd *cobra.Command, words []string) string {
 		cmd = next
 	}
 	return ""
+}
+
+// selfContained commands give the code that they share inputs of their own, and start other commands.
+var selfContained = []string{"demo", "audit", "chaos", "cluster trial", "bench ring", "bench step"}
+
+// unreachable has, for a flag, the functions and commands in which its message cannot appear or is right.
+var unreachable = []struct{ commands, holders, flags, why string }{
+	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|prototypes|shard|finish", "they leave these options of a sampling at their defaults"},
+	{"retrain", `codec\..*`, ".*", "it reads only samples.npz"},
+	{".*", `ledger.admit|cluster\.Serve\w+`, "unit|role", "it says how a domain was registered, or a certificate issued"},
+	{".*", "coordinator.findVersion", "cluster", "it is part of a command line"},
+	{".*", "inputs.ExportDrawn", "export-data", "only that flag leads there"},
+	{".*", "replica.vet|pipeline.makeIdentity", "init|join|from-run", "only a cluster's coordinator gets there"},
+	{"status|wait|replicas remove", "|api.Actions", "state", "it says how to start the coordinator that the line is about"},
+	{"run|domain register|cluster invite|version", "cluster.Served|main.machineFolder|statedir.Dir", "dir|state", "they only look whether there is a ledger"},
+	{"inspect", "ledger.errBeforeDomains", "state", "no release wrote such a ledger"},
+	{"inspect", "teacher.Open", "base", "it opens no sampling chain"},
+}
+
+// TestMessagesNameOnlyFlagsOfTheirCommand follows every command's code to all of its sentences. A flag there is
+// the command's own, or the sentence as it is printed says whose it is.
+func TestMessagesNameOnlyFlagsOfTheirCommand(t *testing.T) {
+	t.Parallel()
+	code, commands, flagged := loadSource(t), reference.Commands(newRoot()), 0
+	for _, cmd := range commands {
+		made := code.commands[cmd.Short]
+		if slices.Contains(selfContained, commandName(cmd)) || cmd.HasSubCommands() && !cmd.HasLocalFlags() {
+			continue
+		} else if made == nil {
+			t.Fatalf("the code of %s was not found", cmd.CommandPath())
+		}
+		for _, m := range code.messages(made) {
+			if !strings.Contains(m.text, "--") || len(strings.Fields(m.text)) < 4 { // shorter ones are parts of command lines
+				continue
+			}
+			flagged++
+			printed := attributeFlags(cmd, m.text)
+			for _, flag := range foreignFlags(cmd, m.text) {
+				if !slices.ContainsFunc(commands, func(owner *cobra.Command) bool { return owner.Flag(flag) != nil && mentions(printed, owner) }) && !isUnreachable(cmd, m, flag) {
+					t.Errorf("%s has no --%s, which %s names: %q", commandName(cmd), flag, m.holder, m.text)
+				}
+			}
+		}
+	}
+	if flagged < 500 {
+		t.Errorf("%d messages with flags were found: the test sees little", flagged)
+	}
+}
+
+// mentions reports that a text names a command, its group, or the service that it starts.
+func mentions(text string, cmd *cobra.Command) bool {
+	name, _, _ := strings.Cut(commandName(cmd), " ")
+	return strings.Contains(text, "dploda "+name) || (name == "coordinator" || name == "worker") && strings.Contains(text, name)
+}
+
+func isUnreachable(cmd *cobra.Command, m message, flag string) bool {
+	is := func(pattern, text string) bool { return regexp.MustCompile("^(" + pattern + ")$").MatchString(text) }
+	for _, u := range unreachable {
+		if is(u.commands, commandName(cmd)) && is(u.holders, m.holder) && is(u.flags, flag) {
+			return true
+		}
+	}
+	return false
+}
+
+// repeatedAdvice is the flag of a command line that its output tells the user to give, "" if there is none.
+// run holds the output of every test against it.
+func repeatedAdvice(args []string, output string) string {
+	for i, given := range args {
+		if !strings.HasPrefix(given, "--") {
+			continue
+		}
+		if i+1 < len(args) && !strings.HasPrefix(args[i+1], "--") {
+			given += " " + args[i+1]
+		}
+		if advice, err := regexp.Compile(`(?m)(^with|\b(say|give|add|pass)|unit with) ` + regexp.QuoteMeta(given) + `([ ,;]|$)`); err == nil && advice.MatchString(strings.ReplaceAll(output, "'", "")) {
+			return given
+		}
+	}
+	return ""
+}
+
+func TestRepeatedAdviceIsFound(t *testing.T) {
+	args := strings.Fields("init pictures --fill --hours 1 --paths */*")
+	for output, want := range map[string]string{"with --hours 1, an": "--hours 1", "with --hours 10, an": "", "give --fill to": "--fill", "say --paths '*/*'": "--paths */*", "--fill keeps": ""} {
+		if got := repeatedAdvice(args, output); got != want {
+			t.Errorf("%q in %q, want %q", got, output, want)
+		}
+	}
 }

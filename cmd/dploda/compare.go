@@ -73,7 +73,7 @@ func (f *compareFlags) compare(cmd *cobra.Command, path string) error {
 	observer, end := newObserver(f.json)
 	end = sync.OnceFunc(end)
 	defer end()
-	notes := newOwnerNotes(f.json, observer, spec.Data, f.out)
+	notes := newOwnerNotes(cmd, f.json, observer, spec.Data, f.out)
 	site, leave, err := f.site(cmd, spec, path, observer, notes)
 	if err != nil {
 		return err

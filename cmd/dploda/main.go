@@ -44,16 +44,18 @@ func main() {
 func execute(ctx context.Context, args []string) int {
 	root := newRoot()
 	root.SetArgs(args)
-	err := safeguard.Contain(func() error {
+	var called *cobra.Command
+	err := safeguard.Contain(func() (err error) {
 		if err := cpu.CheckEnvironment(); err != nil {
 			return terminal.Usage(err)
 		}
-		return root.ExecuteContext(ctx)
+		called, err = root.ExecuteContextC(ctx)
+		return err
 	})
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(os.Stderr, "dploda:", logs.Redact(inputs.ForOwner(err)))
+	fmt.Fprintln(os.Stderr, "dploda:", attributeFlags(called, logs.Redact(inputs.ForOwner(err))))
 	if errors.Is(err, terminal.ErrUsage) {
 		return exitUsage
 	}

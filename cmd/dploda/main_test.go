@@ -122,6 +122,9 @@ func run(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	p := start(t, args...)
 	code = p.wait()
+	if flag := repeatedAdvice(args, p.stdout.String()+p.stderr.String()); flag != "" {
+		t.Errorf("dploda %s advises %s, which was given", strings.Join(args, " "), flag)
+	}
 	return code, p.stdout.String(), p.stderr.String()
 }
 

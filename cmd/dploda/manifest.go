@@ -45,7 +45,7 @@ func renewManifest(cmd *cobra.Command, file string) (err error) {
 	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "wrote %s; it is as private as the images\n", manifest)
 	for _, earlier := range inputs.EarlierManifests(manifest) {
-		fmt.Fprintf(cmd.OutOrStdout(), "kept %s: a stopped run that began with it needs it as data.manifest; otherwise delete it\n", earlier)
+		fmt.Fprintf(cmd.OutOrStdout(), "kept %s: a stopped run that began with it needs it to resume; otherwise delete it\n", earlier)
 	}
 	return err
 }

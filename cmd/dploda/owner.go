@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/config"
@@ -21,6 +22,7 @@ const ownerNotesVariable = "DPLODA_OWNER_NOTES"
 // ownerNotes delivers what only the owner of the images may read. Notebooks, Slurm and systemd save
 // standard error, so unless it is a terminal the notes go to a file.
 type ownerNotes struct {
+	cmd       *cobra.Command
 	observer  watch.Observer // newObserver's: beside it, a bar would erase lines
 	asJSON    bool
 	print     bool
@@ -28,8 +30,8 @@ type ownerNotes struct {
 	announced bool
 }
 
-func newOwnerNotes(asJSON bool, observer watch.Observer, data config.Data, folder string) *ownerNotes {
-	return &ownerNotes{observer: observer, asJSON: asJSON, print: data.Public || ownerReadsStderr(), folder: folder}
+func newOwnerNotes(cmd *cobra.Command, asJSON bool, observer watch.Observer, data config.Data, folder string) *ownerNotes {
+	return &ownerNotes{cmd: cmd, observer: observer, asJSON: asJSON, print: data.Public || ownerReadsStderr(), folder: folder}
 }
 
 func ownerReadsStderr() bool {
@@ -40,7 +42,7 @@ func ownerReadsStderr() bool {
 const notShown = "shown only at a terminal, or with " + ownerNotesVariable + "=stderr"
 
 func (n *ownerNotes) tell(text string) {
-	switch {
+	switch text = attributeFlags(n.cmd, text); {
 	case n.print && n.asJSON:
 		l := &jsonLines{out: os.Stderr}
 		l.write(map[string]string{"event": "owner", "text": terminal.OwnersEyes + text})
@@ -72,5 +74,5 @@ func (n *ownerNotes) redact(err error) error {
 	if n.print || !errors.As(err, &private) {
 		return err
 	}
-	return fmt.Errorf("%s\nThe details, for the owner of the images, are %s", terminal.Harmless(private.Summary), n.save(private.Detail))
+	return fmt.Errorf("%s\nThe details, for the owner of the images, are %s", terminal.Harmless(private.Summary), n.save(attributeFlags(n.cmd, private.Detail)))
 }

@@ -33,7 +33,7 @@ unit file alone, and tells the owner how many units there are. With DPLODA_CLUST
 and without --state, it asks that cluster's ledger whether the run would be admitted.
 
 What the figures mean: docs/planning.md.`,
-		Args: oneArg("the config file, for example examples/mnist.yaml"),
+		Args: oneArg("the config file, for example examples/default.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var err error
 			if o.Epsilons, err = parseEpsilons(epsilons); err != nil {
@@ -75,7 +75,7 @@ What the figures mean: docs/planning.md.`,
 			if err != nil {
 				return err
 			}
-			tellOfUnits(f.json, spec, data)
+			tellOfUnits(cmd, f.json, spec, data)
 			return f.show(cmd, forecast, forecast.Text())
 		},
 	}

@@ -75,7 +75,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 		if err != nil {
 			return err
 		}
-		tellOfUnits(f.json, spec, opts.Data)
+		tellOfUnits(cmd, f.json, spec, opts.Data)
 		plan.Config += spec.Unsaid()
 		return f.show(cmd, plan, plan.Text())
 	}
@@ -92,7 +92,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 	}
 	observer, end := newObserver(f.json)
 	watched := newRunPage(observer, f.page, f.out, page.TrackRun(spec, f.out, opts.TestSeed != nil))
-	notes := newOwnerNotes(f.json, observer, spec.Data, f.out)
+	notes := newOwnerNotes(cmd, f.json, observer, spec.Data, f.out)
 	watched.tell(&opts, notes)
 	busy := gpuShare()
 	report, err := pipeline.Run(cmd.Context(), spec, opts, watched)
@@ -124,10 +124,10 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 }
 
 // tellOfUnits tells the owner of private images, before a run, whose they are.
-func tellOfUnits(asJSON bool, spec *config.RunSpec, data string) {
+func tellOfUnits(cmd *cobra.Command, asJSON bool, spec *config.RunSpec, data string) {
 	observer, end := newObserver(asJSON)
 	defer end()
-	notes := newOwnerNotes(asJSON, observer, spec.Data, "")
+	notes := newOwnerNotes(cmd, asJSON, observer, spec.Data, "")
 	for _, text := range inputs.ForeseeUnits(spec.Data, data) {
 		notes.tell(text)
 	}
@@ -148,7 +148,7 @@ func newRun() *cobra.Command {
 		Long: `run carries out a config file: fine-tuning under differential privacy, sampling,
 evaluation and the report. The same command in the same folder goes on where it
 was stopped.`,
-		Args: oneArg("the config file, for example examples/mnist.yaml"),
+		Args: oneArg("the config file, for example examples/default.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec, err := config.LoadRun(args[0])
 			if err != nil {

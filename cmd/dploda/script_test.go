@@ -53,6 +53,9 @@ func scriptRefused(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: refused CODE ARG...")
 	}
 	err := ts.Exec("dploda", args[1:]...)
+	if flag := repeatedAdvice(args, ts.ReadFile("stderr")); flag != "" {
+		ts.Fatalf("it advises %s, which was given", flag)
+	}
 	code := 0
 	if exit := new(exec.ExitError); errors.As(err, &exit) {
 		code = exit.ExitCode()

@@ -64,7 +64,7 @@ with.
 --test-seed is for trials on public images. Such a job is not private, which the ledger
 notes as ε = ∞ in a data domain of its own: the cluster's other runs and their budgets
 are as if it had never been.`,
-		Args: oneArg("the config file, for example examples/mnist.yaml"),
+		Args: oneArg("the config file, for example examples/default.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			q, err := f.request(cmd, args[0])
 			if err != nil {
@@ -281,7 +281,7 @@ func (f *submitFlags) clearWay(cmd *cobra.Command, c *api.Client, q *submission)
 	}
 	if f.run == "" && q.spec != nil {
 		if err := refuseLocalCharges(others, q.spec, q.Data); err != nil {
-			return newOwnerNotes(f.json, nil, q.images, "").redact(err)
+			return newOwnerNotes(cmd, f.json, nil, q.images, "").redact(err)
 		}
 	}
 	if f.run == "" && q.spec != nil && !q.spec.Data.Public {

@@ -44,7 +44,7 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 	if err := found.refusal(); err != nil {
 		if errors.Is(err, errUnusable) && q.spec != nil { // the cluster tells no details, but a copy on this machine may
 			if _, here := (pipeline.ImageCheck{Spec: q.spec, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
-				return newOwnerNotes(f.json, nil, q.images, "").redact(here)
+				return newOwnerNotes(cmd, f.json, nil, q.images, "").redact(here)
 			}
 		}
 		return fmt.Errorf("%w\n%s\nNothing was queued, and no ε was spent", err, found)

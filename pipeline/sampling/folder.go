@@ -97,7 +97,7 @@ func (f *sampling) extend(known *results.Sampled, proportional bool) error {
 		return fmt.Errorf("%s was begun with %s %s, not %s: give the command that began it, or choose another folder with --out", f.path, key, a, b)
 	}
 	if fewer {
-		return fmt.Errorf("%s was begun with %d images, and cannot be cut to %d: ask for as many or more, end it early with --finish, or choose another folder with --out", f.path, known.Sample.Images, f.Sample.Images)
+		return fmt.Errorf("%s was begun with %d images, and cannot be cut to %d: ask for as many or more, end it early with 'dploda sample --finish', or choose another folder with --out", f.path, known.Sample.Images, f.Sample.Images)
 	}
 	return nil
 }

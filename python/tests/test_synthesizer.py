@@ -60,6 +60,21 @@ class Case(unittest.TestCase):
         return list(map(str, paths))
 
 
+class Encoders(Case):
+    def test_fit_stops_if_the_encoder_cannot_be_downloaded(self) -> None:
+        synth = dploda.Synthesizer("cells", state=self.work / "state", epsilon=8, nominal_size=100, class_names=NAMES)
+        with mock.patch.dict(os.environ, HF_HUB_OFFLINE="1", HF_HUB_CACHE=str(self.work)), self.assertRaisesRegex(dploda.Error, "encoder=FOLDER"):
+            synth.fit(IMAGES, LABELS, size=64, hours=1000)
+        self.assertEqual(synth.budget().fraction_left, 1)
+
+    def test_every_way_to_name_a_folder_reaches_init(self) -> None:
+        (file := self.work / "dinov2.pth").touch()
+        ways: list[tuple[dict[str, Any], dict[str, Any]]] = [({"encoder": file}, {}), ({"guide__encoder": file}, {}), ({}, {"encoder": file})]
+        for keys, options in ways:
+            with self.assertRaisesRegex(dploda.Error, "dinov2.pth is a PyTorch pickle"):
+                dploda.Synthesizer("cells", state=self.work / "state", epsilon=8, nominal_size=100, class_names=NAMES, **keys).fit(IMAGES, LABELS, **options)
+
+
 class Runs(Case):
     def test_a_second_fit_spends_nothing(self) -> None:
         labels = np.array(NAMES)[LABELS]

@@ -74,7 +74,7 @@ func (d *draft) withEncoder(ctx context.Context, without *forecast.Hours) (*draf
 		folder, _, err := d.Hub.Download(vit.Default)
 		if err != nil {
 			return nil, unavailable{fmt.Errorf("--hours %g asks for the pre-trained encoder, which is not on this machine: "+
-				"name its folder with --encoder FOLDER, or accept poorer images with --encoder none. %w", d.Hours, err)}
+				"name its folder with --encoder FOLDER (in Python, encoder=FOLDER), or accept poorer images with --encoder none. %w", d.Hours, err)}
 		}
 		if encoded, err := d.encoded(ctx, vit.Default, folder, "facebook/dinov2-small, 88 MB, downloaded"); !errors.As(err, &least) {
 			return encoded, err
