@@ -13,11 +13,14 @@ data:
   folder: "pictures"
   public: false # Set this to true only if anybody may see the images.
   # 'init' read these keys off the folder, and they will be public: kind, folder, split,
-  # class_names, transform and, below, image.
+  # class_names, transform and, above, image.
   split:
     train: "."
   # The classes are listed in the order of their labels. This list is public, and outside epsilon.
   class_names: ["benign", "malignant"]
+  # This is the declared number of images. It is public, and a rough figure is enough.
+  nominal_size: 5000
+  # The unit of privacy is one image. If a person has several, see the unit flags in 'dploda init --help'.
   # These steps bring every image to one shape. Sizes are [height, width].
   transform:
     upright: true # Images are turned as their EXIF data say.
@@ -26,9 +29,6 @@ data:
     keep_proportions: true # Margins are filled with the median colours of an image's edges.
     max_stretch: 25 # An image is stretched instead, if this percentage is enough.
   # unusable: leave_out # Without this key, a file that cannot be read stops the run.
-  # This is the declared number of images. It is public, and a rough figure is enough.
-  nominal_size: 5000
-  # The unit of privacy is one image. If a person has several, see the unit flags in 'dploda init --help'.
 sample:
   images: 20000 # More synthetic images cost time but no privacy.
 

@@ -67,7 +67,9 @@ func TestDistilledImagesComeFirstAndAreCharged(t *testing.T) {
 	if !bytes.Equal(fileOf(t, out, "samples.npz"), fileOf(t, opts.Out, "share", "samples.npz")) || again.Distilled != d.Images {
 		t.Error("'sample' gives other images, labels or counts than the run")
 	}
+	//lint:ignore SA1019 released configs need it
 	path := filepath.Join(opts.Out, "share", sampling.ClustersFile)
+	//lint:ignore SA1019 released configs need it
 	must(t, os.WriteFile(path, fileOf(t, opts.Out, "share", sampling.TeacherFile), 0o600))
 	if _, err := sampling.Open(files); err == nil || !strings.Contains(err.Error(), "clusters.safetensors is damaged") {
 		t.Errorf("with another file: %v", err)

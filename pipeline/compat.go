@@ -21,6 +21,8 @@ import (
 )
 
 // What single phases cost and give, whatever the run's ε.
+//
+// Deprecated: use the mixture and the guide, which `dploda init` configures (docs/other-methods.md).
 type (
 	ForecastPrototypes prototypes.Details
 	ForecastTeacher    teacher.Details
@@ -43,9 +45,10 @@ func (f *Forecast) setDetails(name string, details any) {
 
 // releasedSampling is where workers of released versions look for three files and a part of the recipe.
 type releasedSampling struct {
-	Centers  []byte            `json:"centers,omitempty"`
-	Teacher  []byte            `json:"teacher,omitempty"`
-	Clusters []byte            `json:"clusters,omitempty"`
+	Centers  []byte `json:"centers,omitempty"`
+	Teacher  []byte `json:"teacher,omitempty"`
+	Clusters []byte `json:"clusters,omitempty"`
+	//lint:ignore SA1019 released configs need it
 	Teaching *results.Teaching `json:"teaching,omitempty"`
 }
 
@@ -54,6 +57,7 @@ func (s *samplingFrom) swapReleased() {
 	s.Teaching, s.Recipe.Teacher = s.Recipe.Teacher, s.Teaching
 	files := map[string][]byte{}
 	maps.Copy(files, s.Files)
+	//lint:ignore SA1019 released configs need it
 	for name, field := range map[string]*[]byte{sampling.PrototypesFile: &s.Centers, sampling.TeacherFile: &s.Teacher, sampling.ClustersFile: &s.Clusters} {
 		*field, files[name] = files[name], *field
 	}
@@ -79,6 +83,8 @@ func otherPlan(r *runplan.Plan) *runplan.Plan {
 
 // DraftPrototypes are those that `dploda init` would write for a config; an error says why it
 // would write none.
+//
+// Deprecated: use [NewDraft], which configures the mixture.
 func DraftPrototypes(spec *config.RunSpec, base *pretrained.Base) (*config.Prototypes, error) {
 	if !base.PrototypeChannel() {
 		return nil, errors.New("the base has no prototype channel")
@@ -96,11 +102,15 @@ func AuditTraining(images, steps int) (audit.Training, error) {
 }
 
 // AuditTeacher is the teacher among Attacks.
+//
+// Deprecated: use `dploda audit`, which attacks every phase.
 func AuditTeacher(images, steps int) (audit.Training, error) {
 	return audited(teacher.Method, 0, images, steps)
 }
 
 // AuditClusters is the clustering among Attacks.
+//
+// Deprecated: use `dploda audit`, which attacks every phase.
 func AuditClusters(images, steps int) (audit.Training, error) {
 	return audited(clusters.On(teacher.Method), 0, images, steps)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
@@ -41,8 +41,10 @@ func trained(t testing.TB, r *run) *model {
 		m.centers().Pixels[i] = float32(s.Float64())
 	}
 	m.centers().Round = 2
+	//lint:ignore SA1019 released configs need it
 	file, err := sampling.EncodePrototypes(m.centers(), r.Base.Hash)
 	must(t, err)
+	//lint:ignore SA1019 released configs need it
 	m.files = map[string][]byte{sampling.PrototypesFile: file}
 	return m
 }

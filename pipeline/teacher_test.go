@@ -91,6 +91,7 @@ func TestATeacherChoosesPublicImagesIfAlike(t *testing.T) {
 		if said := bytes.Contains(fileOf(t, opts.Out, "share", results.PageFile), []byte("Source: &lt;drawn&gt;. Licence: CC0.")); said != (credit != nil) {
 			t.Errorf("the page credits public images: %v", said)
 		}
+		//lint:ignore SA1019 released configs need it
 		teachers = append(teachers, fileOf(t, opts.Out, "share", sampling.TeacherFile))
 
 		files, out := sampling.SharedFiles{Run: opts.Out}, t.TempDir()

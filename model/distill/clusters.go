@@ -3,6 +3,8 @@
 // until its features point where a cluster's mean does (feature inversion: Mahendran, Vedaldi 2015,
 // arXiv 1412.0035). The package knows neither ε nor noise generators, and all machines compute
 // the same bits with it.
+//
+// Deprecated: use the guide's encoder, which `dploda init --hours` configures (docs/other-methods.md).
 package distill
 
 import (
@@ -16,7 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 )
 
 // Spec is the public shape of the clusters.

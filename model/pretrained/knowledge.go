@@ -68,6 +68,8 @@ func (b *Base) checkKnowledge(folder string) error {
 }
 
 // TeachersEncoder is the base's own, or for grey images the shipped one.
+//
+// Deprecated: use the guide's encoder, which `dploda init --hours` configures (docs/other-methods.md).
 func (b *Base) TeachersEncoder() (*encoder.Encoder, error) {
 	switch {
 	case b.Encoder != nil:

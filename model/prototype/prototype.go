@@ -7,6 +7,8 @@
 //
 // The package knows no privacy: it says what one example contributes to the
 // sums, and makes centres of sums, however those were released.
+//
+// Deprecated: use the mixture, which `dploda init` configures (docs/other-methods.md).
 package prototype
 
 import (

@@ -2,6 +2,8 @@
 // noisy sums over private images: first the sums of each class, then clipped gradients. It
 // labels synthetic images, and chooses public ones. The package knows neither ε nor noise
 // generators, and all machines compute the same bits with it.
+//
+// Deprecated: use the guide, which `dploda init` configures (docs/other-methods.md).
 package teacher
 
 import (

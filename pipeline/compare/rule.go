@@ -68,6 +68,7 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 		r.Mixture = config.DefaultMixture()
 	}
 	if m.Prototypes {
+		//lint:ignore SA1019 released configs need it
 		if r.Prototypes, err = pipeline.DraftPrototypes(r, base); err != nil {
 			return r, err
 		}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/worker/task"
 )
 

@@ -8,6 +8,8 @@ import (
 )
 
 // Distilling is the part of a Recipe that says which images are painted from clusters, and how.
+//
+// Deprecated: new runs have the mixture and the guide, which [Recipe.Files] names.
 type Distilling struct {
 	Hash     string `json:"sha256"` // of clusters.safetensors
 	PerClass int    `json:"per_class"`
@@ -19,6 +21,8 @@ func (d Distilling) possible() bool {
 }
 
 // Distilled is what a report says of such images.
+//
+// Deprecated: new runs have the mixture and the guide, which report in [Report.Phases].
 type Distilled struct {
 	Images       int      `json:"images"`
 	Clusters     int      `json:"clusters"` // of all classes, that stand clear of the noise

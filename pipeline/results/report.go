@@ -179,6 +179,8 @@ type Frechet struct {
 }
 
 // Prototypes shows the private prototypes apart from DP-LoDA.
+//
+// Deprecated: new runs have the mixture and the guide, which report in [Report.Phases].
 type Prototypes struct {
 	// EpsilonAlone is what the prototypes would cost by themselves.
 	EpsilonAlone *float64 `json:"epsilon_alone"`

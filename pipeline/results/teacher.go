@@ -6,6 +6,8 @@ import (
 )
 
 // Teaching is the part of a Recipe that says what is done with the run's teacher.
+//
+// Deprecated: new runs have the mixture and the guide, which [Recipe.Files] names.
 type Teaching struct {
 	Hash        string  `json:"sha256"` // of teacher.safetensors
 	Temperature float64 `json:"temperature"`
@@ -16,6 +18,8 @@ type Teaching struct {
 }
 
 // Teacher is what a report says of one.
+//
+// Deprecated: new runs have the mixture and the guide, which report in [Report.Phases].
 type Teacher struct {
 	EpsilonAlone *float64 `json:"epsilon_alone"`
 	Steps        int      `json:"steps"`

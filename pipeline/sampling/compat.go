@@ -6,11 +6,11 @@ import (
 	"maps"
 
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/model/distill"
+	"github.com/dploda/dploda/model/distill" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/prototype"
-	"github.com/dploda/dploda/model/teacher"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/teacher"   //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/pipeline/internal/method/clusters"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
@@ -19,9 +19,13 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// The files that single methods leave beside the adapter.
+// MixtureFile lies beside the adapter.
+const MixtureFile = format3.File
+
+// The files that superseded methods leave beside the adapter.
+//
+// Deprecated: use [Open], which reads the files of any method.
 const (
-	MixtureFile    = format3.File
 	PrototypesFile = prototypes.File
 	TeacherFile    = teachermethod.File
 	ClustersFile   = clusters.File
@@ -57,12 +61,16 @@ func (g *Generator) setLink(file string, link sampler.Link, content []byte) {
 
 // EncodePrototypes is prototypes.safetensors: the centres
 // [class][cluster][channel][side][side] and their weights [class][cluster].
+//
+// Deprecated: use the mixture, which `dploda init` configures (docs/other-methods.md).
 func EncodePrototypes(c *prototype.Centers, base string) ([]byte, error) {
 	return prototypes.Encode(c, base)
 }
 
 // DecodePrototypes is the inverse of EncodePrototypes. What it returns serves to
 // sample: no more rounds can follow. The words of its errors follow a path.
+//
+// Deprecated: use [Open], which reads the files of any method.
 func DecodePrototypes(content []byte) (*prototype.Centers, error) { return prototypes.Decode(content) }
 
 // flagged returns the files that have a flag of their own, by their names in share/.
@@ -79,6 +87,8 @@ func (f SharedFiles) flagged(recipe *results.Recipe) (map[string]string, error) 
 }
 
 // Teaching is a teacher at work for a Generator.
+//
+// Deprecated: use [Open], which reads the files of any method.
 type Teaching struct {
 	results.Teaching
 	File    []byte // the teacher's
@@ -97,6 +107,8 @@ func teachingOf(l *teachermethod.Link, file []byte) *Teaching {
 var errOtherFile = errors.New("it is damaged, or another run's")
 
 // NewTeaching holds a teacher's file against a recipe, its number of classes and a base.
+//
+// Deprecated: use [Open], which reads the files of any method.
 func NewTeaching(how results.Teaching, file []byte, classes int, base *pretrained.Base) (*Teaching, error) {
 	if sampler.Hash(file) != how.Hash {
 		return nil, errOtherFile
@@ -122,6 +134,8 @@ func (t *Teaching) SetClusters(file []byte, base *pretrained.Base) error {
 }
 
 // ReadTeaching is NewTeaching of the file in a run's share/; nil where the recipe has no teacher.
+//
+// Deprecated: use [Open], which reads the files of any method.
 func ReadTeaching(share string, recipe *results.Recipe, base *pretrained.Base) (*Teaching, error) {
 	files, err := readReleased(share, &results.Recipe{Teacher: recipe.Teacher}, nil)
 	if err != nil {
@@ -135,9 +149,13 @@ func ReadTeaching(share string, recipe *results.Recipe, base *pretrained.Base) (
 }
 
 // IsDistilled reports that image i is distilled: one of the first of its class.
+//
+// Deprecated: use the guide's encoder, which `dploda init --hours` configures (docs/other-methods.md).
 func (g *Generator) IsDistilled(i int) bool { return g.internal().Origin(i) == results.OriginDistilled }
 
 // CountDistilled is how many of the first n images are.
+//
+// Deprecated: use the guide's encoder, which `dploda init --hours` configures (docs/other-methods.md).
 func (g *Generator) CountDistilled(n int) (count int) {
 	return g.internal().Count(results.OriginDistilled, n)
 }

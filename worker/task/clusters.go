@@ -5,11 +5,13 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/distill"
+	"github.com/dploda/dploda/model/distill" //lint:ignore SA1019 released configs need it
 )
 
 // Clusters adds up what examples (units of protection with all their images) contribute to the
 // next round of a clustering of their features: the mean of their images' blocks, clipped as one.
+//
+// Deprecated: use the guide's encoder, which `dploda init --hours` configures (docs/other-methods.md).
 type Clusters struct {
 	mechanism  plan.Mechanism
 	clustering *distill.Clustering

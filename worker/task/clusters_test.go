@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/model/distill"
+	"github.com/dploda/dploda/model/distill" //lint:ignore SA1019 released configs need it
 )
 
 // newClusters has the images and units of newTeacher.

@@ -6,12 +6,14 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/model/autoencoder"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 )
 
 // Prototypes adds up what examples (units of protection with all their images)
 // contribute to the next round of class and cluster means: the mean of their
 // images' parts, clipped.
+//
+// Deprecated: use the mixture, which `dploda init` configures (docs/other-methods.md).
 type Prototypes struct {
 	Mechanism plan.Mechanism
 	Data      dataset.Dataset

@@ -5,7 +5,7 @@ import (
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 )
 
 // Source is a data set as a network sees it: by its pixels or, where there are some, its latents.

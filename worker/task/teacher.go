@@ -8,12 +8,14 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/model/encoder"
-	"github.com/dploda/dploda/model/teacher"
+	"github.com/dploda/dploda/model/teacher" //lint:ignore SA1019 released configs need it
 )
 
 // Teacher adds up what examples (units of protection with all their images) contribute to a
 // teacher's next step: the mean of their images' whole vectors, all classes together, clipped
 // as one.
+//
+// Deprecated: use the guide, which `dploda init` configures (docs/other-methods.md).
 type Teacher struct {
 	Mechanism plan.Mechanism
 	Data      dataset.Dataset

@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/model/encoder"
-	"github.com/dploda/dploda/model/teacher"
+	"github.com/dploda/dploda/model/teacher" //lint:ignore SA1019 released configs need it
 )
 
 // newTeacher is the task after so many steps on made-up sums. Unit 0 has images of several classes.

@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype"
+	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 )
 
 // wholeOrder is turn's stupid twin: Fisher and Yates's shuffle of all m entries.

@@ -224,6 +224,9 @@ func check(t *testing.T, rel, path string) {
 		if ours && namesAPhase(rel, target) {
 			t.Errorf("%s imports the phase %s: the run walks runplan.Methods, and names none", rel, target)
 		}
+		if ours && buildsOnSuperseded(rel, target) {
+			t.Errorf("%s imports the superseded %s: build on the mixture and the guide", rel, target)
+		}
 		if ours && callsKernels(pkg, target) {
 			t.Errorf("%s imports %s: work on images goes into op lists, which any device runs; small vectors are for internal/numeric", rel, target)
 		}
