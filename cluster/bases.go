@@ -93,22 +93,26 @@ func (n *node) manifest(ctx context.Context, base bases.Hash) (m bases.Manifest,
 }
 
 // sweepBases removes the bases that no job needs any more: one that is complete is
-// never begun again. A base whose manifest is nowhere in reach may be needed, so
-// then all are kept.
+// never begun again, but a run may be sampled from. A base whose manifest is nowhere in
+// reach may be needed, so then all are kept.
 func (n *node) sweepBases(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, tryAgain) // jobs wait
 	defer cancel()
 	pieces, wanted := map[[32]byte]bool{}, map[bases.Hash]bool{}
 	for _, j := range n.site.Jobs().Jobs {
 		for _, hash := range basesOf(j) {
-			if j.State == jobs.Completed || wanted[hash] {
+			complete := j.State == jobs.Completed
+			if complete && (j.Kind != jobs.Run || pieces[hash]) || wanted[hash] {
 				continue
 			}
 			m, err := n.manifest(ctx, hash)
+			if complete && errors.Is(err, blobs.ErrNotFound) { // an earlier release has removed it
+				continue
+			}
 			if err != nil {
 				return fmt.Errorf("base %s of job %s: %w", hash.Name(), j.Job.Short(), err)
 			}
-			wanted[hash], pieces[hash] = true, true
+			wanted[hash], pieces[hash] = !complete, true
 			for _, h := range m.Pieces() {
 				pieces[h] = true
 			}
@@ -119,11 +123,15 @@ func (n *node) sweepBases(ctx context.Context) error {
 		n.baseCache().Keep(func(base bases.Hash) bool { return wanted[base] }))
 }
 
-// basesOf are the models that a job names by their hashes: a run's base and encoder, or the base
+// basesOf are the models that a job names by their hashes: base, encoder and released files, or the base
 // that a pre-training begins from.
 func basesOf(j jobs.Job) (hashes []bases.Hash) {
 	var names []string
-	if j.Kind == jobs.Pretrain {
+	if j.Kind.PostProcesses() {
+		if spec, err := config.ParseSampleJob(j.Config); err == nil {
+			names = []string{spec.Share, spec.Base, spec.Encoder}
+		}
+	} else if j.Kind == jobs.Pretrain {
 		if spec, err := config.ParsePretrain("job "+j.Name, []byte(j.Config), nil); err == nil {
 			names = []string{spec.Start}
 		}

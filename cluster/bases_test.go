@@ -16,7 +16,7 @@ import (
 )
 
 // TestBasesAreKeptWhileAJobNeedsThem: also for a job that was stopped, which may
-// go on; after the last such job's end pieces and folder go.
+// go on; after the last such job's end the folder goes, and the pieces unless a run may be sampled from.
 func TestBasesAreKeptWhileAJobNeedsThem(t *testing.T) {
 	t.Parallel()
 	t.Run("base of a run", func(t *testing.T) {
@@ -103,7 +103,11 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 	}
 	propose(jobs.Finish{Job: job, Outcome: jobs.Complete, Text: "complete"})
 	sweep()
-	if now := there(); now != 2 { // the two folders themselves
+	want := 2 // the two folders themselves
+	if kind == jobs.Run {
+		want += len(base.Pieces()) + 1
+	}
+	if now := there(); now != want {
 		t.Errorf("%d of %d files are left after the job", now, before)
 	}
 }

@@ -47,6 +47,11 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 			return err
 		}
 	}
+	if token, ok := e.(jobs.AddToken); ok && token.SamplingOnly {
+		if err := n.change(ctx, func() error { return n.site.Need(samplingTokens) }); err != nil {
+			return err
+		}
+	}
 	answer, err := n.site.ProposeJob(e)
 	switch {
 	case errors.Is(err, coordinator.ErrDeposed):
@@ -211,6 +216,13 @@ func (n *node) TransferLeadership(_ context.Context, to string) error {
 func (n *node) Certify(worker string, key ed25519.PublicKey) (certs.Grant, error) {
 	if n.issuer == nil {
 		return certs.Grant{}, api.Refused{Err: fmt.Errorf("coordinator %s has no enroller beside its certificate and cannot admit workers by token; issue a certificate with 'dploda certs issue'", n.id.Name)}
+	}
+	used := slices.DeleteFunc(n.site.Jobs().Tokens, func(t jobs.Token) bool { return t.UsedBy != worker || !key.Equal(ed25519.PublicKey(t.Key[:])) })
+	switch {
+	case len(used) == 0: // forgotten this moment: nobody knows what it allowed
+		return certs.Grant{}, api.Refused{Err: jobs.ErrNoToken}
+	case slices.ContainsFunc(used, func(t jobs.Token) bool { return t.SamplingOnly }):
+		return n.issuer.AdmitAs(key, worker, certs.Sampler)
 	}
 	return n.issuer.Admit(key, worker)
 }

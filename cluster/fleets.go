@@ -32,27 +32,34 @@ type fleets struct {
 // jobKey is a job's id; the zero value is the lobby.
 type jobKey [16]byte
 
+// briefing is what workers are told of a job, and on which condition.
+type briefing struct {
+	job         []byte
+	admission   *natsfleet.Admission // nil for public images
+	samplingJob []byte               // for sampling-only workers; nil: they stand by
+}
+
 // of returns the fleet of a job in a term in which this coordinator leads, after
 // ending whatever there was. Workers obey the highest term: nobody else may
 // speak in it.
 //
 // Its workers' devices are of the kinds that the job is computed on now, until others take over.
-func (f *fleets) of(term uint64, key jobKey, home home, now []string, body []byte, admission *natsfleet.Admission) (fleet.Fleet, error) {
+func (f *fleets) of(term uint64, key jobKey, home home, now []string, b briefing) (fleet.Fleet, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.place.term != term || f.place.job != key {
 		f.place = place{term: term, job: key, home: home, now: now, backoff: cmp.Or(f.node.o.backoff, minBackoff)}
-		f.place.move(f.place.first(f.present(), time.Now()), f.allMove, f.node.log)
-		f.place.welcome(f.present(), time.Now(), f.allMove)
+		f.place.move(f.place.first(trusted(f.present()), time.Now()), f.allMove, f.node.log)
+		f.place.welcome(trusted(f.present()), time.Now(), f.allMove)
 	}
-	return f.open(term, key, f.place.now, body, admission)
+	return f.open(term, key, f.place.now, b)
 }
 
 // lobby returns the fleet in which workers wait for a job, whatever they compute on.
 func (f *fleets) lobby(term uint64) (fleet.Fleet, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.open(term, jobKey{}, nil, nil, nil)
+	return f.open(term, jobKey{}, nil, briefing{})
 }
 
 // computedOn are the kinds of device on which the last job was at work, and when others took it
@@ -83,10 +90,10 @@ func (f *fleets) move(now time.Time) {
 		return
 	}
 	if f.place.home.mixes {
-		f.place.welcome(f.current.Members(), now, f.allMove)
+		f.place.welcome(trusted(f.present()), now, f.allMove)
 		return
 	}
-	if !f.place.move(f.place.due(f.current.Members(), now), f.allMove, f.node.log) {
+	if !f.place.move(f.place.due(trusted(f.present()), now), f.allMove, f.node.log) {
 		return
 	}
 	f.place.moved = now
@@ -96,7 +103,7 @@ func (f *fleets) move(now time.Time) {
 	f.current = nil
 }
 
-func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte, admission *natsfleet.Admission) (fleet.Fleet, error) {
+func (f *fleets) open(term uint64, key jobKey, kinds []string, b briefing) (fleet.Fleet, error) {
 	if now, leads := f.node.site.Leads(); f.closed || !leads || now != term {
 		return nil, fmt.Errorf("%w: it has no workers in term %d", coordinator.ErrDeposed, term)
 	}
@@ -111,7 +118,7 @@ func (f *fleets) open(term uint64, key jobKey, kinds []string, body []byte, admi
 	}
 	opened, err := natsfleet.Open(natsfleet.Options{
 		OtherKinds: others, Lanes: func(kind string) int { lanes, _ := choice.Lanes(kind); return lanes },
-		Server: server, Run: key, Kinds: kinds, Job: body, Admission: admission, Term: term, Direct: f.node.o.Link == LinkDirect,
+		Server: server, Run: key, Kinds: kinds, Job: b.job, Admission: b.admission, SamplingJob: b.samplingJob, Term: term, Direct: f.node.o.Link == LinkDirect,
 		Refused: server.Refused, Logger: f.node.jobLog(jobs.ID(key)), Changed: f.node.countWorker,
 		Lost: func(worker, cause string) { f.node.roster.lose(worker, sentence(errors.New(cause)), time.Now()) },
 	})
@@ -186,7 +193,7 @@ func (f *fleets) watch(ctx context.Context) error {
 		}
 		var err error
 		if leads && f.idle() {
-			_, err = f.open(term, jobKey{}, nil, nil, nil)
+			_, err = f.open(term, jobKey{}, nil, briefing{})
 		}
 		if leads {
 			f.move(time.Now())
@@ -220,8 +227,11 @@ func (f *fleets) now() *natsfleet.Fleet {
 	return f.current
 }
 
-// members are the workers of the current fleet, with those that could not join.
-func (f *fleets) members() []natsfleet.Member {
+// members are the trusted ones of everyone.
+func (f *fleets) members() []natsfleet.Member { return trusted(f.everyone()) }
+
+// everyone is the workers of the current fleet, with those that could not join.
+func (f *fleets) everyone() []natsfleet.Member {
 	if f == nil {
 		return nil
 	}

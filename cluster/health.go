@@ -154,6 +154,10 @@ func (n *node) lags(s replica.Server) bool {
 	return s.LastIndex < n.health.settled
 }
 
+// catchUpTime is how long a replica that is back may lag without a warning: hashicorp/raft backs
+// off for up to 10.24 s before it sends it entries again.
+const catchUpTime = 15 * time.Second
+
 // busTurns: a message of this server's own comes back through it.
 // One that is not up yet is a matter of readiness; one that ended is started again
 // at once, if it can be. The site's own NATS is not mended by restarting this process.

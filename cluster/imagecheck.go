@@ -188,7 +188,7 @@ func (c *imageChecks) askWorkers(ctx context.Context, challenge crew.Challenge, 
 		return nil
 	}
 	body, _ := json.Marshal(challenge) // strings and bytes: never fails
-	members := fleet.Members()
+	members := trusted(fleet.Members())
 	nodes := make([]api.NodeImages, len(members))
 	var asking sync.WaitGroup
 	for i, m := range members {

@@ -10,17 +10,16 @@ import (
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/worker/fleet"
-	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
 // jobReplica is this coordinator as one of those that carry a job out. It implements crew.Replica.
 type jobReplica struct {
-	n         *node
-	j         jobs.Job
-	ctx       context.Context
-	entered   func(stage string)   // is told of each call of Once; may be nil
-	home      home                 // but for its kinds
-	admission *natsfleet.Admission // nil for public images
+	n        *node
+	j        jobs.Job
+	ctx      context.Context
+	entered  func(stage string) // is told of each call of Once; may be nil
+	home     home               // but for its kinds
+	briefing briefing           // but for its job
 }
 
 func (r *jobReplica) Site() *coordinator.Site { return r.n.site }
@@ -80,6 +79,8 @@ func (r *jobReplica) KnowsUnitCoins() bool {
 // Fleet implements crew.Replica.
 func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.Fleet, error) {
 	r.n.prepared()
+	briefing := r.briefing
+	briefing.job = job
 	return func(term uint64) (fleet.Fleet, error) {
 		if term == 0 {
 			term, _ = r.n.site.Leads()
@@ -89,7 +90,7 @@ func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.
 		if last := r.n.site.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
 			now = last // where the last leader has brought it
 		}
-		return r.n.fleets.of(term, jobKey(r.j.Job), home, now, job, r.admission)
+		return r.n.fleets.of(term, jobKey(r.j.Job), home, now, briefing)
 	}
 }
 
@@ -151,7 +152,7 @@ func (r *jobReplica) lead(ctx context.Context, folder *rundir.Folder, stage stri
 
 // adopt writes what the stage has written on the replica that led.
 func (r *jobReplica) adopt(ctx context.Context, folder *rundir.Folder, stage string, f jobs.File) error {
-	if folder.Done(stage) {
+	if folder.Done(stage) || r.j.Kind.PostProcesses() { // which has no later stage
 		return nil
 	}
 	archive, err := r.n.archive(ctx, r.j.Job, stage, f)

@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/process/safeguard"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/page"
@@ -83,6 +84,9 @@ func (n *node) sweepParts() (err error) {
 		if j.State == jobs.Completed {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(n.folder(j.Job), rundir.PartsFolder)))
 		}
+		if j.State == jobs.Completed && j.Kind.PostProcesses() { // its archive has the same
+			err = errors.Join(err, os.RemoveAll(filepath.Join(n.runFolder(j.Job), "share")))
+		}
 	}
 	return err
 }
@@ -115,7 +119,11 @@ func (n *node) carryOut(parent context.Context, j jobs.Job) {
 		n.recall(j)
 	}
 	n.attempt.begin(j.Job)
-	text, err := n.do(ctx, j)
+	var text string
+	err := safeguard.Contain(func() (err error) { // a panic would wait above for a job that never ends
+		text, err = n.do(ctx, j)
+		return err
+	})
 	n.show(nil)
 	switch {
 	case parent.Err() != nil || n.site.Jobs().Over(j.Job):
@@ -231,6 +239,9 @@ func (n *node) do(ctx context.Context, j jobs.Job) (string, error) {
 	}
 	if j.Kind == jobs.Pretrain {
 		return n.pretrain(ctx, j)
+	}
+	if j.Kind.PostProcesses() {
+		return n.sample(ctx, j)
 	}
 	spec, err := config.ParseRun("job "+j.Name, []byte(j.Config), func(string) (string, bool) { return "", false })
 	if err != nil {

@@ -29,7 +29,7 @@ const unitCoins = "a guide that selects units by all their images"
 // themselves; name here whatever else a cluster's log may hold that the first release could
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
-	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, unitCoins, chunkedArchives}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
+	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
 		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())), []string{rundir.KnowsEncoderSettings})
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }
@@ -37,6 +37,9 @@ func thisProgram() *peer.Introduction {
 // needsOf is what a job's config says that the first release did not know. What a config
 // says at its default is not in its text, so that earlier versions read all others.
 func needsOf(e jobs.Submit) ([]string, error) {
+	if e.Kind.PostProcesses() {
+		return []string{sampleJobs}, nil
+	}
 	var text yaml.MapSlice
 	var images struct {
 		Data struct {

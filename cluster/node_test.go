@@ -410,7 +410,7 @@ func TestWorkersWaitWhileAJobReadsItsImages(t *testing.T) {
 	}
 	eventually(t, "workers may come", func() bool { return there() != (*natsfleet.Fleet)(nil) })
 	term, _ := n.site.Leads()
-	own, err := n.fleets.of(term, jobKey(job), home{kinds: []string{"toy"}}, []string{"toy"}, []byte("toy"), nil)
+	own, err := n.fleets.of(term, jobKey(job), home{kinds: []string{"toy"}}, []string{"toy"}, briefing{job: []byte("toy")})
 	if err != nil {
 		t.Fatal(err)
 	}

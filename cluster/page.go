@@ -105,6 +105,9 @@ func (p *pages) run(j jobs.Job) (*page.Run, error) {
 	if running && watched != nil {
 		return watched.Look()
 	}
+	if j.Kind.PostProcesses() {
+		return page.TrackSampling(j.Name, p.n.runFolder(j.Job)).Look()
+	}
 	none := func(string) (string, bool) { return "", false }
 	if j.Kind == jobs.Pretrain {
 		spec, err := config.ParsePretrain("job "+j.Name, []byte(j.Config), none)
@@ -145,7 +148,9 @@ func (p *pages) all(v *page.View) (err error) {
 	for _, w := range s.Workers {
 		text := w.Text
 		if text == "" && w.Speed > 0 {
-			text = fmt.Sprintf("%s, %.1f micro-batches/s", w.Kind, w.Speed)
+			text = fmt.Sprintf("%s, %.1f examples/s", w.Kind, w.Speed)
+		} else if text == "" && w.SamplingOnly {
+			text = w.Kind + ", sampling only"
 		}
 		v.Workers = append(v.Workers, page.Node{Name: w.Name, State: w.State, Version: w.Version, Text: cmp.Or(text, w.Kind), Wrong: w.State != api.WorkerReady && w.State != api.WorkerJoining})
 	}

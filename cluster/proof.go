@@ -19,7 +19,7 @@ var _ crew.Verifier = (*jobReplica)(nil)
 
 // RequireProof implements crew.Verifier.
 func (r *jobReplica) RequireProof(challenge []byte, digest [32]byte) {
-	r.admission = &natsfleet.Admission{Challenge: challenge, Digest: digest, Optional: r.n.proofOptional}
+	r.briefing.admission = &natsfleet.Admission{Challenge: challenge, Digest: digest, Optional: r.n.proofOptional}
 }
 
 // proofOptional reports that an earlier release began this cluster, and nobody has turned the proof on.

@@ -26,6 +26,9 @@ func (n *node) Status() api.Status {
 	if _, leads := n.site.Leads(); leads {
 		s.Lost = n.roster.lost(s.Workers, time.Now())
 		s.Away = n.roster.away(s)
+		if len(s.Away) == 0 && len(n.usefulWorkers()) == 0 && len(n.fleets.everyone()) > 0 {
+			s.Notes = append(s.Notes, onlySamplersNote)
+		}
 		if len(view.Replicas) > 0 && !view.HasNeed(proofRequired) {
 			s.Notes = append(s.Notes, proofOptionalNote)
 		}
@@ -63,6 +66,9 @@ func (n *node) replicasStatus(s *api.Status, leader raft.ServerID, view jobs.Vie
 			r.Role = api.Unheard
 		case server.Voter && n.lags(server):
 			r.Role = api.CatchUp
+			if time.Since(server.Moved) < catchUpTime {
+				break
+			}
 			s.Notes = append(s.Notes, fmt.Sprintf("coordinator %s does not take what the others write: '%s' on its machine says why", r.Name, n.healthCommand(r.Address)))
 		case server.Voter:
 			r.Role = api.Follows
@@ -109,9 +115,12 @@ func (n *node) healthCommand(address string) string {
 
 func busURL(address string) string { return "tls://" + address }
 
+// unmeasured is the speed that a worker announces where no task measures one.
+const unmeasured = 1
+
 func (n *node) workersStatus(view jobs.View) []api.Worker {
 	workers := []api.Worker{}
-	for _, m := range n.fleets.members() {
+	for _, m := range n.fleets.everyone() {
 		if _, out := view.Evicted[m.Name]; out {
 			continue
 		}
@@ -119,7 +128,10 @@ func (n *node) workersStatus(view jobs.View) []api.Worker {
 			n.roster.lose(m.Name, "it no longer asks to join, and was refused last: "+whyOut(m), m.Asked)
 			continue
 		}
-		w := api.Worker{Name: m.Name, Kind: m.Kind, Speed: m.Speed, State: api.WorkerJoining, Version: m.Version}
+		w := api.Worker{Name: m.Name, Kind: m.Kind, State: api.WorkerJoining, Version: m.Version, SamplingOnly: m.SamplingOnly}
+		if m.Stepping && m.Speed != unmeasured {
+			w.Speed = m.Speed
+		}
 		switch {
 		case m.Rests != "":
 			w.State, w.Text = api.WorkerResting, m.Rests

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/coordinator/bases"
+	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
@@ -27,7 +28,7 @@ func explainTooOld(err error) error {
 // whyOut is why a worker cannot join, for the status.
 func whyOut(m natsfleet.Member) string {
 	if !unreadableJob(m.Why) {
-		return m.Why
+		return terminal.Harmless(m.Why) // a worker wrote it
 	}
 	program := "an earlier dploda"
 	if m.Version != "" {

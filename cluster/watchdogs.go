@@ -103,13 +103,13 @@ func (n *node) unlessUnrouted(wait time.Duration) time.Duration {
 func (n *node) reachedByWorkers() bool {
 	now := time.Now()
 	kinds, since := n.fleets.computedOn()
-	return now.Sub(since) < refusedRetry+joinTime || slices.ContainsFunc(n.fleets.members(), func(m natsfleet.Member) bool {
+	return now.Sub(since) < refusedRetry+joinTime || slices.ContainsFunc(n.usefulWorkers(), func(m natsfleet.Member) bool {
 		return m.Why == "" || there(m, now) && m.Kind != "" && !offers(m, kinds)
 	})
 }
 
 func (n *node) readyWorkers() (ready int) {
-	for _, m := range n.fleets.members() {
+	for _, m := range n.usefulWorkers() {
 		if m.Ready {
 			ready++
 		}

@@ -352,8 +352,8 @@ components:
       required: [job, kind, config]
       properties:
         job: {$ref: "#/components/schemas/ID", description: drawn by who asks; asked again with it, nothing is submitted twice}
-        kind: {enum: [run, pretrain]}
-        config: {type: string, description: the YAML of run.yaml; its base is builtin:NAME or one that was uploaded}
+        kind: {enum: [run, pretrain, sample, retrain]}
+        config: {type: string, description: 'the YAML of run.yaml; its base is builtin:NAME or one that was uploaded. For sample and retrain, JSON with the whole id of a complete job and the flags of that command, such as {"job": "…", "n": 1000, "seed": 2}'}
         name: {type: string, description: "in place of the config's"}
         data: {type: string, description: "folder of the images on the cluster's machines, in place of the config's"}
         test_seed: {type: integer, minimum: 0, description: carry the job out reproducibly and NOT privately; only for public data}
@@ -365,7 +365,7 @@ components:
       properties:
         job: {$ref: "#/components/schemas/ID"}
         name: {type: string}
-        kind: {enum: [run, pretrain]}
+        kind: {enum: [run, pretrain, sample, retrain]}
         state: {enum: [queued, running, stopping, complete, failed, stopped]}
         position: {type: integer, minimum: 1, description: in the queue}
         text: {type: string, description: how it ended}
@@ -378,7 +378,7 @@ components:
         config_hash: {$ref: "#/components/schemas/Hash", description: "of its config; not told by coordinators of 0639aa8"}
         data: {type: string, description: as it was submitted}
         test_seed: {type: integer, minimum: 0, description: as it was submitted}
-        config: {type: string, description: "resolved YAML, until the job ends"}
+        config: {type: string, description: "resolved; a list leaves it out once the job has ended"}
 
     ImageCheckRequest:
       type: object
@@ -491,7 +491,8 @@ components:
       properties:
         name: {type: string}
         kind: {type: string, description: device and arithmetic}
-        speed: {type: number, description: "padded micro-batches a second, by its own measurement"}
+        speed: {type: number, description: "examples a second, by its own measurement, while it computes steps"}
+        sampling_only: {type: boolean}
         state: {enum: [ready, joining, refused, resting, evicted]}
         text: {type: string, description: why}
         version: {type: string, description: "of its program, if it has told"}
@@ -539,6 +540,7 @@ components:
         token: {$ref: "#/components/schemas/Hash", description: "SHA-256 of \"dploda token 1\\n\" and the secret"}
         worker: {type: string, description: the only name that it is good for}
         valid: {type: integer, description: seconds}
+        sampling_only: {type: boolean, description: the worker gets released files and nothing else}
 
     JoinRequest:
       type: object

@@ -132,7 +132,7 @@ func (r *run) fitClassifier(ctx context.Context) (trained *evaluate.Result, _ er
 // fleetPool makes a classifier.Pool of a run's workers.
 type fleetPool struct{ fleet.Fleet }
 
-func (p fleetPool) Size() int { return len(p.Workers()) }
+func (p fleetPool) Size() int { return len(p.Fleet.(fleet.Measured).Devices()) }
 
 func (p fleetPool) Do(ctx context.Context, piece []byte) ([]byte, error) {
 	return p.Work(ctx, phaseEvaluate, piece)

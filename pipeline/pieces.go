@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/wire"
@@ -38,7 +39,9 @@ func (noSteps) Accumulate(context.Context, uint64, [32]byte, []uint32, []int32) 
 // sampleTask draws images.
 type sampleTask struct {
 	noSteps
-	factory  *taskFactory
+	factory interface {
+		decodeSampling([]byte) (*sampler.Generator, error)
+	}
 	compiled *sampler.Compiled
 }
 
@@ -49,12 +52,21 @@ type samplingFrom struct {
 	Weights []byte            `json:"weights,omitempty"` // of the adapter, as little-endian bits
 	Recipe  results.Recipe    `json:"recipe"`
 	Files   map[string][]byte `json:"files"`
+	Options *samplingOptions  `json:"options,omitempty"` // nil: the run's own images
 	releasedSampling
 }
 
+// samplingOptions are those of a SampleJob, as in sampler.Generator.
+type samplingOptions struct {
+	Settings config.Sample `json:"settings"`
+	Turn     []int         `json:"turn"`
+}
+
 // encodeSampling is what m draws from, for the workers.
-func encodeSampling(m *model) ([]byte, error) {
-	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files}
+func encodeSampling(m *model) ([]byte, error) { return encodeSamplingWith(m, nil) }
+
+func encodeSamplingWith(m *model, options *samplingOptions) ([]byte, error) {
+	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files, Options: options}
 	if m.Adapter != nil {
 		from.Weights = floatbits.Append(nil, m.Adapter.Flat())
 	}

@@ -45,10 +45,42 @@ type Retrained struct {
 // Retrain trains a finished run's classifier again until it fits the synthetic images. It reads
 // share/ alone, and so costs no ε.
 func Retrain(ctx context.Context, opts RetrainOptions, obs watch.Observer) (*Retrained, error) {
-	share := opts.Files.Run
-	if disk.Exists(share, "share") {
-		share = filepath.Join(share, "share")
+	return retrain(ctx, opts, nil, func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error) {
+		return fitToSamples(ctx, run, folder, choice.Current(), obs)
+	}, obs)
+}
+
+func (opts RetrainOptions) share() string {
+	if disk.Exists(opts.Files.Run, "share") {
+		return filepath.Join(opts.Files.Run, "share")
 	}
+	return opts.Files.Run
+}
+
+// Inputs checks the options against the run, and lists the files that Retrain would read.
+func (opts RetrainOptions) Inputs() (*sampling.Inputs, error) {
+	report, _, err := readShared(opts.share())
+	if err != nil {
+		return nil, err
+	}
+	if opts.Images != nil {
+		return sampling.SampleOptions{Files: opts.Files, Images: opts.Images}.Inputs()
+	}
+	in := &sampling.Inputs{Name: report.Name, Paths: map[string]string{}}
+	for _, name := range []string{"report.json", sampler.AdapterFile, samplesFile} {
+		in.Paths[name] = filepath.Join(opts.share(), name)
+	}
+	return in, nil
+}
+
+// usualFormats are the default of `dploda sample`.
+var usualFormats = []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid}
+
+// fitter trains a run's first classifier on the synthetic images in a folder.
+type fitter func(ctx context.Context, run *phase.Run, folder string) (*evaluate.Result, error)
+
+func retrain(ctx context.Context, opts RetrainOptions, remote sampling.Remote, fit fitter, obs watch.Observer) (*Retrained, error) {
+	share := opts.share()
 	report, run, err := readShared(share)
 	if err != nil {
 		return nil, err
@@ -57,15 +89,14 @@ func Retrain(ctx context.Context, opts RetrainOptions, obs watch.Observer) (*Ret
 	from := share
 	if opts.Images != nil {
 		from = opts.Out
-		formats := []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid}
-		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Formats: formats}, obs)
+		_, err = sampling.Sample(ctx, sampling.SampleOptions{Files: opts.Files, Out: opts.Out, Images: opts.Images, Formats: usualFormats, Remote: remote}, obs)
 	} else {
 		err = os.MkdirAll(opts.Out, 0o755)
 	}
 	if err != nil {
 		return nil, err
 	}
-	trained, err := fitToSamples(ctx, run, from, choice.Current(), obs)
+	trained, err := fit(ctx, run, from)
 	if err != nil {
 		return nil, err
 	}
@@ -115,10 +146,20 @@ func openSamples(folder string, classes []string) (*dataset.Opened, error) {
 
 // fitToSamples trains the run's first classifier in this process, on the synthetic images in a folder.
 func fitToSamples(ctx context.Context, run *phase.Run, folder string, dev device.Device, obs watch.Observer) (*evaluate.Result, error) {
+	synthetic, c, err := prepareFit(run, folder, obs)
+	if err != nil {
+		return nil, err
+	}
+	c.Pool = &classifier.Worker{Device: dev, Threads: c.Threads}
+	return evaluate.Fit(ctx, synthetic, c)
+}
+
+// prepareFit returns a folder's synthetic images, and the classifier's config without a pool.
+func prepareFit(run *phase.Run, folder string, obs watch.Observer) (_ dataset.Dataset, c classifier.Config, _ error) {
 	obs.Stage("train a classifier on the synthetic images")
 	opened, err := openSamples(folder, run.Classes)
 	if err != nil {
-		return nil, err
+		return nil, c, err
 	}
 	layout := images.Layout{Images: opened.Len(), Classes: run.Classes}
 	layout.C, layout.H, layout.W = opened.Shape()
@@ -128,14 +169,13 @@ func fitToSamples(ctx context.Context, run *phase.Run, folder string, dev device
 		synthetic, err = dataset.NewSoft(opened.Memory, slices.Collect(slices.Chunk(soft, len(run.Classes))))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", filepath.Join(folder, samplesFile), err)
+		return nil, c, fmt.Errorf("%s: %w", filepath.Join(folder, samplesFile), err)
 	}
-	c := evaluate.Config(run, runtime.NumCPU())
-	c.Pool = &classifier.Worker{Device: dev, Threads: c.Threads}
+	c = evaluate.Config(run, runtime.NumCPU())
 	c.Observe = func(step, steps int) {
 		obs.Progress(watch.Progress{Stage: "classifier", Done: step, Total: steps, Unit: "steps"})
 	}
-	return evaluate.Fit(ctx, synthetic, c)
+	return synthetic, c, nil
 }
 
 // Summary is the result for a terminal.

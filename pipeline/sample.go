@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/internal/parts"
+	"github.com/dploda/dploda/worker/fleet"
 )
 
 // publicModel samples from the base under its own public classes.
@@ -101,7 +102,11 @@ func (r *run) pngEncoders(ctx context.Context) (none images.Remote) {
 	return images.Remote{Workers: len(workers.Workers()), Encode: func(pixels []uint8) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // the files need no worker
 		defer cancel()
-		return workers.Work(ctx, phaseSample, slices.Concat(pngPiece, pixels))
+		result, err := workers.(fleet.Measured).Do(ctx, fleet.Piece{Phase: phaseSample, Body: slices.Concat(pngPiece, pixels)})
+		if result.SamplingOnly {
+			return nil, errors.New("a sampling-only worker may supply pixels, but no files")
+		}
+		return result.Body, err
 	}}
 }
 

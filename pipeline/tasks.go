@@ -162,6 +162,10 @@ func jobHash(j crew.Job) [sha256.Size]byte {
 // newTasks makes a worker's tasks from a job, after checking that base and images are the
 // coordinator's.
 func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]worker.Task, error) {
+	if j.Released != nil {
+		w.held = heldImages{}
+		return w.releasedTasks(j)
+	}
 	if j.Pretrain {
 		w.held = heldImages{}
 		return pretraining.NewTasksContext(ctx, j, w.FindBase)

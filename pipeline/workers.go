@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"io"
 
 	"github.com/dploda/dploda/dataset"
@@ -51,7 +52,7 @@ func (r *run) newCrew(ctx context.Context) (*crew.Crew, error) {
 		return nil, err
 	}
 	if r.opts.Replica != nil {
-		if err := r.requireProof(); err != nil {
+		if err := errors.Join(r.requireProof(), r.shareSampling()); err != nil {
 			return nil, err
 		}
 		return crew.OfCluster(r.opts.Replica.Fleet(r.kinds(), content)), nil
@@ -143,6 +144,7 @@ func (r *run) withFleet(ctx context.Context, phase string, parameters []byte, wo
 	hash.Write([]byte(phase + "\n"))
 	hash.Write(parameters)
 	release := fleet.Release{Phase: phase, StateHash: [sha256.Size]byte(hash.Sum(nil)), Parameters: parameters}
+	release.Shared = r.partial != nil && r.partial.Stage == rundir.StageSample
 	for {
 		workers, err := started.Provide(crew.ThisTerm)
 		if err != nil {

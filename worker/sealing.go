@@ -208,8 +208,8 @@ func (s *session) pair(p *assignment, name string, n *wire.Neighbour) (*seal.Pai
 	if err != nil {
 		return nil, err
 	}
-	if peer.Role != certs.Worker || peer.Name != name {
-		return nil, fmt.Errorf("the key of %s %s was given as worker %s's", peer.Role, peer.Name, name)
+	if peer.Certified() != certs.Worker || peer.Name != name {
+		return nil, fmt.Errorf("the key of %s %s was given as worker %s's", peer.Certified(), peer.Name, name)
 	}
 	if err := seal.CheckPrekey(id.Cluster, peer, n.Session, &n.Prekey); err != nil {
 		return nil, err

@@ -47,10 +47,14 @@ func (s *session) connect() (err error) {
 		return err
 	}
 	s.inbox, s.answers = make(chan *nats.Msg, inboxSize), make(chan *wire.Proof)
-	for _, subject := range []string{s.subjects.Down(s.name, s.id), s.subjects.All()} {
-		if _, err := s.data.ChanSubscribe(subject, s.inbox); err != nil {
-			return fmt.Errorf("message bus: %w", err)
-		}
+	if _, err := s.data.ChanSubscribe(s.subjects.Down(s.name, s.id), s.inbox); err != nil {
+		return fmt.Errorf("message bus: %w", err)
+	}
+	if s.o.Connection.Identity.SamplingOnly { // the bus allows it no other subject
+		return s.data.FlushTimeout(s.o.JoinTimeout)
+	}
+	if _, err := s.data.ChanSubscribe(s.subjects.All(), s.inbox); err != nil {
+		return fmt.Errorf("message bus: %w", err)
 	}
 	if s.mailbox, err = ringallreduce.NewMailbox(s.data.Conn, s.subjects, s.name); err != nil {
 		return err

@@ -78,7 +78,7 @@ func newCertsIssue() *cobra.Command {
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&role, "role", "", "coordinator, worker, operator, or broker for a NATS server that is not dploda's own")
+	cmd.Flags().StringVar(&role, "role", "", "coordinator, worker, sampler (a worker for sampling only), operator, or broker for a NATS server that is not dploda's own")
 	cmd.Flags().StringVar(&n.Name, "name", "", "the node's name: letters, digits, '-' and '_'")
 	cmd.Flags().StringSliceVar(&n.Hosts, "host", nil, "a host name or address to put into the certificate")
 	return cmd

@@ -526,7 +526,7 @@ func TestStatusText(t *testing.T) {
 		"! worker w2 is kept out: it published elsewhere ('dploda workers readmit w2' lets it in)\n",
 		"! the disk of c2 is nearly full\n",
 		"\ncharges lost to crashes: 2; reserve left: 3\n", "0.2 s ago  v1.1.0", "w3      lost  ", "v1.0.0   since 19", ": no heartbeat for 2s\n",
-		"queued, number 1", "c2-2     c2    h2:7070  follower     0.2 s ago", "w1      ready    cpu-f32-2  3.2 micro-batches/s", "old6", "old2",
+		"queued, number 1", "c2-2     c2    h2:7070  follower     0.2 s ago", "w1      ready    cpu-f32-2  3.2 examples/s", "old6", "old2",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing in\n%s", want, got)

@@ -6,14 +6,14 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
 func newRetrain() *cobra.Command {
-	const mostEpochs = 10_000 // as in a config
-	var f output
+	var f sampleJobFlags
 	var opts pipeline.RetrainOptions
 	var images int
 	cmd := &cobra.Command{
@@ -24,21 +24,25 @@ DIR/retrained.safetensors. With --n it first draws that many images into DIR, as
 does. It reads the run's share/ alone and changes nothing there, so it costs no privacy.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if opts.Files.Run == "" || opts.Out == "" {
+			if opts.Files.Run == "" && f.job == "" || opts.Out == "" {
 				return terminal.Usage(errors.New("retrain needs a finished run and a folder for the classifier: give --run RUN and --out DIR"))
 			}
-			if cmd.Flags().Changed("epochs") && (opts.Epochs < 1 || opts.Epochs > mostEpochs) {
-				return terminal.Usage(fmt.Errorf("--epochs must be 1 to %d, not %d", mostEpochs, opts.Epochs))
+			if cmd.Flags().Changed("epochs") && (opts.Epochs < 1 || opts.Epochs > config.MostRetrainEpochs) {
+				return terminal.Usage(fmt.Errorf("--epochs must be 1 to %d, not %d", config.MostRetrainEpochs, opts.Epochs))
 			}
 			if opts.Images = given(cmd, "n", &images); opts.Images == nil {
 				f.unused(cmd, "without --n no image is drawn", "base", "encoder")
 				opts.Files.Base, opts.Files.Encoder = "", ""
 			}
+			if f.onCluster(cmd) {
+				return f.retrain(cmd, &opts)
+			}
 			return f.fromModel(cmd, &opts.Files, opts.Out, func(obs watch.Observer) (summarized, error) { return pipeline.Retrain(cmd.Context(), opts, obs) })
 		},
 	}
+	f.register(cmd)
 	flags := cmd.Flags()
-	flags.StringVar(&opts.Files.Run, "run", "", "a run's folder, or its share/ wherever it was copied (required)")
+	flags.StringVar(&opts.Files.Run, "run", "", "a run's folder, or its share/ wherever it was copied (required without --job)")
 	flags.StringVar(&opts.Out, "out", "", "folder for the classifier and the images (required)")
 	flags.IntVar(&images, "n", 0, "draw so many images and train on them (default: train on the run's own)")
 	flags.IntVar(&opts.Epochs, "epochs", 0, "train for at least so many epochs (default the run's)")

@@ -31,8 +31,8 @@ func sharedFlags(cmd *cobra.Command, files *sampling.SharedFiles) {
 // summarized is the report of sample or export.
 type summarized interface{ Summary() string }
 
-// fromModel writes into the folder out what work makes of a fine-tuned model, and prints its report.
-func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out string, work func(watch.Observer) (summarized, error)) error {
+// downloadModels brings a base and an encoder of the hub to this machine.
+func (o output) downloadModels(cmd *cobra.Command, files *sampling.SharedFiles) error {
 	if _, err := o.download(cmd, &files.Base, hub.Base); err != nil {
 		return err
 	}
@@ -41,6 +41,14 @@ func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out s
 	}
 	if _, err := o.download(cmd, &files.Encoder, hub.Transformer); err != nil {
 		return fmt.Errorf("--encoder: %w", err)
+	}
+	return nil
+}
+
+// fromModel writes into the folder out what work makes of a fine-tuned model, and prints its report.
+func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out string, work func(watch.Observer) (summarized, error)) error {
+	if err := o.downloadModels(cmd, files); err != nil {
+		return err
 	}
 	var report summarized
 	if done, err := o.observed(cmd, "the same command goes on with "+out, func(obs watch.Observer) (err error) {
@@ -53,7 +61,7 @@ func (o output) fromModel(cmd *cobra.Command, files *sampling.SharedFiles, out s
 }
 
 func newSample() *cobra.Command {
-	var f output
+	var f sampleJobFlags
 	var opts sampling.SampleOptions
 	var images, steps int
 	var guidance, eta float64
@@ -91,6 +99,9 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 			if opts.Counts, err = parseCounts(counts); err != nil {
 				return err
 			}
+			if f.onCluster(cmd) {
+				return f.sample(cmd, &opts)
+			}
 			if cmd.Flags().Changed("shard") {
 				if opts.Shard, err = parseShard(shard); err != nil {
 					return err
@@ -99,6 +110,7 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 			return f.sampleHere(cmd, opts, pageAddress)
 		},
 	}
+	f.register(cmd)
 	sharedFlags(cmd, &opts.Files)
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Out, "out", "", "folder for the images (required)")

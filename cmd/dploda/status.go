@@ -171,7 +171,10 @@ func workersTable(s api.Status) string {
 		for _, k := range s.Workers {
 			speed := ""
 			if k.Speed > 0 {
-				speed = fmt.Sprintf("%.1f micro-batches/s", k.Speed)
+				speed = fmt.Sprintf("%.1f examples/s", k.Speed)
+			}
+			if k.SamplingOnly {
+				k.Text = strings.TrimSuffix("sampling only; "+k.Text, "; ")
 			}
 			fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", k.Name, k.State, k.Kind, speed, cmp.Or(k.Version, untold), k.Text)
 		}

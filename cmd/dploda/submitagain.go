@@ -3,12 +3,14 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 
@@ -31,13 +33,49 @@ func (f *submitFlags) earlierJobs(cmd *cobra.Command, c *api.Client, q *submissi
 	}
 	j, found := q.Duplicate(kept)
 	if !found {
-		return replaced, nil
+		return replaced, refuseResampling(cmd, c, q, kept)
 	}
 	cost := ""
 	if q.spec != nil && !q.spec.Data.Public {
 		cost = " and spends its ε once more"
 	}
 	return nil, fmt.Errorf("%s has this config and %s: %s; --again queues a second one%s", jobName(j), stateText(j), f.goOn(j), cost)
+}
+
+// refuseResampling refuses a private run that would spend its ε again for what an earlier job's
+// model gives at no cost.
+func refuseResampling(cmd *cobra.Command, c *api.Client, q *submission, earlier []api.Job) error {
+	if q.spec == nil || q.spec.Data.Public {
+		return nil
+	}
+	spec, err := config.ParseRun("the config", []byte(q.Config), nil)
+	if err != nil {
+		return err
+	}
+	for _, j := range slices.Backward(earlier) {
+		if j.Kind != jobs.Run || j.Data != q.Data || j.State.Ended() && j.State != jobs.Completed {
+			continue
+		}
+		if j, err = c.Job(cmd.Context(), j.Job.String()); err != nil {
+			return err
+		}
+		if was, err := config.ParseRun("the job's config", []byte(j.Config), nil); err == nil && onlyAsksForMore(*spec, was) {
+			return fmt.Errorf("%s trains the same model, and this config would spend its ε once more. Once that job is complete, "+
+				"'dploda sample --job %s --n %d --out DIR' draws images from it, and 'dploda retrain --job %[2]s' trains its classifier, at no cost in ε; --again queues a new run all the same",
+				jobName(j), j.Job.Short(), spec.Sample.Images)
+		}
+	}
+	return nil
+}
+
+// onlyAsksForMore reports that two configs differ in what sample and retrain have flags for, and
+// otherwise at most in their names.
+func onlyAsksForMore(spec config.RunSpec, was *config.RunSpec) bool {
+	differs := spec.Sample != was.Sample || spec.Evaluate.Epochs != was.Evaluate.Epochs
+	s, w := &spec.Sample, was.Sample
+	s.Images, s.Sampler, s.Steps, s.Guidance, s.Eta = w.Images, w.Sampler, w.Steps, w.Guidance, w.Eta
+	spec.Name, spec.Evaluate.Epochs = was.Name, was.Evaluate.Epochs
+	return differs && spec.Base == was.Base && spec.Encoder() == was.Encoder() && spec.Hash() == was.Hash()
 }
 
 // spentNothing reports whether a job has ended without a charge or a result. The first release

@@ -49,7 +49,7 @@ func weakPoints(s api.Status, found findings, minWorkers int) (causes []string) 
 	}
 	workers := len(s.Away)
 	for _, w := range s.Workers {
-		if w.State != api.WorkerEvicted && w.State != api.WorkerRefused && hasImages(w.Name) {
+		if w.State != api.WorkerEvicted && w.State != api.WorkerRefused && !w.SamplingOnly && hasImages(w.Name) {
 			workers++
 		}
 	}

@@ -23,37 +23,57 @@ func newTokenCreate() *cobra.Command {
 	var f clusterFlags
 	var name string
 	var valid time.Duration
+	var samplingOnly bool
+	var count int
 	cmd := &cobra.Command{
 		Use:   "create",
 		Short: "Make a token for one worker and print it",
 		Long: `create prints a token, with which one worker joins the cluster once. It is a
 secret until then: whoever has it can join, and read the jobs' settings, bases and released
-parameters. To work on a private job, the worker must also prove that it holds the images.`,
+parameters. To work on a private job, the worker must also prove that it holds the images.
+
+--sampling-only is for machines that may not see the images. Such a worker gets released
+files alone: it draws synthetic images and computes 'dploda retrain'. Nobody checks what it draws.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if valid < time.Second {
 				return terminal.Usage(errors.New("--valid must be a second or more, such as 1h"))
+			}
+			if count < 1 || count > 1 && name != "" {
+				return terminal.Usage(errors.New("--count must be 1 or more, and 1 with --name"))
 			}
 			c, id, end, err := f.connect(cmd)
 			if err != nil {
 				return err
 			}
 			defer end()
-			t := api.NewToken(id.AuthorityKey())
-			if err := c.CreateToken(cmd.Context(), t, name, valid); err != nil {
-				return err
+			create, who := c.CreateToken, "worker"
+			if samplingOnly {
+				create, who = c.CreateSamplingToken, "sampling-only worker"
+			}
+			var t api.Token
+			for range count {
+				t = api.NewToken(id.AuthorityKey())
+				if err := create(cmd.Context(), t, name, valid); err != nil {
+					return err
+				}
+				if err := f.show(cmd, map[string]string{"token": t.Reveal()}, t.Reveal()+"\n"); err != nil {
+					return err
+				}
 			}
 			shown := "TOKEN"
-			if term.IsTerminal(int(os.Stderr.Fd())) { // and no log, which must not have it
+			if count == 1 && term.IsTerminal(int(os.Stderr.Fd())) { // and no log, which must not have it
 				shown = t.Reveal()
 			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "good for one worker%s, for %s; on its machine:\n  dploda worker --join %s%s --token %s\n", forName(name), valid, strings.Join(f.everywhere(cmd.Context(), c), ","), asWorker(name), shown)
-			return f.show(cmd, map[string]string{"token": t.Reveal()}, t.Reveal()+"\n")
+			fmt.Fprintf(cmd.ErrOrStderr(), "good for one %s%s, for %s; on its machine:\n  dploda worker --join %s%s --token %s\n", who, forName(name), valid, strings.Join(f.everywhere(cmd.Context(), c), ","), asWorker(name), shown)
+			return nil
 		},
 	}
 	f.register(cmd)
 	cmd.Flags().StringVar(&name, "name", "", "the only worker that may use it; it replaces an earlier worker of that name (default: any new name)")
 	cmd.Flags().DurationVar(&valid, "valid", time.Hour, "how long it is good")
+	cmd.Flags().BoolVar(&samplingOnly, "sampling-only", false, "admit a worker that gets released files and nothing else")
+	cmd.Flags().IntVar(&count, "count", 1, "how many tokens to print, one for each worker")
 	return cmd
 }
 

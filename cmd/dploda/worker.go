@@ -25,7 +25,8 @@ func newWorker() *cobra.Command {
 		Long: `worker joins a cluster and computes for its jobs until it is stopped. It must be
 able to read the private images, which it proves when it joins: this is no
 federated learning. It joins with a certificate (--identity), or once with a token
-of 'dploda token create', for which it gets one.`,
+of 'dploda token create', for which it gets one. With a token for sampling only, it
+needs no images and gets released files alone.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(o.Join) == 0 {

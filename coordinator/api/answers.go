@@ -23,6 +23,11 @@ func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any,
 			return nil, err
 		}
 	}
+	if e.Kind.PostProcesses() {
+		if err := h.checkSource(r.Context(), e); err != nil {
+			return nil, err
+		}
+	}
 	h.submitting.Lock()
 	defer h.submitting.Unlock()
 	if j, found, err := h.reusable(r.Context(), q); found || err != nil {
@@ -38,6 +43,9 @@ func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any,
 	}
 	return newJob(v, j), nil
 }
+
+// unknownKind begins that refusal in every release.
+const unknownKind = "a job of the kind"
 
 // configName stands for the config in errors.
 const configName = "config"
@@ -83,8 +91,17 @@ func resolve(e *jobs.Submit, text string) (models []string, err error) {
 			return nil, fmt.Errorf("a cluster keeps %d pictures of a pre-training on the way, and grids asks for %d", maxGrids, spec.Grids)
 		}
 		e.Public, e.Config, hash, name, models = spec.Data.Public, string(spec.Resolved()), spec.Hash(), spec.Name, []string{spec.Start}
+	case jobs.Sample, jobs.Retrain:
+		spec, err := config.ParseSampleJob(text)
+		if err != nil {
+			return nil, err
+		}
+		if e.Config, hash, err = spec.Resolved(); err != nil {
+			return nil, err
+		}
+		name, models = string(e.Kind), []string{spec.Share, spec.Base, spec.Encoder}
 	default:
-		return nil, fmt.Errorf("a job of the kind %q: it is %q or %q", e.Kind, jobs.Run, jobs.Pretrain)
+		return nil, fmt.Errorf(unknownKind+" %q: it is %q, %q, %q or %q", e.Kind, jobs.Run, jobs.Pretrain, jobs.Sample, jobs.Retrain)
 	}
 	if e.Name == "" {
 		e.Name = name
@@ -126,7 +143,9 @@ func (h *handler) job(r *http.Request, _ certs.Peer) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newJob(v, j), nil
+	one := newJob(v, j)
+	one.Config = j.Config
+	return one, nil
 }
 
 func (h *handler) stop(r *http.Request, _ certs.Peer) (any, error) {
@@ -207,7 +226,7 @@ func (h *handler) closeRun(r *http.Request, _ certs.Peer) (any, error) {
 
 func (h *handler) token(r *http.Request, who certs.Peer, q TokenRequest) (any, error) {
 	now := h.Now().Unix()
-	e := jobs.AddToken{Token: q.Token, Worker: q.Worker, By: who.Name, Time: now, Expires: now + q.Valid}
+	e := jobs.AddToken{Token: q.Token, Worker: q.Worker, By: who.Name, Time: now, Expires: now + q.Valid, SamplingOnly: q.SamplingOnly}
 	if q.Valid <= 0 || q.Valid > jobs.MaxTokenLife {
 		return nil, badRequest("a token is valid for up to %d seconds, not %d", jobs.MaxTokenLife, q.Valid)
 	}

@@ -168,10 +168,12 @@ type Replica struct {
 type Worker struct {
 	Name    string  `json:"name"`
 	Kind    string  `json:"kind,omitempty"`    // device and arithmetic
-	Speed   float64 `json:"speed,omitempty"`   // padded micro-batches a second, by its own measurement
+	Speed   float64 `json:"speed,omitempty"`   // examples a second, by its own measurement, while it computes steps
 	State   string  `json:"state"`             // ready, joining, resting, refused, evicted
 	Text    string  `json:"text,omitempty"`    // why, for the last three
 	Version string  `json:"version,omitempty"` // of its program, if it has told
+	// SamplingOnly says that it gets released files and nothing else.
+	SamplingOnly bool `json:"sampling_only,omitempty"`
 }
 
 // States of a worker in Status.

@@ -10,10 +10,12 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
@@ -57,6 +59,35 @@ func (c *Client) Download(ctx context.Context, id, folder string) (n int, err er
 		return 0, rundir.Explain(target, err)
 	}
 	return n, rundir.Explain(target, os.Rename(filepath.Join(half, shareFolder), target))
+}
+
+// staging is where DownloadInto keeps files until all have come.
+const staging = ".download"
+
+// CheckDownloadInto refuses a folder that holds anything but an interrupted download.
+func CheckDownloadInto(folder string) error {
+	entries, err := disk.Entries(folder)
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != staging }) {
+		return refuseFull(folder)
+	}
+	return err
+}
+
+// DownloadInto is Download into the folder itself, instead of its share/.
+func (c *Client) DownloadInto(ctx context.Context, id, folder string) error {
+	half := filepath.Join(folder, staging)
+	if err := errors.Join(CheckDownloadInto(folder), os.RemoveAll(half)); err != nil {
+		return err
+	}
+	defer os.RemoveAll(half)
+	if _, err := c.Download(ctx, id, half); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(filepath.Join(half, shareFolder))
+	for _, e := range entries {
+		err = errors.Join(err, os.Rename(filepath.Join(half, shareFolder, e.Name()), filepath.Join(folder, e.Name())))
+	}
+	return rundir.Explain(folder, err)
 }
 
 // refuseFull refuses to mix a job's files with others.

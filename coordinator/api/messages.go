@@ -37,7 +37,7 @@ type Job struct {
 	ConfigHash jobs.Hash `json:"config_hash,omitzero"`
 	Data       string    `json:"data,omitempty"`
 	TestSeed   *uint64   `json:"test_seed,omitempty"`
-	// Config is the resolved one, until the job ends. Releases up to 43d9c5f do not tell.
+	// Config is the resolved one, which lists leave out once the job has ended. Releases up to 43d9c5f do not tell.
 	Config string `json:"config,omitempty"`
 }
 
@@ -91,6 +91,8 @@ type TokenRequest struct {
 	Token  jobs.Hash `json:"token"`            // TokenHash of the secret
 	Worker string    `json:"worker,omitempty"` // the only name it is good for
 	Valid  int64     `json:"valid"`            // seconds
+	// SamplingOnly is as in jobs.AddToken. Releases up to 2e45fd8 refuse it.
+	SamplingOnly bool `json:"sampling_only,omitempty"`
 }
 
 // JoinRequest asks for a worker's certificate.

@@ -18,7 +18,7 @@ import (
 func (c *Client) Submit(ctx context.Context, q SubmitRequest) (j Job, err error) {
 	err = c.call(ctx, http.MethodPost, "/v1/jobs", q, &j)
 	if err != nil && q.Check() == nil {
-		err = c.tooOld(err, configName+":", "config")
+		err = c.tooOld(c.tooOld(err, configName+":", "config"), unknownKind, "job")
 	}
 	return j, err
 }
@@ -111,6 +111,12 @@ func (c *Client) Here(ctx context.Context) (s Status, err error) {
 // CreateToken makes a token for a worker, valid for so long; "" is any worker.
 func (c *Client) CreateToken(ctx context.Context, t Token, worker string, valid time.Duration) error {
 	q := TokenRequest{Token: TokenHash(t.Secret[:]), Worker: worker, Valid: int64(valid / time.Second)}
+	return c.call(ctx, http.MethodPost, "/v1/tokens", q, &struct{}{})
+}
+
+// CreateSamplingToken is CreateToken for a worker that gets released files and nothing else.
+func (c *Client) CreateSamplingToken(ctx context.Context, t Token, worker string, valid time.Duration) error {
+	q := TokenRequest{Token: TokenHash(t.Secret[:]), Worker: worker, Valid: int64(valid / time.Second), SamplingOnly: true}
 	return c.call(ctx, http.MethodPost, "/v1/tokens", q, &struct{}{})
 }
 

@@ -32,6 +32,9 @@ const (
 	transformerFile = "model.safetensors"
 )
 
+// ShareFile is an archive of a run's released files. It travels as a base does, alone in its manifest.
+const ShareFile = "share.tar"
+
 // files are those that a base may have, and the most bytes of each. No other name
 // is ever read, sent or written.
 var files = []struct {
@@ -47,6 +50,7 @@ var files = []struct {
 	{"preprocessor_config.json", maxSmall, false},
 	{"public.safetensors", 512 << 20, false},
 	{"scheduler_config.json", maxSmall, false},
+	{ShareFile, MaxSize, false},
 	{"vae/config.json", maxSmall, false},
 	{"vae/diffusion_pytorch_model.safetensors", 1 << 30, false},
 }
@@ -188,12 +192,12 @@ func parse(text []byte) (m Manifest, err error) {
 
 // check holds names, order, sizes and numbers of pieces.
 func (m Manifest) check() error {
-	at := 0
+	at, share := 0, len(m.Files) == 1 && m.Files[0].Name == ShareFile
 	for _, f := range m.Files {
-		for at < len(files) && files[at].name != f.Name && !files[at].required {
+		for at < len(files) && files[at].name != f.Name && (share || !files[at].required) {
 			at++
 		}
-		if at == len(files) || files[at].name != f.Name {
+		if at == len(files) || files[at].name != f.Name || f.Name == ShareFile && !share {
 			return fmt.Errorf("a base has no file %.80q at this place", f.Name)
 		}
 		if f.Size < 1 || f.Size > files[at].most {
@@ -209,7 +213,7 @@ func (m Manifest) check() error {
 			return fmt.Errorf("%s is missing", files[at].name)
 		}
 	}
-	if !slices.ContainsFunc(m.Files, func(f File) bool { return f.Name == networkFile || f.Name == transformerFile }) {
+	if !share && !slices.ContainsFunc(m.Files, func(f File) bool { return f.Name == networkFile || f.Name == transformerFile }) {
 		return fmt.Errorf("%s is missing", networkFile)
 	}
 	return nil

@@ -35,7 +35,12 @@ type Kind string
 const (
 	Run      Kind = "run"      // fine-tune, sample, evaluate, report
 	Pretrain Kind = "pretrain" // make a public base
+	Sample   Kind = "sample"   // draw images from a finished run's model
+	Retrain  Kind = "retrain"  // train a finished run's classifier again
 )
+
+// PostProcesses reports whether such a job reads released files alone.
+func (k Kind) PostProcesses() bool { return k == Sample || k == Retrain }
 
 // Submit puts a job into the queue. A second one of the same job that asks for
 // the same changes nothing, so that a client may repeat it.
@@ -53,7 +58,7 @@ type Submit struct {
 }
 
 // Begin starts the first job of the queue as the run with this id in the
-// ledger, zero for a pre-training. A job that was begun before goes on as the
+// ledger, zero for the other kinds. A job that was begun before goes on as the
 // same run.
 type Begin struct {
 	Job ID `json:"job"`
@@ -130,6 +135,8 @@ type AddToken struct {
 	By      string `json:"by"`               // the operator
 	Time    int64  `json:"time"`             // Unix seconds by the proposer's clock
 	Expires int64  `json:"expires"`          // Unix seconds
+	// SamplingOnly admits a worker that gets released files and nothing else.
+	SamplingOnly bool `json:"sampling_only,omitempty"`
 }
 
 // UseToken binds a worker's name to the key of its certificate. A token is good

@@ -195,7 +195,9 @@ func (m *Machine) beginJob(j *Job, e Begin) (bool, error) {
 		return false, fmt.Errorf("job %s is %s and does not wait", j.Job.Short(), j.State)
 	case m.s.Queue[0] != j.Job:
 		return false, fmt.Errorf("job %s waits before job %s", m.s.Queue[0].Short(), j.Job.Short())
-	case (e.Run == ID{}) != (j.Kind == Pretrain):
+	case j.Kind.PostProcesses() && e.Run != ID{}:
+		return false, fmt.Errorf("job %s spends nothing, and has no run in the ledger", j.Job.Short())
+	case !j.Kind.PostProcesses() && (e.Run == ID{}) != (j.Kind == Pretrain):
 		return false, fmt.Errorf("job %s must have a run in the ledger exactly if it is no pre-training", j.Job.Short())
 	case j.Begun && j.Run != e.Run:
 		return false, fmt.Errorf("job %s is run %s in the ledger and goes on as it, not as another", j.Job.Short(), j.Run)

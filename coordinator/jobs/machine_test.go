@@ -56,7 +56,7 @@ func draw(t *rapid.T) Entry {
 		if small("bound", 1) == 0 {
 			bound = worker
 		}
-		return AddToken{named32(fmt.Sprint("t", small("token", 3))), bound, "op", now, now + 5}
+		return AddToken{named32(fmt.Sprint("t", small("token", 3))), bound, "op", now, now + 5, false}
 	case 13:
 		return UseToken{named32(fmt.Sprint("t", small("token", 3))), worker, named32(fmt.Sprint("k", small("key", 2))), now}
 	}

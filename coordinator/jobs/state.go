@@ -86,6 +86,22 @@ func (v View) Job(id ID) (Job, bool) {
 	return v.Jobs[i], true
 }
 
+// CompleteRun returns the job with this whole id, if others may sample from it.
+func (v View) CompleteRun(id string) (Job, error) {
+	i := slices.IndexFunc(v.Jobs, func(j Job) bool { return j.Job.String() == id })
+	if i < 0 {
+		return Job{}, fmt.Errorf("the cluster remembers no job with the id %.40q: give the run's share/ with --run", id)
+	}
+	j := v.Jobs[i]
+	switch {
+	case j.Kind != Run:
+		return j, fmt.Errorf("job %s is of the kind %s, and has no fine-tuned model: name a run", j.Job.Short(), j.Kind)
+	case j.State != Completed:
+		return j, fmt.Errorf("job %s is %s: its model can be used once it is complete", j.Job.Short(), j.State)
+	}
+	return j, nil
+}
+
 // minPrefix is how much of an id a person must give.
 const minPrefix = 4
 

@@ -19,7 +19,7 @@ const (
 func (m *Machine) addToken(e AddToken) (bool, error) {
 	for _, t := range m.s.Tokens {
 		if t.Token == e.Token {
-			if t.Worker != e.Worker || t.By != e.By {
+			if t.Worker != e.Worker || t.By != e.By || t.SamplingOnly != e.SamplingOnly {
 				return false, errors.New("a token that was made before, for something else")
 			}
 			return false, nil // a repetition, whose clock is another

@@ -105,7 +105,7 @@ func (w *world) do(f []string) string {
 	case "start":
 		e = StartJob{job}
 	case "token":
-		e = AddToken{named32(arg["token"]), arg["worker"], arg["by"], num("time"), num("expires")}
+		e = AddToken{named32(arg["token"]), arg["worker"], arg["by"], num("time"), num("expires"), false}
 	case "join":
 		e = UseToken{named32(arg["token"]), arg["worker"], named32(arg["key"]), num("time")}
 	case "meet":

@@ -25,8 +25,10 @@ func (e Submit) validate() error {
 		return errors.New("a job needs an id")
 	case !validName(e.Name):
 		return nameError("a job", e.Name)
-	case e.Kind != Run && e.Kind != Pretrain:
-		return fmt.Errorf("a job of the kind %q: it is %q or %q", e.Kind, Run, Pretrain)
+	case e.Kind != Run && e.Kind != Pretrain && !e.Kind.PostProcesses():
+		return fmt.Errorf("a job of the kind %q: it is %q, %q, %q or %q", e.Kind, Run, Pretrain, Sample, Retrain)
+	case e.Kind.PostProcesses() && (e.Data != "" || e.TestSeed != nil):
+		return fmt.Errorf("job %s reads released files alone: it takes no data folder and no test seed", e.Name)
 	case e.Kind == Pretrain && !e.Public:
 		return fmt.Errorf("job %s is a pre-training, which adds no noise, and its images are not declared public (data.public)", e.Name)
 	case e.Kind == Pretrain && e.TestSeed != nil:

@@ -30,6 +30,40 @@ type contact struct {
 	at  time.Time
 	log uint64 // the last index in its log
 	err error  // why it did not answer since
+
+	asked time.Time // when its last request came, as a leader's heartbeats do
+	moved time.Time // when its log last grew, or it answered again after a silence
+}
+
+// silence is longer than any pause between a leader's heartbeats.
+const silence = 5 * time.Second
+
+// answer takes in the outcome of a request.
+func (c contact) answer(now time.Time, log uint64, err error) contact {
+	if err == nil {
+		if c.err != nil || log != c.log || now.Sub(c.at) > silence {
+			c.moved = now
+		}
+		c.at, c.log = now, log
+	}
+	c.err = err
+	return c
+}
+
+// heard is its last sign of life.
+func (c contact) heard() time.Time {
+	if c.asked.After(c.at) {
+		return c.asked
+	}
+	return c.at
+}
+
+func (c *contacts) askedBy(id raft.ServerID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := c.last[id]
+	last.asked = time.Now()
+	c.last[id] = last
 }
 
 func newContacts(id raft.ServerID, t *raft.NetworkTransport, trouble func() error, hangs func() bool) *contacts {
@@ -105,6 +139,7 @@ func (c *contacts) vet(rpc raft.RPC) error {
 			return fmt.Errorf("replica %s leads another log than this replica has, which does not know it: to make this replica one of that cluster, stop it and start it with a new --state, with --join and without --init, and keep the old folder: it may hold what was spent"+InMachineFolder, id)
 		}
 	}
+	c.askedBy(id)
 	return nil
 }
 
@@ -140,13 +175,7 @@ func (c *contacts) AppendEntries(id raft.ServerID, target raft.ServerAddress, ar
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err == nil {
-		c.last[id] = contact{at: time.Now(), log: resp.LastLog}
-	} else {
-		last := c.last[id]
-		last.err = err
-		c.last[id] = last
-	}
+	c.last[id] = c.last[id].answer(time.Now(), resp.LastLog, err)
 	return err
 }
 
@@ -166,12 +195,7 @@ func (c *contacts) answered(id raft.ServerID, answer raft.WithRPCHeader, err err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	now := contact{at: time.Now(), log: c.last[id].log}
-	if err != nil {
-		now = c.last[id]
-		now.err = err
-	}
-	c.last[id] = now
+	c.last[id] = c.last[id].answer(time.Now(), c.last[id].log, err)
 	return err
 }
 

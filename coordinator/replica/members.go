@@ -19,9 +19,10 @@ type Server struct {
 	// Reachable: it is this replica, or it answered this one a moment ago. Only a
 	// leader asks all.
 	Reachable bool
-	Heard     time.Time // when it last answered this one; zero if it never did
+	Heard     time.Time // when it last answered or asked this one; zero if it never did
 	LastIndex uint64    // of its log, as it last told this replica
 	Replaced  bool      // another one, with another log, answered last at its address
+	Moved     time.Time // when its log last grew, or it came back
 }
 
 // Name is the certificate's name in a replica's id.
@@ -47,7 +48,7 @@ func (n *Node) Servers() []Server {
 		servers = append(servers, Server{
 			ID: s.ID, Address: s.Address, Voter: s.Suffrage == raft.Voter,
 			// As raft judges whether its leader still has a quorum.
-			Reachable: time.Since(c.at) < n.timings.Lease, Heard: c.at, LastIndex: c.log, Replaced: errors.As(c.err, new(replaced)),
+			Reachable: time.Since(c.at) < n.timings.Lease, Heard: c.heard(), Moved: c.moved, LastIndex: c.log, Replaced: errors.As(c.err, new(replaced)),
 		})
 	}
 	return servers

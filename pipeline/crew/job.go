@@ -2,6 +2,7 @@ package crew
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/plan"
@@ -37,6 +38,14 @@ type Job struct {
 	// Kind is that of the device to compute on. The worker fills it in, from how it was taken in:
 	// one description serves all kinds. Empty is the process's device.
 	Kind string `json:"kind,omitempty"`
+	// Released, in place of config and data, describes work on released files alone.
+	Released json.RawMessage `json:"released,omitempty"`
+}
+
+// A Sharer is a Replica whose cluster may have sampling-only workers.
+type Sharer interface {
+	// ShareSampling is called before Fleet, with the encoded Job that they get in place of the others'.
+	ShareSampling(job []byte)
 }
 
 // Replica is what a run shares with the other coordinators of a cluster. All of

@@ -261,6 +261,10 @@ class Runs(Case):
             self.synthesizer(epsilon=1, **settings).fit(self.work / "files")
         self.assertEqual(len(synth.fit(self.work / "files").sample(2)[0]), 2)
         self.assertTrue(synth.share.verify()["verified"] and (synth.share.folder / "README.md").exists())
+        cluster = dploda.Cluster(address, settings["identity"], progress=False)
+        job = dploda.program.query("jobs", "--cluster", address, "--identity", settings["identity"])[0]["job"]
+        np.testing.assert_array_equal(cluster.sample(5, job=job, seed=1).images, synth.sample(5, seed=1)[0])
+        self.assertTrue(os.path.exists(cluster.retrain(self.work / "retrained", share=synth.share.folder)["file"]))
         self.assertEqual(synth.budget().runs, 1)
         first, second = sorted((self.work / "files/a").iterdir())[:2]  # noise, so all have the same size
         first.write_bytes(second.read_bytes())

@@ -41,6 +41,9 @@ type Release struct {
 	Step       uint64   // steps applied so far
 	StateHash  [32]byte // what Assignment.State must name
 	Parameters []byte   // what the phase's Learner published; the fleet keeps it, so it must not change afterwards
+	// Shared says that sampling-only workers get it too, and its pieces of work. Measured.Devices then
+	// lists them; Workers never does.
+	Shared bool
 }
 
 // Event is what happened to the fleet: Joined, Speed, Lost, Sum or Failed.

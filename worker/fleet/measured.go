@@ -10,7 +10,7 @@ type Measured interface {
 	Fleet
 	// Mixes reports whether workers may be of other kinds than those that the job names.
 	Mixes() bool
-	// Devices are the kinds of Workers, by their names.
+	// Devices are the kinds of the workers that take pieces of work now, by their names.
 	Devices() map[string]string
 	// Lanes is the micro-batch of a kind of device; 0 if it is not known.
 	Lanes(kind string) int
@@ -34,4 +34,5 @@ type Result struct {
 	Body         []byte
 	Worker, Kind string
 	Took         time.Duration // the worker, without any wait for it
+	SamplingOnly bool          // the worker is not trusted
 }

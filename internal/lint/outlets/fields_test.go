@@ -66,6 +66,7 @@ var fields = map[string]map[string]string{
 	},
 	// What a worker is told of the run, in Job.
 	"pipeline/crew.Job": {
+		"Released json.RawMessage":    "names public models, and the adapter's shape",
 		"Trained bool":                "a stage of the run",
 		"Config string":               setting,
 		"Data string":                 "the path of a folder",
@@ -206,13 +207,15 @@ var fields = map[string]map[string]string{
 		"Reason string": freeText,
 	},
 	// What a worker is told of a sampling and of an evaluation.
+	"pipeline.releasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
 	"pipeline.samplingFrom": {
-		"Key []byte":              "of the run's id, which privacy.json holds",
-		"Public bool":             setting,
-		"Weights []byte":          released,
-		"Recipe results.Recipe":   "as in the adapter's file",
-		"Files map[string][]byte": "files of share/",
-		"releasedSampling":        "a releasedSampling",
+		"Options *samplingOptions": setting,
+		"Key []byte":               "of the run's id, which privacy.json holds",
+		"Public bool":              setting,
+		"Weights []byte":           released,
+		"Recipe results.Recipe":    "as in the adapter's file",
+		"Files map[string][]byte":  "files of share/",
+		"releasedSampling":         "a releasedSampling",
 	},
 	"pipeline.releasedSampling": {
 		"Centers []byte":             released,
@@ -302,11 +305,12 @@ var fields = map[string]map[string]string{
 		"Job ID": "random",
 	},
 	"coordinator/jobs.AddToken": {
-		"Token Hash":    "the hash of a random secret",
-		"Worker string": member,
-		"By string":     "names an operator",
-		"Time int64":    "a clock",
-		"Expires int64": "a clock",
+		"SamplingOnly bool": member,
+		"Token Hash":        "the hash of a random secret",
+		"Worker string":     member,
+		"By string":         "names an operator",
+		"Time int64":        "a clock",
+		"Expires int64":     "a clock",
 	},
 	"coordinator/jobs.UseToken": {
 		"Token Hash":    "the hash of a random secret",
@@ -390,12 +394,13 @@ var fields = map[string]map[string]string{
 		"Bus string":       member,
 	},
 	"coordinator/api.Worker": {
-		"Version string": member,
-		"Name string":    member,
-		"Kind string":    "the device",
-		"Speed float64":  "measured on padded micro-batches of no images, before a job begins",
-		"State string":   "a word",
-		"Text string":    freeText,
+		"SamplingOnly bool": member,
+		"Version string":    member,
+		"Name string":       member,
+		"Kind string":       "the device",
+		"Speed float64":     "measured on padded micro-batches of no images, before a job begins",
+		"State string":      "a word",
+		"Text string":       freeText,
 	},
 	"coordinator/api.Progress": {
 		"Job jobs.ID":     "random",

@@ -22,9 +22,9 @@ func ExternalConfig(nodes []certs.Peer) string {
 		case certs.Coordinator:
 			fmt.Fprintf(&users, "    { nkey: %s } # coordinator %s\n", publicKey(p.Key), p.Name)
 		case certs.Worker:
-			s := wire.Subjects{Run: "*"}
+			publishes, subscribes := subjectsOf(p, "*")
 			fmt.Fprintf(&users, "    { nkey: %s, permissions: { # worker %s\n      publish: { allow: [%s] }\n      subscribe: { allow: [%s] } } }\n",
-				publicKey(p.Key), p.Name, quoted(s.Publishes(p.Name)), quoted(s.Subscribes(p.Name)))
+				publicKey(p.Key), p.Name, quoted(publishes), quoted(subscribes))
 		}
 	}
 	return fmt.Sprintf(`# For a NATS server (2.10.4 or newer) that carries dploda's messages.

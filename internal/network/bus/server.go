@@ -206,7 +206,7 @@ func serverOptions(o Options, auth server.Authentication, between *routes) (*ser
 			return nil, err
 		}
 		// Not without a port: there TLS would only delay connections in process.
-		n.TLSConfig = o.Identity.ServerTLS([]string{protocol}, certs.Coordinator, certs.Worker)
+		n.TLSConfig = o.Identity.ServerTLS([]string{protocol}, certs.Coordinator, certs.Worker, certs.Sampler)
 		n.TLSHandshakeFirst = true // nothing is said in the clear
 		n.TLSTimeout = dialTimeout.Seconds()
 	} else {

@@ -178,13 +178,22 @@ func (u *users) permissions(p certs.Peer) (*server.Permissions, error) {
 	case certs.Coordinator:
 		return nil, nil
 	case certs.Worker:
-		s := wire.Subjects{Run: u.run}
+		publishes, subscribes := subjectsOf(p, u.run)
 		return &server.Permissions{
-			Publish:   &server.SubjectPermission{Allow: s.Publishes(p.Name)},
-			Subscribe: &server.SubjectPermission{Allow: s.Subscribes(p.Name)},
+			Publish:   &server.SubjectPermission{Allow: publishes},
+			Subscribe: &server.SubjectPermission{Allow: subscribes},
 		}, nil
 	}
 	return nil, fmt.Errorf("%s %s has nothing to do on the message bus", p.Role, p.Name)
+}
+
+// subjectsOf are those that a worker may use. A sampling-only one has no ring and hears no broadcast.
+func subjectsOf(worker certs.Peer, run string) (publishes, subscribes []string) {
+	s, name := wire.Subjects{Run: run}, worker.Name
+	if worker.SamplingOnly {
+		return []string{s.Up(name, "*"), s.Beat(name, "*")}, []string{s.Down(name, "*")}
+	}
+	return s.Publishes(name), s.Subscribes(name)
 }
 
 func hearOnly(subject string) *server.Permissions {

@@ -88,7 +88,7 @@ func (a *Authority) Issue(name string, role Role, hosts ...string) (*Identity, e
 	if err != nil {
 		return nil, err
 	}
-	return &Identity{Peer: Peer{name, role, public}, Cluster: a.Cluster, Chain: chain, key: key, root: a.root}, nil
+	return &Identity{Peer: newPeer(name, role, public), Cluster: a.Cluster, Chain: chain, key: key, root: a.root}, nil
 }
 
 // Certify signs a key that its owner made, and returns its chain.
@@ -97,11 +97,11 @@ func (a *Authority) Certify(key ed25519.PublicKey, name string, role Role, hosts
 		return nil, fmt.Errorf("%q cannot name a node: use 1 to 64 letters, digits, '-' or '_'", name)
 	}
 	switch role {
-	case Coordinator, Worker, Operator, Broker:
+	case Coordinator, Worker, Sampler, Operator, Broker:
 	default:
 		return nil, fmt.Errorf("%q is no role; use coordinator, worker, operator or broker", role)
 	}
-	if a.chain != nil && role != Worker {
+	if a.chain != nil && role != Worker && role != Sampler {
 		return nil, errors.New("an enroller signs workers only")
 	}
 	template := &x509.Certificate{

@@ -31,11 +31,32 @@ const (
 	Broker      Role = "broker"      // a NATS server that is not dploda's own; carries what others seal
 )
 
+// Sampler stands in the certificate of a sampling-only worker, whose Peer.Role is Worker. Earlier
+// releases do not know it, and so refuse that worker. So does a listener that does not name it.
+const Sampler Role = "sampler"
+
 // Peer is who a verified certificate says that its owner is.
 type Peer struct {
 	Name string
 	Role Role
 	Key  ed25519.PublicKey
+	// SamplingOnly marks a worker that may get released files and nothing else.
+	SamplingOnly bool
+}
+
+func newPeer(name string, certified Role, key ed25519.PublicKey) Peer {
+	if certified == Sampler {
+		return Peer{Name: name, Role: Worker, Key: key, SamplingOnly: true}
+	}
+	return Peer{Name: name, Role: certified, Key: key}
+}
+
+// Certified is the role as the certificate has it.
+func (p Peer) Certified() Role {
+	if p.SamplingOnly {
+		return Sampler
+	}
+	return p.Role
 }
 
 // Identity is a node's own key and certificate, and the authority that it
@@ -167,12 +188,12 @@ func readName(c *x509.Certificate) (Peer, string, error) {
 	}
 	role, name, _ := strings.Cut(strings.TrimPrefix(c.URIs[0].Path, "/"), "/")
 	switch Role(role) {
-	case Coordinator, Worker, Operator, Broker:
+	case Coordinator, Worker, Sampler, Operator, Broker:
 	default:
 		return Peer{}, "", fmt.Errorf("a certificate with the unknown role %q was shown", role)
 	}
 	if !wire.ValidName(name) {
 		return Peer{}, "", errors.New("a certificate with a name that nothing may have was shown")
 	}
-	return Peer{Name: name, Role: Role(role), Key: key}, c.URIs[0].Host, nil
+	return newPeer(name, Role(role), key), c.URIs[0].Host, nil
 }

@@ -33,10 +33,15 @@ type Grant struct {
 
 // Admit certifies a candidate's key as that of the worker name.
 func (a *Authority) Admit(key []byte, name string) (Grant, error) {
+	return a.AdmitAs(key, name, Worker)
+}
+
+// AdmitAs is Admit as a Worker or a Sampler.
+func (a *Authority) AdmitAs(key []byte, name string, role Role) (Grant, error) {
 	if len(key) != ed25519.PublicKeySize {
 		return Grant{}, errors.New("the candidate sent no Ed25519 key")
 	}
-	chain, err := a.Certify(key, name, Worker)
+	chain, err := a.Certify(key, name, role)
 	if err != nil {
 		return Grant{}, err
 	}

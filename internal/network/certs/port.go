@@ -34,7 +34,7 @@ func (id *Identity) PortTLS(protocols ...Protocol) *tls.Config {
 			return nil
 		}
 		peer, err := id.ConnectionPeer(s)
-		if roles := protocols[i].Roles; err == nil && len(roles) > 0 && !slices.Contains(roles, peer.Role) {
+		if roles := protocols[i].Roles; err == nil && len(roles) > 0 && !slices.Contains(roles, peer.Certified()) {
 			err = fmt.Errorf("%s %s may not speak %s here", peer.Role, peer.Name, protocols[i].Name)
 		}
 		return err

@@ -43,8 +43,8 @@ func (id *Identity) config(protocols []string, roles []Role) *tls.Config {
 		SessionTicketsDisabled: true, // else a revoked certificate could come back
 		VerifyConnection: func(s tls.ConnectionState) error {
 			peer, err := id.ConnectionPeer(s)
-			if err == nil && len(roles) > 0 && !slices.Contains(roles, peer.Role) {
-				err = fmt.Errorf("%s %s may not connect here", peer.Role, peer.Name)
+			if err == nil && len(roles) > 0 && !slices.Contains(roles, peer.Certified()) {
+				err = fmt.Errorf("%s %s may not connect here", peer.Certified(), peer.Name)
 			}
 			return err
 		},

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -54,7 +56,7 @@ func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error
 		case err != nil || !d.Type().IsRegular() || d.Name() == EventsFile && stage != StageReport:
 			return err
 		}
-		return f.archiveFile(w, name, known[name])
+		return archiveFile(w, f.Path(name), name, known[name])
 	})
 	if err == nil {
 		err = w.Close()
@@ -65,9 +67,20 @@ func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error
 	return nil
 }
 
+// Pack writes an archive of a share/ that has the files at these paths, by their names in it.
+func Pack(to io.Writer, paths map[string]string) error {
+	w := tar.NewWriter(to)
+	for _, name := range slices.Sorted(maps.Keys(paths)) {
+		if err := archiveFile(w, paths[name], path.Join(shareFolder, name), nil); err != nil {
+			return err
+		}
+	}
+	return w.Close()
+}
+
 // archiveFile adds a file unless it has the known digest.
-func (f *Folder) archiveFile(w *tar.Writer, name string, known []byte) error {
-	file, err := os.Open(f.Path(name))
+func archiveFile(w *tar.Writer, from, name string, known []byte) error {
+	file, err := os.Open(from)
 	if err != nil {
 		return err
 	}
@@ -106,12 +119,20 @@ func (f *Folder) Adopt(stage string, archive io.Reader, size int64) error {
 // dir, durably, and returns how many files it has. It writes nowhere else,
 // whatever the archive says, and follows no link out of dir.
 func Unpack(archive io.Reader, size int64, dir string) (n int, err error) {
+	return UnpackSome(archive, size, dir, func(string) bool { return true })
+}
+
+// UnpackSome is Unpack of the files with wanted names, such as "share/report.json".
+func UnpackSome(archive io.Reader, size int64, dir string, wanted func(name string) bool) (n int, err error) {
 	root, err := os.OpenRoot(dir)
 	if err != nil {
 		return 0, err
 	}
 	defer root.Close()
 	err = eachFile(archive, size, func(name string, content io.Reader) error {
+		if !wanted(name) {
+			return nil
+		}
 		name = filepath.FromSlash(name)
 		path := filepath.Join(dir, name)
 		if err := root.MkdirAll(filepath.Dir(name), 0o755); err != nil {

@@ -1,13 +1,14 @@
 """Synthetic images under differential privacy: a wrapper around the dploda program."""
 
 from dploda import program
+from dploda.cluster import Cluster
 from dploda.program import Error, Interrupted, command
 from dploda.results import Budget, Plan, Preview, Score
 from dploda.sampler import Samples
 from dploda.share import Dataset, Share, run
 from dploda.synthesizer import Synthesizer
 
-__all__ = ["Budget", "Dataset", "Error", "Interrupted", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer", "command", "run"]
+__all__ = ["Budget", "Cluster", "Dataset", "Error", "Interrupted", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer", "command", "run"]
 
 __version__: str
 

@@ -1,15 +1,58 @@
-"""Carries out a synthesizer's run as a job of a cluster."""
+"""Jobs of a cluster: a synthesizer's run, sampling and retraining."""
 
-from collections.abc import Callable
+import json
+from collections.abc import Callable, Mapping
+from pathlib import Path
 from typing import Any
 
-from dploda import config
-from dploda.program import query
+from dploda import config, keywords
+from dploda.program import StrPath, flags, query
+from dploda.progress import call as call_with_progress
+from dploda.sampler import Proportions, Sampler, Samples
+from dploda.share import HUB_BASE
 from dploda.workspace import Workspace
 
 
+class Cluster:
+    """Samples and retrains on a cluster's workers, at no cost in privacy.
+
+    The model is job=, a complete job's name or id, or share=, any share/ folder. An interrupted call
+    leaves its job running, and the same call waits for it again.
+
+    Args:
+        address, identity: a coordinator's HOST:PORT, and the folder of the operator's certificate.
+            They default to $DPLODA_CLUSTER and $DPLODA_IDENTITY.
+        progress: whether to show progress bars.
+    """
+
+    def __init__(self, address: str | None = None, identity: StrPath | None = None, progress: bool = True) -> None:
+        self._site = {"cluster": address or "", "identity": identity and str(Path(identity).expanduser().absolute())}
+        self._progress = progress
+
+    def sample(self, n: int | None = None, *, job: str | None = None, share: StrPath | None = None, fresh: bool = False, seed: int | None = None,
+               proportions: Proportions | None = None, counts: Mapping[Any, int] | None = None, **options: Any) -> Samples:
+        """Returns the images that `dploda sample` draws; options are its flags. See Synthesizer.sample."""
+        run, source = self._source(job, share)
+        return Sampler(run, self._progress).draw(n, fresh, seed, proportions, counts, source | options)
+
+    def retrain(self, out: StrPath, *, job: str | None = None, share: StrPath | None = None, n: int | None = None, epochs: int | None = None,
+                **options: Any) -> dict[str, Any]:
+        """Writes out/retrained.safetensors as `dploda retrain` does, and returns its summary."""
+        run, source = self._source(job, share)
+        given = source | keywords.as_flags(options, reserved=("run",)) | {"run": run, "out": Path(out).expanduser(), "n": n, "epochs": epochs}
+        return dict(json.loads(call_with_progress(["retrain", *flags(given)], self._progress)))
+
+    def _source(self, job: str | None, share: StrPath | None) -> tuple[Path | None, dict[str, Any]]:
+        if (job is None) == (share is None):
+            raise TypeError("pass either job= or share=")
+        if share is None:
+            return None, self._site | {"job": job}
+        folder = Path(share).expanduser()
+        return folder, self._site | {"base": (folder / HUB_BASE).read_text(encoding="utf-8") if (folder / HUB_BASE).exists() else None}
+
+
 def jobs_of(workspace: Workspace, site: list[str]) -> list[dict[str, Any]]:
-    return [job for job in query("jobs", *site) or [] if job["name"].rpartition(".")[0] == workspace.folder.name]
+    return [job for job in query("jobs", *site) or [] if job["kind"] == "run" and job["name"].rpartition(".")[0] == workspace.folder.name]
 
 
 def job_name(workspace: Workspace, spec: config.Config) -> str:

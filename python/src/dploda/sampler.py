@@ -37,7 +37,7 @@ class Samples:
 class Sampler:
     """Draws from a run's folder or its share/, and says so when it repeats images."""
 
-    def __init__(self, run: Path, progress: bool = True) -> None:
+    def __init__(self, run: Path | None, progress: bool = True) -> None:
         self.run = run
         self.progress = progress
         self.drew_without_seed = False
@@ -60,7 +60,7 @@ class Sampler:
             options["classes"] = [csv_field(str(name)) for name in options["classes"]]
         options |= {"n": n, "seed": secrets.randbits(63) if fresh else seed, "proportions": proportions, "counts": pairs}
         with tempfile.TemporaryDirectory(prefix="dploda-sample-") as out:
-            call(["sample", "--run", self.run, "--out", out, "--format", "npz", *flags(options)], self.progress)
+            call(["sample", "--out", out, "--format", "npz", *flags({"run": self.run} | options)], self.progress)
             return Samples.read(Path(out))
 
 

@@ -76,7 +76,7 @@ func (f *Fleet) askForBenchmarks(phase string, workers []string) (asked []*bench
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, name := range workers {
-		if m := f.members[name]; m != nil && m.joined && f.usable() == nil {
+		if m := f.members[name]; m != nil && m.joined && !m.peer.SamplingOnly && f.usable() == nil {
 			f.works.last++
 			m.benchmark = &benchmark{member: m, id: f.works.last, done: make(chan struct{})}
 			asked = append(asked, m.benchmark)

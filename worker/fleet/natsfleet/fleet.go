@@ -47,6 +47,8 @@ type Options struct {
 
 	// Admission, if given, keeps Job and all work from workers until they prove that they hold the images.
 	Admission *Admission
+	// SamplingJob is what sampling-only workers get in place of Job. Without it they only stand by.
+	SamplingJob []byte
 
 	BeatEvery time.Duration // between a worker's heartbeats; 0 means 500 ms, for each wakes the coordinator
 	BeatLimit time.Duration // without a heartbeat a worker is lost; 0 means 2.5 s, for they come late on a busy machine
@@ -136,6 +138,7 @@ type Fleet struct {
 	outside    map[string]Member  // those that could not join and tried to, by name
 	generation uint64             // highest started or aborted
 	step       *step              // under way, or nil
+	stepping   []string           // the last ring of the newest release's phase
 	newest     *release           // or nil before the first
 	sequence   uint64             // of the newest release
 	beat       time.Time          // of the ticker
@@ -242,7 +245,7 @@ func (f *Fleet) leave(tell bool) error {
 	f.abandon()
 	f.endPieces([32]byte{}, errors.New("fleet: closed"))
 	if tell {
-		f.publishSigned(f.subjects.All(), seal.Place{Run: f.subjects.Run}, &wire.End{})
+		f.tellEnd()
 	}
 	for _, m := range f.members {
 		f.leaveTransfer(m)
@@ -273,7 +276,7 @@ func (f *Fleet) Workers() []string {
 	defer f.mu.Unlock()
 	names := []string{}
 	for name, m := range f.members {
-		if m.ready() {
+		if m.ready() && !m.peer.SamplingOnly {
 			names = append(names, name)
 		}
 	}
@@ -287,7 +290,7 @@ type Member struct {
 	Kind  string    // device and arithmetic: the fleet's, if it offers that, and else its best
 	Ready bool      // it has its tasks; still so while it takes the parameters of the next step
 	Rests string    // it could not compute its last share, for this reason, and has no other
-	Speed float64   // micro-batches a second; 0 until it has measured
+	Speed float64   // examples a second; 0 until it has measured
 	Why   string    // it is no member: one sentence
 	Asked time.Time // to join, last
 	// Offered are all kinds that it can compute on, the best first, between spaces: members are
@@ -298,6 +301,10 @@ type Member struct {
 	ClassCounts bool
 	// UnitCoins says that it is a member and selects a guide's units by all their images.
 	UnitCoins bool
+	// SamplingOnly is as in its certificate. Standby says that the newest release is not for it.
+	SamplingOnly, Standby bool
+	// Stepping says that it had a share in the last step of the phase under way.
+	Stepping bool
 }
 
 // Kinds are those that the worker offers, the best first.
@@ -309,7 +316,10 @@ func (f *Fleet) Members() []Member {
 	defer f.mu.Unlock()
 	list := []Member{}
 	for name, m := range f.members {
-		list = append(list, Member{Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version, ClassCounts: m.program.ClassCounts, UnitCoins: m.program.UnitCoins})
+		list = append(list, Member{
+			Name: name, Kind: m.kind, Offered: m.offered, Ready: m.joined, Rests: m.failed, Speed: m.speed, Asked: m.asked, Version: m.program.Version, ClassCounts: m.program.ClassCounts,
+			UnitCoins: m.program.UnitCoins, SamplingOnly: m.peer.SamplingOnly, Standby: m.standby, Stepping: slices.Contains(f.stepping, name),
+		})
 	}
 	for name, m := range f.outside {
 		if f.members[name] == nil {
@@ -335,7 +345,7 @@ func (f *Fleet) Start(ctx context.Context, gen uint64, a fleet.Assignment, share
 	}
 	ring := make([]string, 0, len(shares))
 	for name := range shares {
-		if m := f.members[name]; m == nil || !m.ready() {
+		if m := f.members[name]; m == nil || !m.ready() || m.peer.SamplingOnly {
 			return fmt.Errorf("fleet: worker %s is not ready", name)
 		}
 		ring = append(ring, name)
@@ -355,7 +365,7 @@ func (f *Fleet) Start(ctx context.Context, gen uint64, a fleet.Assignment, share
 	}
 	f.abandon()
 	f.tellAll(&wire.Abort{Term: f.o.Term, Generation: gen - 1}) // also those who are not in this ring
-	f.generation = gen
+	f.generation, f.stepping = gen, ring
 	for _, name := range ring {
 		f.members[name].failed = ""
 	}

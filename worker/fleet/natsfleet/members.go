@@ -43,6 +43,8 @@ type member struct {
 	failed string  // why it could not compute its last share, until it is given another
 	heard  time.Time
 
+	standby bool // see Fleet.share
+
 	transfer *transfer // under way to it, or nil
 	acked    uint64    // bytes of it
 	progress time.Time // of it
@@ -53,11 +55,11 @@ type member struct {
 }
 
 // ready reports whether the member may be given work.
-func (m *member) ready() bool { return m.joined && m.transfer == nil }
+func (m *member) ready() bool { return m.joined && m.transfer == nil && !m.standby }
 
 // asking describes a member that could not join.
 func (m *member) asking() Member {
-	return Member{Name: m.name, Kind: m.kind, Offered: m.offered, Version: m.program.Version}
+	return Member{Name: m.name, Kind: m.kind, Offered: m.offered, Version: m.program.Version, SamplingOnly: m.peer.SamplingOnly, Standby: m.peer.SamplingOnly}
 }
 
 // hear takes a worker's control message.
@@ -145,7 +147,7 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 	}
 	h, offered := choose(f.o.Kinds, append(f.hellosOf(name, session, wire.Offers(header)), h))
 	program := wire.ProgramIn(header)
-	asking := Member{Name: name, Kind: h.Kind, Offered: offered, Version: program.Version}
+	asking := Member{Name: name, Kind: h.Kind, Offered: offered, Version: program.Version, SamplingOnly: peer.SamplingOnly, Standby: peer.SamplingOnly}
 	if err := f.o.Refused(peer); err != nil {
 		f.keepOut(asking, err.Error())
 		f.refuse(name, session, false, err.Error())
@@ -157,17 +159,17 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 		present = nil
 	}
 	switch {
-	case f.o.Kinds != nil && !slices.Contains(f.o.Kinds, h.Kind) && !(f.Mixes() && f.o.OtherKinds()):
+	case f.o.Kinds != nil && !slices.Contains(f.o.Kinds, h.Kind) && !f.takesOtherKind(peer.SamplingOnly):
 		why := fmt.Sprintf("this run computes on %s, the worker on %s", strings.Join(f.o.Kinds, " and "), strings.Join(strings.Fields(offered), " or "))
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return
-	case f.o.Direct && h.Ring == "":
+	case f.o.Direct && h.Ring == "" && !peer.SamplingOnly:
 		const why = "the ring goes straight from worker to worker here (--link direct of the coordinators), and this worker listens for none: start it with --ring-listen HOST:PORT, or 'dploda cluster join' with --link direct"
 		f.keepOut(asking, why)
 		f.refuse(name, session, false, why)
 		return
-	case !program.Proves && f.conn.HeadersSupported() && f.o.Admission.required():
+	case !program.Proves && !peer.SamplingOnly && f.conn.HeadersSupported() && f.o.Admission.required():
 		f.keepOut(asking, cannotProve)
 		f.refuse(name, session, false, cannotProve)
 		return
@@ -183,7 +185,7 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 			return
 		}
 		present.offered, present.program = offered, program
-		if a := f.o.Admission; a != nil && (program.Proves || a.required()) {
+		if a := f.o.Admission; a != nil && !peer.SamplingOnly && (program.Proves || a.required()) {
 			present.challenge = f.newChallenge(a.Challenge, false)
 		}
 	}
@@ -197,7 +199,11 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 }
 
 func (f *Fleet) sendJob(m *member) {
-	f.tell(m, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: f.o.Job})
+	body := f.o.Job
+	if m.peer.SamplingOnly {
+		body = f.o.SamplingJob
+	}
+	f.tell(m, &wire.Job{Run: f.o.Run, BeatEvery: uint32(f.o.BeatEvery.Milliseconds()), Body: body})
 }
 
 // hellosOf are those among signed messages that a session has said.
@@ -249,6 +255,10 @@ func (f *Fleet) loadedTasks(m *member, r *wire.Ready) {
 		return
 	}
 	m.speed = r.Speed
+	if m.peer.SamplingOnly {
+		f.share(m)
+		return
+	}
 	if f.newest != nil {
 		f.transferTo(f.subjects.Down(m.name, m.session), m)
 		return
@@ -263,7 +273,7 @@ func (f *Fleet) join(m *member) {
 	delete(f.outside, m.name)
 	f.o.Logger.Info("worker joined", "worker", m.name)
 	f.o.Changed(Present)
-	f.events.put(fleet.Joined{Worker: m.name, Kind: m.kind, Speed: m.speed})
+	f.announce(m, fleet.Joined{Worker: m.name, Kind: m.kind, Speed: m.speed})
 }
 
 // drop removes a member, and tells it so in case it is still there.
@@ -284,7 +294,7 @@ func (f *Fleet) drop(m *member, how Change, cause string) {
 		f.losses++
 		f.o.Changed(how)
 		f.o.Lost(m.name, cause)
-		f.events.put(fleet.Lost{Worker: m.name, Cause: cause})
+		f.announce(m, fleet.Lost{Worker: m.name, Cause: cause})
 	}
 }
 
@@ -307,7 +317,7 @@ func (f *Fleet) Recheck() {
 	for _, m := range f.members {
 		if err := f.o.Refused(m.peer); err != nil {
 			f.drop(m, LostFailed, err.Error())
-		} else if required && !m.proved && m.challenge == nil {
+		} else if required && !m.proved && m.challenge == nil && !m.peer.SamplingOnly {
 			f.drop(m, LostFailed, "it must now prove that it holds the images")
 		}
 	}

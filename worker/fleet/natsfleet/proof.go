@@ -110,6 +110,8 @@ func (f *Fleet) sendInquiry(worker string, c *wire.Challenge, answer chan<- *wir
 	switch {
 	case m == nil || f.closed:
 		return nil, errors.New("it is not part of the cluster at the moment")
+	case m.peer.SamplingOnly:
+		return nil, errors.New("it is for sampling only")
 	case !m.program.Proves:
 		return nil, errors.New("its version cannot be asked")
 	}

@@ -61,13 +61,20 @@ func (f *Fleet) broadcast(r *release) (*transfer, error) {
 	if err := f.usable(); err != nil {
 		return nil, err
 	}
+	if f.newest != nil && f.newest.Phase != r.Phase {
+		f.stepping = nil
+	}
 	f.newest = r
 	f.works.queue.ForgetPaces()
 	f.sequence++
 	f.endPieces(r.StateHash, nil)
 	var all []*member
 	for _, m := range f.members {
-		if m.speed != 0 {
+		switch {
+		case m.speed == 0:
+		case m.peer.SamplingOnly:
+			f.share(m)
+		default:
 			all = append(all, m)
 		}
 	}
@@ -143,7 +150,7 @@ func (f *Fleet) acknowledged(m *member, a *wire.Ack) {
 	if !m.joined {
 		f.join(m)
 	} else if a.Speed > 0 {
-		f.events.put(fleet.Speed{Worker: m.name, Speed: a.Speed})
+		f.announce(m, fleet.Speed{Worker: m.name, Speed: a.Speed})
 	}
 	f.carryOut(f.works.queue.Ready(m.name))
 }

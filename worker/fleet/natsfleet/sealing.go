@@ -24,7 +24,7 @@ func (f *Fleet) admit(session string, peer certs.Peer, chain [][]byte, h *wire.H
 	now := time.Now()
 	m := &member{
 		name: peer.Name, session: session, kind: h.Kind, peer: peer, chain: chain, key: h.Key, ring: h.Ring,
-		welcome: wire.Welcome{Worker: h.Key, Key: own.Public()}, asked: now, heard: now,
+		welcome: wire.Welcome{Worker: h.Key, Key: own.Public()}, asked: now, heard: now, standby: peer.SamplingOnly,
 		inquiries: map[[32]byte]chan<- *wire.Proof{}, gone: make(chan struct{}),
 	}
 	m.keys, err = seal.NewSession(own, f.identity.Cluster, f.place(m.name, session),
@@ -161,7 +161,7 @@ func (f *Fleet) tell(m *member, msg wire.Message) {
 // tellAll tells every session that has the job.
 func (f *Fleet) tellAll(msg wire.Message) {
 	for _, m := range f.members {
-		if m.challenge == nil {
+		if m.challenge == nil && !m.peer.SamplingOnly {
 			f.tell(m, msg)
 		}
 	}

@@ -133,7 +133,10 @@ func (f *Fleet) answered(m *member, r *wire.Result) {
 			f.sendWork(m, r.ID, len(m.unsent) == 0)
 			return
 		}
-		p.last, p.by = *r, fleet.Result{Worker: m.name, Kind: m.kind, Took: time.Since(m.began)}
+		if !r.Failed && len(m.result) == 0 && m.peer.SamplingOnly { // which would say that no worker can draw
+			r.Failed, r.Reason = true, "it returned nothing: its network may predict values that are not numbers"
+		}
+		p.last, p.by = *r, fleet.Result{Worker: m.name, Kind: m.kind, Took: time.Since(m.began), SamplingOnly: m.peer.SamplingOnly}
 		p.last.Body, m.result, m.unsent = m.result, nil, nil
 		if r.Failed {
 			f.o.Logger.Warn("a piece of work failed", "worker", m.name, "phase", p.phase, "reason", r.Reason)

@@ -1,0 +1,39 @@
+package sampling
+
+import (
+	"cmp"
+	"path/filepath"
+
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// Inputs are what another machine needs for a sampling or a retraining.
+type Inputs struct {
+	Name  string            // of the run
+	Base  string            // a folder, or a shipped base's name; "" if none is needed
+	Paths map[string]string // of released files, by their names in share/
+}
+
+// Inputs checks the options against the model, and lists the files that Sample would read.
+func (opts SampleOptions) Inputs() (*Inputs, error) {
+	m, err := openShared(opts.Files)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := m.plan(opts, choice.Current()); err != nil {
+		return nil, err
+	}
+	given := map[string]string{AdapterFile: opts.Files.Adapter, PrototypesFile: opts.Files.Prototypes}
+	in := &Inputs{Name: m.Name, Base: m.base.Source, Paths: map[string]string{}}
+	for name := range m.files {
+		in.Paths[name] = cmp.Or(given[name], filepath.Join(m.share, name))
+	}
+	for _, name := range []string{results.StatementFile, results.StatementTextFile, "report.json"} {
+		if disk.Exists(m.share, name) {
+			in.Paths[name] = filepath.Join(m.share, name)
+		}
+	}
+	return in, nil
+}
