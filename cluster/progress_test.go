@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/network/admin"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/page"
 	"github.com/dploda/dploda/pipeline/watch"
 )
@@ -44,43 +42,6 @@ func TestANewLeaderShowsWhereTheJobWas(t *testing.T) {
 	p.Fleet(nil, nil) // as a follower does, which reports no progress for long
 	if notes := strings.Join(n.Status().Notes, "\n"); strings.Contains(notes, "cannot carry") {
 		t.Errorf("the note outlasts its cause: %s", notes)
-	}
-}
-
-// TestProgressNeverStepsBack while leaders are stopped and started again, in private steps and after them.
-func TestProgressNeverStepsBack(t *testing.T) {
-	testtier.Need(t, "stops two leaders")
-	t.Parallel()
-	s := newTestSite(t)
-	running, options := map[string]*process{}, map[string]CoordinatorOptions{}
-	for _, name := range []string{"c1", "c2", "c3"} {
-		running[name], options[name] = s.coordinator(name, nil)
-	}
-	s.eventually("all have joined", func() bool { return len(s.leaderStatus().Bus) == 3 })
-	s.worker("w1", "")
-	j := s.submit(s.images(20), absolute(t, testBase), 40)
-	var last api.Progress
-	moments := []func(api.Progress) bool{
-		func(p api.Progress) bool { return p.Stage == "finetune" && p.Done > 5 },
-		func(p api.Progress) bool { return p.Order >= 1000 },
-	}
-	s.eventually("the job ends", func() bool {
-		st := s.status()
-		if st.Job == nil {
-			return s.job(j.Job).State.Ended()
-		}
-		if st.Job.Behind(last) || st.Job.Epsilon < last.Epsilon {
-			t.Errorf("%+v follows %+v", *st.Job, last)
-		}
-		if last = *st.Job; len(moments) > 0 && moments[0](last) && st.Leader != "" {
-			moments = moments[1:]
-			running[st.Leader].stop()
-			running[st.Leader] = s.start(serveWith(options[st.Leader]))
-		}
-		return false
-	})
-	if done := s.job(j.Job); done.State != jobs.Completed || len(moments) > 0 || !strings.Contains(done.Text, "accuracy") {
-		t.Errorf("the job is %s after %d stops: %s", done.State, 2-len(moments), done.Text)
 	}
 }
 

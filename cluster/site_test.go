@@ -132,6 +132,14 @@ func (s *testSite) operatorClient() *http.Client {
 // coordinator starts one; the first begins the cluster.
 func (s *testSite) coordinator(name string, change func(*CoordinatorOptions)) (*process, CoordinatorOptions) {
 	s.t.Helper()
+	o := s.coordinatorOptions(name)
+	if change != nil {
+		change(&o)
+	}
+	return s.start(serveWith(o)), o
+}
+
+func (s *testSite) coordinatorOptions(name string) CoordinatorOptions {
 	o := CoordinatorOptions{
 		Identity: filepath.Join(s.folder, name), State: filepath.Join(s.t.TempDir(), "state"), Listen: freeport.Address(s.t), Bus: freeport.Address(s.t),
 		Routes: freeport.Address(s.t), Admin: "off",
@@ -145,10 +153,7 @@ func (s *testSite) coordinator(name string, change func(*CoordinatorOptions)) (*
 	} else {
 		o.Join = []string{s.first}
 	}
-	if change != nil {
-		change(&o)
-	}
-	return s.start(serveWith(o)), o
+	return o
 }
 
 // serveWith is a coordinator's life.

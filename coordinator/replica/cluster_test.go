@@ -73,10 +73,15 @@ func (s wordsSnapshot) Persist(sink raft.SnapshotSink) error {
 
 func (s wordsSnapshot) Release() {}
 
+type port interface {
+	Addr() string
+	Close() error
+}
+
 // member is one replica of a test with its port.
 type member struct {
 	*Node
-	port  *peer.Port
+	port  port
 	words *words
 	dir   string
 }
@@ -90,6 +95,7 @@ type testCluster struct {
 	t         *testing.T
 	authority *certs.Authority
 	root      string
+	pipes     *pipes // nil: the replicas use sockets and the wall clock
 }
 
 func newTestCluster(t *testing.T) *testCluster {
@@ -98,12 +104,20 @@ func newTestCluster(t *testing.T) *testCluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &testCluster{t, a, t.TempDir()}
+	return &testCluster{t: t, authority: a, root: t.TempDir()}
 }
 
-// start runs the replica called name in its folder, on listen.
-func (c *testCluster) start(name, listen string, change func(*Options)) *member {
-	c.t.Helper()
+func (c *testCluster) address() string {
+	if c.pipes != nil {
+		return c.pipes.address()
+	}
+	return freeport.Address(c.t)
+}
+
+func (c *testCluster) listen(name, listen string) (port, raft.StreamLayer) {
+	if c.pipes != nil {
+		return c.pipes.listen(listen)
+	}
 	identity, err := c.authority.Issue(name, certs.Coordinator)
 	if err != nil {
 		c.t.Fatal(err)
@@ -112,12 +126,20 @@ func (c *testCluster) start(name, listen string, change func(*Options)) *member 
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	return port, port.RaftLayer()
+}
+
+// start runs the replica called name in its folder, on listen.
+func (c *testCluster) start(name, listen string, change func(*Options)) *member {
+	c.t.Helper()
+	port, stream := c.listen(name, listen)
 	m := &member{port: port, words: &words{}}
-	o := Options{Dir: filepath.Join(c.root, name), Stream: port.RaftLayer(), Timings: testTimings, FSM: m.words}
+	o := Options{Dir: filepath.Join(c.root, name), Stream: stream, Timings: testTimings, FSM: m.words}
 	if change != nil {
 		change(&o)
 	}
 	m.dir = o.Dir
+	var err error
 	if o.ID, err = ReadOrMakeID(o.Dir, name); err != nil {
 		c.t.Fatal(err)
 	}
@@ -134,12 +156,12 @@ func bootstrap(o *Options) { o.Bootstrap = true }
 // grow starts a cluster of n, the first of which leads.
 func (c *testCluster) grow(n int) []*member {
 	c.t.Helper()
-	members := []*member{c.start("c1", freeport.Address(c.t), bootstrap)}
+	members := []*member{c.start("c1", c.address(), bootstrap)}
 	if err := members[0].Lead(patience); err != nil {
 		c.t.Fatal(err)
 	}
 	for i := 2; i <= n; i++ {
-		m := c.start(fmt.Sprint("c", i), freeport.Address(c.t), nil)
+		m := c.start(fmt.Sprint("c", i), c.address(), nil)
 		if err := members[0].AddReplica(m.ID(), raft.ServerAddress(m.port.Addr()), patience); err != nil {
 			c.t.Fatal(err)
 		}
@@ -210,11 +232,10 @@ func (c *complaints) String() string {
 }
 
 // threeThatAgree are a cluster's replicas that have applied "a"; the first one leads.
-func threeThatAgree(t *testing.T) (*testCluster, []*member) {
+func threeThatAgree(t *testing.T, c *testCluster) []*member {
 	t.Helper()
-	c := newTestCluster(t)
 	m := c.grow(3)
 	apply(t, m[0], "a")
 	agree(t, m, "a")
-	return c, m
+	return m
 }

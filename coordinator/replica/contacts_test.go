@@ -27,12 +27,13 @@ func TestALagCountsFromAReplicasReturn(t *testing.T) {
 
 // Its successor would else say that it was last heard at an election long ago.
 func TestAFollowerHearsItsLeader(t *testing.T) {
-	t.Parallel()
-	_, members := threeThatAgree(t)
-	first, since := leader(t, members...), time.Now()
-	for _, m := range members {
-		eventually(t, "the leader is heard", func() bool {
-			return slices.ContainsFunc(m.Servers(), func(s Server) bool { return s.ID == first.ID() && s.Heard.After(since) })
-		})
-	}
+	simulate(t, func(t *testing.T, c *testCluster) {
+		members := threeThatAgree(t, c)
+		first, since := leader(t, members...), time.Now()
+		for _, m := range members {
+			eventually(t, "the leader is heard", func() bool {
+				return slices.ContainsFunc(m.Servers(), func(s Server) bool { return s.ID == first.ID() && s.Heard.After(since) })
+			})
+		}
+	})
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/internal/testkit/faultproxy"
-	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -77,17 +76,17 @@ func (n *network) route(name string) func(*Options) {
 
 // grow is testCluster's with the proxies between.
 func (n *network) grow(c *testCluster, size int) []*member {
-	members := []*member{c.start("c1", freeport.Address(c.t), n.route("c1"))}
+	members := []*member{c.start("c1", c.address(), n.route("c1"))}
 	if err := members[0].Lead(patience); err != nil {
 		n.t.Fatal(err)
 	}
 	for i := 2; i <= size; i++ {
 		name := fmt.Sprint("c", i)
-		m := c.start(name, freeport.Address(c.t), n.route(name))
-		if err := members[0].AddReplica(m.ID(), raft.ServerAddress(m.port.Addr()), patience); err != nil {
-			n.t.Fatal(err)
-		}
+		m := c.start(name, c.address(), n.route(name))
 		members = append(members, m)
+		eventually(n.t, "it joins", func() bool { // leaders may change on a busy machine
+			return leader(n.t, members...).AddReplica(m.ID(), raft.ServerAddress(m.port.Addr()), patience) == nil
+		})
 	}
 	return members
 }
@@ -95,20 +94,24 @@ func (n *network) grow(c *testCluster, size int) []*member {
 // TestALeaderBehindAPartition writes nothing, learns it, and takes part again
 // when it is over.
 func TestALeaderBehindAPartition(t *testing.T) {
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := threeThatAgree(t, c)
+		c.pipes.isolate(m[0].port.Addr())
+		if _, err := m[0].Apply([]byte("lost"), patience); !errors.Is(err, ErrUnknown) || !strings.Contains(err.Error(), "1 of 3 replicas are reachable") {
+			t.Error(err)
+		}
+		next := leader(t, m[1], m[2])
+		apply(t, next, "b")
+		c.pipes.isolate("")
+		agree(t, m, "a", "b")
+	})
+}
+
+func TestCutConnectionsHarmNothing(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t)
 	m := n.grow(newTestCluster(t), 3)
-	apply(t, m[0], "a")
-	agree(t, m, "a")
-	n.isolate(m[0], faultproxy.Partition)
-	if _, err := m[0].Apply([]byte("lost"), patience); !errors.Is(err, ErrUnknown) || !strings.Contains(err.Error(), "1 of 3 replicas are reachable") {
-		t.Error(err)
-	}
-	next := leader(t, m[1], m[2])
-	apply(t, next, "b")
-	n.isolate(m[0], faultproxy.Fault{})
-	agree(t, m, "a", "b")
-	// Cut connections harm nothing.
+	next := leader(t, m...)
 	n.isolate(next, faultproxy.Fault{CutAfter: 2000})
 	for range 20 {
 		eventually(t, "an entry is taken", func() bool {
@@ -126,125 +129,126 @@ func TestALeaderBehindAPartition(t *testing.T) {
 // hangingDisk writes nothing while it is held.
 type hangingDisk struct {
 	raft.LogStore
-	held *sync.Mutex
+	held chan struct{} // a mutex would stop the simulated clock
 }
 
 func (h hangingDisk) StoreLogs(logs []*raft.Log) error {
-	h.held.Lock()
-	defer h.held.Unlock()
+	h.held <- struct{}{}
+	<-h.held
 	return h.LogStore.StoreLogs(logs)
 }
 
 // TestALeaderWhoseLogHangs: raft's heartbeats go on, and would keep the others from leading.
 func TestALeaderWhoseLogHangs(t *testing.T) {
-	testtier.Need(t, "waits out real time-outs")
-	t.Parallel()
-	c := newTestCluster(t)
-	var disk sync.Mutex
-	m := []*member{c.start("c1", freeport.Address(c.t), func(o *Options) {
-		o.Bootstrap = true
-		o.WrapLog = func(l raft.LogStore) raft.LogStore { return hangingDisk{l, &disk} }
-	})}
-	if err := m[0].Lead(patience); err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range []string{"c2", "c3"} {
-		m = append(m, c.start(name, freeport.Address(c.t), nil))
-		if err := m[0].AddReplica(m[len(m)-1].ID(), raft.ServerAddress(m[len(m)-1].port.Addr()), patience); err != nil {
+	simulate(t, func(t *testing.T, c *testCluster) {
+		disk := make(chan struct{}, 1)
+		m := []*member{c.start("c1", c.address(), func(o *Options) {
+			o.Bootstrap = true
+			o.WrapLog = func(l raft.LogStore) raft.LogStore { return hangingDisk{l, disk} }
+		})}
+		if err := m[0].Lead(patience); err != nil {
 			t.Fatal(err)
 		}
-	}
-	disk.Lock()
-	release := sync.OnceFunc(disk.Unlock)
-	defer release()
-	lost := make(chan error, 1)
-	go func() {
-		_, err := m[0].Apply([]byte("a"), time.Second)
-		lost <- err
-	}()
-	apply(t, leader(t, m[1], m[2]), "b")
-	release()
-	if err := <-lost; err == nil {
-		t.Error("an entry that was not written is committed")
-	}
-	agree(t, m, "b")
+		for _, name := range []string{"c2", "c3"} {
+			m = append(m, c.start(name, c.address(), nil))
+			if err := m[0].AddReplica(m[len(m)-1].ID(), raft.ServerAddress(m[len(m)-1].port.Addr()), patience); err != nil {
+				t.Fatal(err)
+			}
+		}
+		disk <- struct{}{}
+		release := sync.OnceFunc(func() { <-disk })
+		defer release()
+		lost := make(chan error, 1)
+		go func() {
+			_, err := m[0].Apply([]byte("a"), time.Second)
+			lost <- err
+		}()
+		apply(t, leader(t, m[1], m[2]), "b")
+		release()
+		if err := <-lost; err == nil {
+			t.Error("an entry that was not written is committed")
+		}
+		agree(t, m, "b")
+	})
 }
 
 // TestACopyOfAStateFolder gets no vote: with the original it could elect two
 // leaders in one term.
 func TestACopyOfAStateFolder(t *testing.T) {
-	t.Parallel()
-	c, m := threeThatAgree(t)
-	m[1].stop()
-	copied := filepath.Join(c.root, "copied")
-	if err := os.CopyFS(copied, os.DirFS(m[1].dir)); err != nil {
-		t.Fatal(err)
-	}
-	log := &complaints{}
-	clone := c.start("c2", freeport.Address(c.t), func(o *Options) { o.Dir, o.Logger = copied, log.logger() })
-	if clone.ID() != m[1].ID() {
-		t.Fatal("it is no copy")
-	}
-	m[0].stop() // c3 and the copy would be a quorum
-	eventually(t, "the copy is told why it gets no vote", func() bool { return strings.Contains(log.String(), "two with one state folder") })
-	if clone.Leads().Leading {
-		t.Error("the copy leads")
-	}
-	again := c.start("c2", m[1].port.Addr(), nil)
-	apply(t, leader(t, again, m[2]), "b")
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := threeThatAgree(t, c)
+		m[1].stop()
+		copied := filepath.Join(c.root, "copied")
+		if err := os.CopyFS(copied, os.DirFS(m[1].dir)); err != nil {
+			t.Fatal(err)
+		}
+		log := &complaints{}
+		clone := c.start("c2", c.address(), func(o *Options) { o.Dir, o.Logger = copied, log.logger() })
+		if clone.ID() != m[1].ID() {
+			t.Fatal("it is no copy")
+		}
+		m[0].stop() // c3 and the copy would be a quorum
+		eventually(t, "the copy is told why it gets no vote", func() bool { return strings.Contains(log.String(), "two with one state folder") })
+		if clone.Leads().Leading {
+			t.Error("the copy leads")
+		}
+		again := c.start("c2", m[1].port.Addr(), nil)
+		apply(t, leader(t, again, m[2]), "b")
+	})
 }
 
 // TestAnEmptyDiskGetsNoPlace: a replica that lost its disk and runs again at its address
 // has forgotten its vote and what it acknowledged. With it in the old one's place, one
 // that was away could lead and undo what was committed.
 func TestAnEmptyDiskGetsNoPlace(t *testing.T) {
-	t.Parallel()
-	c, m := threeThatAgree(t)
-	m[2].stop()
-	apply(t, leader(t, m[:2]...), "b")
-	agree(t, m[:2], "a", "b")
-	m[0].stop()
-	m[1].stop()
-	if err := os.RemoveAll(m[1].dir); err != nil {
-		t.Fatal(err)
-	}
-	empty := c.start("c2", m[1].port.Addr(), nil)
-	away := c.start("c3", m[2].port.Addr(), nil)
-	for end := time.Now().Add(3 * testTimings.Heartbeat); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-		if away.Leads().Leading {
-			t.Fatal("it leads without an entry that was committed")
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := threeThatAgree(t, c)
+		m[2].stop()
+		apply(t, leader(t, m[:2]...), "b")
+		agree(t, m[:2], "a", "b")
+		m[0].stop()
+		m[1].stop()
+		if err := os.RemoveAll(m[1].dir); err != nil {
+			t.Fatal(err)
 		}
-	}
-	// With the third there is a majority, and the new one takes the place of the old.
-	back := c.start("c1", m[0].port.Addr(), nil)
-	eventually(t, "the new one joins", func() bool { // leaders may change on a busy machine
-		return leader(t, back, away).AddReplica(empty.ID(), raft.ServerAddress(empty.port.Addr()), time.Second) == nil
+		empty := c.start("c2", m[1].port.Addr(), nil)
+		away := c.start("c3", m[2].port.Addr(), nil)
+		for end := time.Now().Add(3 * testTimings.Heartbeat); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+			if away.Leads().Leading {
+				t.Fatal("it leads without an entry that was committed")
+			}
+		}
+		// With the third there is a majority, and the new one takes the place of the old.
+		back := c.start("c1", m[0].port.Addr(), nil)
+		eventually(t, "the new one joins", func() bool {
+			return leader(t, back, away).AddReplica(empty.ID(), raft.ServerAddress(empty.port.Addr()), time.Second) == nil
+		})
+		agree(t, []*member{back, away, empty}, "a", "b")
 	})
-	agree(t, []*member{back, away, empty}, "a", "b")
 }
 
 // TestAReplicaOfAnotherLog keeps its own entries.
 func TestAReplicaOfAnotherLog(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t)
-	m := c.grow(3)
-	apply(t, m[0], "a")
-	other := c.start("c9", freeport.Address(c.t), bootstrap)
-	if err := other.Lead(patience); err != nil {
-		t.Fatal(err)
-	}
-	apply(t, other, "z")
-	eventually(t, "it is refused", func() bool { // by the leader, who may change on a busy machine
-		err := leader(t, m...).AddReplica(other.ID(), raft.ServerAddress(other.port.Addr()), time.Second)
-		if err == nil {
-			t.Fatal("it is taken in")
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := c.grow(3)
+		apply(t, m[0], "a")
+		other := c.start("c9", c.address(), bootstrap)
+		if err := other.Lead(patience); err != nil {
+			t.Fatal(err)
 		}
-		return strings.Contains(err.Error(), "leads another log")
+		apply(t, other, "z")
+		eventually(t, "it is refused", func() bool {
+			err := leader(t, m...).AddReplica(other.ID(), raft.ServerAddress(other.port.Addr()), time.Second)
+			if err == nil {
+				t.Fatal("it is taken in")
+			}
+			return strings.Contains(err.Error(), "leads another log")
+		})
+		apply(t, other, "z")
+		apply(t, leader(t, m...), "b")
+		agree(t, m, "a", "b")
+		agree(t, []*member{other}, "z", "z")
 	})
-	apply(t, other, "z")
-	apply(t, leader(t, m...), "b")
-	agree(t, m, "a", "b")
-	agree(t, []*member{other}, "z", "z")
 }
 
 // TestManyFaults is the long one: random faults between five replicas, and all

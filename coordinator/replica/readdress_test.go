@@ -14,16 +14,13 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/dploda/dploda/internal/testkit/freeport"
-	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // movedCluster is three replicas that were stopped and whose addresses are others' now. Their
 // logs hold entries that name the replicas before and after a snapshot.
-func movedCluster(t *testing.T) (*testCluster, []*member, map[raft.ServerID]raft.ServerAddress) {
+func movedCluster(t *testing.T, c *testCluster) ([]*member, map[raft.ServerID]raft.ServerAddress) {
 	t.Helper()
-	c, m := threeThatAgree(t)
+	m := threeThatAgree(t, c)
 	for _, one := range m {
 		if err := one.Snapshot(); err != nil {
 			t.Fatal(err)
@@ -34,9 +31,9 @@ func movedCluster(t *testing.T) (*testCluster, []*member, map[raft.ServerID]raft
 	to := map[raft.ServerID]raft.ServerAddress{}
 	for _, one := range m {
 		one.stop()
-		to[one.ID()] = raft.ServerAddress(freeport.Address(t))
+		to[one.ID()] = raft.ServerAddress(c.address())
 	}
-	return c, m, to
+	return m, to
 }
 
 func always(to map[raft.ServerID]raft.ServerAddress) func([]Place) (map[raft.ServerID]raft.ServerAddress, error) {
@@ -46,74 +43,75 @@ func always(to map[raft.ServerID]raft.ServerAddress) func([]Place) (map[raft.Ser
 // TestAMovedClusterLeadsOnceAMajorityKnows: not before, and then with every entry, also
 // on the replica that was not told, which can elect the next leader.
 func TestAMovedClusterLeadsOnceAMajorityKnows(t *testing.T) {
-	testtier.Need(t, "waits out real time-outs")
-	t.Parallel()
-	c, old, to := movedCluster(t)
-	start := func() (now []*member) {
-		for _, o := range old {
-			now = append(now, c.start(Name(o.ID()), string(to[o.ID()]), nil))
+	simulate(t, func(t *testing.T, c *testCluster) {
+		old, to := movedCluster(t, c)
+		start := func() (now []*member) {
+			for _, o := range old {
+				now = append(now, c.start(Name(o.ID()), string(to[o.ID()]), nil))
+			}
+			return now
 		}
-		return now
-	}
-	for told := range 2 {
-		now := start()
-		for end := time.Now().Add(4 * testTimings.Heartbeat); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
-			for _, m := range now {
-				if m.Leads().Leading {
-					t.Fatalf("%s leads, though %d of 3 know where the others are", m.ID(), told)
+		for told := range 2 {
+			now := start()
+			for end := time.Now().Add(4 * testTimings.Heartbeat); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+				for _, m := range now {
+					if m.Leads().Leading {
+						t.Fatalf("%s leads, though %d of 3 know where the others are", m.ID(), told)
+					}
 				}
 			}
-		}
-		for _, m := range now {
-			m.stop()
-		}
-		if err := Readdress(old[told].dir, always(to)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	now := start()
-	apply(t, leader(t, now...), "c")
-	agree(t, now, "a", "b", "c")
-	untold := now[2]
-	// As the coordinators do, it tells the leader where it is.
-	eventually(t, "it is told, too", func() bool {
-		return leader(t, now...).AddReplica(untold.ID(), to[untold.ID()], time.Second) == nil
-	})
-	eventually(t, "its log names all where they are", func() bool {
-		for _, s := range untold.Servers() {
-			if s.Address != to[s.ID] {
-				return false
+			for _, m := range now {
+				m.stop()
+			}
+			if err := Readdress(old[told].dir, always(to)); err != nil {
+				t.Fatal(err)
 			}
 		}
-		return true
+		now := start()
+		apply(t, leader(t, now...), "c")
+		agree(t, now, "a", "b", "c")
+		untold := now[2]
+		// As the coordinators do, it tells the leader where it is.
+		eventually(t, "it is told, too", func() bool {
+			return leader(t, now...).AddReplica(untold.ID(), to[untold.ID()], time.Second) == nil
+		})
+		eventually(t, "its log names all where they are", func() bool {
+			for _, s := range untold.Servers() {
+				if s.Address != to[s.ID] {
+					return false
+				}
+			}
+			return true
+		})
+		now[0].stop()
+		apply(t, leader(t, now[1:]...), "d")
+		agree(t, now[1:], "a", "b", "c", "d")
 	})
-	now[0].stop()
-	apply(t, leader(t, now[1:]...), "d")
-	agree(t, now[1:], "a", "b", "c", "d")
 }
 
 // TestOneThatMovesWhileALeaderDies: the leader took it out at its old address, and dies before
 // it takes it in at the new one. It asks again, and has all that was committed meanwhile.
 func TestOneThatMovesWhileALeaderDies(t *testing.T) {
-	t.Parallel()
-	c, m := threeThatAgree(t)
-	m[2].stop()
-	eventually(t, "it is missed and taken out", func() bool {
-		l := leader(t, m[:2]...)
-		return len(l.Servers()) == 2 || l.RemoveReplica(m[2].ID(), time.Second) == nil // an attempt that timed out may succeed
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := threeThatAgree(t, c)
+		m[2].stop()
+		eventually(t, "it is missed and taken out", func() bool {
+			l := leader(t, m[:2]...)
+			return len(l.Servers()) == 2 || l.RemoveReplica(m[2].ID(), time.Second) == nil // an attempt that timed out may succeed
+		})
+		first := leader(t, m[:2]...)
+		apply(t, first, "b")
+		moved := c.start("c3", c.address(), nil)
+		rest := slices.DeleteFunc(slices.Clone(m[:2]), func(one *member) bool { return one == first })
+		first.stop()
+		again := c.start(Name(first.ID()), first.port.Addr(), nil)
+		now := append(rest, again)
+		eventually(t, "it is taken in", func() bool {
+			return leader(t, now...).AddReplica(moved.ID(), raft.ServerAddress(moved.port.Addr()), time.Second) == nil
+		})
+		apply(t, leader(t, now...), "c")
+		agree(t, append(now, moved), "a", "b", "c")
 	})
-	first := leader(t, m[:2]...)
-	apply(t, first, "b")
-	moved := c.start("c3", freeport.Address(c.t), nil)
-	rest := slices.DeleteFunc(slices.Clone(m[:2]), func(one *member) bool { return one == first })
-	first.stop()
-	again := c.start(Name(first.ID()), first.port.Addr(), nil)
-	now := append(rest, again)
-	eventually(t, "it is taken in", func() bool {
-		return leader(t, now...).AddReplica(moved.ID(), raft.ServerAddress(moved.port.Addr()), time.Second) == nil
-	})
-	apply(t, leader(t, now...), "c")
-	agree(t, append(now, moved), "a", "b", "c")
 }
 
 // stored is all that raft keeps in a folder: of every snapshot its files, of the log its
@@ -175,53 +173,54 @@ func must[T any](v T, err error) T {
 // TestReaddressChangesAddressesAlone: no entry, vote or term, nor who is a replica. Where a
 // crash came between its files the same call finishes.
 func TestReaddressChangesAddressesAlone(t *testing.T) {
-	t.Parallel()
-	_, m, to := movedCluster(t)
-	dir := m[0].dir
-	before, want := stored(t, dir, nil), stored(t, dir, to)
-	if reflect.DeepEqual(before, want) {
-		t.Fatal("nothing would change")
-	}
-	log, err := os.ReadFile(filepath.Join(dir, logFile))
-	no := errors.New("no")
-	if err := Readdress(dir, func(places []Place) (map[raft.ServerID]raft.ServerAddress, error) {
-		if len(places) != 3 || places[0].Now != raft.ServerAddress(m[0].port.Addr()) || len(places[0].All) != 1 {
-			t.Errorf("%+v", places)
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m, to := movedCluster(t, c)
+		dir := m[0].dir
+		before, want := stored(t, dir, nil), stored(t, dir, to)
+		if reflect.DeepEqual(before, want) {
+			t.Fatal("nothing would change")
 		}
-		return to, no
-	}); !errors.Is(err, no) || !reflect.DeepEqual(stored(t, dir, nil), before) {
-		t.Error("what was refused is written:", err)
-	}
-	if err := Readdress(dir, always(to)); err != nil {
-		t.Fatal(err)
-	}
-	if got := stored(t, dir, nil); !reflect.DeepEqual(got, want) {
-		for key := range maps.Keys(want) {
-			if !reflect.DeepEqual(got[key], want[key]) {
-				t.Errorf("%s: %+v, want %+v", key, got[key], want[key])
+		log, err := os.ReadFile(filepath.Join(dir, logFile))
+		no := errors.New("no")
+		if err := Readdress(dir, func(places []Place) (map[raft.ServerID]raft.ServerAddress, error) {
+			if len(places) != 3 || places[0].Now != raft.ServerAddress(m[0].port.Addr()) || len(places[0].All) != 1 {
+				t.Errorf("%+v", places)
 			}
+			return to, no
+		}); !errors.Is(err, no) || !reflect.DeepEqual(stored(t, dir, nil), before) {
+			t.Error("what was refused is written:", err)
 		}
-	}
-	// A crash came after the snapshots and before the log.
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, logFile), log, 0o600)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if reflect.DeepEqual(stored(t, dir, nil), want) {
-		t.Fatal("nothing is left to finish")
-	}
-	if err := Readdress(dir, always(to)); err != nil || !reflect.DeepEqual(stored(t, dir, nil), want) {
-		t.Error("the same call does not finish:", err)
-	}
-	meta := must(readMetas(dir))[0].path
-	for _, damaged := range []string{meta, filepath.Join(dir, logFile)} {
-		if err := os.WriteFile(damaged, []byte(strings.Repeat("x", 1<<15)), 0o600); err != nil {
+		if err := Readdress(dir, always(to)); err != nil {
 			t.Fatal(err)
 		}
-		if err := Readdress(dir, always(to)); err == nil || !strings.Contains(err.Error(), damaged) {
-			t.Errorf("%s is damaged: %v", damaged, err)
+		if got := stored(t, dir, nil); !reflect.DeepEqual(got, want) {
+			for key := range maps.Keys(want) {
+				if !reflect.DeepEqual(got[key], want[key]) {
+					t.Errorf("%s: %+v, want %+v", key, got[key], want[key])
+				}
+			}
 		}
-	}
+		// A crash came after the snapshots and before the log.
+		if err == nil {
+			err = os.WriteFile(filepath.Join(dir, logFile), log, 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if reflect.DeepEqual(stored(t, dir, nil), want) {
+			t.Fatal("nothing is left to finish")
+		}
+		if err := Readdress(dir, always(to)); err != nil || !reflect.DeepEqual(stored(t, dir, nil), want) {
+			t.Error("the same call does not finish:", err)
+		}
+		meta := must(readMetas(dir))[0].path
+		for _, damaged := range []string{meta, filepath.Join(dir, logFile)} {
+			if err := os.WriteFile(damaged, []byte(strings.Repeat("x", 1<<15)), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			if err := Readdress(dir, always(to)); err == nil || !strings.Contains(err.Error(), damaged) {
+				t.Errorf("%s is damaged: %v", damaged, err)
+			}
+		}
+	})
 }

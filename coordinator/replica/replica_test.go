@@ -12,8 +12,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 func TestAlone(t *testing.T) {
@@ -156,151 +154,152 @@ func TestRequestsEndInTime(t *testing.T) {
 // TestTheLeadGoesWhereItIsSent: each of the others in turn, and nowhere by a name
 // that is none.
 func TestTheLeadGoesWhereItIsSent(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t)
-	m := c.grow(3)
-	for _, to := range []*member{m[2], m[1], m[2], m[0]} {
-		eventually(t, "the named replica leads", func() bool {
-			now := leader(t, m...)
-			if now == to {
-				return true
-			}
-			// It may be another one's time by chance: only whom it was sent to counts.
-			if err := now.TransferLeadership(to.ID(), patience); err == nil {
-				if next := leader(t, m...); next != to && next != now {
-					t.Errorf("the lead was sent to %s and went to %s", to.ID(), next.ID())
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := c.grow(3)
+		for _, to := range []*member{m[2], m[1], m[2], m[0]} {
+			eventually(t, "the named replica leads", func() bool {
+				now := leader(t, m...)
+				if now == to {
+					return true
 				}
-			}
-			return false
-		})
-	}
-	now := leader(t, m...)
-	if err := now.TransferLeadership("c9-00000000", patience); err == nil || !strings.Contains(err.Error(), "there is no replica c9") {
-		t.Error(err)
-	}
+				// It may be another one's time by chance: only whom it was sent to counts.
+				if err := now.TransferLeadership(to.ID(), patience); err == nil {
+					if next := leader(t, m...); next != to && next != now {
+						t.Errorf("the lead was sent to %s and went to %s", to.ID(), next.ID())
+					}
+				}
+				return false
+			})
+		}
+		now := leader(t, m...)
+		if err := now.TransferLeadership("c9-00000000", patience); err == nil || !strings.Contains(err.Error(), "there is no replica c9") {
+			t.Error(err)
+		}
+	})
 }
 
 // TestTheLeaderIsReplaced also holds that what was applied stays, and that a
 // replica of old comes back.
 func TestTheLeaderIsReplaced(t *testing.T) {
-	t.Parallel()
-	c, m := threeThatAgree(t)
-	term := m[0].Term()
-	m[0].stop()
-	next := leader(t, m[1], m[2])
-	if next.Term() <= term {
-		t.Errorf("the term went from %d to %d", term, next.Term())
-	}
-	apply(t, next, "b")
-	// Not at once: the new leader must have heard of the other one.
-	eventually(t, "the leadership is handed over", func() bool { return next.TransferLeadership("", patience) == nil })
-	other := leader(t, m[1], m[2])
-	apply(t, other, "c")
-	eventually(t, "the last change of leadership is delivered", func() bool {
-		select {
-		case l := <-other.Leadership():
-			return l.Leading && l.Term == other.Term()
-		default:
-			return false
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := threeThatAgree(t, c)
+		term := m[0].Term()
+		m[0].stop()
+		next := leader(t, m[1], m[2])
+		if next.Term() <= term {
+			t.Errorf("the term went from %d to %d", term, next.Term())
+		}
+		apply(t, next, "b")
+		// Not at once: the new leader must have heard of the other one.
+		eventually(t, "the leadership is handed over", func() bool { return next.TransferLeadership("", patience) == nil })
+		other := leader(t, m[1], m[2])
+		apply(t, other, "c")
+		eventually(t, "the last change of leadership is delivered", func() bool {
+			select {
+			case l := <-other.Leadership():
+				return l.Leading && l.Term == other.Term()
+			default:
+				return false
+			}
+		})
+		again := c.start("c1", m[0].port.Addr(), nil)
+		if again.ID() != m[0].ID() {
+			t.Errorf("%s came back as %s", m[0].ID(), again.ID())
+		}
+		agree(t, []*member{again, m[1], m[2]}, "a", "b", "c")
+		if _, err := again.Apply([]byte("x"), patience); !errors.Is(err, ErrNotLeader) {
+			t.Errorf("a follower's Apply: %v", err)
 		}
 	})
-	again := c.start("c1", m[0].port.Addr(), nil)
-	if again.ID() != m[0].ID() {
-		t.Errorf("%s came back as %s", m[0].ID(), again.ID())
-	}
-	agree(t, []*member{again, m[1], m[2]}, "a", "b", "c")
-	if _, err := again.Apply([]byte("x"), patience); !errors.Is(err, ErrNotLeader) {
-		t.Errorf("a follower's Apply: %v", err)
-	}
 }
 
 // TestWithoutAQuorum holds what the caller is told.
 func TestWithoutAQuorum(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t)
-	m := c.grow(3)
-	m[1].stop()
-	apply(t, m[0], "a")
-	m[2].stop()
-	_, err := m[0].Apply([]byte("b"), patience)
-	if !errors.Is(err, ErrUnknown) || errors.Is(err, ErrNotLeader) || !strings.Contains(err.Error(), "1 of 3 replicas are reachable from here and 2 are needed") {
-		t.Errorf("Apply: %v", err)
-	}
-	eventually(t, "it steps down", func() bool { return !m[0].Leads().Leading })
-	if _, err := m[0].Apply([]byte("c"), patience); !errors.Is(err, ErrNotLeader) || !strings.Contains(err.Error(), "1 of 3 replicas") {
-		t.Errorf("Apply without a leader: %v", err)
-	}
-	again := c.start("c2", m[1].port.Addr(), nil)
-	l := leader(t, m[0], again)
-	apply(t, l, "d")
-	eventually(t, "the rest agrees", func() bool { return fmt.Sprint(m[0].words.get()) == fmt.Sprint(again.words.get()) })
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := c.grow(3)
+		m[1].stop()
+		apply(t, m[0], "a")
+		m[2].stop()
+		_, err := m[0].Apply([]byte("b"), patience)
+		if !errors.Is(err, ErrUnknown) || errors.Is(err, ErrNotLeader) || !strings.Contains(err.Error(), "1 of 3 replicas are reachable from here and 2 are needed") {
+			t.Errorf("Apply: %v", err)
+		}
+		eventually(t, "it steps down", func() bool { return !m[0].Leads().Leading })
+		if _, err := m[0].Apply([]byte("c"), patience); !errors.Is(err, ErrNotLeader) || !strings.Contains(err.Error(), "1 of 3 replicas") {
+			t.Errorf("Apply without a leader: %v", err)
+		}
+		again := c.start("c2", m[1].port.Addr(), nil)
+		l := leader(t, m[0], again)
+		apply(t, l, "d")
+		eventually(t, "the rest agrees", func() bool { return fmt.Sprint(m[0].words.get()) == fmt.Sprint(again.words.get()) })
+	})
 }
 
 func TestMembersComeAndGo(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t)
-	m := c.grow(3)
-	for i := range 20 {
-		apply(t, m[0], fmt.Sprint(i))
-	}
-	address := func(m *member) raft.ServerAddress { return raft.ServerAddress(m.port.Addr()) }
-	// Its id, its name or its address is taken by one that answers.
-	for want, err := range map[string]error{
-		"answers at":            m[0].AddReplica("c2-00000000", "127.0.0.1:1", patience),
-		"or give the new one":   m[0].AddReplica(m[1].ID(), "127.0.0.1:1", patience),
-		"give c9 another":       m[0].AddReplica("c9-00000000", address(m[1]), patience),
-		"does not answer at":    m[0].AddReplica("c8-00000000", "127.0.0.1:1", time.Second),
-		"there is no replica c": m[0].RemoveReplica("c7-00000000", patience),
-	} {
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%v; want %q", err, want)
+	simulate(t, func(t *testing.T, c *testCluster) {
+		m := c.grow(3)
+		for i := range 20 {
+			apply(t, m[0], fmt.Sprint(i))
 		}
-	}
-	if err := m[0].RemoveReplica("c8-00000000", patience); err != nil {
-		t.Fatal(err)
-	}
-	if err := m[0].AddReplica(m[1].ID(), address(m[1]), patience); err != nil {
-		t.Errorf("once more the same: %v", err)
-	}
-	// A replica's disk is lost. It comes back under another id, and gets what the
-	// log no longer holds by a snapshot.
-	if err := m[0].raft.ReloadConfig(raft.ReloadableConfig{TrailingLogs: 1, SnapshotInterval: time.Minute, SnapshotThreshold: 1000, HeartbeatTimeout: testTimings.Heartbeat, ElectionTimeout: testTimings.Heartbeat}); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(m[0].Barrier(patience), m[0].Snapshot()); err != nil {
-		t.Fatal(err)
-	}
-	if first, err := m[0].store.FirstIndex(); err != nil || first < 20 {
-		t.Fatal("the log still begins at", first, err)
-	}
-	m[2].stop()
-	if err := os.RemoveAll(m[2].dir); err != nil {
-		t.Fatal(err)
-	}
-	wiped := c.start("c3", freeport.Address(c.t), nil)
-	if wiped.ID() == m[2].ID() {
-		t.Error("the wiped replica has its old id")
-	}
-	eventually(t, "the old one is missed", func() bool { r, _ := voters(m[0].Servers()); return r == 2 })
-	if err := m[0].RemoveReplica(m[1].ID(), patience); err == nil || !strings.Contains(err.Error(), "would stand still") {
-		t.Errorf("the second of two is removed: %v", err)
-	}
-	if err := m[0].AddReplica(wiped.ID(), address(wiped), patience); err != nil {
-		t.Fatal(err)
-	}
-	now := []*member{m[0], m[1], wiped}
-	agree(t, now, m[0].words.get()...)
-	if servers := m[0].Servers(); len(servers) != 3 {
-		t.Errorf("%+v", servers)
-	}
-	if err := m[0].RemoveReplica(m[1].ID(), patience); err != nil {
-		t.Fatal(err)
-	}
-	apply(t, m[0], "end")
-	agree(t, []*member{m[0], wiped}, m[0].words.get()...)
-	if s := wiped.Stats(); s.LastContact <= 0 || s.AppliedIndex == 0 || len(s.Servers) != 2 {
-		t.Errorf("%+v", s)
-	}
+		address := func(m *member) raft.ServerAddress { return raft.ServerAddress(m.port.Addr()) }
+		// Its id, its name or its address is taken by one that answers.
+		for want, err := range map[string]error{
+			"answers at":            m[0].AddReplica("c2-00000000", "127.0.0.1:1", patience),
+			"or give the new one":   m[0].AddReplica(m[1].ID(), "127.0.0.1:1", patience),
+			"give c9 another":       m[0].AddReplica("c9-00000000", address(m[1]), patience),
+			"does not answer at":    m[0].AddReplica("c8-00000000", "127.0.0.1:1", time.Second),
+			"there is no replica c": m[0].RemoveReplica("c7-00000000", patience),
+		} {
+			if err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v; want %q", err, want)
+			}
+		}
+		if err := m[0].RemoveReplica("c8-00000000", patience); err != nil {
+			t.Fatal(err)
+		}
+		if err := m[0].AddReplica(m[1].ID(), address(m[1]), patience); err != nil {
+			t.Errorf("once more the same: %v", err)
+		}
+		// A replica's disk is lost. It comes back under another id, and gets what the
+		// log no longer holds by a snapshot.
+		if err := m[0].raft.ReloadConfig(raft.ReloadableConfig{TrailingLogs: 1, SnapshotInterval: time.Minute, SnapshotThreshold: 1000, HeartbeatTimeout: testTimings.Heartbeat, ElectionTimeout: testTimings.Heartbeat}); err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(m[0].Barrier(patience), m[0].Snapshot()); err != nil {
+			t.Fatal(err)
+		}
+		if first, err := m[0].store.FirstIndex(); err != nil || first < 20 {
+			t.Fatal("the log still begins at", first, err)
+		}
+		m[2].stop()
+		if err := os.RemoveAll(m[2].dir); err != nil {
+			t.Fatal(err)
+		}
+		wiped := c.start("c3", c.address(), nil)
+		if wiped.ID() == m[2].ID() {
+			t.Error("the wiped replica has its old id")
+		}
+		eventually(t, "the old one is missed", func() bool { r, _ := voters(m[0].Servers()); return r == 2 })
+		if err := m[0].RemoveReplica(m[1].ID(), patience); err == nil || !strings.Contains(err.Error(), "would stand still") {
+			t.Errorf("the second of two is removed: %v", err)
+		}
+		if err := m[0].AddReplica(wiped.ID(), address(wiped), patience); err != nil {
+			t.Fatal(err)
+		}
+		now := []*member{m[0], m[1], wiped}
+		agree(t, now, m[0].words.get()...)
+		if servers := m[0].Servers(); len(servers) != 3 {
+			t.Errorf("%+v", servers)
+		}
+		if err := m[0].RemoveReplica(m[1].ID(), patience); err != nil {
+			t.Fatal(err)
+		}
+		apply(t, m[0], "end")
+		agree(t, []*member{m[0], wiped}, m[0].words.get()...)
+		if s := wiped.Stats(); s.LastContact <= 0 || s.AppliedIndex == 0 || len(s.Servers) != 2 {
+			t.Errorf("%+v", s)
+		}
+	})
 }
 
 // fullDisk takes no entry while it is full.

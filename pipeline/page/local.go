@@ -21,6 +21,7 @@ type Local struct {
 	ledger Ledger
 	steady *Steady
 	ended  chan struct{}
+	after  func(time.Duration) <-chan time.Time // tests replace time.After
 
 	mu      sync.Mutex
 	view    ledger.View
@@ -39,7 +40,7 @@ func OpenLocal(address string, spec *config.RunSpec, folder string, testMode boo
 
 // Serve serves the page of what a tracker follows.
 func Serve(address string, t *Tracker) (*Local, error) {
-	l := &Local{Tracker: t, ended: make(chan struct{}), served: make(chan struct{})}
+	l := &Local{Tracker: t, after: time.After, ended: make(chan struct{}), served: make(chan struct{})}
 	l.steady = NewSteady(func(_ string, at time.Time) ([]byte, error) {
 		v, err := l.look()
 		if err != nil {
@@ -111,7 +112,7 @@ func (l *Local) end(w http.ResponseWriter, r *http.Request) {
 	select {
 	case <-l.ended:
 		return // the browser asks for the last page now
-	case <-time.After(loopback.HoldTime):
+	case <-l.after(loopback.HoldTime):
 		w.WriteHeader(http.StatusNoContent)
 	case <-r.Context().Done():
 	}
@@ -141,7 +142,7 @@ func (l *Local) Close(state string) {
 	if waiting {
 		select {
 		case <-l.served:
-		case <-time.After(lastLook):
+		case <-l.after(lastLook):
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)

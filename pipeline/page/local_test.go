@@ -37,6 +37,12 @@ func openLocal(t *testing.T, files map[string]string) *Local {
 	return l
 }
 
+func (l *Local) watched() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.waiting > 0
+}
+
 const someMetrics = `{"step":1,"phase":"finetune","epsilon_spent":1.25,"workers":2,"loss":0.5,"loss_smoothed":0.5,"clipped":1}
 {"step":2,"phase":"finetune","epsilon_spent":1.5,"workers":2,"loss":0.4,"loss_smoothed":0.49,"clipped":0.9}
 `
@@ -50,6 +56,9 @@ func TestARunInABrowser(t *testing.T) {
 		metrics += fmt.Sprintf(`{"step":%d,"phase_step":%[1]d,"epsilon_spent":1.5,"workers":2,"loss":0.49,"clipped":%d}`+"\n", step, step%2*6-2)
 	}
 	l := openLocal(t, map[string]string{"metrics.jsonl": metrics, "run.log": logged, "share/report.html": "<!DOCTYPE html><title>the report</title><p>done"})
+	expired := make(chan time.Time)
+	l.after = func(time.Duration) <-chan time.Time { return expired }
+	hung := time.AfterFunc(5*time.Minute, func() { close(expired) })
 	closed := false
 	defer func() {
 		if !closed {
@@ -93,11 +102,14 @@ func TestARunInABrowser(t *testing.T) {
 	if tab.Eval("document.activeElement.id", &focus); focus != "log-end" {
 		t.Errorf("after a change the keyboard is at %q", focus)
 	}
+	for end := time.Now().Add(time.Minute); !l.watched(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatal("the browser does not wait for the run's end")
+		}
+	}
 	closed = true
-	begin := time.Now()
-	l.Close(Complete)
-	if took := time.Since(begin); took > lastLook {
-		t.Errorf("the run waited %v for a browser that watched", took)
+	if l.Close(Complete); !hung.Stop() {
+		t.Error("the run waited in vain for a browser that watched")
 	}
 	tab.Until("document.title === 'the report'")
 }
@@ -119,11 +131,11 @@ func TestARunWithoutScripts(t *testing.T) {
 // nobody watches waits for nobody.
 func TestHowRunsEnd(t *testing.T) {
 	l := openLocal(t, map[string]string{"metrics.jsonl": someMetrics})
-	begin := time.Now()
-	l.Close(Failed)
-	if took := time.Since(begin); took > lastLook/2 {
-		t.Errorf("the end took %v", took)
+	l.after = func(time.Duration) <-chan time.Time {
+		t.Error("the run waits for a browser")
+		return time.After(0)
 	}
+	l.Close(Failed)
 	for _, want := range []string{"state failed", "ended without its report", "ε 1.50"} {
 		if !strings.Contains(string(l.last), want) {
 			t.Errorf("the last page lacks %q: %s", want, l.last)
