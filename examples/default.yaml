@@ -79,6 +79,7 @@ finetune:
 
 evaluate:
   augment_skip: 0.5 # This fraction of the images is not augmented, and keeps its sharp textures.
+  label_smoothing: 1e-09 # This avoids subnormal gradients, which are slow.
   epochs: 20
   batch: 32
   replicas: 8 # This many workers can share the training.

@@ -52,6 +52,7 @@ sample:
   refine_noise: 0.25
 evaluate:
   augment_skip: 0.5
+  label_smoothing: 1e-09
   epochs: 20
   batch: 32
   replicas: 8

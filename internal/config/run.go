@@ -163,6 +163,9 @@ type Evaluate struct {
 	// AugmentSkip is the probability that an image is not augmented in an epoch. Augmentation blurs, so a classifier
 	// needs unchanged images to learn textures.
 	AugmentSkip float64 `yaml:"augment_skip"`
+	// LabelSmoothing is the fraction of each training label that is spread evenly over the classes. A value of 1e-9 keeps the
+	// gradients of easy images from becoming subnormal, which slows many processors down.
+	LabelSmoothing float64 `yaml:"label_smoothing"`
 	// HoldOut is the fraction of a classifier's training set that is kept for validation.
 	HoldOut float64 `yaml:"hold_out"`
 	// Choose selects the epoch with the best validation accuracy, or the last. Real test images never affect the choice.
@@ -390,6 +393,7 @@ func (e Evaluate) check(c *checker) {
 	c.within("evaluate.epochs", e.Epochs, 1, 10_000)
 	c.within("evaluate.replicas", e.Replicas, 1, 64)
 	c.decay("evaluate.augment_skip", e.AugmentSkip)
+	c.decay("evaluate.label_smoothing", e.LabelSmoothing)
 	c.positive("evaluate.batch", e.Batch, maxImages)
 	c.rate("evaluate.learning_rate", e.LearningRate)
 }

@@ -26,10 +26,11 @@ type piece struct {
 	Preloaded string  // Config.Preloaded; if set, the shards come without pixels and targets
 	Predict   bool    // the only shard is classified instead
 
-	Seed         uint64
-	Augment      augment.Affine
-	AugmentSkip  float64
-	Batch, Epoch int
+	Seed           uint64
+	Augment        augment.Affine
+	AugmentSkip    float64
+	LabelSmoothing float32
+	Batch, Epoch   int
 	// Replicated pieces are the replicas' parts of a round. Their states travel as bfloat16, and
 	// return with the weights' change, which rounding would otherwise swallow.
 	Replicated bool
@@ -91,6 +92,13 @@ func appendTarget(targets []float32, images Images, id, classes int) []float32 {
 		targets[len(targets)-classes+label] = 1
 	}
 	return targets
+}
+
+// smooth applies the label smoothing in place. At 0 it changes no bit.
+func (p *piece) smooth(targets []float32) {
+	for i, t := range targets {
+		targets[i] = float32(t*(1-p.LabelSmoothing)) + p.LabelSmoothing/float32(p.Classes)
+	}
 }
 
 type result struct {

@@ -67,7 +67,7 @@ func (t *trainer) round(ctx context.Context, order []int) error {
 		g.Go(func() error {
 			p := piece{
 				Spec: t.net.spec(), Preloaded: t.c.Preloaded, Seed: t.c.Seed, Augment: t.c.Augment, AugmentSkip: t.c.AugmentSkip,
-				Batch: t.c.Batch, Epoch: t.Step / t.perEpoch, Replicated: replicas > 1, start: start,
+				LabelSmoothing: float32(t.c.LabelSmoothing), Batch: t.c.Batch, Epoch: t.Step / t.perEpoch, Replicated: replicas > 1, start: start,
 			}
 			first := k * replicas / pieces
 			for r := first; r < (k+1)*replicas/pieces; r++ {

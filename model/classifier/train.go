@@ -38,6 +38,9 @@ type Config struct {
 	Augment augment.Affine // the zero value: none
 	// AugmentSkip is the probability that an image is not augmented in an epoch.
 	AugmentSkip float64
+	// LabelSmoothing is the share of each target that is spread evenly over the classes. Without any, images
+	// that are classified with certainty have subnormal gradients, on which many processors are slow.
+	LabelSmoothing float64
 	// HoldOut is the share of the training images that is kept apart: the epoch
 	// whose weights classify most of them rightly is chosen, the later one of two
 	// equal ones.
@@ -79,6 +82,8 @@ func (c Config) validate(images Images) error {
 		return fmt.Errorf("the held-out share of the training images must lie in [0, 1), but is %v", c.HoldOut)
 	case !(c.AugmentSkip >= 0 && c.AugmentSkip <= 1):
 		return fmt.Errorf("the probability of skipping augmentation must lie in [0, 1], but is %v", c.AugmentSkip)
+	case !(c.LabelSmoothing >= 0 && c.LabelSmoothing < 1):
+		return fmt.Errorf("label smoothing must lie in [0, 1), but is %v", c.LabelSmoothing)
 	}
 	for i := range images.Len() {
 		if l := images.Label(i); l < 0 || l >= c.Classes {

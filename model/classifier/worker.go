@@ -196,6 +196,7 @@ func (s *stepper) train(ctx context.Context, p *piece, d shard, stepped func()) 
 	if len(s.streams) < min(n, p.Batch) {
 		s.streams = make([]draws.Stream, min(n, p.Batch))
 	}
+	p.smooth(d.Targets)
 	random := trainingDraws(p.Seed)
 	idle := func(to device.Stream, lane int) error { return to.SetInput(weightInput, lane, []float32{0}) }
 	for step, rate := range d.Rates {

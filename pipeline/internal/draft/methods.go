@@ -37,7 +37,7 @@ func recommend(r *phase.Run, grouped bool) error {
 	a, f := &s.Adapter, &s.Finetune
 	a.Kind, a.Rank, a.Alpha, a.Targets = "loda", 4, 4, []string{"conv"}
 	f.Copies, f.Clip, f.Beta1, f.TimePower = 1, 1e-3, 0.8, 1.25
-	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8, Augment: true}
+	s.Evaluate = config.Evaluate{Epochs: 8, Batch: 32, LearningRate: 2e-3, Replicas: 8, Augment: true, LabelSmoothing: 1e-9}
 	maxTime, err := diffusionTime(r, choose(r))
 
 	batch := max(1, min(f.Batch, s.Nominal()/3))

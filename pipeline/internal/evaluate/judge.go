@@ -30,7 +30,7 @@ func Config(r *phase.Run, threads int) classifier.Config {
 	if len(e.Classifiers) > 0 {
 		c.Network = classifier.Network(e.Classifiers[0])
 	}
-	c.Augment = augment.Affine{}
+	c.Augment, c.LabelSmoothing = augment.Affine{}, e.LabelSmoothing
 	if e.Augment {
 		c.Augment, c.AugmentSkip = augment.Digits(), e.AugmentSkip
 	}
