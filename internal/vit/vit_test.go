@@ -103,9 +103,9 @@ func compareWithGolden(t *testing.T, dev device.Device, folder string, within to
 		of := func(name string) safetensors.Tensor { return golden[fmt.Sprint(name, " ", i)] }
 		shape := device.Shape{C: of("image").Dims[0], H: of("image").Dims[1], W: of("image").Dims[2]}
 		p := newPass(t, dev, m, shape, layers)
-		p.set(t, 1, of("image").Data, of("target").Data)
+		p.set(t, dev.Lanes()-1, of("image").Data, of("target").Data)
 		check(t, p.Run())
-		features, gradient := p.results(t, 1)
+		features, gradient := p.results(t, dev.Lanes()-1)
 		off := tolerance{relativeError(features, of("features").Data), relativeError(gradient, of("gradient").Data)}
 		t.Logf("%s, %s, %v: relative errors %.2g", dev.Kind(), filepath.Base(folder), shape, off)
 		if !(off.features <= within.features && off.gradient <= within.gradient) {
@@ -128,8 +128,8 @@ func TestEqualsTransformers(t *testing.T) {
 	compareOnProcessor(t, filepath.Join("testdata", "giant"))
 }
 
-// TestPublishedModels downloads facebook/dinov2-small, and has transformers compute with it.
-func TestPublishedModels(t *testing.T) {
+// published downloads facebook/dinov2-small, and has transformers compute with it.
+func published(t *testing.T) string {
 	python, folder := os.Getenv("DPLODA_PYTHON"), t.TempDir()
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with transformers and torch, and a way to the hub, to run this test")
@@ -141,8 +141,10 @@ func TestPublishedModels(t *testing.T) {
 	if m := must(vit.Load(folder))(t); m.Hash != vit.DefaultHash || !strings.HasSuffix(vit.Default, "#sha256="+m.Hash[:16]) {
 		t.Errorf("%s is not pinned to the hash %s", vit.Default, m.Hash)
 	}
-	compareOnProcessor(t, folder)
+	return folder
 }
+
+func TestPublishedModels(t *testing.T) { compareOnProcessor(t, published(t)) }
 
 func wave(n int, frequency float64) []float32 {
 	v := make([]float32, n)

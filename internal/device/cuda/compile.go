@@ -56,13 +56,13 @@ func (c *compiler) place() {
 			heads[o.P], heads[o.DP] = o.Heads, o.Heads
 		}
 	}
-	sizes, steered, sequences := make([]int, len(c.list.Shapes)), steeredOnly(c.list), sequences(c.list)
+	sizes, steered, sequences, sensitive := make([]int, len(c.list.Shapes)), steeredOnly(c.list), sequences(c.list), sensitive(c.list)
 	for v, s := range c.list.Shapes {
 		l := &layout{Shape: s, format: c.format(s, sequences[device.Value(v)]), rows: s.H * s.W, stride: 8 * octets(s.C)}
 		if n := heads[device.Value(v)]; n > 0 {
 			l.rows, l.stride = n*s.H, 8*octets(s.W)
 		}
-		if steered[v] {
+		if steered[v] || sensitive[device.Value(v)] {
 			l.format = float32Format
 		}
 		c.layouts = append(c.layouts, l)

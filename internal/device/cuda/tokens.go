@@ -33,6 +33,22 @@ func sequences(l *device.OpList) map[device.Value]bool {
 	return found
 }
 
+// sensitive are the values of a transformer that stay in float32 in every precision: its image, the
+// patches, and the residual stream. A trained embedding amplifies faint detail, and so the rounding of
+// pixels. Only that layer then multiplies in float32.
+func sensitive(l *device.OpList) map[device.Value]bool {
+	found := map[device.Value]bool{}
+	for _, op := range l.Ops {
+		switch o := op.(type) {
+		case *device.Patches:
+			found[o.X], found[o.Y] = true, true
+		case *device.LayerNorm:
+			found[o.X] = true
+		}
+	}
+	return found
+}
+
 // tokens is a sequence as an image with a pixel for each.
 func (c *compiler) tokens(v device.Value, n int) *layout {
 	l := *c.layout(v)
