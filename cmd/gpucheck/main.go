@@ -28,6 +28,7 @@ type options struct {
 	seconds   float64
 	python    string
 	dploda    string
+	encoder   string
 
 	stages []stage
 	json   string
@@ -80,6 +81,7 @@ func parse(args []string) (*options, error) {
 	f.Float64Var(&o.seconds, "seconds", 3, "least `TIME` of a measurement")
 	f.StringVar(&o.python, "python", "python3", "the Python `PROGRAM` that may have torch")
 	f.StringVar(&o.dploda, "dploda", "", "the `PROGRAM` for the whole run, a GPU build (default: dploda beside gpucheck, or in the PATH)")
+	f.StringVar(&o.encoder, "encoder", "", "the `FOLDER` of a DINOv2, such as facebook/dinov2-small (default: a tiny one of random weights)")
 	f.StringVar(&o.json, "json", "", "write everything to this `FILE`, again after each check")
 	f.StringVar(&o.child, "child", "", "")
 	only := f.String("only", "", "run these `STAGES` alone, as in find,speed")

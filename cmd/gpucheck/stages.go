@@ -32,10 +32,11 @@ var stages = []stage{
 	{"find", "the driver and the GPU", 2 * time.Minute, time.Minute, true, findChecks},
 	{"conformance", "every op against float64, in each precision", 3 * time.Minute, 20 * time.Second, true, conformanceChecks},
 	{"step", "a DP training step against the processor's, and its bits", time.Minute, 30 * time.Second, true, stepChecks},
+	{"encoder", "the encoder's features and their gradient against the processor's", time.Minute, 30 * time.Second, true, encoderChecks},
 	{"speed", "images a second of fine-tuning, pre-training and sampling", 5 * time.Minute, time.Minute, false, speedChecks},
 	{"kernels", "each op's share of the peak that bounds it", 2 * time.Minute, 30 * time.Second, false, kernelChecks},
 	{"torch", "the same work in PyTorch, where it is installed", 5 * time.Minute, 3 * time.Minute, false, torchChecks},
-	{"run", "a short whole run by dploda, and the GPU's busy share", 3 * time.Minute, 3 * time.Minute, false, runChecks},
+	{"run", "dploda's default run, shortened, without and with the encoder; the GPU's busy share", 6 * time.Minute, 3 * time.Minute, false, runChecks},
 }
 
 // testbed is what the checks of one process share.

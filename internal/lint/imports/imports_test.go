@@ -158,7 +158,7 @@ var layers = map[string][]string{
 	// What its owner knows of a data set's layout, the command line says in dataset's words.
 	"cmd/dploda": {"cmd/internal", "cluster", "dataset", "pipeline", "model/pretrained", "audit", "internal", "dp/account", "dp/ledger", "checkpoint", "coordinator/api", "coordinator/bases", "coordinator/jobs", "coordinator/peer"},
 	// gpucheck goes to machines without a network; its own test holds what it links.
-	"cmd/gpucheck":          {"internal/bench", "internal/device", "internal/numeric/optim", "model", "dataset", "dp/plan", "worker/task", "tools"},
+	"cmd/gpucheck":          {"internal/bench", "internal/device", "internal/numeric", "internal/vit", "model", "dataset", "dp/plan", "worker/task", "tools"},
 	"internal/lint/imports": {},
 	"internal/lint/outlets": {},
 	"tools":                 {},
