@@ -276,7 +276,7 @@ func (n *node) run(ctx context.Context) error {
 	mux.HandleFunc(http.MethodPut+" "+progressRoute, n.takeProgress)
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
-		RequireProof: n.requireProof, CheckImages: checks.poll, Showing: n.shareProgress,
+		RequireProof: n.requireProof, FinishSampling: n.finishSampling, CheckImages: checks.poll, Showing: n.shareProgress,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait

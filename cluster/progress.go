@@ -190,9 +190,13 @@ func (o *observer) enter(stage string) {
 	}
 }
 
+const (
+	mostPhases    = 1000
+	samplingOrder = mostPhases // the first of the leader's stages
+)
+
 // order is api.Progress.Order. Private phases come before the first of the leader's stages, and between them.
 func (o *observer) order() int {
-	const mostPhases = 1000
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.stage*mostPhases + o.phase

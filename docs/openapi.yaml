@@ -57,6 +57,15 @@ paths:
       responses:
         "200": {$ref: "#/components/responses/Job"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/jobs/{job}/finish:
+    parameters: [{$ref: "#/components/parameters/job"}]
+    post:
+      tags: [jobs]
+      operationId: finishSampling
+      summary: End a job's sampling with the images that it has
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/jobs/{job}/start:
     parameters: [{$ref: "#/components/parameters/job"}]
     post:

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/diffusion"
@@ -127,18 +128,27 @@ func (d *drawing) complete(ctx context.Context, parameters []byte) error {
 // mostPartImages bounds a part of single images; on a GPU two groups of lanes do, if these are more.
 const mostPartImages = 256
 
+// gpuStreams are those of a GPU's worker, however many threads fill them.
+const gpuStreams = 2
+
 // sizes are those of the parts of a worker of some kind.
 func (d *drawing) sizes(kind string) parts.Sizes {
 	lanes, threads := d.lanesOf(kind), runplan.Threads(d.Spec.Workers)
 	if d.opts.Replica != nil { // a worker has a machine to itself
 		threads = cmp.Or(d.Spec.Workers.Threads, runtime.NumCPU())
 	}
+	if choice.GPU(kind) {
+		threads = gpuStreams
+	}
 	size := d.set.Size + 4*d.set.LabelSize
 	if d.set.CohortSize() > 1 {
 		return d.set.Sizes(lanes, threads, wire.MaxPiece/4/size)
 	}
-	// Workers up to 6cf3527 answer in one message.
-	return d.set.Sizes(lanes, threads, min(max(mostPartImages, 2*lanes), wire.MaxWork/size))
+	bytes := wire.MaxPiece / 4
+	if d.opts.Replica != nil {
+		bytes = wire.MaxWork // workers up to 6cf3527 answer in one message
+	}
+	return d.set.Sizes(lanes, threads, min(max(mostPartImages, gpuStreams*lanes), bytes/size))
 }
 
 // drawMissing has the workers draw the parts that the set lacks.

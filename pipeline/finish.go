@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
@@ -25,7 +26,11 @@ var errFinish = errors.New("the sampling is to end early")
 
 // finishing reports that the sampling stage is asked to end early.
 func (r *run) finishing() bool {
-	return r.opts.Finish != nil && !r.folder.Done(rundir.StageSample) && r.opts.Finish()
+	asked := r.opts.Finish != nil && r.opts.Finish()
+	if replica := r.opts.Replica; replica != nil {
+		_, asked = replica.Site().Jobs().AgreedOn(crew.FinishMark(replica.RunID()))
+	}
+	return asked && !r.folder.Done(rundir.StageSample)
 }
 
 // checkFinish keeps a run from spending its budget on a sampling that would end at once.

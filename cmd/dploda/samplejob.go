@@ -139,10 +139,11 @@ func (f *sampleJobFlags) check(cmd *cobra.Command, files sampling.SharedFiles, o
 	if f.job != "" && files != (sampling.SharedFiles{}) {
 		return errors.New("--job says where the model is: leave --run and the flags for its files out")
 	}
-	for _, name := range []string{"shard", "finish"} {
-		if cmd.Flags().Changed(name) {
-			return fmt.Errorf("--%s is for sampling without a cluster: leave it out, or --job and --cluster", name)
-		}
+	if cmd.Flags().Changed("shard") {
+		return errors.New("--shard is for sampling without a cluster: leave it out, or --job and --cluster")
+	}
+	if cmd.Flags().Changed("finish") {
+		return errors.New("--finish is for sampling without a cluster: end a job's with 'dploda stop JOB --finish'")
 	}
 	if _, err := choice.Lanes(f.kind); f.kind != "" && err != nil {
 		return fmt.Errorf("--kind: %w", err)

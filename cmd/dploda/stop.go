@@ -11,8 +11,15 @@ import (
 
 func newStop() *cobra.Command {
 	var f clusterFlags
-	return jobCommand("stop JOB", "Stop a job; it can be resumed", &f,
+	var finish bool
+	cmd := jobCommand("stop JOB", "Stop a job; it can be resumed", &f,
 		func(cmd *cobra.Command, c *api.Client, j api.Job) error {
+			if finish {
+				if _, err := c.FinishSampling(cmd.Context(), j.Job.String()); err != nil {
+					return err
+				}
+				return f.show(cmd, j, jobName(j)+" ends its sampling, and completes with the images that it has\n")
+			}
 			j, err := c.Stop(cmd.Context(), j.Job.String())
 			if err != nil {
 				return err
@@ -26,6 +33,8 @@ func newStop() *cobra.Command {
 			}
 			return f.show(cmd, j, text+"\n")
 		}, jobs.Queued, jobs.Running)
+	cmd.Flags().BoolVar(&finish, "finish", false, "end only the sampling, for good: the job completes with the images that it has")
+	return cmd
 }
 
 func newStart() *cobra.Command {

@@ -48,6 +48,8 @@ type Options struct {
 	Admit func(certs.Application) (certs.Admission, error)
 	// RequireProof makes all workers prove that they hold a job's private images; nil: no such route.
 	RequireProof func(context.Context) error
+	// FinishSampling ends a job's sampling early; nil: no such route.
+	FinishSampling func(context.Context, jobs.ID) error
 	// CheckImages starts a check unless it is under way, and returns its state; nil: no such route.
 	CheckImages func(context.Context, ImageCheckRequest) (ImageCheck, error)
 	// Showing is told the progress in a status before a client gets it; it may be nil.
@@ -116,6 +118,9 @@ func NewHandler(o Options) http.Handler {
 	mux.Handle("GET /v1/ledger", h.guard(operators, h.ledger))
 	if o.RequireProof != nil {
 		mux.Handle("POST /v1/workers/require-proof", h.guard(operators, asJSON(h.requireProof)))
+	}
+	if o.FinishSampling != nil {
+		mux.Handle("POST /v1/jobs/{job}/finish", h.guard(operators, asJSON(h.finishSampling)))
 	}
 	if o.CheckImages != nil {
 		mux.Handle("POST /v1/image-checks", h.guard(inside, asJSON(withBody(h.checkImages))))

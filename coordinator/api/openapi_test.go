@@ -239,6 +239,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 		{operator, "POST /v1/jobs", "", SubmitRequest{Job: job, Kind: jobs.Run, Config: readConfig(t)}},
 		{operator, "GET /v1/jobs", "", nil},
 		{operator, "POST /v1/image-checks", "", ImageCheckRequest{ID: job, Kind: jobs.Run, Config: readConfig(t)}},
+		{operator, "POST /v1/jobs/{job}/finish", "abcd", nil},
 		{operator, "POST /v1/jobs/{job}/stop", "abcd", nil},
 		{operator, "POST /v1/jobs/{job}/start", "abcd", nil},
 		{nil, "", "", []jobs.Entry{jobs.Begin{Job: job, Run: jobs.ID{7}}, jobs.StageDone{Job: job, Stage: "sample", Files: []jobs.File{s.file("share/sample.tar", "images")}}}},

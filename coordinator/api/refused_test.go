@@ -138,6 +138,7 @@ func TestRoles(t *testing.T) {
 		"GET /v1/jobs":                   {"operator": 200, "coordinator": 200, "worker": 403, "nobody": 403},
 		"POST /v1/jobs":                  {"operator": 400, "coordinator": 403, "worker": 403, "nobody": 403},
 		"GET /v1/jobs/abcd":              {"operator": 404, "coordinator": 404, "worker": 403, "nobody": 403},
+		"POST /v1/jobs/abcd/finish":      {"operator": 404, "coordinator": 403, "worker": 403, "nobody": 403},
 		"POST /v1/jobs/abcd/stop":        {"operator": 404, "coordinator": 403, "worker": 403, "nobody": 403},
 		"POST /v1/jobs/abcd/start":       {"operator": 404, "coordinator": 403, "worker": 403, "nobody": 403},
 		"GET /v1/jobs/abcd/logs":         {"operator": 404, "coordinator": 404, "worker": 403, "nobody": 403},

@@ -190,6 +190,12 @@ func (m *sharedModel) fill(ctx context.Context, f *sampling, remote Remote, repo
 		return err
 	}
 	report.Rate = float64(report.Drawn) / max(time.Since(began), time.Millisecond).Seconds()
+	if f.parts.Len() < f.Sample.Images { // the cluster's job was ended early
+		truncate(f.Sampled, f.parts.Len())
+		if g, err = f.countOrigins(); err != nil {
+			return err
+		}
+	}
 	if f.shard != nil {
 		if last, err := f.endShard(ctx, obs); !last || err != nil {
 			return err
