@@ -68,8 +68,10 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 			return nil, err
 		}
 	}
-	if err := r.folder.Undate(); err != nil {
+	if replaced, err := r.folder.Undate(); err != nil {
 		return nil, err
+	} else if !replaced {
+		r.obs.Note("share/ could not be replaced by a copy, so the birth times of its files tell how long the run took: hand out a copy made with 'cp -r'")
 	}
 	return rep, r.folder.MarkDone(rundir.StageReport)
 }

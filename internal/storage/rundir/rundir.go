@@ -23,7 +23,6 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -86,6 +85,10 @@ func New(path string) (*Folder, error) {
 		return nil, err
 	}
 	f := &Folder{path: path, lock: lock}
+	if err := f.recoverShare(); err != nil {
+		f.Close()
+		return nil, err
+	}
 	for _, part := range []string{f.Share(), f.Private()} { // or it would be shared, half written, or stay for ever
 		if err := disk.RemovePartial(part); err != nil {
 			f.Close()
@@ -212,19 +215,6 @@ func (f *Folder) Share(parts ...string) string {
 // Private is a path in the part that must not leave.
 func (f *Folder) Private(parts ...string) string {
 	return f.Path(append([]string{"private"}, parts...)...)
-}
-
-// Undate gives all that lies in share/ one time. Copies and archives keep the times of files,
-// and those at which a run wrote its own tell how long each stage took, also one that reads
-// all private images.
-func (f *Folder) Undate() error {
-	now := time.Now()
-	return filepath.WalkDir(f.Share(), func(path string, _ fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		return os.Chtimes(path, now, now)
-	})
 }
 
 // Done tells whether a stage was marked, by this process or an earlier one.
