@@ -51,7 +51,7 @@ func (t Transform) previewFill(p codec.Image, h, w int) ([]uint8, error) {
 	if t.Fill {
 		fill.Resize = t.Resize
 	}
-	p, err := Transform{Upright: t.Upright, Window: t.Window, Background: t.Background, Channels: t.Channels}.apply(p)
+	p, err := Transform{Upright: t.Upright, CropMargins: t.CropMargins, Window: t.Window, Background: t.Background, Channels: t.Channels}.apply(p)
 	if err != nil {
 		return nil, err
 	}

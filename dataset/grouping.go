@@ -31,6 +31,8 @@ type Grouping struct {
 	Pattern string
 	// Array names the numpy array that holds the unit of each training image.
 	Array string
+	// EmptyIsOwn makes each image with an empty cell in File a unit of its own.
+	EmptyIsOwn bool
 }
 
 // Of are the units of a data set's images. Its errors hold no text of a file, which may name
@@ -68,7 +70,8 @@ func (g Grouping) Foresee(s Source) (*Units, error) {
 		return nil, err
 	}
 	defer l.Close()
-	r := roster{names: make([]string, 0, len(l.Images)), unsure: s.LeaveOut, source: &s, series: seriesOf(l)}
+	files, skipped := skipKinds(l, dicomFiles(l), s.Layout.SkipDICOM)
+	r := roster{names: make([]string, 0, len(l.Images)), unsure: s.LeaveOut, source: &s, series: seriesOf(files), leftOut: skipped}
 	for _, f := range l.Images {
 		if s.LeaveOut && (f.Unusable != "" || !datadir.MayBeImage(f.Path)) {
 			r.leftOut = append(r.leftOut, f.Path)
@@ -158,7 +161,7 @@ func rosterOf(d Dataset) roster {
 	r := roster{n: d.Len()}
 	if o, ok := d.(*Opened); ok {
 		r.names, r.source, r.arrays = o.Names, o.source, o.arrays
-		r.split, r.root, r.series = o.split, o.root, o.series
+		r.split, r.root, r.series, r.leftOut = o.split, o.root, o.series, slices.Clone(o.skipped)
 		for _, f := range o.LeftOut {
 			r.leftOut = append(r.leftOut, f.File)
 		}
@@ -173,10 +176,7 @@ func byFolder(r roster, level int) (*Units, error) {
 	}
 	c, folders := newCollector(r.n), map[string]bool{}
 	for i, folder := range r.names {
-		for range level {
-			folder = path.Dir(folder)
-		}
-		if folder == "." {
+		if folder = layout.Above(folder, level); folder == "." {
 			return nil, fmt.Errorf("there are images that lie less than %s deep in the data folder, so that data.unit_folder: %d names no unit for them", terminal.Count(level, "folder"), level)
 		}
 		name := table.Clean(path.Base(folder))

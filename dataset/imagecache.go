@@ -98,10 +98,13 @@ func sliceID(file cache.ID, i int, last bool) cache.ID {
 
 // The flags of a cache's entry.
 const (
-	flagUnrotated = 1 << iota // only Transform.Upright turns the image upright
-	flagRevised               // readFirst may give other pixels
-	flagLegacy                // readLegacy may
-	flagPartial               // the file holds further volumes
+	flagUnrotated  = 1 << iota // only Transform.Upright turns the image upright
+	flagRevised                // readFirst may give other pixels
+	flagLegacy                 // readLegacy may
+	flagPartial                // the file holds further volumes
+	flagVolume                 // it is the first slice that is read of a file with several
+	flagMask                   // it looks like a segmentation mask
+	flagContinuous             // it has continuous tones, as a photograph or a scan
 )
 
 // decoded is an image after its transform, or why it cannot be used.

@@ -24,6 +24,9 @@ type Layout struct {
 	FollowLinks bool `json:"follow_links,omitempty"`
 	// Slices are those that are read of each volume. Without them volumes cannot be used.
 	Slices Slices `json:"slices,omitzero"`
+	// SkipDICOM are the kinds of DICOM files that are not read, each by its own tags: secondary_capture,
+	// localizer, screen_save, segmentation or non_image. With none, a survey proposes none.
+	SkipDICOM []string `json:"skip_dicom,omitempty"`
 	// Manifest is a file that Source.Manifest made of the other fields. It alone then says which
 	// files are read, and with which class and split, and the units that a table gives.
 	Manifest string `json:"manifest,omitempty"`
@@ -52,6 +55,9 @@ type Table struct {
 	// Match says whether a row with other folders than an image's names it all the same (name) or
 	// not (path); "": it does unless the row's folder has images. See also MatchExact.
 	Match string `json:"match,omitempty"`
+	// Folder, in the place of Match, makes each row name a folder: 1 stands for those that the images lie in,
+	// 2 for the ones above these, and so on.
+	Folder int `json:"folder,omitempty"`
 }
 
 // Splits say which images of a folder are trained on, and which are held out.
@@ -68,11 +74,11 @@ type Splits struct {
 func (y Layout) Lines() []string { return y.internal().Lines() }
 
 func (y Layout) internal() layout.Layout {
-	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices), Manifest: y.Manifest}
+	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
 }
 
 func exported(y layout.Layout) Layout {
-	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices), Manifest: y.Manifest}
+	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
 }
 
 func (s Source) list(split Split) (*layout.Listing, error) {

@@ -20,7 +20,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 	if s.Kind != KindFolder {
 		return false
 	}
-	if g.File != "" && g.spec(roster{source: &s}).File == "" {
+	if s.Layout.Table.Folder > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
 		return true
 	}
 	t, err := layout.Open(s.Layout.internal(), s.Folder)
@@ -145,10 +145,5 @@ func (g Grouping) unitInPath() func(file string) string {
 	if g.Folder == 0 {
 		return nil
 	}
-	return func(file string) string {
-		for range g.Folder {
-			file = path.Dir(file)
-		}
-		return path.Base(file)
-	}
+	return func(file string) string { return path.Base(layout.Above(file, g.Folder)) }
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
 )
@@ -72,7 +73,26 @@ func (o *Opened) aboutFolder(units *Units) []string {
 		return all // it has changed since, which Tags reports
 	}
 	defer l.Close()
-	return append(all, aboutRelated(l, rosterOf(o).files().names)...)
+	return slices.Concat(all, aboutRelated(l, rosterOf(o).files().names), o.aboutPeople(units))
+}
+
+// AboutUnits are the units' own remarks and, if they are declared, those on people who seem to lie in several.
+func (o *Opened) AboutUnits(units *Units) []string {
+	if !units.declared || o.source == nil {
+		return units.Remarks()
+	}
+	return slices.Concat(units.Remarks(), o.aboutPeople(units))
+}
+
+func (o *Opened) aboutPeople(units *Units) []string {
+	l := &layout.Listing{Classes: o.Classes(), Root: o.root}
+	var ofFiles []int
+	for i, unit := range units.ofImages() {
+		if i == 0 || o.Names[i] != o.Names[i-1] {
+			l.Images, ofFiles = append(l.Images, datadir.File{Path: o.Names[i]}), append(ofFiles, unit)
+		}
+	}
+	return survey.People(o.source.Layout.internal(), o.source.Folder, l, survey.Grouping{Units: ofFiles, Declared: units.declared})
 }
 
 // aboutRelated tells of images that their files show to be of one person or one photograph.

@@ -15,17 +15,9 @@ import (
 // A series is the DICOM images with one SeriesInstanceUID and PatientID, in the order of their listing.
 type series []taggedFile
 
-// seriesOf reads the tags of a listing's files. Unless slices are declared, names that end like
-// photographs are trusted, since no image then depends on another.
-func seriesOf(l *layout.Listing) (all []series) {
-	var files []string
-	for _, f := range l.Images {
-		if f.Unusable == "" && (l.Volumes || !firstEnding.MatchString(f.Path)) {
-			files = append(files, f.Path)
-		}
-	}
+func seriesOf(files []taggedFile) (all []series) {
 	index := map[[2]string]int{}
-	for _, f := range readTags(l, files) {
+	for _, f := range files {
 		if f.Series == "" || f.Frames == 0 {
 			continue
 		}
@@ -150,4 +142,18 @@ func (u *Units) checkSeries(all []series, sliced bool, unitOf func(file string) 
 		}
 		return
 	}
+}
+
+// undeclaredUnits numbers the files of a listing, and those of one series alike.
+func undeclaredUnits(l *layout.Listing, all []series) []int {
+	units, ofSeries := make([]int, len(l.Images)), map[string]int{}
+	for i, s := range all {
+		for _, f := range s {
+			ofSeries[f.file] = len(units) + i
+		}
+	}
+	for i, f := range l.Images {
+		units[i] = cmp.Or(ofSeries[f.Path], i)
+	}
+	return units
 }

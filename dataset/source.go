@@ -73,6 +73,9 @@ type Opened struct {
 	// series are those of its DICOM files, and passedOver their files that are none of the declared slices.
 	series     []series
 	passedOver []string
+	dicom      []taggedFile // with those that are passed over
+	skipped    []string     // by Layout.SkipDICOM
+	flags      []uint8      // of each image
 	// tags are those of the images in their order, where their key was known: Kept.Key.
 	tags    [][16]byte
 	tagsKey []byte
@@ -169,7 +172,11 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", s.Folder, err)
 	}
-	return &Opened{Memory: m, again: func() (*originals, error) {
+	flags := make([]uint8, len(l.labels))
+	for i := range flags {
+		flags[i] = maskFlags(l.picture(i))
+	}
+	return &Opened{Memory: m, flags: flags, again: func() (*originals, error) {
 		l, err := s.readArrays(split)
 		if err != nil || l == nil {
 			return nil, errChanged
@@ -257,8 +264,10 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	defer l.Close()
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
-	if s.reading == readNow {
-		o.series = seriesOf(l)
+	dicom := dicomFiles(l)
+	o.doubts = append(o.doubts, aboutSkipped(dicom, s.Layout.SkipDICOM)...)
+	if o.dicom, o.skipped = skipKinds(l, dicom, s.Layout.SkipDICOM); s.reading == readNow {
+		o.series = seriesOf(o.dicom)
 		o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
 	}
 	legacy := l.Volumes && slices.ContainsFunc(o.series, func(s series) bool { return len(s) > 1 })
@@ -280,7 +289,7 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		if err := b.take(f.Path, p, f.Class); err != nil {
 			return nil, fmt.Errorf("%s: %w", s.Folder, err)
 		}
-		o.Names = append(o.Names, f.Path)
+		o.Names, o.flags = append(o.Names, f.Path), append(o.flags, p.Flags)
 		if p.Flags&flagUnrotated != 0 && !s.Transform.Upright {
 			unrotated = append(unrotated, f.Path)
 		}
@@ -360,6 +369,9 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 	}
 	if p.Partial {
 		d.Flags |= flagPartial
+	}
+	if d.Flags |= maskFlags(p); p.Volume != nil {
+		d.Flags |= flagVolume
 	}
 	if s.Kept.Key != nil {
 		d.Tag = storedTag(p, s.Kept.Key)
@@ -441,7 +453,7 @@ func (o *Opened) Remarks(units *Units) []string {
 	for _, f := range o.LeftOut {
 		all = append(all, fmt.Sprintf("left out: %s %s", f.File, f.Reason))
 	}
-	all = append(all, units.Remarks()...)
+	all = append(all, o.AboutUnits(units)...)
 	all = append(append(all, o.doubts...), o.aboutFolder(units)...)
 	found := o.survey(units)
 	all = append(all, found.aboutEmpty()...)

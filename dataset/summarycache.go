@@ -30,9 +30,6 @@ type summarized struct {
 // summaries yields each file of a listing with the summary of its image, and a volume once for each slice.
 func (k Known) summaries(l *layout.Listing) iter.Seq2[datadir.File, summarized] {
 	return func(yield func(datadir.File, summarized) bool) {
-		if l.Volumes {
-			pickSlices(l, seriesOf(l), k.Slices)
-		}
 		s := k.Kept.openSummaries(l)
 		for f, p := range eachImage(l, k.Read, func(f datadir.File) []summarized { return s.summarize(l, f, k.Slices) }) {
 			if p.err == nil {

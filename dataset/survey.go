@@ -259,8 +259,9 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	s.found.Layout, s.found.Questions, s.found.Remarks = exported(p.Layout), p.Questions, append(p.Remarks, survey.AlikeClasses(l.Classes)...)
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
+	series := s.found.selectDICOM(l)
 	if !known.Grouped {
-		s.found.Remarks = append(s.found.Remarks, aboutRelated(l, layout.Paths(l.Images))...)
+		s.found.Remarks = slices.Concat(s.found.Remarks, aboutRelated(l, layout.Paths(l.Images)), survey.People(p.Layout, dir, l, survey.Grouping{Units: undeclaredUnits(l, series)}))
 	}
 	for f, p := range known.summaries(l) {
 		if p.err != nil {
@@ -275,6 +276,9 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if kinds := s.found.SkipDICOM; kinds != nil {
+		skipKinds(test, dicomFiles(test), kinds)
 	}
 	s.found.TestImages = len(test.Images)
 	return s.done(), test.Close()

@@ -43,13 +43,14 @@ func (f *Found) units(images []Traits, g Grouping) (*Units, error) {
 		return g.Foresee(s)
 	}
 	r := roster{n: len(images), names: make([]string, len(images)), source: &s}
-	if f.Slices.Count > 0 {
+	if f.Slices.Count > 0 || f.SkipDICOM != nil {
 		l, err := s.list(Train)
 		if err != nil {
 			return nil, err
 		}
 		defer l.Close()
-		r.series = seriesOf(l)
+		files, skipped := skipKinds(l, dicomFiles(l), f.SkipDICOM)
+		r.series, r.leftOut = seriesOf(files), skipped
 	}
 	for i, image := range images {
 		r.names[i] = image.Name

@@ -14,6 +14,8 @@ type Transform struct {
 	// Upright also turns those files as their EXIF data say that the first release took as they lie:
 	// PNG files, and rare JPEG ones. All others stand upright without it.
 	Upright bool
+	// CropMargins are cut off at the top, bottom, left and right, in percent of the height or width.
+	CropMargins [4]float64
 	// Window makes 8 bits a channel of images that have more.
 	Window Window
 	// Background is White or Black: what lies behind transparent pixels. Without it such images
@@ -65,7 +67,7 @@ func (t Transform) apply(p codec.Image) (codec.Image, error) {
 	if t.Upright && p.Orientation != 0 {
 		p = p.Upright(p.Orientation)
 	}
-	p, err := t.Window.apply(p)
+	p, err := t.Window.apply(t.cropMargins(p))
 	if err != nil {
 		return p, err
 	}

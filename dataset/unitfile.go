@@ -1,6 +1,7 @@
 package dataset
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -120,6 +121,9 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 	for claim := range claims {
 		line, problem := claim.line, claim.problem
 		if problem == "" {
+			if g.EmptyIsOwn && unitName(claim.unit) == "" {
+				claim.unit = r.ownUnit(claim.image)
+			}
 			problem = c.take(claim)
 		}
 		switch {
@@ -150,6 +154,15 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 		}
 	}
 	return u, nil
+}
+
+// ownUnit names a unit of one image. A path may be too long for that.
+func (r roster) ownUnit(image int) string {
+	name := strconv.Itoa(image)
+	if r.names != nil {
+		name = r.names[image]
+	}
+	return fmt.Sprintf("own-%.16x", sha256.Sum256([]byte(name)))
 }
 
 // claim is what a row says: whose an image is, or what is wrong with the row.
@@ -219,6 +232,14 @@ func byName(t *table.Table, unit int, r roster, spec layout.Table) (claims iter.
 	for c, cell := range claimsOf(t, column, unit) {
 		c.image = layout.None
 		all, cells = append(all, c), append(cells, cell)
+	}
+	if spec.Folder > 0 {
+		var each []claim
+		layout.NewFolders(r.names, spec.Folder).Match(cells, func(row, image int) {
+			all[row].image = image
+			each = append(each, all[row])
+		})
+		return slices.Values(each), "" // malformed rows have refused the labels
 	}
 	m.Match(cells, spec.Match, func(row int, images []int, _ bool) {
 		if slices.Min(images) >= r.n {
@@ -293,7 +314,7 @@ const (
 	unitsNone       = `it names none of the images; an image is named by its path within the data folder, such as CLASS/FILE`
 	unitsMissing    = `it leaves out images of the data set; give every image a unit, one of its own where it belongs to nobody else: make the unit file from these very files`
 
-	unitsNoName   = `the line has an image but no unit; give it one, of its own if the image belongs to nobody else`
+	unitsNoName   = `the line has an image but no unit; give it one or, if such images belong to nobody else, make each a unit of its own with data.unit_fallback: image (--unit-fallback of dploda init)`
 	unitsLongName = `the unit is longer than 200 bytes; shorten it, the same way on all lines of the unit`
 	unitsNoText   = `the unit is not UTF-8 text without control characters; write it in plain text, the same on all lines of the unit`
 )

@@ -77,7 +77,7 @@ func byTag(r roster, keyword string) (*Units, error) {
 		case badUnitName(name) == "":
 			c.add(i, i, name, name)
 		case !r.unsure:
-			return nil, fmt.Errorf("there are images that are no DICOM files, or whose %s is empty or no text, so that data.unit_tag names no unit for them: move them away, or say whose each image is with data.units", keyword)
+			return nil, fmt.Errorf("there are images that are no DICOM files, or whose %s is empty or no text, so that data.unit_tag names no unit for them: move them away, or say whose each image is with data.unit_folder or data.units", keyword)
 		}
 	}
 	u := c.units()

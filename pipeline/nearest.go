@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/internal/nearest"
@@ -35,7 +36,7 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 		return nil, errors.New("the run trained a classifier and made no images: there is nothing to compare")
 	}
 	var sets nearest.Sets
-	if sets.Synthetic, err = openSamples(cmp.Or(samples, filepath.Join(opts.Out, "share")), r.Classes); err != nil {
+	if sets.Synthetic, err = openPublished(cmp.Or(samples, filepath.Join(opts.Out, "share")), r.Classes); err != nil {
 		return nil, err
 	}
 	r.obs.Stage("read the images")
@@ -67,6 +68,19 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 		return nil, err
 	}
 	return n, disk.Replace(n.Page, page, 0o600)
+}
+
+// openPublished reads the synthetic images in a folder from samples.npz, or else from samples.parquet.
+func openPublished(folder string, classes []string) (*dataset.Opened, error) {
+	parquet := filepath.Join(folder, "samples.parquet")
+	switch {
+	case disk.Exists(folder, samplesFile) || !disk.Exists(folder):
+		return openSamples(folder, classes)
+	case disk.Exists(parquet):
+		y := dataset.Layout{Split: dataset.Splits{Train: "."}, Table: dataset.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: dataset.MatchExact}}
+		return dataset.Source{Kind: dataset.KindFolder, Folder: parquet, Layout: y, Classes: classes}.Open(dataset.Train)
+	}
+	return nil, fmt.Errorf("%s holds neither %s nor samples.parquet: 'dploda sample --format npz', with its other flags as before, draws the same images at no cost in ε", folder, samplesFile)
 }
 
 // Text is the result for a terminal.

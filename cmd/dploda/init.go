@@ -108,6 +108,8 @@ it writes only that config's manifest again, and keeps the earlier one for stopp
 	flags.StringVar(&o.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	flags.StringVar(&o.Units, "units", "", "a table that gives each image its unit, such as its patient (data.units)")
 	flags.StringVar(&o.UnitColumn, "unit-column", "", "the column of --units, or else of --table, that names the units (data.unit_column)")
+	flags.StringVar(&o.UnitFallback, "unit-fallback", "", "image makes each image with an empty unit cell a unit of its own (data.unit_fallback)")
+	flags.StringVar(&o.CropMargins, "crop-margins", "", "percentages to cut off every image at its top, bottom, left or right, such as top=12,left=5 (data.transform.crop_margins)")
 	flags.StringVar(&o.Channels, "channels", "", "declare the synthetic images grey or rgb (default: read off the images)")
 	flags.StringVar(&o.Window, "window", "", "declare the window for images of more than 8 bits, such as 0..4095 (data.transform.window)")
 	flags.StringVar(&o.Background, "background", "", "declare white or black to lie behind transparent pixels (data.transform.background)")
@@ -119,7 +121,7 @@ it writes only that config's manifest again, and keeps the earlier one for stopp
 	})
 	flags.BoolVar(&o.Fill, "fill", false, "fill the frame with each image and crop its centre, in the place of margins (data.transform.fill)")
 	flags.StringVar(&o.ScoreOn, "score-on", "", "declare which private images the score reads: test, the folder's test images, or held-out (default: test, if there are enough)")
-	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, masks (data.skip_checks)")
+	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, grouping, masks, scouts (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
 	return cmd
 }

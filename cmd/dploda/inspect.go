@@ -86,6 +86,7 @@ split. A run's config may then stand in the place of DIR.`,
 	cmd.Flags().BoolVar(&list, "list", false, "list each file that a run would read, with its class, unit and split")
 	cmd.Flags().StringVar(&units.Units, "units", "", "also check the table that says whose each image is, as data.units does")
 	cmd.Flags().StringVar(&units.UnitColumn, "unit-column", "", "the table's column that names the units (data.unit_column)")
+	cmd.Flags().StringVar(&units.UnitFallback, "unit-fallback", "", "image makes each image with an empty unit cell a unit of its own (data.unit_fallback)")
 	cmd.Flags().IntVar(&units.UnitFolder, "unit-folder", 0, "check units that are folders: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
 	cmd.Flags().StringVar(&units.UnitTag, "unit-tag", "", "check units that are the values of this DICOM tag, such as PatientID (data.unit_tag)")
 	cmd.Flags().StringVar(&units.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
@@ -119,7 +120,13 @@ func listConfig(cmd *cobra.Command, f output, file string) (err error) {
 func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.StringVar(&y.Table.File, "table", "", "a table in the folder that gives the images their classes (data.table)")
 	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images")
-	flags.StringVar(&y.Table.Label, "label", "", "the column of --table that holds the classes")
+	flags.Func("label", "the `COLUMN` of --table that holds the classes", func(column string) error {
+		if y.Table.Label != "" && y.Table.Label != column {
+			return errors.New("an image has one class, so several labels cannot be used: name one column, or join them in a new one")
+		}
+		y.Table.Label = column
+		return nil
+	})
 	flags.StringVar(&y.Table.Sheet, "sheet", "", "the sheet to read, if --table is a workbook")
 	flags.StringVar(&y.Split.Train, "train", "", "the folder of the training images, . for all of DIR (data.split.train)")
 	flags.StringArrayVar(&y.Split.Test, "test", nil, "a folder of held-out images; may be repeated (data.split.test)")
@@ -135,6 +142,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.IntVar(&y.Slices.Count, "slices", 0, "read this many evenly spaced slices of each volume, with the volume as the unit (data.slices.count)")
 	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
 	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
+	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`KINDS` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the kind of the images)")
 	flags.Func("state", "cache decoded images in this private `DIR`; a run with the same state folder reuses them (default: nothing is kept)", func(dir string) error {
 		y.Kept = pipeline.KeptIn(dir)
 		return nil

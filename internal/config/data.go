@@ -56,6 +56,8 @@ type Data struct {
 	// Links says whether symbolic links that lead out of the folder are refused, which is the default, or followed.
 	Links  string `yaml:"links,omitempty"`
 	Slices Slices `yaml:"slices,omitempty"`
+	// SkipDICOM lists the kinds of DICOM files that are not read. Each file's own tags give its kind.
+	SkipDICOM []string `yaml:"skip_dicom,omitempty"`
 	// Manifest names the private file in which init has resolved the keys above and the table of units: each image's exact
 	// path, class, unit and split. A run reads these lines alone, and refuses them if they are out of date.
 	Manifest string `yaml:"manifest,omitempty"`
@@ -88,6 +90,9 @@ type Data struct {
 	// UnitColumn names the column that holds the units, in Units or else in Table. By default it is the column unit, or
 	// the only one with a name like patient_id.
 	UnitColumn string `yaml:"unit_column,omitempty"`
+	// UnitFallback, set to image, makes each image with an empty cell in that column a unit of its own. Without it such a
+	// cell is refused.
+	UnitFallback string `yaml:"unit_fallback,omitempty"`
 	// UnitFolder makes one unit of the images in folders of the same name: 1 means an image's own folder, 2 the one above
 	// it, and so on.
 	UnitFolder int `yaml:"unit_folder,omitempty"`
@@ -125,6 +130,9 @@ type Table struct {
 	// Match says whether a row matches an image only by its whole path within the data folder (exact), by any spelling
 	// whose folders agree (path), or by its file name alone (name).
 	Match string `yaml:"match,omitempty"`
+	// Folder says that each row names a folder, and labels all images in it: 1 means an image's own folder, 2 the one
+	// above it, and so on.
+	Folder int `yaml:"folder,omitempty"`
 }
 
 // Split says which images of a folder are trained on, and which are held out (dataset.Splits).
@@ -162,6 +170,9 @@ func (s Split) check(c *checker, files, table bool) {
 type Transform struct {
 	// Upright applies the EXIF orientation of every file, PNG files included.
 	Upright bool `yaml:"upright,omitempty"`
+	// CropMargins cuts margins off every upright image before all other steps, in percent of its height or width, such
+	// as top=12,left=5. The other sides are bottom and right.
+	CropMargins Margins `yaml:"crop_margins,omitempty"`
 	// Window sets the values that become black and white in images of more than 8 bits a channel.
 	Window Window `yaml:"window,omitempty"`
 	// Background is the colour behind transparent pixels.
@@ -351,6 +362,16 @@ func (d *Data) checkLayout(c *checker) {
 		c.require("data.unit_array", filepath.IsLocal(d.UnitArray), "must name an array beside the images")
 		c.require("data.unit_array", d.UnitSources() == 1, alone)
 	}
+	if d.UnitFallback != "" {
+		c.oneOf("data.unit_fallback", d.UnitFallback, UnitFallbackImage)
+		c.require("data.unit_fallback", d.Units != "" || d.UnitColumn != "", "needs data.units or data.unit_column")
+	}
+	c.within("data.table.folder", d.Table.Folder, 0, 100)
+	c.require("data.table.folder", d.Table.Folder == 0 || d.Table.Match == "", "takes the place of data.table.match: give one of them")
+	c.require("data.skip_dicom", files || len(d.SkipDICOM) == 0, "is for kind folder, not %s", d.Kind)
+	for _, kind := range d.SkipDICOM {
+		c.oneOf("data.skip_dicom", kind, "secondary_capture", "localizer", "screen_save", "segmentation", "non_image", "none")
+	}
 	d.Slices.check(c, files)
 	c.require("data.table", files || !table, "is for kind folder, not %s", d.Kind)
 	c.require("data.manifest", files || d.Manifest == "", "is for kind folder, not %s", d.Kind)
@@ -380,10 +401,12 @@ func (d *Data) checkLayout(c *checker) {
 const maxSide = 512
 
 func (t Transform) none() bool {
-	return !t.Upright && !t.KeepProportions && !t.Fill && t.MaxStretch == 0 && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
+	return !t.Upright && !t.KeepProportions && !t.Fill && t.MaxStretch == 0 && t.CropMargins == "" && t.Window == "" && t.Background == "" && t.Channels == "" && len(t.Resize)+len(t.Crop)+len(t.Pad) == 0
 }
 
 func (t Transform) check(c *checker) {
+	_, valid := t.CropMargins.Percent()
+	c.require("data.transform.crop_margins", valid, MarginsForm)
 	_, _, percentiles := t.Window.Percentiles()
 	if _, _, ok := t.Window.Values(); t.Window != "" && !ok && !percentiles {
 		c.oneOf("data.transform.window", string(t.Window), "two values such as 0..4095", "two percentiles such as 0.5%..99.5%", "dicom", "minmax")

@@ -6,11 +6,13 @@ const (
 	CheckNominalSize = "nominal_size"
 	CheckEmptyClass  = "empty_class"
 	CheckUnitNames   = "unit_names"
-	CheckMasks       = "masks" // which only init makes
+	CheckMasks       = "masks"
+	CheckScouts      = "scouts"
+	CheckGrouping    = "grouping"
 )
 
 func (d *Data) checkSkipped(c *checker) {
 	for _, name := range d.SkipChecks {
-		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks)
+		c.oneOf("data.skip_checks", name, CheckBlank, CheckNominalSize, CheckEmptyClass, CheckUnitNames, CheckMasks, CheckScouts, CheckGrouping)
 	}
 }

@@ -81,7 +81,7 @@ func Source(d config.Data, folder string) dataset.Source {
 		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames,
 		Layout: dataset.Layout{
 			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
-			Slices: dataset.Slices(d.Slices), Manifest: ManifestFile(d, folder),
+			Slices: dataset.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder),
 		},
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 		FirstFormats: d.Corrupt == config.FilesLeaveOut,
@@ -97,6 +97,7 @@ func transform(t config.Transform) dataset.Transform {
 	} else {
 		out.Window.Low, out.Window.High, _ = t.Window.Values()
 	}
+	out.CropMargins, _ = t.CropMargins.Percent()
 	copy(out.Resize[:], t.Resize)
 	copy(out.Crop[:], t.Crop)
 	copy(out.Pad[:], t.Pad)

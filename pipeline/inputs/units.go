@@ -39,7 +39,7 @@ func AdmittedUnits(d config.Data, folder string, images dataset.Dataset) (*datas
 // Grouping is how a config groups the images in a folder.
 func Grouping(d config.Data, folder string) (dataset.Grouping, error) {
 	file, err := UnitFile(d, folder)
-	return dataset.Grouping{File: file, Column: d.UnitColumn, Folder: d.UnitFolder, Tag: d.UnitTag, Pattern: d.UnitPattern, Array: d.UnitArray}, err
+	return dataset.Grouping{File: file, Column: d.UnitColumn, Folder: d.UnitFolder, Tag: d.UnitTag, Pattern: d.UnitPattern, Array: d.UnitArray, EmptyIsOwn: d.UnitFallback != ""}, err
 }
 
 // UnitFile is where the unit file of a config lies, "" if it has none: within the data folder

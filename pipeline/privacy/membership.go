@@ -11,14 +11,14 @@ import (
 // Membership says what ε means for membership inference: points of the accountant's trade-off curve.
 type Membership []MembershipBound
 
-// MembershipBound is the most that any test for one unit's presence finds of the members, if it
-// wrongly accuses no more than a given share of the others.
+// MembershipBound is the largest probability with which any test detects a unit that is present, given
+// that of a false alarm had the same unit been absent. It does not compare different people.
 type MembershipBound struct {
 	FalsePositiveRate float64 `json:"false_positive_rate"`
 	TruePositiveRate  float64 `json:"true_positive_rate"`
 }
 
-// NewMembership bounds the tests that wrongly accuse 1 % and 0.1 %.
+// NewMembership bounds the tests with false positive rates of 1 % and 0.1 %.
 func NewMembership(events []account.Event, a account.Adjacency) (m Membership, _ error) {
 	curve, err := account.NewTradeOff(events, a)
 	if err != nil {
@@ -44,9 +44,9 @@ func (b MembershipBound) Found() string {
 // String continues a sentence whose subject is the best possible test.
 func (m Membership) String() string {
 	var parts []string
-	format := "finds at most %s of members if it wrongly accuses %s of outsiders"
+	format := "detects it with a probability of at most %s, if false alarms in its absence have a probability of %s"
 	for _, b := range m {
-		parts, format = append(parts, fmt.Sprintf(format, b.Found(), b.Accused())), "at most %s if it accuses %s"
+		parts, format = append(parts, fmt.Sprintf(format, b.Found(), b.Accused())), "of at most %s if they have %s"
 	}
 	return strings.Join(parts, ", and ")
 }

@@ -8,10 +8,11 @@ type Settings struct {
 	Height     int      `json:"height"`
 	Width      int      `json:"width"`
 	// The others are keys of data.transform.
-	Window     string `json:"window,omitempty"`
-	Background string `json:"background,omitempty"`
-	Resize     []int  `json:"resize,omitempty"`
-	Crop       []int  `json:"crop,omitempty"`
+	Window      string `json:"window,omitempty"`
+	Background  string `json:"background,omitempty"`
+	Resize      []int  `json:"resize,omitempty"`
+	Crop        []int  `json:"crop,omitempty"`
+	CropMargins string `json:"crop_margins,omitempty"`
 }
 
 // settingsText is a section of PRIVACY.md. In its code block, no name can be taken for markup.
@@ -25,6 +26,7 @@ have been chosen by looking at the images. They have no noise, and **ε does not
     size:       {{.Height}}x{{.Width}} (height x width)
 {{with .Window}}    window:     {{.}}
 {{end}}{{with .Background}}    background: {{.}}
+{{end}}{{with .CropMargins}}    cut off:    {{.}} (percent)
 {{end}}{{with .Resize}}    scaled to:  {{index . 0}}x{{index . 1}}
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
 {{end}}

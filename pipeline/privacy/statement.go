@@ -30,7 +30,8 @@ type Statement struct {
 	Delta          float64 `json:"delta"`
 	Adjacency      string  `json:"adjacency"`
 	Unit           string  `json:"unit"`
-	Accountant     string  `json:"accountant"` // name and version
+	UnitRule       string  `json:"unit_rule,omitempty"` // how the config groups images; "" in releases up to 2e45fd8
+	Accountant     string  `json:"accountant"`          // name and version
 	// The same charges by Rényi DP alone: an independent upper bound.
 	RDPEpsilonGranted float64 `json:"rdp_epsilon_granted"`
 	RDPEpsilonSpent   float64 `json:"rdp_epsilon_spent"`

@@ -129,7 +129,7 @@ func TestStatementSaysWhatTheBestTestFinds(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, err := s.Markdown()
-	const want = "finds at most 37.3 % of members if it wrongly accuses 1 % of outsiders, and at most 13.8 % if it accuses 0.1 %"
+	const want = "at most 37.3 %, if false alarms in its absence have a probability of 1 %, and of at most 13.8 % if they have 0.1 %"
 	if err != nil || !strings.Contains(string(text), want) || !strings.Contains(string(text), "by equal pixels alone") {
 		t.Errorf("%v\n%s", err, text)
 	}

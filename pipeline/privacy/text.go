@@ -2,9 +2,11 @@ package privacy
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"text/template"
 
 	"github.com/dploda/dploda/dp/ledger"
@@ -29,8 +31,9 @@ var markdown = template.Must(template.New("PRIVACY.md").Funcs(template.FuncMap{"
 
 {{if eq .Unit "image"}}**The unit of protection is one image.** A person with m images in the data is
 protected correspondingly less: at most m·ε, with a larger δ.
-{{else}}**The unit of protection is all images of one unit** (for example of one patient).
-How many they are does not matter.
+{{else}}**The unit of protection is all images of one unit**, however many they are.
+{{with .UnitRule}}A unit is {{.}}.
+{{end}}A person with several units in the data is protected correspondingly less.
 {{end}}
 This run is (ε, δ)-differentially private with **ε = {{up .EpsilonGranted}}** at
 **δ = {{printf "%g" .Delta}}** (granted: every planned step and the reserve; the run's budget
@@ -132,7 +135,8 @@ func (s *Statement) InWords() string {
 		question += ", rather than another one in its place"
 	}
 	return fmt.Sprintf("someone who has this folder, and even knows all the other images, wants to tell whether one %s %s. "+
-		"The best possible test %s. Guessing finds as large a share of members as it accuses of outsiders.", s.Protected(), question, s.Membership)
+		"The best possible test %s. For guessing, both probabilities are equal. "+
+		"This compares the same %[1]s, present or absent: people in the data may still be told from others by what they have in common.", s.Protected(), question, s.Membership)
 }
 
 // Definition is what (ε, δ) means, in one sentence.
@@ -148,14 +152,30 @@ func (s *Statement) Definition() string {
 // UnitInWords says whom the promise protects.
 func (s *Statement) UnitInWords() string {
 	if s.Unit == ledger.UnitGroup.String() {
-		return "The unit of protection is all images of one unit, such as a patient or a scan: someone with several units in the data is protected less."
+		return "The unit of protection is " + cmp.Or(s.UnitRule, "all images of one unit, as their owner grouped them") + ": someone with several units in the data is protected less."
 	}
 	return "The unit of protection is one image, not one person: someone with several images in the data is protected less."
+}
+
+// Assumptions are those on the run's public inputs. Each continues "The guarantee".
+func (s *Statement) Assumptions() (all []string) {
+	if a := s.Base.Autoencoder; a != nil {
+		all = append(all, "holds only if the public autoencoder (sha256 "+a.SHA256+") has not learned from the private images")
+	}
+	for _, line := range s.ThreatModel {
+		if strings.HasPrefix(line, "holds only if") {
+			all = append(all, line)
+		}
+	}
+	return all
 }
 
 // InShort is the promise for a page about something else, in Markdown.
 func (s *Statement) InShort() string {
 	text := fmt.Sprintf("(ε, δ)-differentially private with **ε = %s** at **δ = %g**.\n%s\nIn words: %s", Up(s.EpsilonGranted), s.Delta, s.UnitInWords(), s.InWords())
+	for _, assumption := range s.Assumptions() {
+		text += "\nThe guarantee " + assumption + "."
+	}
 	if len(s.EarlierAdapters) > 0 {
 		text += "\nWhat earlier runs on private images spent, on whose models this one is built, **adds to this ε**."
 	}

@@ -16,8 +16,11 @@ import (
 // Tags of DICOM PS3.6: group and element.
 const (
 	dicomSyntax       = 0x0002_0010
+	dicomImageType    = 0x0008_0008
+	dicomClassUID     = 0x0008_0016
 	dicomInstanceUID  = 0x0008_0018
 	dicomModality     = 0x0008_0060
+	dicomDescription  = 0x0008_103e // of the series
 	dicomPatientID    = 0x0010_0020
 	dicomStudyUID     = 0x0020_000d
 	dicomSeriesUID    = 0x0020_000e
@@ -36,6 +39,7 @@ const (
 	dicomSigned       = 0x0028_0103
 	dicomPadding      = 0x0028_0120
 	dicomPaddingLimit = 0x0028_0121
+	dicomBurnedIn     = 0x0028_0301
 	dicomCentre       = 0x0028_1050
 	dicomWidth        = 0x0028_1051
 	dicomIntercept    = 0x0028_1052
@@ -59,6 +63,7 @@ const (
 
 // dicomKept are the tags that are kept beside those of the groups that describe pixels.
 var dicomKept = []uint32{
+	dicomImageType, dicomClassUID, dicomDescription,
 	dicomInstanceUID, dicomModality, dicomPatientID, dicomStudyUID, dicomSeriesUID, dicomNumber, dicomPosition, dicomOrientation, dicomSharedFacts, dicomFrameFacts,
 }
 
@@ -165,7 +170,8 @@ type dicomFile struct {
 	pixels    []byte   // with a compressed syntax, the fragments
 	fragments [][]byte // the table of frames, and then each fragment
 	implicit  bool
-	words     bool // pixels are of the type OW
+	words     bool        // pixels are of the type OW
+	unread    dicomReader // what follows the last tag that was asked for
 	// novel says that earlier releases refused the file.
 	novel bool
 }
@@ -236,6 +242,7 @@ func readDICOMUpTo(last uint32, content []byte, m *lease) (*dicomFile, error) {
 			f.facts[e.tag] = e.value
 		}
 		if e.tag == last {
+			f.unread = *r
 			break
 		}
 	}

@@ -38,6 +38,9 @@ func Check(y Layout, dir string, part Part, names []string, checks Checks) error
 	if c.pattern, err = ParsePaths(cmp.Or(y.Paths, "CLASS/*"), l.Classes); err != nil {
 		return err
 	}
+	if y.Table.Folder > 0 {
+		return cmp.Or(c.places(), c.sharedFolders(), c.links(), c.members(), c.unmountedArchives())
+	}
 	return cmp.Or(c.places(), c.sharedRows(), c.foreignRows(), c.links(), c.members(), c.renamed(), c.unmountedArchives())
 }
 
@@ -68,10 +71,7 @@ func (c checker) sharedRows() (err error) {
 		if !c.LeaveOut && !t.test && c.part == Train {
 			continue
 		}
-		scope := Split{Train: path.Dir(t.file)} // a table among its images is for that folder alone
-		if len(t.images) == 0 || !scope.Trains(path.Dir(t.images[0])) {
-			scope.Train = "."
-		}
+		scope := t.scope()
 		own, all := len(t.images), slices.Clone(t.images)
 		for _, f := range c.images {
 			if _, listed := slices.BinarySearch(t.images, f.Path); !listed && scope.Trains(path.Dir(f.Path)) {

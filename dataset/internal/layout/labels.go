@@ -97,6 +97,15 @@ type matchedTable struct {
 	taken         []pairing
 }
 
+// scope is the folder that a table is for: its own if it lies among its images, and else all.
+func (t matchedTable) scope() Split {
+	own := Split{Train: path.Dir(t.file)}
+	if len(t.images) == 0 || !own.Trains(path.Dir(t.images[0])) {
+		return Split{Train: "."}
+	}
+	return own
+}
+
 // pairing is a row and an image that took it.
 type pairing struct{ row, image int }
 
@@ -120,7 +129,7 @@ func (r *labelReader) read(file string, test bool) error {
 	}
 	var taken []pairing
 	seen := make([]*verdict, len(r.Images))
-	blockers := r.matcher.Match(cells, r.spec.Match, func(row int, images []int, stray bool) {
+	blockers := r.match(cells, r.spec.Match, func(row int, images []int, stray bool) {
 		v := verdicts[row]
 		if len(images) > 1 { // a file that is no image takes no row from one
 			images = slices.DeleteFunc(images, func(i int) bool { return !isImage(r.Dir, r.Images[i].Path) })
@@ -160,12 +169,21 @@ func (r *labelReader) read(file string, test bool) error {
 		r.noteConflict("the images in a folder %s keep rows of %s from images of the same name elsewhere: say with data.table.match: path or name what is meant", blockers[0], file)
 	}
 	if quoted != nil {
-		r.matcher.Match(quoted, cmp.Or(r.spec.Match, ByName), func(_ int, images []int, _ bool) {
+		r.match(quoted, cmp.Or(r.spec.Match, ByName), func(_ int, images []int, _ bool) {
 			if i := slices.IndexFunc(images, func(i int) bool { return seen[i] == nil }); i >= 0 {
 				r.noteConflict("the row of %s in %s lies inside a cell of another row: remove the stray quotation mark or line break before it", r.Images[images[i]].Path, file)
 			}
 		})
 	}
+	return nil
+}
+
+// match is Matcher.Match, also for rows that name folders.
+func (r *labelReader) match(cells []string, rule string, take func(row int, images []int, stray bool)) (blockers []string) {
+	if r.spec.Folder == 0 {
+		return r.matcher.Match(cells, rule, take)
+	}
+	NewFolders(r.matcher.images, r.spec.Folder).Match(cells, func(row, image int) { take(row, []int{image}, false) })
 	return nil
 }
 

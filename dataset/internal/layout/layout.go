@@ -23,6 +23,7 @@ type Layout struct {
 	Ignore      []string
 	FollowLinks bool
 	Slices      codec.Slices
+	SkipDICOM   []string
 	Manifest    string
 }
 
@@ -32,6 +33,7 @@ type Table struct {
 	Sheet              string
 	NoHeader           bool
 	Separator, Match   string
+	Folder             int
 }
 
 // Format is how a file of the table's kind is parsed.
@@ -62,6 +64,9 @@ func (y Layout) Lines() (all []string) {
 		say("a column for each class in %s, which names the images in %q", file, y.Table.Image)
 	case y.Paths != "":
 		say("paths like %q", y.Paths)
+	}
+	if y.Table.Folder > 0 {
+		say("a row for each folder of images")
 	}
 	s := y.Split
 	if s.Train != "" && s.Train != "." {

@@ -76,6 +76,9 @@ func NewMatcher(images, omitted []string) *Matcher {
 	return m
 }
 
+// Images are the paths that were indexed.
+func (m *Matcher) Images() []string { return m.images }
+
 func loose(at string) string { return Stem(folded(at)) }
 
 func folded(text string) string { return strings.ToLower(norm.NFC.String(text)) }

@@ -115,10 +115,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 		case i == f.image || i == split || c.name == "" || c.values == nil:
 		case splitName.MatchString(name) && len(c.values) > 1 && !strings.EqualFold(c.name, given.Label):
 			p.Remarks = append(p.Remarks, fmt.Sprintf("all rows of %s are trained on, whatever its column %q says: hold some out with data.split.test_column and test_values", f.spec.File, c.name))
-		case personCell.MatchString(name):
-			if len(c.values) < f.rows {
-				p.Remarks = append(p.Remarks, fmt.Sprintf("%s has a column %q, in which several images have the same value: if that is one person, say so with data.units: %s and data.unit_column: %s; the promise then covers a person, and data.nominal_size counts persons", f.spec.File, c.name, f.spec.File, c.name))
-			}
+		case isUnitColumn(c.name):
 		case labelName.MatchString(name):
 			called = append(called, i)
 		case c.isOnes():

@@ -52,7 +52,7 @@ func TestTablesOfLabels(t *testing.T) {
 		}, `classes in the column "label" of "labels.csv", which names the images in "image"; 3.jpg has two classes in the table; keep one of its rows; 4.jpg has no class in the table; give it a row, name such files in data.ignore, or move them away; a 2; b 1`},
 		{"patients", testfiles.Numbered(4, "#.jpg"), map[string]string{
 			"labels.csv": rows("image,patient_id,label", "0,7,a", "1,7,a", "2,8,b", "3,8,b"),
-		}, `classes in the column "label" of "labels.csv", which names the images in "image"; a 2; b 2; says: labels.csv has a column "patient_id", in which several images have the same value: if that is one person, say so with data.units: labels.csv and data.unit_column: patient_id; the promise then covers a person, and data.nominal_size counts persons`},
+		}, `classes in the column "label" of "labels.csv", which names the images in "image"; a 2; b 2`},
 		{"a counter before the names", testfiles.Numbered(4, "#.jpg"), map[string]string{"l.csv": rows(",name,label", "0,3.jpg,a", "1,2.jpg,b", "2,1.jpg,b", "3,0.jpg,b")},
 			`classes in the column "label" of "l.csv", which names the images in "name"; a 1; b 3`},
 		{"two columns of numbers", testfiles.Numbered(4, "#.jpg"), map[string]string{"l.csv": rows("id,case,label", "0,3,a", "1,2,b", "2,1,b", "3,0,b")},

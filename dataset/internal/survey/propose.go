@@ -109,9 +109,12 @@ func propose(t datadir.Dir, known layout.Layout, units Units) (*Proposal, error)
 	if err != nil {
 		return nil, err
 	}
-	if known.Paths == "" {
-		masks, doubtful := masksOf(all)
-		p.Layout.Ignore = slices.Concat(known.Ignore, masks, companionsOf(all))
+	masks, doubtful := masksOf(all)
+	if p.declareNNUNet(all); p.Layout.Paths != "" {
+		masks = sparingClasses(masks, t, p.Layout)
+	}
+	p.Layout.Ignore = slices.Concat(known.Ignore, masks, companionsOf(all))
+	if p.Layout.Paths == "" {
 		t.Ignore = p.Layout.Ignore
 		all = unignored(t, all)
 		if err := proposeClasses(t, p, all); err != nil || p.Within != "" {
@@ -120,8 +123,6 @@ func propose(t datadir.Dir, known layout.Layout, units Units) (*Proposal, error)
 		if len(doubtful) > 0 && p.Layout.Table.File == "" && p.Layout.Paths == "" {
 			p.ask("%s may hold masks, or a class: say --ignore %s (data.ignore) for masks, or --paths 'CLASS/*' if each folder is a class", layout.Joined(layout.Quoted(doubtful)), terminal.Quote(doubtful[0]))
 		}
-	} else if !strings.Contains(path.Base(known.Paths), "CLASS") { // else "mask" may be a class
-		p.Layout.Ignore = slices.Concat(known.Ignore, maskFilesOf(unignored(t, slices.Clone(all))))
 	}
 	t.Ignore = p.Layout.Ignore
 	if p.Layout.Split.Train == "" {

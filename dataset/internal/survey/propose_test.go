@@ -87,6 +87,7 @@ func TestFoldersAsPeopleHaveThem(t *testing.T) {
 		{"masks by name", testfiles.Numbered(2, "cat/#.png", "cat/#_mask.png", "cat/#_mask_1.png", "dog/#.png"), `without "*_mask*"; cat 2; dog 2`},
 		{"masks by folder", testfiles.Numbered(2, "cat/#.png", "dog/#.png", "masks/#.png"), `without "masks"; cat 2; dog 2`},
 		{"with and without a mask", testfiles.Numbered(2, "mask/#.png", "no_mask/#.png"), `mask 2; no_mask 2`},
+		{"the same, in the names too", testfiles.Numbered(2, "mask/#_mask.png", "no_mask/#.png"), `mask 2; no_mask 2`},
 		{"images and masks", testfiles.Numbered(2, "images/#.png", "masks/#.png"), `without "masks"; images 2`},
 		{"images and ground truth", testfiles.Numbered(2, "JPEGImages/#.jpg", "SegmentationClass_GroundTruth/#_segmentation.png"), `without "*_segmentation*" and "SegmentationClass_GroundTruth"; JPEGImages 2`},
 		{"boxes", testfiles.Numbered(3, "images/#.jpg", "labels/#.txt"), `paths like "**"; images 3; asks for --paths '**'`},

@@ -19,14 +19,14 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 	stems, partners := map[string]bool{}, map[string]string{} // the latter with their folders
 	files := map[string][]string{}                            // of folders that are called after masks
 	for _, f := range all {
-		folder, stem := path.Base(path.Dir(f.Path)), layout.Stem(path.Base(f.Path))
+		folder, stem := tellingFolder(f.Path), layout.Stem(path.Base(f.Path))
 		if !datadir.MayBeImage(f.Path) {
 			continue
 		}
 		if stems[stem] = true; maskFolder.MatchString(folder) {
 			files[folder] = append(files[folder], stem)
 		} else {
-			partners[stem] = folder
+			partners[stem], partners[channelNumber.ReplaceAllString(stem, "")] = folder, folder
 		}
 	}
 	found := map[string]bool{}
@@ -48,7 +48,7 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 			if ok {
 				paired++
 			}
-			if collectionName.MatchString(partner) {
+			if collectionName.MatchString(partner) || partner == nnUNetTrain {
 				generic++
 			}
 		}
@@ -59,8 +59,67 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 			doubtful = append(doubtful, folder)
 		}
 	}
+	maps.DeleteFunc(found, func(pattern string, _ bool) bool { // "*_mask*" must not take the class no_mask with it
+		return strings.HasPrefix(pattern, "*") && slices.ContainsFunc(all, func(f datadir.File) bool {
+			folder := path.Base(path.Dir(f.Path))
+			matches, _ := path.Match(pattern, folder)
+			return matches && !found[layout.Literal(folder)] && datadir.MayBeImage(f.Path) && !maskFile.MatchString(layout.Stem(path.Base(f.Path)))
+		})
+	})
 	slices.Sort(doubtful)
 	return slices.Sorted(maps.Keys(found)), doubtful
+}
+
+// tellingFolder is the name of a file's folder, or of one further up that holds only masks, as in Masks/CLASS.
+func tellingFolder(file string) string {
+	for dir := path.Dir(file); dir != "." && !imagesFolder.MatchString(path.Base(dir)); dir = path.Dir(dir) {
+		if onlyMasks.MatchString(path.Base(dir)) {
+			return path.Base(dir)
+		}
+	}
+	return path.Base(path.Dir(file))
+}
+
+// sparingClasses removes the patterns that would leave a class of a declared layout without images:
+// its owner asks for those files.
+func sparingClasses(patterns []string, t datadir.Dir, y layout.Layout) []string {
+	if patterns == nil {
+		return nil
+	}
+	l, err := layout.ListDir(y, borrowed(t), layout.Train, nil)
+	if err != nil {
+		return patterns // the survey reports it
+	}
+	return slices.DeleteFunc(patterns, func(pattern string) bool {
+		t.Ignore = []string{pattern}
+		left := map[int]bool{}
+		for _, f := range l.Images {
+			if f.Unusable == "" && !slices.ContainsFunc(strings.Split(path.Join(l.Root, f.Path), "/"), t.Ignores) {
+				left[f.Class] = true
+			}
+		}
+		return len(left) < len(l.Classes)
+	})
+}
+
+// nnU-Net keeps imagesTr/CASE_0000 with labelsTr/CASE, and test images in imagesTs.
+const nnUNetTrain, nnUNetTest = "imagesTr", "imagesTs"
+
+var channelNumber = regexp.MustCompile(`_\d{4}$`)
+
+// declareNNUNet reads such a data set as one class, unless a table may hold others.
+func (p *Proposal) declareNNUNet(all []datadir.File) {
+	has := func(folder string) bool {
+		return slices.ContainsFunc(all, func(f datadir.File) bool { return path.Dir(f.Path) == folder })
+	}
+	if y := &p.Layout; has(nnUNetTrain) && y.Paths == "" && y.Split.Train == "" {
+		if y.Table == (layout.Table{}) && !slices.ContainsFunc(layout.Paths(all), datadir.IsTable) {
+			y.Paths = "*"
+		}
+		if y.Split.Train = nnUNetTrain; has(nnUNetTest) && y.Split.Test == nil {
+			y.Split.Test = []string{nnUNetTest}
+		}
+	}
 }
 
 // maskFilesOf are patterns for masks that lie in one folder with their images, where both are called
@@ -93,10 +152,10 @@ func maskFilesOf(all []datadir.File) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-const maskWords = `masks|ground[-_ ]?truths?|gt|segmentations?|annotations?|overlays|labels`
+const maskWords = `masks|ground[-_ ]?truths?|gt|segmentations?|annotations?|overlays|labels(t[rs])?|segmentation(class|object)`
 
 var (
-	maskFile   = regexp.MustCompile(`(?i)^(.+?)([-_ .](?:mask|segmentation|seg|gt|ground_?truth|annotation|overlay|trimap|label)s?)(?:[-_ ]?\d+)?$`)
+	maskFile   = regexp.MustCompile(`(?i)^(.+?)([-_ .](?:mask|segmentation|seg|gt|ground_?truth|annotation|overlay|trimap|superpixel|label)s?)(?:[-_ ]?\d+)?$`)
 	onlyMask   = regexp.MustCompile(`(?i)^((?:mask|segmentation|seg|gt|ground_?truth|label)s?\.|segmentation[-_])`)
 	maskFolder = regexp.MustCompile(`(?i)^(.*[^a-z])?(mask|label|seg|` + maskWords + `)$`)
 	onlyMasks  = regexp.MustCompile(`(?i)^((train|training|test|val|validation|binary|seg|segmentation)[-_ .]*)?(` + maskWords + `)$`)

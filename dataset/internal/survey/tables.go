@@ -72,6 +72,9 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	if others := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return isTestTable(one.Layout.Table.File) }); len(others) > 0 {
 		sensible = others
 	}
+	if ofImages := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return one.Layout.Table.Folder > 0 }); len(ofImages) > 0 {
+		sensible = ofImages
+	}
 	switch len(sensible) {
 	case 0:
 		if p.Layout.Table.File == "" && p.askAboutCOCO(t, s.tables) {
@@ -139,6 +142,9 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 				mine = append(mine, f.Path)
 			}
 		}
+		if mine == nil && folder != "." {
+continue
+}
 		sheets, err := s.read(file, layout.NewMatcher(mine, nil))
 		if err != nil {
 			return nil, fmt.Sprintf("%s: %v", file, err)
@@ -214,7 +220,8 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 	if f.image, f.rival = rows.Column(spec.Image), -1; spec.Image == "" || f.image < 0 {
 		f.image, f.rival = layout.ImageColumn(rows, m, -1)
 	}
-	if f.spec = spec; f.image < 0 {
+	f.spec = spec
+	if s.findFolderRows(f, m); f.image < 0 {
 		return f, nil
 	}
 	// The first line may be of an image that is missing: an ending shows that, too.
@@ -233,7 +240,16 @@ var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[
 // training folder.
 func (s tableSurvey) findTestTables(p *Proposal) {
 	split := &p.Layout.Split
-	m := layout.NewMatcher(layout.Paths(s.images), nil)
+	find := layout.NewMatcher(layout.Paths(s.images), nil).Find
+	if level := p.Layout.Table.Folder; level > 0 {
+		folders := layout.NewFolders(layout.Paths(s.images), level)
+		find = func(cell string) int {
+			if found := folders.Find(cell); found != nil {
+				return folders.Images[found[0]][0]
+			}
+			return layout.None
+		}
+	}
 	for _, file := range s.tables {
 		if file == p.Layout.Table.File || !isTestTable(file) || s.known.Split.TestTables != nil {
 			continue
@@ -246,7 +262,7 @@ func (s tableSurvey) findTestTables(p *Proposal) {
 			if err != nil {
 				break
 			}
-			if i := m.Find(row.Cells[rows.Column(column)]); i >= 0 && split.Trains(path.Dir(s.images[i].Path)) {
+			if i := find(row.Cells[rows.Column(column)]); i >= 0 && split.Trains(path.Dir(s.images[i].Path)) {
 				split.TestTables = append(split.TestTables, file)
 				break
 			}
@@ -289,7 +305,7 @@ func (s tableSurvey) settle(p *Proposal) {
 	var best *layout.Listing
 	most := -1
 	rules := []string{layout.ByPath, layout.ByName}
-	if rule := s.known.Table.Match; rule != "" {
+	if rule := s.known.Table.Match; rule != "" || p.Layout.Table.Folder > 0 {
 		rules = []string{rule}
 	}
 	y := p.Layout
@@ -332,4 +348,5 @@ func (s tableSurvey) settle(p *Proposal) {
 		p.Classes = best.Classes
 	}
 	p.judgeNumbers(best.Classes)
+	p.judgeLists(best.Classes)
 }

@@ -35,6 +35,7 @@ func UnitsInNames(images []datadir.File) []string {
 var (
 	personInName = regexp.MustCompile(`(?i)(?:^|[^a-z])((?:patient|pat|pt|pid|mrn|subject|subj|sub|person|participant|case|donor|customer|user|mouse|animal)(?:[-_ ]?id)?[-_ #]?)[a-z]{0,3}\d+([-_ .(])`)
 	partInName   = regexp.MustCompile(`(?i)(?:([-_ .])|\d)(slice|frame|tile|patch|view|visit|page|z)[-_ ]?\d`)
+	onlyAPart    = regexp.MustCompile(`(?i)^((slice|frame|tile|patch|view|page|z)[-_ ]?\d+|image|img)$`)
 	firstNumber  = regexp.MustCompile(`\d[^_ ]*([_ ])|\d[^-]*(-)`)
 	dateInName   = regexp.MustCompile(`(^|\D)(19|20)\d\d-?[01]\d-?[0-3]\d$`)
 )
@@ -71,7 +72,7 @@ func groupsOf(images []datadir.File, pattern string) (units []string, example st
 	names, classes, first, matched := map[string]bool{}, map[int]bool{}, map[group]string{}, 0
 	for _, f := range images {
 		g := group{p.Match(f.Path), f.Class}
-		if g.unit == "" || dateInName.MatchString(g.unit) {
+		if g.unit == "" || dateInName.MatchString(g.unit) || onlyAPart.MatchString(g.unit) {
 			continue
 		}
 		matched++

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -32,6 +33,7 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 		refusal.Detail = strings.Join(append([]string{refusal.Detail}, look...), "\n")
 		return nil, refusal
 	}
+	notes = append(notes, data.Images.(*dataset.Opened).AboutUnits(data.Units)...)
 	r, err := runplan.Resolve(spec)
 	if err != nil {
 		return append(notes, look...), nil // the forecast says why there is no such run

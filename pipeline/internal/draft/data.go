@@ -20,17 +20,18 @@ var dataTemplate string
 
 // dataValues are what only the section data of the template names.
 type dataValues struct {
-	Layout     dataset.Layout
-	Reading    []string // the layout in words
-	Units      dataset.Grouping
-	Grouped    bool   // by Units, or as the slices of volumes
-	ReadOff    string // the keys that follow from the images
-	SkipChecks []string
-	Manifest   string
+	Layout       dataset.Layout
+	Reading      []string // the layout in words
+	Units        dataset.Grouping
+	Grouped      bool   // by Units, or as the slices of volumes
+	ReadOff      string // the keys that follow from the images
+	SkipChecks   []string
+	Manifest     string
+	UnitFallback string
 }
 
 func (d *draft) dataValues() dataValues {
-	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest}
+	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback}
 }
 
 func (d *draft) grouped() bool { return d.grouping != dataset.Grouping{} || d.found.Slices.Count > 0 }
@@ -42,7 +43,7 @@ func (d *draft) readOff() string {
 		name    string
 		written bool
 	}{
-		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0},
+		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
 	} {
 		if k.written {
 			keys = append(keys, k.name)
@@ -60,14 +61,28 @@ func survey(dir string, o Options) (*draft, error) {
 	if o.Known == nil {
 		o.Known = new(dataset.Known)
 	}
+	margins, ok := config.Margins(o.CropMargins).Percent()
+	if !ok {
+		return nil, terminal.Usage(fmt.Errorf("--crop-margins %s, unlike %q", config.MarginsForm, o.CropMargins))
+	}
+	crop := func(height, width *int) {
+		box := dataset.Transform{CropMargins: margins}.WithinMargins(*height, *width)
+		*height, *width = box.Dy(), box.Dx()
+	}
 	known := *o.Known
-	grouping := dataset.Grouping{File: o.Units, Column: o.UnitColumn, Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray}
+	grouping := dataset.Grouping{File: o.Units, Column: o.UnitColumn, Folder: max(o.UnitFolder, 0), Tag: o.UnitTag, Pattern: o.UnitPattern, Array: o.UnitArray, EmptyIsOwn: o.UnitFallback != ""}
 	known.Grouped, known.Units = grouping != dataset.Grouping{}, grouping
 	var images []dataset.Traits
-	known.Each = func(t dataset.Traits) { images = append(images, t) }
+	known.Each = func(t dataset.Traits) {
+		crop(&t.Height, &t.Width)
+		images = append(images, t)
+	}
 	found, err := dataset.SurveyAs(folder, known)
 	if err != nil {
 		return nil, terminal.Usage(err)
+	}
+	for i := range found.Sizes {
+		crop(&found.Sizes[i].Height, &found.Sizes[i].Width)
 	}
 	if within, err := filepath.Rel(folder, found.Folder); err == nil && within != "." {
 		dir = filepath.Join(dir, within)
@@ -131,7 +146,7 @@ func (d *draft) namesToIgnore() (names []string) {
 		for _, class := range d.found.Classes {
 			rest = strings.ReplaceAll(rest, strings.ToLower(class), "")
 		}
-		if !strings.HasPrefix(name, "*") && !slices.Contains(d.Known.Ignore, name) && !besideImages.MatchString(rest) {
+		if !strings.HasPrefix(name, "*") && !slices.Contains(d.Known.Ignore, name) && !besideImages.MatchString(rest) && !besideImages.MatchString(strings.ToLower(name)) {
 			names = append(names, fmt.Sprintf("%q", name))
 		}
 	}
@@ -139,7 +154,7 @@ func (d *draft) namesToIgnore() (names []string) {
 }
 
 // besideImages are names that tell of nobody: what usually lies beside images.
-var besideImages = regexp.MustCompile(`^[-_ .]*((masks?|ground|truths?|gt|seg|segmentations?|annotations?|overlays?|labels?|boxes|bbox(es)?|captions?|notes?|docs?|documents?|documentation|readme|licen[cs]es?|info|meta|metadata|data|raw|images?|texts?|txt|csv|xml|json|ya?ml|tables?|lists?|splits?|scripts?|code|src|tools?|models?|results?|reports?|logs?|misc|other|old|backup|te?mp)[-_ .]*)*$`)
+var besideImages = regexp.MustCompile(`^[-_ .]*((masks?|ground|truths?|gt|seg|segmentations?|annotations?|overlays?|labels?(t[rs])?|train|training|test|val|validation|binary|class|object|trimaps?|boxes|bbox(es)?|captions?|notes?|docs?|documents?|documentation|readme|licen[cs]es?|info|meta|metadata|data|raw|images?|texts?|txt|csv|xml|json|ya?ml|tables?|lists?|splits?|scripts?|code|src|tools?|models?|results?|reports?|logs?|misc|other|old|backup|te?mp)[-_ .]*)*$`)
 
 // unitName is the word for what the nominal size counts.
 func (d *draft) unitName() string {

@@ -53,11 +53,13 @@ type Options struct {
 	UnitPattern       string // data.unit_pattern, likewise
 	UnitArray         string // data.unit_array, likewise
 	Units, UnitColumn string // data.units and data.unit_column, likewise
+	UnitFallback      string // data.unit_fallback
 	// Channels, Window, Background and Resize declare these keys of data.transform. Those that are
 	// zero are read off the images.
 	Channels, Window, Background string
 	Resize                       [2]int
 	Fill                         bool   // data.transform.fill
+	CropMargins                  string // data.transform.crop_margins
 	SkipChecks                   string // data.skip_checks, separated by commas
 	ScoreOn                      string // "test" or "held-out"; "": the folder's test images if they are enough
 	ContactSheet                 string // the PNG file to write with some of the transformed images; "": none

@@ -26,9 +26,7 @@ const (
 // fitImages chooses the transform and the shape at which the base works. For image files it always
 // sets channels and size, so that the config does not tell whether some file is unlike the others.
 func (d *draft) fitImages() error {
-	if err := d.askOfMasks(); err != nil {
-		return err
-	}
+	d.transform.CropMargins = config.Margins(d.CropMargins)
 	d.chooseTones()
 	own, multiple, c := d.base.Traits.Image, d.base.SideMultiple(), d.chooseChannels()
 	canvas := [2]int{own[1], own[2]}

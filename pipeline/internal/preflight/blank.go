@@ -51,6 +51,9 @@ func blankRemedy(t config.Transform) string {
 	if t.Background != "" {
 		remedies = append(remedies, fmt.Sprintf("choose the other data.transform.background (--background) if they are drawn in %s", t.Background))
 	}
+	if t.CropMargins != "" {
+		remedies = append(remedies, "narrow data.transform.crop_margins")
+	}
 	if t.Crop != nil {
 		remedies = append(remedies, "widen data.transform.crop")
 	}

@@ -20,10 +20,15 @@ type Data struct {
 	Config config.Data
 	Images dataset.Dataset
 	Units  *dataset.Units
+
+	census dataset.Census
 }
 
 // problem is what a check found. Only the evidence holds names and counts.
-type problem struct{ cause, evidence, remedy string }
+type problem struct {
+	cause, evidence, remedy string
+	minor                   bool // it only warns
+}
 
 var checks = []struct {
 	name string
@@ -33,15 +38,21 @@ var checks = []struct {
 	{config.CheckNominalSize, Data.fewUnits},
 	{config.CheckEmptyClass, Data.emptyClass},
 	{config.CheckUnitNames, Data.unitsAsClasses},
+	{config.CheckGrouping, Data.ungrouped},
+	{config.CheckMasks, Data.masks},
+	{config.CheckScouts, Data.scouts},
 }
 
 // refusal is the same for every check, so that logs do not tell which one failed.
 const refusal = "the private images failed the check before the first charge, and nothing was spent: " +
-	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class has no image, or the classes are the units"
+	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class has no image, the classes are the units, the units group nothing, or masks or scouts lie among them"
 
 // Check returns an *owner.Error if a run would waste its budget or publish the names of units. For
 // public images, and for the checks in data.skip_checks, it returns warnings instead.
 func (d Data) Check() (warnings []string, err error) {
+	if opened, ok := d.Images.(*dataset.Opened); ok {
+		d.census = opened.Census(d.Units)
+	}
 	var failed, summaries, details []string
 	for _, c := range checks {
 		p := c.find(d)
@@ -49,13 +60,13 @@ func (d Data) Check() (warnings []string, err error) {
 			continue
 		}
 		detail := fmt.Sprintf("%s (%s): %s", p.cause, p.evidence, p.remedy)
-		if d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
+		if p.minor || d.Config.Public || slices.Contains(d.Config.SkipChecks, c.name) {
 			warnings = append(warnings, "WARNING: "+detail)
 			continue
 		}
 		failed, summaries, details = append(failed, c.name), append(summaries, p.cause+": "+p.remedy), append(details, detail)
 	}
-	warnings = append(warnings, d.smallClasses()...)
+	warnings = slices.Concat(warnings, d.smallClasses(), d.aboutFiles())
 	if failed == nil {
 		return warnings, nil
 	}
@@ -91,7 +102,7 @@ func (d Data) emptyClass() *problem {
 	default:
 		remedy = "number the labels from 0 without a gap, and give data.class_names (--class) one name for each"
 	}
-	return &problem{"a class has no image, so its share of the synthetic images would show nothing", d.classesOfSize(units, 0, 0), remedy}
+	return &problem{cause: "a class has no image, so its share of the synthetic images would show nothing", evidence: d.classesOfSize(units, 0, 0), remedy: remedy}
 }
 
 // smallClass is the number of units below which it may tell of a person that a class is not empty.

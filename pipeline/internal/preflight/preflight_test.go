@@ -31,7 +31,7 @@ func (s sample) data(t *testing.T) Data {
 		t.Fatal(err)
 	}
 	transform := config.Transform{Resize: []int{8, 8}, KeepProportions: true, Pad: []int{11, 11}}
-	return Data{config.Data{Units: "units.csv", NominalSize: s.nominal, Transform: transform}, m, dataset.Grouped(units)}
+	return Data{Config: config.Data{Units: "units.csv", NominalSize: s.nominal, Transform: transform}, Images: m, Units: dataset.Grouped(units)}
 }
 
 func TestCheck(t *testing.T) {

@@ -147,8 +147,9 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
 	s.Settings = &privacy.Settings{
 		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2],
-		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop,
+		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
+	s.UnitRule = r.Spec.Data.UnitRule()
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if r.Spec.Partial() {
 		s.OfShare(r.Spec.DataShare)

@@ -6,7 +6,9 @@ Errors quote no label, group, path or count, because a notebook saves them.
 import hashlib
 import numbers
 import os
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from pathlib import PurePath
 from typing import Any
 
 from dploda import people, pixels
@@ -16,6 +18,9 @@ from dploda.pairing import per_image, refuse_other_orders, scalar
 
 IMAGE_COLUMNS = ("image", "img", "path", "image_path", "file", "filename", "file_name", "filepath", "pixel_values")
 LABEL_COLUMNS = ("label", "labels", "class", "target")
+
+MASK_SUFFIX = re.compile(r"(?i)[-_ .](mask|segmentation|seg|gt)s?([-_ ]?\d+)?$")
+MASK_FOLDER = re.compile(r"(?i)masks|ground[-_ ]?truths?|gt|segmentations?|labels(t[rs])?")
 
 RANDOM = ("an item of the data set differs when it is read twice, so an interrupted run could not resume: "
           "remove its random transforms (the run does its own augmentation)")
@@ -54,6 +59,8 @@ class Examples:
             self.groups = [group_name(group) for group in (columns[group_column] if group_column else per_image(groups, "groups", data, paths))]
         files = [path or origin.path for path, origin in zip(paths, origins, strict=True)]
         self.remarks = people.remarks(columns | people.index_columns(data), files, self.units(), len(class_names))
+        if has_masks([PurePath(file) for file in files if file]):
+            self.remarks.append("some files are called like masks of others, and would be trained on: take them out")
         if groups is None and 2 in first:
             self.remarks.append("the items have more than an image and a label, and the rest is not used: if it says whose each image is, pass it as groups=")
 
@@ -130,7 +137,13 @@ def path_of(image: Any) -> str | None:
     return os.fsdecode(path) or None if isinstance(path, str | os.PathLike) else None
 
 
+def has_masks(files: Sequence[PurePath]) -> bool:
+    """The program judges by the pixels, and does not get these names."""
+    masks = {file for file in files if MASK_SUFFIX.search(file.stem) or MASK_FOLDER.fullmatch(file.parent.name)}
+    return bool({MASK_SUFFIX.sub("", file.stem) for file in masks} & {file.stem for file in files if file not in masks})
+
+
 def group_name(value: Any) -> str:
     if not isinstance(value, str | numbers.Real) or value != value or value == "":
-        raise ValueError("a group is missing, or is neither a string nor a number: every image needs one")
+        raise ValueError("a group is missing, or is neither a string nor a number: give every image one, of its own if it belongs to nobody else")
     return str(value)

@@ -9,13 +9,24 @@ from dploda.people import COUNT_PEOPLE, IN_NAMES, LESS_THAN_EPSILON
 
 ABOUT_PEOPLE = {
     "file names suggest": f"{IN_NAMES}. unit_pattern= makes part of the name the unit, as \"UNIT_slice*\" does; then let nominal_size count people",
-    "several images have the same value": f"a column of the table seems to name people with several images each: {LESS_THAN_EPSILON}. Pass it as unit_column=, {COUNT_PEOPLE}",
+    "the folders suggest": f"the folders suggest people or objects with several images each: {LESS_THAN_EPSILON}. Pass unit_folder=, {COUNT_PEOPLE}",
+    "several images have the same value": f"a column of a table seems to name people with several images each: {LESS_THAN_EPSILON}. "
+                                          f"Pass it as unit_column=, with units= for a second table, {COUNT_PEOPLE}",
     "the array .* is not used": f"an array seems to say whose each image is: {LESS_THAN_EPSILON}. Pass it as unit_array=, {COUNT_PEOPLE}",
 }
 
 SENTENCES = {
     r"DICOM \w+ of an earlier one|are of one series": "DICOM files of one patient, study or series are not one unit, so a person is protected less than ε says: "
                                                      f"pass unit_tag=\"PatientID\" (or StudyInstanceUID, SeriesInstanceUID), {COUNT_PEOPLE}",
+    "of two declared units": "a folder or a column seems to name people whose images lie in several units, and who are protected less than ε says: make it the unit",
+    "single slices are units": "single slices are units, since they share no series or unit with another file: group them by person with groups=, unit_tag= or unit_folder=",
+    "units group nothing": "each unit has a single image: take the units from something that a person's images share or, if each person has one image, leave them out",
+    "an image but no unit": "some images have an empty unit: fill it in or, if they belong to nobody else, pass unit_fallback=\"image\"",
+    "belong to no volume": "some files belong to no volume or series, so all of them are read, whatever slices= says",
+    "for their DICOM tags": "DICOM files such as scouts, dose pages and reports are not trained on: skip_dicom= chooses the kinds",
+    "DICOM scouts|kinds of their files": "the files are of several kinds, such as DICOM scouts or dose pages: pass skip_dicom=\"localizer,screen_save\", other kinds or \"none\"",
+    "burned-in text.*cut it off": "DICOM files declare burned-in text, whose strokes a run would spread over the images: crop_margins=\"top=12,left=5\" cuts off these percentages",
+    "burned-in text.*contact sheet": "DICOM files declare burned-in text: see with preview(contact_sheet=True) whether the cropping has removed all of it",
     "to an earlier one of the same class": "some images are there more than once, pixel for pixel: ε holds for each copy on its own. Remove the copies, and do not oversample",
     "augmented copy": "some files are called like augmented copies of others: ε holds for each copy on its own. Remove the copies",
     "under different labels": "some images are there more than once, pixel for pixel, under different labels: correct the labels",
@@ -51,7 +62,7 @@ SENTENCES = {
     "is no class of data.class_names|labels beyond": "a folder or a label is not in class_names: declare it, or leave it out with ignore=",
     "no folder for each class|folders within folders|folder within a class": "the folders do not show which images have which class: pass paths=, such as \"CLASS/*/*\", or table=",
     "no such table|has no column": "the table, or a column of it, is not there: check table=, image=, label= and unit_column=",
-    "masks": "masks may lie among the images: remove them, or leave them out of a folder with ignore=",
+    "masks seem|hold masks": "masks may lie among the images: remove them, or leave them out of a folder with ignore=. If they are none, pass skip_checks=\"masks\"",
     "^ *not used: ": "some files in the folder are not used",
     "would count twice": "a file is there twice through a link, so it would count twice: remove the link",
     "do not match data.unit_pattern": "some file names do not match unit_pattern=, which must cover the extension too",
@@ -68,7 +79,7 @@ SENTENCES = {
 }
 
 # The flags of init, by which a message that is not in the table still shows what it is about.
-FLAG = re.compile(r"--(archives|background|base|channels|fill|follow-links|gradients|hours|ignore|image|label|paths|resize|score-on|sheet|size|"
+FLAG = re.compile(r"--(archives|background|base|channels|crop-margins|fill|follow-links|gradients|hours|ignore|image|label|paths|resize|score-on|sheet|size|"
                   r"skip-checks|slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
 
 

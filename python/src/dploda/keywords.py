@@ -14,7 +14,7 @@ KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
         "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane"}
 FOR_FOLDERS = ("table", "image", "label", "sheet", "paths", "ignore", "train", "test", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
 REPEATED = ("class", "test", "ignore", "classes")
-JOINED = {"skip_checks": ",", "resize": "x", "window": ".."}
+JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
 ABSENT = object()
 

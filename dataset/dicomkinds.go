@@ -1,0 +1,109 @@
+package dataset
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// dicomFiles are those of a listing, with their tags. Unless slices are declared, names that end like
+// photographs are trusted, since no image then depends on another.
+func dicomFiles(l *layout.Listing) []taggedFile {
+	files := layout.Paths(l.Images)
+	if !l.Volumes {
+		files = slices.DeleteFunc(files, firstEnding.MatchString)
+	}
+	return slices.DeleteFunc(readTags(l, files), func(f taggedFile) bool { return f.Kind == "" })
+}
+
+// skipKinds removes the DICOM files of some kinds from a listing, each for its own tags alone. It returns
+// the usable ones that stay, and the paths of those that go.
+func skipKinds(l *layout.Listing, files []taggedFile, kinds []string) (kept []taggedFile, skipped []string) {
+	index := make(map[string]int, len(files))
+	for i, f := range files {
+		index[f.file] = i
+	}
+	rest := make([]datadir.File, 0, len(l.Images))
+	for _, f := range l.Images {
+		i, dicom := index[f.Path]
+		if dicom && slices.Contains(kinds, files[i].Kind) {
+			skipped = append(skipped, f.Path)
+			continue
+		}
+		if rest = append(rest, f); dicom && f.Unusable == "" {
+			kept = append(kept, files[i])
+		}
+	}
+	l.Images = rest
+	return kept, skipped
+}
+
+// proposeSkipped keeps acquired images, and the kind that is the best that most patients have. It names all
+// other kinds, found or not, since a config is public. others counts the files of other formats.
+func proposeSkipped(files []taggedFile, others int) (kinds []string, question string) {
+	best := map[string]int{}
+	for _, f := range files {
+		patient, rank := cmp.Or(f.Patient, f.Study, f.file), slices.Index(codec.Kinds, f.Kind)
+		if before, ok := best[patient]; f.Kind != codec.NonImage && (!ok || rank < before) {
+			best[patient] = rank
+		}
+	}
+	votes := make([]int, len(codec.Kinds))
+	for _, rank := range best {
+		votes[rank]++
+	}
+	main, few := slices.Index(votes, slices.Max(votes)), min((len(best)+others)/10, 5)
+	if len(best)+few <= others || len(best) == 0 {
+		return nil, ""
+	}
+	kinds = slices.DeleteFunc(slices.Clone(codec.Kinds[1:]), func(kind string) bool { return kind == codec.Kinds[main] })
+	if 10*votes[main] < 9*len(best) || len(best) < others+few {
+		question = fmt.Sprintf("patients differ in the kinds of their files, of which those in DICOM are %s: say with --skip-dicom (data.skip_dicom) which kinds are not trained on, such as --skip-dicom %s, or none",
+			countKinds(files, codec.Kinds), strings.Join(kinds, ","))
+	}
+	return kinds, question
+}
+
+// countKinds lists the files of some kinds, with an example of each; "" if there are none.
+func countKinds(files []taggedFile, kinds []string) string {
+	var parts []string
+	for _, kind := range kinds {
+		var found Examples
+		for _, f := range files {
+			found.addIf(f.Kind == kind, f.file)
+		}
+		if found.Count > 0 {
+			parts = append(parts, fmt.Sprintf("%s (%s, such as %s)", kind, terminal.Count(found.Count, "file"), found.First))
+		}
+	}
+	return layout.Joined(parts)
+}
+
+func aboutSkipped(files []taggedFile, kinds []string) []string {
+	if found := countKinds(files, kinds); found != "" {
+		return []string{"not trained on, for their DICOM tags (data.skip_dicom): " + found}
+	}
+	return nil
+}
+
+// selectDICOM leaves the files in a surveyed listing that a run would read, and notes how it chose them.
+func (f *Found) selectDICOM(l *layout.Listing) []series {
+	files := dicomFiles(l)
+	if len(f.SkipDICOM) == 0 {
+		var question string
+		if f.SkipDICOM, question = proposeSkipped(files, len(l.Images)-len(files)); question != "" {
+			f.Questions = append(f.Questions, question)
+		}
+	}
+	f.Remarks = append(f.Remarks, aboutSkipped(files, f.SkipDICOM)...)
+	files, _ = skipKinds(l, files, f.SkipDICOM)
+	all := seriesOf(files)
+	pickSlices(l, all, f.Slices)
+	return all
+}
