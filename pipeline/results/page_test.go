@@ -134,6 +134,15 @@ func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 
 // TestPageOfLittle: reports without classifiers, prototypes or statement have pages
 // too, and no figure is made up in them.
+func TestPageListsTheAssumptionOnTheEncoder(t *testing.T) {
+	const assumption = "holds only if the public encoder has not learned from the private images"
+	r, s := hostileReport(t, false)
+	s.Describe("", assumption)
+	if content, err := r.HTML(s, nil); err != nil || !strings.Contains(string(content), assumption) || !strings.Contains(s.InShort(), assumption) {
+		t.Errorf("%v\n%s", err, content)
+	}
+}
+
 func TestPageOfLittle(t *testing.T) {
 	content, err := (&Report{Name: "x", TestMode: true}).HTML(nil, nil)
 	if err != nil {

@@ -143,8 +143,8 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 			}
 		}
 		if mine == nil && folder != "." {
-continue
-}
+			continue
+		}
 		sheets, err := s.read(file, layout.NewMatcher(mine, nil))
 		if err != nil {
 			return nil, fmt.Sprintf("%s: %v", file, err)
