@@ -274,6 +274,9 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	if errors.Is(err, layout.ErrNoHeldOut) {
 		return s.done(), nil
 	}
+	if err != nil && len(p.Classes) == 1 && known.Split.Train == "" && p.Layout.Table.File == "" { // as for anomaly detection
+		err = fmt.Errorf("%w. Only %q has training images: say --train %s to read those alone, or --train . --paths '*/CLASS/*' to train on all folders", err, p.Classes[0], terminal.Quote(p.Layout.Split.Train))
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -71,7 +71,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	if replaced, err := r.folder.Undate(); err != nil {
 		return nil, err
 	} else if !replaced {
-		r.obs.Note("share/ could not be replaced by a copy, so the birth times of its files tell how long the run took: hand out a copy made with 'cp -r'")
+		r.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")
 	}
 	return rep, r.folder.MarkDone(rundir.StageReport)
 }

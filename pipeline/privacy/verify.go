@@ -80,6 +80,9 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 		return nil, fmt.Errorf("%s: %w", ledgerPath, err)
 	}
 	v := &Verification{Statement: path, Ledger: ledgerPath, Run: stated.RunID, LaterEntries: now.Entries - then.Entries, Unchecked: slices.Clone(unchecked)}
+	if stated.UnitRule != "" {
+		v.Unchecked = append(v.Unchecked, "unit_rule")
+	}
 	if stated.Settings != nil {
 		v.Unchecked = append(v.Unchecked, "settings_declared_public")
 	}

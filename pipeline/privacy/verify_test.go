@@ -69,7 +69,7 @@ func TestVerifyAddsTheMembershipBoundsToAnEarlierStatement(t *testing.T) {
 	content, err := s.JSON()
 	save(t, filepath.Dir(path), "privacy.json", content, err)
 	v, err := Verify(path, "")
-	if err != nil || !strings.Contains(v.Text(), want) || !strings.Contains(want, "finds at most") {
+	if err != nil || !strings.Contains(v.Text(), want) || !strings.Contains(want, "detects it") {
 		t.Errorf("%v, %+v", err, v)
 	}
 }

@@ -316,7 +316,7 @@ func AlikeClasses(names []string) (remarks []string) {
 func ArePeople(names []string, images int) bool {
 	people, numbered, coded := 0, 0, 0
 	for _, name := range names {
-		if personName.MatchString(name) {
+		if personName.MatchString(name) || len(names) > 4 && cohortID.MatchString(name) {
 			people++
 		}
 		if idName.MatchString(name) {
@@ -339,6 +339,7 @@ const (
 var (
 	personName = regexp.MustCompile(`(?i)^(.*[^a-z])?(patients?|pat|pt|pid|mrn|subjects?|subj|sub|persons?|people|participant|proband|case|client|customer|donor|volunteer|employee|user|study|series|animal|mouse|serial|device|sn)[-_ .#]*[0-9]+([^a-z].*)?$`)
 	codeName   = regexp.MustCompile(`^[A-Za-z]{1,4}[-_ ]?\d+\w*$`)
+	cohortID   = regexp.MustCompile(`^[A-Za-z].*[-_]\d{4,}([-_].*)?$`) // as LIDC-IDRI-0001
 	// idName is an identity: letters and many digits, or a number with zeros in front.
 	idName = regexp.MustCompile(`^([A-Za-z]{0,4}[-_ ]?(\d{3,}|0\d+)|[0-9a-fA-F]{8,}|[\d.]{12,}|[0-9a-fA-F-]{36})$`)
 )

@@ -95,6 +95,7 @@ func TestFoldersAsPeopleHaveThem(t *testing.T) {
 		{"patients in classes", testfiles.Numbered(3, "benign/patient_#/1.png", "malignant/patient_#/2.png"), `paths like "CLASS/*/*"; benign 3; malignant 3; asks for --paths 'CLASS/*/*' --unit-folder 1`},
 		{"classes in patients", append(testfiles.Numbered(3, "1027#/0/a.png", "1027#/1/b.png"), "10270/0/c.png"), `paths like "*/CLASS/*"; 0 4; 1 3; asks for --paths '*/CLASS/*' --unit-folder 2`},
 		{"a folder for each patient", testfiles.Numbered(3, "P00#/1.png", "P00#/2.png"), `paths like "*/*"; images 6; asks for --paths '*/*' --unit-folder 1`},
+		{"a cohort's ids", testfiles.Numbered(5, "TCGA_CS_494#_19960909/1.tif"), `paths like "*/*"; images 5; asks for --paths '*/*' --unit-folder 1`},
 		{"a person each", testfiles.Numbered(40, "Anna Muster #/1.jpg"), `paths like "*/*"; images 40; asks for --paths '*/*' --unit-folder 1`},
 		{"hospitals", testfiles.Numbered(2, "north/benign/#.png", "north/malignant/#.png", "south/benign/#.png", "south/malignant/#.png", "west/benign/#.png", "west/malignant/#.png"), `paths like "*/CLASS/*"; benign 6; malignant 6; asks for --paths '*/CLASS/*'`},
 		{"days in classes", testfiles.Numbered(2, "OK/2024-01-0#/1.png", "NG/2024-02-0#/1.png"), `paths like "CLASS/**"; NG 2; OK 2; asks for --paths 'CLASS/**'`},

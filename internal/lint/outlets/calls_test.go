@@ -195,6 +195,7 @@ var allowedCalls = map[string]string{
 	`pipeline/pretraining: obs.Stage("read the public images")`:   noImages,
 	`pipeline/pretraining: obs.Note(fmt.Sprintf("%s is lost (%s); its part of the step is done by the others", lost.Worker, lost.Cause))`: "in pre-training, on public images",
 	`pipeline: r.obs.Note("the network predicts values that are not numbers: its images are black")`:                                      "of released weights",
+	`pipeline: r.obs.Note("share/ keeps birth times that tell the run's duration: hand out a copy (cp -r)")`:                              noImages,
 	`pipeline: r.obs.Note("the data are private: no exact accuracy on real images is computed")`:                                          noImages,
 	`pipeline: r.obs.Note(n)`:                           "what the config leaves unused, a constant sentence",
 	`pipeline: r.opts.Owner(terminal.Harmless(remark))`: "for the terminal alone, and says so: TestRunOnAnImageFolder",

@@ -61,7 +61,7 @@ func (d Data) ungrouped() *problem {
 	case single.Count == units:
 		p.cause = "the declared units group nothing, so each image is protected on its own"
 		p.remedy = "unless each person has one image, take the units from something that a person's images share"
-		p.minor = c.UnitTag == "PatientID" || c.Units != "" && c.UnitColumn == "" || namesPeople.MatchString(c.UnitColumn+c.UnitArray)
+		p.minor = c.UnitFolder > 0 || c.UnitTag == "PatientID" || c.Units != "" && c.UnitColumn == "" || namesPeople.MatchString(c.UnitColumn+c.UnitArray)
 	default:
 		return nil
 	}

@@ -29,7 +29,7 @@ def refusal(size, *flags):
 
 
 # The paths of an image and of its mask, and the flags that init needs.
-LAYOUTS = {
+LAYOUTS: dict[str, tuple[str, str, list]] = {
     "Kvasir-SEG": ("Kvasir-SEG/images/c{n}.jpg", "Kvasir-SEG/masks/c{n}.jpg", []),
     "Kvasir-SEG, all paths": ("images/c{n}.jpg", "masks/c{n}.jpg", ["--paths", "**"]),
     "nnU-Net": ("imagesTr/la_{n:03}_0000.png", "labelsTr/la_{n:03}.png", []),
