@@ -314,7 +314,7 @@ const (
 	unitsNone       = `it names none of the images; an image is named by its path within the data folder, such as CLASS/FILE`
 	unitsMissing    = `it leaves out images of the data set; give every image a unit, one of its own where it belongs to nobody else: make the unit file from these very files`
 
-	unitsNoName   = `the line has an image but no unit; give it one or, if such images belong to nobody else, make each a unit of its own with data.unit_fallback: image (--unit-fallback of dploda init)`
+	unitsNoName   = `the line has an image but no unit; give it one or, if such images belong to nobody else, make each a unit of its own with data.unit_fallback: image (--unit-fallback of 'dploda init')`
 	unitsLongName = `the unit is longer than 200 bytes; shorten it, the same way on all lines of the unit`
 	unitsNoText   = `the unit is not UTF-8 text without control characters; write it in plain text, the same on all lines of the unit`
 )
