@@ -140,7 +140,7 @@ func (f *sampleJobFlags) check(cmd *cobra.Command, files sampling.SharedFiles, o
 		return errors.New("--job says where the model is: leave --run and the flags for its files out")
 	}
 	if cmd.Flags().Changed("shard") {
-		return errors.New("--shard is for sampling without a cluster: leave it out, or --job and --cluster")
+		return errors.New("--shard is for 'dploda sample' without a cluster: leave it out, or --job and --cluster")
 	}
 	if cmd.Flags().Changed("finish") {
 		return errors.New("--finish is for sampling without a cluster: end a job's with 'dploda stop JOB --finish'")
