@@ -73,22 +73,40 @@ func (j *sampleJob) lead(ctx context.Context) (err error) {
 	if err := os.RemoveAll(folder.Share()); err != nil { // only the replicated parts count
 		return err
 	}
+	opts := sampling.SampleOptions{
+		Files: j.Files, Out: folder.Share(), Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts,
+		Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Formats: s.Formats, Remote: j.draw, Drawn: j.Drawn,
+	}
+	if len(opts.Formats) == 0 {
+		opts.Formats = usualFormats
+	}
+	if !j.Retrain || s.Images != nil {
+		if err := j.checkDisk(opts); err != nil {
+			return err
+		}
+	}
 	if j.Retrain {
 		err = j.retrain(ctx)
 	} else {
-		opts := sampling.SampleOptions{
-			Files: j.Files, Out: folder.Share(), Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts,
-			Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Formats: s.Formats, Remote: j.draw, Drawn: j.Drawn,
-		}
-		if len(opts.Formats) == 0 {
-			opts.Formats = usualFormats
-		}
 		_, err = sampling.Sample(ctx, opts, j.run.obs)
 	}
 	if err != nil {
 		return err
 	}
 	return folder.MarkDone(rundir.StageSample)
+}
+
+// checkDisk comes before anything takes memory for each image, which a mistyped --n would exhaust.
+func (j *sampleJob) checkDisk(opts sampling.SampleOptions) error {
+	in, err := opts.Inputs()
+	if err != nil {
+		return err
+	}
+	j.run.Base, j.run.Spec.Sample.Images = in.Base, in.Images
+	if err := j.run.checkDisk(j.run.partial.Bytes()); err != nil {
+		return fmt.Errorf("%v, or ask for fewer", err) // not %w: the job would wait for room, and hold up the queue
+	}
+	return nil
 }
 
 func (j *sampleJob) retrain(ctx context.Context) error {
@@ -125,10 +143,6 @@ func (j *sampleJob) draw(ctx context.Context, g *sampler.Generator, recipe resul
 	if err := j.hire(releasedJob{j.Spec.Base, j.Spec.Encoder, wholeBase(g.Base), g.Adapter.Spec}, choice.CPU().Drawing(g.Adapter.Device)); err != nil {
 		return "", err
 	}
-	r.Base, r.Classes, r.Spec.Sample = g.Base, g.Classes, g.Settings
-	if err := r.checkDisk(r.partial.Bytes()); err != nil {
-		return "", fmt.Errorf("%v, or ask for fewer", err) // not %w: the job would wait for room, and hold up the queue
-	}
 	parameters, err := encodeSamplingWith(m, &samplingOptions{g.Settings, g.Turn})
 	if err != nil {
 		return "", err
@@ -138,7 +152,9 @@ func (j *sampleJob) draw(ctx context.Context, g *sampler.Generator, recipe resul
 	if err := set.Scan(ctx, r.obs); err != nil {
 		return "", err
 	}
-	if err := (&drawing{run: r, model: m, set: set, done: set.Stored()}).complete(ctx, parameters); err != nil {
+	progress := watch.Progress{Stage: "sample", Done: set.Stored(), Total: set.Len(), Unit: "images"}
+	r.obs.Progress(progress)
+	if err := (&drawing{run: r, model: m, set: set, done: progress.Done}).complete(ctx, parameters); err != nil {
 		return "", err
 	}
 	return ledger.Arithmetic(slices.Sorted(maps.Keys(set.Kinds()))), nil

@@ -119,4 +119,11 @@ func TestAnEncoderThatOnlyTheOperatorHas(t *testing.T) {
 	if !bytes.Equal(read(t, here, "share", "samples.npz"), read(t, there, "share", "samples.npz")) {
 		t.Error("the cluster draws other images")
 	}
+	for _, source := range [][]string{{"--job", j.Job.Short()}, {"--run", here, "--encoder", vittest.Write(t, 1)}} {
+		again := t.TempDir()
+		o.ok(append([]string{"sample", "--out", again}, source...)...)
+		if sameFile(t, filepath.Join(here, "share", "samples.npz"), filepath.Join(again, "samples.npz")); o.last().Kind != jobs.Sample {
+			t.Errorf("sample %v was no job", source)
+		}
+	}
 }

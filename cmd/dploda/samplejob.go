@@ -188,8 +188,9 @@ func (f *sampleJobFlags) uploadModel(cmd *cobra.Command, c *api.Client, spec *co
 		return "", fmt.Errorf("the run's files cannot be uploaded; if its images are too many, have the cluster draw them with --n: %w", err)
 	}
 	var base, encoder *bases.Source
-	if spec.Base = in.Base; in.Base != "" {
-		if base, err = pretrained.Open(in.Base, ""); err != nil {
+	if in.Base != nil {
+		spec.Base = in.Base.Source
+		if base, err = pretrained.Open(spec.Base, ""); err != nil {
 			return "", err
 		}
 		if encoder, err = pretrained.OpenTransformer(files.Encoder); err != nil {

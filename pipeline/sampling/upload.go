@@ -6,14 +6,16 @@ import (
 
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
 // Inputs are what another machine needs for a sampling or a retraining.
 type Inputs struct {
-	Name  string            // of the run
-	Base  string            // a folder, or a shipped base's name; "" if none is needed
-	Paths map[string]string // of released files, by their names in share/
+	Name   string            // of the run
+	Base   *pretrained.Base  // nil if no image is drawn
+	Images int               // to draw
+	Paths  map[string]string // of released files, by their names in share/
 }
 
 // Inputs checks the options against the model, and lists the files that Sample would read.
@@ -22,11 +24,12 @@ func (opts SampleOptions) Inputs() (*Inputs, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := m.plan(opts, choice.Current()); err != nil {
+	s, err := m.plan(opts, choice.Current())
+	if err != nil {
 		return nil, err
 	}
 	given := map[string]string{AdapterFile: opts.Files.Adapter, PrototypesFile: opts.Files.Prototypes}
-	in := &Inputs{Name: m.Name, Base: m.base.Source, Paths: map[string]string{}}
+	in := &Inputs{Name: m.Name, Base: m.base, Images: s.Sample.Images, Paths: map[string]string{}}
 	for name := range m.files {
 		in.Paths[name] = cmp.Or(given[name], filepath.Join(m.share, name))
 	}
