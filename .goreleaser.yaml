@@ -11,8 +11,7 @@ builds:
   - id: cpu
     main: ./cmd/dploda
     targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64, windows_amd64]
-    # A snapshot does without -trimpath, and so shares Go's build cache with the tests.
-    flags: &flags ["-trimpath={{ not .IsSnapshot }}"]
+    flags: &flags [-trimpath]
     ldflags: &ldflags ["-s -X github.com/dploda/dploda/internal/process/buildinfo.Version=v{{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
     hooks:
