@@ -12,6 +12,7 @@ package audit
 import (
 	"context"
 	"fmt"
+	"math"
 	"os/exec"
 	"strings"
 	"text/tabwriter"
@@ -24,6 +25,8 @@ type Options struct {
 	Parts string // some of "ABC"
 	// Attacks are what part C attacks.
 	Attacks []Attack
+	// WholeRun, unless nil, is attacked from end to end in part C.
+	WholeRun WholeRun
 	// Training, Teacher, Clusters, Direct and Score, unless nil, are further Attacks of these names.
 	Training, Teacher, Clusters, Direct, Score func(images, steps int) (Training, error)
 	// Process is a command that runs ServeWorker, with stay if it gets --stay.
@@ -79,7 +82,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	}{
 		{"A", noiseAlarm, o.noise},
 		{"B", float64(len(worlds)) * (worldsAlarm + missAlarm), func(ctx context.Context) ([]Row, error) { return runAll(ctx, worlds) }},
-		{"C", float64(len(o.oneRuns())) * oneRunAlarm, func(ctx context.Context) ([]Row, error) { return runAll(ctx, o.oneRuns()) }},
+		{"C", float64(len(o.partC())) * oneRunAlarm, func(ctx context.Context) ([]Row, error) { return runAll(ctx, o.partC()) }},
 	} {
 		if !strings.Contains(o.Parts, p.name) {
 			continue
@@ -144,6 +147,7 @@ func worldsTests(quick bool) []worldsTest {
 type Attack struct {
 	Name     string
 	Design   Design
+	Steps    int // of the mechanism, for EveryStage
 	Training func(canaries, steps int) (Training, error)
 }
 
@@ -155,13 +159,24 @@ const (
 	FewCanaries               // half as many, for a short vector
 	Subsampled                // a Poisson sample in each of eight steps
 	OneByOne                  // each in a step of its own, for a vector of a few coordinates
+	EveryStage                // all in each of the mechanism's own steps, where these sum different things
 )
 
-// oneRuns are part C's tests.
+func (o Options) partC() (tests []test) {
+	for _, t := range o.oneRuns() {
+		tests = append(tests, t)
+	}
+	if o.WholeRun != nil {
+		tests = append(tests, o.WholeRun)
+	}
+	return tests
+}
+
+// oneRuns are the attacks on single mechanisms.
 func (o Options) oneRuns() (tests []oneRun) {
 	for _, a := range append([]Attack{
-		{"training", Subsampled, o.Training}, {"teacher", Everyone, o.Teacher}, {"clustering", Everyone, o.Clusters},
-		{"direct classifier", FewCanaries, o.Direct}, {"score", OneByOne, o.Score},
+		{Name: "training", Design: Subsampled, Training: o.Training}, {Name: "teacher", Design: Everyone, Training: o.Teacher}, {Name: "clustering", Design: Everyone, Training: o.Clusters},
+		{Name: "direct classifier", Design: FewCanaries, Training: o.Direct}, {Name: "score", Design: OneByOne, Training: o.Score},
 	}, o.Attacks...) {
 		if a.Training != nil {
 			tests = append(tests, a.test(o.Quick))
@@ -180,6 +195,8 @@ func (a Attack) test(quick bool) oneRun {
 		t.images, t.guesses = t.images/2, t.guesses/2
 	case Subsampled:
 		t.sampleRate, t.steps = 0.75, 8
+	case EveryStage: // as private as two steps at a multiplier of 8
+		t.images, t.guesses, t.steps, t.multiplier, t.everyStep = 128, 64, a.Steps, 8*math.Sqrt(float64(a.Steps)/2), true
 	case OneByOne:
 		t.images, t.steps, t.guesses, t.multiplier, t.oneByOne = 160, 160, 80, 4, true
 	}

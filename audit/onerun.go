@@ -47,11 +47,13 @@ type oneRun struct {
 	// oneByOne is for a release of a few coordinates, in which many canaries would hide one another.
 	// Each has a step of its own instead, so that the whole is as private for it as one step is.
 	oneByOne bool
+	// everyStep makes the control find the canaries in each step alone, which shows that the attack sees them all.
+	everyStep bool
 }
 
 func (o oneRun) mechanism(dim, steps int, multiplier float64) (plan.Mechanism, error) {
 	s := plan.Spec{Phase: phaseName, SampleRate: o.sampleRate, Nominal: o.images, NoiseMultiplier: multiplier, ClipNorm: trainingClip, Dim: dim, Steps: steps}
-	if o.oneByOne {
+	if o.oneByOne || o.everyStep {
 		s.ClipNorm = 1 // the most that a unit counts
 	} else {
 		s.Reserve = plan.DefaultReserve(steps)
@@ -103,11 +105,15 @@ func (o oneRun) judge(claim float64, right, control int) []Row {
 	name := func(of string, right int) string {
 		return fmt.Sprintf("ε at δ = %g, %s, %d of %d guesses right", o.delta, of, right, o.guesses)
 	}
+	same := "the same without noise"
+	if o.everyStep {
+		same += fmt.Sprintf(", in the worst of its %d steps", o.steps)
+	}
 	return []Row{{
 		Part: "C", Name: name(fmt.Sprintf("one %s of %d canaries", o.name, o.images), right),
 		Found: fmt.Sprintf("%.4f", bound), Accept: fmt.Sprintf("at most %.4f", claim), Pass: bound <= claim,
 	}, {
-		Part: "C", Name: name("the same without noise", control),
+		Part: "C", Name: name(same, control),
 		Found: fmt.Sprintf("%.4f", unprotected), Accept: fmt.Sprintf("above %.4f", claim), Pass: unprotected > claim,
 	}}
 }
@@ -159,12 +165,17 @@ func (o oneRun) attack(ctx context.Context, training Training, multiplier float6
 	if o.oneByOne {
 		score = a.scoreOne
 	}
+	fewest := o.guesses
 	for step, r := range out.releases {
 		if err := score(ctx, uint64(step), known.keys[uint64(step)], r, scores); err != nil {
 			return 0, err
 		}
+		if o.everyStep && multiplier == noNoise || step == o.steps-1 {
+			fewest = min(fewest, o.correct(scores, present))
+			clear(scores)
+		}
 	}
-	return o.correct(scores, present), nil
+	return fewest, nil
 }
 
 // correct counts right guesses: the highest scores are guessed to be there, as

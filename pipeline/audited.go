@@ -23,6 +23,7 @@ func Attacks() (attacks []audit.Attack, _ error) {
 		}
 		for i, m := range r.Phases[len(r.Phases)-1].About().Mechanisms {
 			a := method.Attack
+			a.Steps = m.Steps
 			if i > 0 {
 				a.Name = m.Phase
 			}

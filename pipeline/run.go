@@ -69,6 +69,7 @@ type RunOptions struct {
 	Finish func() bool
 
 	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
+	noiseless bool                                                          // the audit's control, which needs a TestSeed
 }
 
 // run is one run under way.
@@ -108,6 +109,9 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	resolved, err := runplan.ResolveAt(spec, cmp.Or(opts.Base, spec.Base))
 	if err != nil {
 		return nil, err
+	}
+	if opts.noiseless && opts.TestSeed != nil {
+		removeNoise(resolved.Mechanisms)
 	}
 	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), placed(spec, opts).Resolved())
 	if err != nil {

@@ -35,7 +35,8 @@ ring, workers, coins, noise) and judges what they release:
      must lie between 0.9 of the claim and the claim
   C  one training of canary images, each there or not (Steinke, Nasr, Jagielski
      2023): the lower bound on ε must not exceed the claim, and must exceed it in
-     a control without noise; the same for every other phase
+     a control without noise; the same for every stage of the other phases, and for
+     the share/ folder of a whole default run
 
 It takes about three minutes on two cores, --quick half a minute, and needs no
 images and no state folder. The exit code is 1 if a row fails. What the parts
@@ -54,7 +55,7 @@ pass), false_alarms of (part, rate, seconds), pass.`,
 				return err
 			}
 			report, err := audit.Run(cmd.Context(), audit.Options{
-				Quick: quick, Parts: parts, Attacks: attacks, Process: auditProcess,
+				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: pipeline.AttackShare, Process: auditProcess,
 				Observe: func(p string) { fmt.Fprintln(cmd.ErrOrStderr(), "part "+p) },
 			})
 			if err != nil {

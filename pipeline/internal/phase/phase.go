@@ -38,6 +38,8 @@ type Method struct {
 	// and may change both. `dploda audit` attacks each of its mechanisms as Attack says.
 	Audit  func(r *Run, steps int) error
 	Attack audit.Attack
+	// Membership, unless nil, is an attack on the Format's file. It scores candidates higher that the run is more likely to have read.
+	Membership func(ctx context.Context, file []byte, candidates dataset.Dataset, dev device.Device) ([]float64, error)
 	// Variants have the Audit and Attack of private code that the first instance does not reach.
 	Variants []Method
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/texture"
-	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -26,7 +25,8 @@ import (
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.FewCanaries}, Variants: []phase.Method{
+var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
+	{Audit: auditedComponents, Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
 	// The tiny encoder has too few features to tell many canaries apart in one sum.
 	{Audit: auditedEncoder, Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
 }}
@@ -174,24 +174,5 @@ func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 		}}
 	}
 	o.Report.Phases[name] = section
-	return nil
-}
-
-// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
-func audited(r *phase.Run, _ int) error {
-	r.Classes = r.Classes[:3]
-	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: 7}
-	return r.Add(phase.Method{New: calibrate})
-}
-
-// auditedEncoder has a tiny encoder of random weights, and a step that sums by component.
-func auditedEncoder(r *phase.Run, steps int) error {
-	if err := audited(r, steps); err != nil {
-		return err
-	}
-	p, _ := phase.Find[*guide](r.Phases)
-	r.Encoder = vit.Random(1)
-	p.settings.format3, p.settings.Components = false, 2
-	p.settings.Encoder, p.encoderOnly = pooled.NewSettings(r.Encoder, p.settings.image()), true
 	return nil
 }

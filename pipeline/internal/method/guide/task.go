@@ -17,6 +17,9 @@ import (
 // quantum is the step of cached features, whose mean absolute value is below 1.
 const quantum = 1.0 / 6
 
+// maxFeature is the largest that a byte holds.
+const maxFeature = 127 * quantum
+
 // prefetchImages bounds the statistics that wait in memory for their units' turn.
 const prefetchImages = 1024
 
@@ -158,7 +161,7 @@ func (r *reader) exact(i int) []float32 {
 func (r *reader) quantised(i int) []uint8 {
 	return r.codes.Get(i, func() []uint8 {
 		features, codes := r.exact(i), make([]uint8, len(r.features))
-		linalg.Clamp(features, 127*quantum)
+		linalg.Clamp(features, maxFeature)
 		for j, v := range features {
 			codes[j] = uint8(float32(v*(1/quantum)) + 128.5)
 		}

@@ -27,7 +27,7 @@ const (
 )
 
 // Method registers the phase, and the file of both formats.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.FewCanaries}}
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.EveryStage}}
 
 type mixturePhase struct {
 	phase.Info

@@ -21,7 +21,7 @@ import (
 const name = "mixture"
 
 // Method registers the phase. Package mixture opens the files of both formats.
-var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: name}}
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}}
 
 type mixturePhase struct {
 	phase.Info

@@ -1,0 +1,88 @@
+package guide
+
+import (
+	"context"
+
+	"gonum.org/v1/gonum/mat"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+)
+
+// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
+func audited(r *phase.Run, _ int) error {
+	r.Classes = r.Classes[:3]
+	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: 7}
+	return r.Add(phase.Method{New: calibrate})
+}
+
+// auditedComponents has a step that sums by component.
+func auditedComponents(r *phase.Run, steps int) error {
+	if err := audited(r, steps); err != nil {
+		return err
+	}
+	p, _ := phase.Find[*guide](r.Phases)
+	p.settings.format3, p.settings.Components = false, 2
+	p.Mechanisms[0].Dim = newRelease(p.settings).texture().sumDim()
+	return nil
+}
+
+// auditedEncoder has a tiny encoder of random weights, and a step that sums by component.
+func auditedEncoder(r *phase.Run, steps int) error {
+	if err := audited(r, steps); err != nil {
+		return err
+	}
+	p, _ := phase.Find[*guide](r.Phases)
+	r.Encoder = vit.Random(1)
+	p.settings.format3, p.settings.Components = false, 2
+	p.settings.Encoder, p.encoderOnly = pooled.NewSettings(r.Encoder, p.settings.image()), true
+	return nil
+}
+
+// membership writes each class's released mean as a combination of the candidates' features, by ridge regression.
+// Without noise, only those that were summed get a weight.
+func membership(ctx context.Context, content []byte, candidates dataset.Dataset, dev device.Device) ([]float64, error) {
+	const ridge = 0.01
+	r, err := decode(content)
+	if err != nil {
+		return nil, err
+	}
+	m := r.texture()
+	e, err := statistics.NewExtractor(m.kind, r.image(), nil, dev, 1)
+	if err != nil {
+		return nil, err
+	}
+	defer device.Close(e.Executable)
+	features, err := e.Extract(ctx, candidates.Len(), func(i int) statistics.Example { return statistics.ExampleOf(candidates.Image(i)) })
+	if err != nil {
+		return nil, err
+	}
+	scores, byClass := make([]float64, len(features)), map[int][]int{}
+	for i, f := range features {
+		linalg.Clamp(m.standardise(f, f), maxFeature)
+		byClass[candidates.Label(i)] = append(byClass[candidates.Label(i)], i)
+	}
+	for class, members := range byClass {
+		gram, weights := mat.NewSymDense(len(members), nil), mat.NewVecDense(len(members), nil)
+		for row, i := range members {
+			weights.SetVec(row, float64(linalg.Inner(features[i], m.means[class*m.dim:])))
+			for column, j := range members[:row+1] {
+				gram.SetSym(row, column, float64(linalg.Inner(features[i], features[j])))
+			}
+			gram.SetSym(row, row, (1+ridge)*gram.At(row, row))
+		}
+		if err := weights.SolveVec(gram, weights); err != nil {
+			return nil, err
+		}
+		for row, i := range members {
+			scores[i] = weights.AtVec(row)
+		}
+	}
+	return scores, nil
+}
