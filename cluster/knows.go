@@ -19,6 +19,9 @@ import (
 // npzLabels is a key that the first release knew, and refused for this kind of images.
 const npzLabels = "data.labels for images of kind npz"
 
+// tokenFormat is a value that earlier releases refuse, of a key that they know.
+const tokenFormat = "guide.format 5"
+
 // headroom is asked for by Site.Lacks: see jobReplica.KnowsMechanisms.
 const headroom = "grids with headroom and scores by class"
 
@@ -29,7 +32,7 @@ const unitCoins = "a guide that selects units by all their images"
 // themselves; name here whatever else a cluster's log may hold that the first release could
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
-	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
+	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, otherKinds, severalKinds, npzLabels, tokenFormat, proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
 		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())), []string{rundir.KnowsEncoderSettings})
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }
@@ -41,22 +44,28 @@ func needsOf(e jobs.Submit) ([]string, error) {
 		return []string{sampleJobs}, nil
 	}
 	var text yaml.MapSlice
-	var images struct {
+	var values struct {
 		Data struct {
 			Kind   string   `yaml:"kind"`
 			Labels []string `yaml:"labels"`
 		} `yaml:"data"`
+		Guide struct {
+			Format int `yaml:"format"`
+		} `yaml:"guide"`
 	}
 	err := yaml.UnmarshalWithOptions([]byte(e.Config), &text, yaml.UseOrderedMap())
 	if err == nil {
-		err = yaml.Unmarshal([]byte(e.Config), &images)
+		err = yaml.Unmarshal([]byte(e.Config), &values)
 	}
 	if err != nil {
 		return nil, err
 	}
 	needs := keyNeeds(e.Kind, config.KeyPaths("", text))
-	if images.Data.Kind == config.KindNPZ && len(images.Data.Labels) > 0 {
+	if values.Data.Kind == config.KindNPZ && len(values.Data.Labels) > 0 {
 		needs = append(needs, npzLabels)
+	}
+	if values.Guide.Format == config.TokenFormat {
+		needs = append(needs, tokenFormat)
 	}
 	return needs, nil
 }

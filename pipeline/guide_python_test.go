@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/vit/vittest"
 )
 
 // drawSteered compares each class's mean image and the deviation around it with the run's own. No class
@@ -27,6 +28,14 @@ func TestPyTorchSamplesWithAutoguidanceAndRefinement(t *testing.T) {
 	drawGuidedInPyTorch(t, func(s *config.RunSpec) {
 		s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise = true, 1.5, 1
 		s.Thumbnail = nil // or further steering would hide the noise that this untrained network leaves
+	})
+}
+
+func TestPyTorchSamplesWithTargets(t *testing.T) {
+	encoder := vittest.Write(t, 1)
+	t.Setenv("DPLODA_ENCODER", encoder)
+	drawGuidedInPyTorch(t, func(s *config.RunSpec) {
+		s.Mixture.Format, s.Guide = config.TokenFormat, &config.Guide{Format: config.TokenFormat, Share: 0.5, Steps: 24, Encoder: encoder, EncoderSteps: 3}
 	})
 }
 

@@ -15,11 +15,11 @@ import (
 	"github.com/dploda/dploda/internal/vit/vittest"
 )
 
-// encoderConfig writes a tiny run whose guide has an encoder.
+// encoderConfig writes a tiny run whose mixture and guide have an encoder.
 func encoderConfig(t *testing.T, encoder string) string {
 	path := tinyThere(t, "tiny.yaml")
 	text := strings.NewReplacer(
-		"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 10}", "guide: {share: 0.5, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
+		"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 10}", "mixture: {format: 5, share: 0.3, components: 2}\nguide: {format: 5, share: 0.5, steps: 30, encoder_steps: 2, encoder: '"+encoder+"'}",
 		"steps: 8", "steps: 2", "300", "60", "images: 20", "images: 10",
 	).Replace(string(read(t, path)))
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

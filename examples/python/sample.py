@@ -32,7 +32,7 @@ BATCH = 256  # images at once: the network's memory grows with them
 
 
 def settings_of(path: pathlib.Path) -> dict[str, Any]:
-    """Those of a guide, or of a mixture of format 4. Format 3 has none."""
+    """Those of a guide, or of a mixture of format 4 or 5. Format 3 has none."""
     with safe_open(path, framework="pt") as f:
         return json.loads(f.metadata().get("dploda.settings", "{}"))
 
@@ -63,23 +63,23 @@ class Model:
         self.scheduler = DDIMScheduler(**schedule, timestep_spacing="trailing", clip_sample=self.vae is None)
 
     def request(self, classes, generator):
-        """Noise, classes, prototypes, starts and their timesteps of images; None of what the run has not."""
+        """Noise, classes, prototypes, starts, their timesteps and the targets of images; None of what the run has not."""
         n, size = len(classes), self.unet.config.sample_size
         if "image" in self.run:
             size = [side // self.traits["unshuffle"] for side in self.run.get("thumbnail", self.run["image"][1:])]
         randn = partial(torch.randn, generator=generator)
         noise = randn(n, self.unet.config.out_channels, *((size, size) if isinstance(size, int) else size))
-        prototypes, start, first = None, None, None
+        prototypes, start, first, targets = None, None, None, None
         if self.prototypes is not None:
             cluster = torch.multinomial(self.prototypes["weights"][classes], 1, generator=generator)[:, 0]
             prototypes = 2 * self.prototypes["prototypes"][classes, cluster] - 1
         if self.mixture is not None:
             arguments = classes, randn, self.scheduler.alphas_cumprod, self.run["mixture"]["noise"], self.run["time_range"][1], self.grey
             if self.format4:
-                start, first = from_mixture4.starts(self.mixture, self.format4["shape"], *arguments)
+                start, first, targets = from_mixture4.draw(self.mixture, self.format4["shape"], *arguments)
             else:
                 start, first = from_mixture.starts(self.mixture, *arguments)
-        return noise, classes, prototypes, start, first
+        return noise, classes, prototypes, start, first, targets
 
     def predict(self, x, t, classes, prototypes, adapted=True):
         """Classes of -1 and prototypes of zero are none."""
@@ -92,7 +92,7 @@ class Model:
         return unet(x, t, class_labels=labels, return_dict=False)[0]
 
     @torch.no_grad()
-    def sample(self, noise, classes, prototypes, start, first, steps, guidance, generator=None):
+    def sample(self, noise, classes, prototypes, start, first, targets, steps, guidance, generator=None):
         """Images as bytes [n, channels, height, width]."""
         x, classes, scheduler = noise.to(DEVICE), classes.to(DEVICE), self.scheduler
         prototypes = None if prototypes is None else prototypes.to(DEVICE)
@@ -130,7 +130,7 @@ class Model:
             latents = x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)
             x = torch.cat([self.vae.to(DEVICE).decode(z).sample for z in latents.split(1)])
         if self.guide:
-            x = self.guide.finish(x, classes, partial(torch.randn, generator=generator), refine)
+            x = self.guide.finish(x, classes, partial(torch.randn, generator=generator), refine, targets)
         return ((x.clamp(-1, 1) + 1) * 127.5 + 0.5).to(torch.uint8).cpu()
 
 
@@ -138,7 +138,7 @@ def check(model, path):
     """Ends the program unless dploda's noise gives dploda's images, to a level of 255."""
     c, model.guide = load_file(path), None  # its images are neither steered nor enlarged
     start = from_mixture.Start(c["start"], c["start_edges"], c["start_palette"]) if "start_edges" in c else c.get("start")
-    images = model.sample(c["noise"], c["class"].long(), c.get("prototype"), start, c.get("start_timestep"), 10, model.run["sample"]["guidance"])
+    images = model.sample(c["noise"], c["class"].long(), c.get("prototype"), start, c.get("start_timestep"), None, 10, model.run["sample"]["guidance"])
     difference = (images.float() - c["images"]).abs().max().item()
     print(f"largest difference to dploda's images: {difference:g} of 255")
     if difference > 1:
@@ -150,7 +150,7 @@ def main():
     parser.add_argument("share", type=pathlib.Path, help="RUN/share")
     parser.add_argument("--base", required=True, help="the base's folder")
     parser.add_argument("--n", type=int, default=64)
-    parser.add_argument("--steps", type=int, help="default: the run's own with a guide or a mixture of format 4, else 20")
+    parser.add_argument("--steps", type=int, help="default: the run's own with a guide or a mixture of format 4 or 5, else 20")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--out", default="images.npz", help="arr_0: uint8 [n, height, width, channels], arr_1: labels")
     parser.add_argument("--check", help="check.safetensors of `dploda export --format check`")

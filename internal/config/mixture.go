@@ -3,14 +3,14 @@ package config
 // Mixture configures a private mixture of Gaussians for each class, from whose samples diffusion starts.
 type Mixture struct {
 	// Format is 4 for a mixture of layouts, which leaves textures to a guide. Without the key it is 3, which has
-	// textures of its own and also works on latents.
+	// textures of its own and also works on latents. Format 5 gives each image a map of an encoder's tokens too.
 	Format int `yaml:"format,omitempty"`
 	// Share sets the mixture's noise, so that the mixture alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
-	// Components is the number of Gaussians for each class. With 0 there are as many as the noise allows.
+	// Components is the number of Gaussians for each class or, in format 5, for all together. With 0 there are as many as the noise allows.
 	Components int `yaml:"components"`
 	// Noise is the amount of noise that is added to a sample before the network denoises it, in standard deviations of its
-	// Gaussian or, in format 4, of its pixels. With more, the network changes more; with 0, the mixture's samples are the output.
+	// Gaussian or, from format 4 on, of its pixels. With more, the network changes more; with 0, the mixture's samples are the output.
 	Noise float64 `yaml:"noise"`
 }
 
@@ -26,7 +26,8 @@ const MaxMixtureNoise = 100
 func (r *RunSpec) checkMixture(c *checker) {
 	m := r.Mixture
 	c.require("mixture.share", m.Share > 0 && m.Share < 1, "must lie between 0 and 1, not %v", m.Share)
-	c.require("mixture.format", m.Format == 0 || m.Format == 3 || m.Format == MixtureFormat, "must be 3 or 4, not %d", m.Format)
+	c.require("mixture.format", m.Format == 0 || m.Format == 3 || m.Format == MixtureFormat || m.Format == TokenFormat, "must be 3, 4 or 5, not %d", m.Format)
+	c.require("mixture.format", m.Format != TokenFormat || r.Guide != nil && r.Guide.Format == TokenFormat, "is 5, which needs guide.format 5")
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)
 	c.require("finetune.time_range", len(r.Finetune.TimeRange) != 2 || r.Finetune.TimeRange[0] == 0,

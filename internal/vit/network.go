@@ -15,7 +15,8 @@ type Network struct {
 	b      *device.Builder
 	ids    map[string]device.ParamID
 	values map[string][]float32
-	row    device.Index // of the offsets, which have one
+	row    device.Index   // of the offsets, which have one
+	normed []device.Value // the tokens of each layer, in the last call of Features
 }
 
 // Damping is the fraction of the gradient that each residual branch drops. What takes the skip connections instead is less
@@ -77,18 +78,30 @@ func (n *Network) Features(image device.Value, layers []int) (device.Value, erro
 	)
 	var pooled []device.Value
 	normed := n.norm(x)
+	n.normed = []device.Value{normed}
 	for i := range layers[len(layers)-1] {
 		if slices.Contains(layers, i) {
 			pooled = append(pooled, b.MixTokens(normed, n.param("mean."+grid, mean, 1, tokens)))
 		}
 		x = n.block(i, x, normed)
 		normed = n.norm(x)
+		n.normed = append(n.normed, normed)
 	}
 	features := b.MixTokens(normed, n.param("last."+grid, meanAndClass, 2, tokens))
 	for _, earlier := range slices.Backward(pooled) {
 		features = b.Concat(earlier, features)
 	}
 	return features, nil
+}
+
+// PatchTokens are those that the last call of Features computed for a layer, after the layer norm.
+func (n *Network) PatchTokens(layer int) device.Value {
+	tokens, leading := n.b.Shape(n.normed[layer]).C/n.model.Width, len(n.model.leading)/n.model.Width
+	selection := make([]float32, (tokens-leading)*tokens)
+	for i := range tokens - leading {
+		selection[i*tokens+leading+i] = 1
+	}
+	return n.b.MixTokens(n.normed[layer], n.param(fmt.Sprint("selection.", tokens), selection, tokens-leading, tokens))
 }
 
 func (n *Network) norm(x device.Value) device.Value {

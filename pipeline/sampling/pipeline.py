@@ -175,7 +175,7 @@ class DplodaPipeline(DiffusionPipeline):
             latents = torch.cat([latents, surplus.to(latents)])
         job = SimpleNamespace(
             classes=rows, randn=lambda *shape: randn_tensor(shape, generator=generator), steps=num_inference_steps, scheduler=self.scheduler,
-            device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None,
+            device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
         )
         for file, apply in LINKS.items():

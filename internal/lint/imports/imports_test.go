@@ -123,10 +123,10 @@ var layers = map[string][]string{
 	"pipeline/statedir": {"pipeline/privacy", "coordinator", "checkpoint", "dp", "internal"}, // no model
 	// A phase describes its releases; the run alone has the ledger, the noise and the fleet.
 	"pipeline/internal/phase": {
-		"pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
+		"pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
-	"pipeline/internal/statistics": {"model", "internal"}, // of one image; no units, no sums
+	"pipeline/internal/statistics": {"pipeline/internal/sampler", "model", "internal"}, // of one image; no units, no sums
 	"pipeline/internal/method": {
 		"pipeline/internal/phase", "pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",

@@ -106,8 +106,9 @@ func (d *draft) withNamedEncoder(ctx context.Context) (*draft, error) {
 // encoded returns a copy of the draft with an encoder in its guide, scaled to Options.Hours if there are any.
 func (d *draft) encoded(ctx context.Context, name, folder, description string) (*draft, error) {
 	encoded, guide := *d, *d.settings.Guide
-	guide.Encoder, guide.Steps = name, guide.Steps*3/2 // the textures keep their number
+	guide.Encoder, guide.Steps = name, guide.Steps*3/2
 	encoded.settings.Guide, encoded.settings.EncoderFolder = &guide, folder
+	recommendTargets(&encoded.settings, d.found.Classes)
 	h, err := encoded.measure(ctx)
 	if err != nil {
 		return nil, err

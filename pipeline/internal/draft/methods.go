@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
@@ -66,6 +67,14 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
 	return s.Mixture.Noise * maxContrast
+}
+
+// recommendTargets gives each image of a run with an encoder a target of its own, where the noise allows that.
+func recommendTargets(s *config.RunSpec, classes []string) {
+	if joint.Suits(&phase.Run{Spec: s, Classes: classes}) {
+		s.Mixture = new(*s.Mixture) // the draft without an encoder keeps its own
+		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
+	}
 }
 
 // maxContrast is that of an image from -1 to 1.

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
@@ -62,6 +64,20 @@ func TestEveryDraftLeavesRoomForFineTuning(t *testing.T) {
 		must(t, err)
 		if _, err := runplan.Resolve(spec); err != nil || (spec.Guide == nil) != (c.classes > 500) {
 			t.Errorf("%+v: the guide is %v, and the error %v", c, spec.Guide, err)
+		}
+	}
+}
+
+func TestTargetsNeedEnoughUnitsForTheirNoise(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		epsilon                float64
+		units, classes, format int
+	}{{10, 2300, 4, 5}, {10, 100, 2, 4}, {1, 2300, 4, 4}, {1, 50_000, 10, 5}, {10, 2300, 40, 4}} {
+		s := &config.RunSpec{Data: config.Data{NominalSize: c.units}, Privacy: config.Privacy{Epsilon: c.epsilon, Delta: 1e-5}}
+		withGuide(&phase.Run{Spec: s})
+		if recommendTargets(s, make([]string, c.classes)); s.Mixture.Format != c.format || s.Guide.Format != c.format {
+			t.Errorf("%+v: a mixture of format %d, and a guide of %d", c, s.Mixture.Format, s.Guide.Format)
 		}
 	}
 }

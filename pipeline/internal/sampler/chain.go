@@ -33,6 +33,11 @@ type Starter interface {
 	Start(c *Compiled, r *diffusion.Request, random *draws.Draws)
 }
 
+// A Targeter gives an image a map of tokens that goes with its start, and toward which a Steerer moves it.
+type Targeter interface {
+	Target(c *Compiled, r *diffusion.Request, random *draws.Draws) []float32
+}
+
 // A Conditioner then sets what the network is told of the image, or how its estimates are steered.
 // It is called in the same way.
 type Conditioner interface {
@@ -59,9 +64,10 @@ type Steering interface {
 
 // A Cohort is images from -1 to 1.
 type Cohort struct {
-	Class  int
-	Images [][]float32
-	Random *draws.Stream
+	Class   int
+	Images  [][]float32
+	Random  *draws.Stream
+	Targets [][]float32 // of each image; nil without a Targeter
 }
 
 // A Supplier makes the first images of a class in place of the network. Later links go first.

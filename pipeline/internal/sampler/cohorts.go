@@ -84,6 +84,16 @@ func drawCohorts(ctx context.Context, c *Compiled, indices []int, out Sink) erro
 	return nil
 }
 
+func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) Cohort {
+	cohort := Cohort{Class: requests[0].Class, Images: slices.Clone(images), Random: draws.New(c.Key).Stream(requests[0].Index, 0, draws.Grain)}
+	if t, ok := First[Targeter](c.Generator); ok {
+		for i := range requests {
+			cohort.Targets = append(cohort.Targets, t.Target(c, &requests[i], draws.New(c.Key)))
+		}
+	}
+	return cohort
+}
+
 // steer draws whole cohorts, whose members follow each other. It calls out from several goroutines.
 func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 	size, requests := c.cohortSize(), c.Requests(members)
@@ -97,8 +107,7 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 		for first := 0; first < len(members); first += c.groupSize() {
 			var cohorts []Cohort
 			for i := first; i < min(first+c.groupSize(), len(members)); i += size {
-				r := requests[i]
-				cohorts = append(cohorts, Cohort{r.Class, slices.Clone(images[i:][:size]), draws.New(c.Key).Stream(r.Index, 0, draws.Grain)})
+				cohorts = append(cohorts, c.newCohort(requests[i:][:size], images[i:][:size]))
 			}
 			group.Go(func() error { return do(ctx, first, cohorts) })
 		}

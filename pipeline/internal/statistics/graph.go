@@ -7,8 +7,8 @@ import (
 	"github.com/dploda/dploda/internal/vit"
 )
 
-// ImageName is that of a graph's input.
-const ImageName = "image"
+// The names of a graph's inputs.
+const ImageName, BoxName = "image", "box"
 
 // A Graph records an op list on an image, and keeps the values of its parameters.
 type Graph struct {
@@ -29,6 +29,11 @@ func NewGraph(shape device.Shape, encoder *vit.Model) *Graph {
 func (g *Graph) Constant(name string, values []float32, dims ...int) device.ParamID {
 	g.set = append(g.set, func(exe device.Executable) error { return exe.SetParam(name, values) })
 	return g.Param(name, false, dims...)
+}
+
+// Cropped resamples the part of the image that the input BoxName gives.
+func (g *Graph) Cropped(height, width int) device.Value {
+	return g.Crop(g.Image, g.Input(BoxName, device.Shape{C: 4, H: 1, W: 1}), height, width)
 }
 
 // Network puts the encoder on the graph.

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // A Network computes a vector from an image. That of one image depends on no other.
@@ -24,12 +25,16 @@ type Kind interface {
 	Network
 	About() Info
 	// Prior fills in the statistics' centre and mean absolute deviations for public images, and returns their typical
-	// distance from that centre. Every machine finds the same bits.
-	Prior(centre, deviations []float32) (radius float32, err error)
+	// distance from that centre. It also sets its own tensors. Every machine finds the same bits.
+	Prior(encoder *vit.Model, centre, deviations []float32) (radius float32, err error)
 	// Recentre moves the centre by a noised mean of the centred statistics, and may change Info.Fitted.
 	Recentre(centre, mean []float32, noise float32)
 	// Objective is for a pass that has the statistics from the first on.
 	Objective(p Pass, gains []float32, first int) Objective
+	// Gradient appends the direction in which the image should move, where match gives that of its statistics.
+	Gradient(g *Graph, match func(device.Value) device.Value) device.Value
+	// Schedule sets its inputs for a cohort, whose lanes begin at first, when a fraction of a pass is done.
+	Schedule(s device.Stream, first int, c sampler.Cohort, done float32) error
 	Cost(Load) Cost
 }
 

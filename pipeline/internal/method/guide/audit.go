@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
 // audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
@@ -42,6 +43,16 @@ func auditedEncoder(r *phase.Run, steps int) error {
 	r.Encoder = vit.Random(1)
 	p.settings.format3, p.settings.Components = false, 2
 	p.settings.Encoder, p.encoderOnly = pooled.NewSettings(r.Encoder, p.settings.image()), true
+	return nil
+}
+
+// auditedTokens has the covariance of that encoder's tokens too.
+func auditedTokens(r *phase.Run, steps int) error {
+	if err := auditedEncoder(r, steps); err != nil {
+		return err
+	}
+	p, _ := phase.Find[*guide](r.Phases)
+	p.settings.Components, p.settings.Tokens = 0, tokens.NewSettings(r.Encoder, p.settings.image(), p.settings.Encoder.Size)
 	return nil
 }
 

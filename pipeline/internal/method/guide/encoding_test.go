@@ -119,7 +119,7 @@ func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
 	s := settings{Image: [3]int{1, 48, 12}, Thumbnail: [2]int{48, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0)}
 	s.Encoder = pooled.NewSettings(encoder, s.image())
 	s.Encoder.Pass.Steps, s.Encoder.Pass.Rate, s.Encoder.Gain = 4, 1e-4, 1000 // the textures hardly count
-	r, third := randomRelease(t, s, phasetest.Random(0)), s.image().Len()/3
+	r, third := randomRelease(t, s, encoder, phasetest.Random(0)), s.image().Len()/3
 	groundOverThing := func() float32 {
 		start, c := make([]float32, 3*third), sampler.Cohort{Random: phasetest.Random(1)}
 		c.Random.Normals(start[:third])

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
 // settings are the metadata of a guide's file.
@@ -22,6 +23,7 @@ type settings struct {
 	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
 	Direct  bool             `json:"direct,omitempty"`
 	Encoder *pooled.Settings `json:"encoder,omitempty"`
+	Tokens  *tokens.Settings `json:"tokens,omitempty"` // of the same encoder
 
 	format3 bool // a stopped run of release 43d9c5f must resume to the same bytes
 }
@@ -52,7 +54,9 @@ type release struct {
 // kinds are the guide's kinds of statistics, in the order of their training. The first is required.
 func (s *settings) kinds() []statistics.Kind {
 	kinds := []statistics.Kind{textures.New(s.image(), s.thumbnail(), s.Depth, &s.Steering)}
-	if s.Encoder != nil {
+	if s.Tokens != nil {
+		kinds = append(kinds, tokens.New(s.Tokens, s.Encoder, s.image()))
+	} else if s.Encoder != nil {
 		kinds = append(kinds, pooled.New(s.Encoder))
 	}
 	return kinds
@@ -75,24 +79,49 @@ func (r *release) tensors() (tensors []safetensors.Tensor) {
 	return tensors
 }
 
-// Format 4 is format 3 with components and an encoder. The texture statistics' channels and levels belong to the format.
-var format3, format4 = sampler.Container{Kind: name, Version: "3"}, sampler.Container{Kind: name, Version: "4"}
+// Format 4 is format 3 with components and an encoder, and format 5 has tokens too. The texture statistics' channels and
+// levels belong to the format.
+var (
+	format3 = sampler.Container{Kind: name, Version: "3"}
+	format4 = sampler.Container{Kind: name, Version: "4"}
+	format5 = sampler.Container{Kind: name, Version: "5"}
+)
 
 func (r *release) encode() ([]byte, error) {
+	container := format4
 	if r.format3 {
-		return format3.Encode(r.settings, r.tensors())
+		container = format3
+	} else if r.Tokens != nil {
+		container = format5
 	}
-	return format4.Encode(r.settings, r.tensors())
+	return container.Encode(r.settings, r.tensors())
+}
+
+// fit reports that a file of this many values has room for the tensors, which are about to be allocated.
+func (s settings) fit(values int) bool {
+	dim := 1000 // the textures have more
+	if s.Encoder != nil {
+		dim += s.Encoder.Dim()
+	}
+	if s.Tokens != nil {
+		if !s.Tokens.Valid(s.Encoder, values) {
+			return false
+		}
+		dim += s.Tokens.Pairs()
+	}
+	return s.Classes <= values/dim/(1+s.Components)
 }
 
 func decode(content []byte) (r *release, _ error) {
-	const minClassValues = 1000 // a class takes more values than that
-	container, s := format4, settings{format3: !format4.Holds(content)}
-	if s.format3 {
-		container = format3
+	container := format3
+	for _, later := range []sampler.Container{format4, format5} {
+		if later.Holds(content) {
+			container = later
+		}
 	}
+	s := settings{format3: container == format3}
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
-		if !s.valid() || s.Classes > values/minClassValues/(1+s.Components) || s.Encoder != nil && s.Classes*(1+s.Components)*s.Encoder.Dim() > values {
+		if !s.valid() || !s.fit(values) {
 			return nil
 		}
 		r = newRelease(s)

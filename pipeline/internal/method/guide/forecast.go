@@ -60,7 +60,9 @@ func (p *guide) load(m *model) statistics.Load {
 func (p *guide) passes(t *training, cost statistics.Cost) float64 {
 	batch, nominal := p.run.Batch(t.mechanism), float64(p.run.Spec.Nominal())
 	if t.Slow {
-		return p.run.Misses(t.mechanism, t.fraction, 4*t.dim)
+		before := t.mechanism // the steps that cannot use the cache of bytes
+		before.Steps = t.ends[deviationStage] + 1
+		return p.run.Misses(t.mechanism, t.fraction, t.dim) + p.run.Misses(before, t.fraction, 4*t.dim) - p.run.Misses(before, t.fraction, t.dim)
 	}
 	cached, visits := min(nominal, float64(phase.CacheBytes/t.dim)), batch*float64(t.mechanism.Steps)
 	return float64(batch*float64(t.ends[deviationStage])*t.fraction) + cached + float64(visits*(1-cached/nominal+cost.Cached))

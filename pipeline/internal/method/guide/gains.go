@@ -1,9 +1,11 @@
 package guide
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/vit"
 )
 
 // minPriorScale bounds how far noised deviations can shrink their prior.
@@ -15,15 +17,15 @@ type priors struct {
 	states map[string][]byte
 }
 
-func (p *priors) apply(t *training) (err error) {
+func (p *priors) apply(t *training, encoder *vit.Model) (err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	linalg.Fill(t.gains, 1)
-	fields := append(t.fitted(), &t.totals.Radius, t.centre, t.deviations)
+	fields := append(fieldsOf(slices.Concat(t.Constant, t.Fitted)), &t.totals.Radius, t.centre, t.deviations)
 	if state, ok := p.states[t.Name]; ok {
 		return fields.SetState(state)
 	}
-	if t.totals.Radius, err = t.kind.Prior(t.centre, t.deviations); err != nil {
+	if t.totals.Radius, err = t.kind.Prior(encoder, t.centre, t.deviations); err != nil {
 		return err
 	}
 	if p.states == nil {

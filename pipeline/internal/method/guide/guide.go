@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
@@ -27,6 +28,7 @@ const name, file = "guide", "guide.safetensors"
 // Method registers the phase.
 var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
 	{Audit: auditedComponents, Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
+	{Audit: auditedTokens, Attack: audit.Attack{Name: name + "-tokens", Design: audit.EveryStage}},
 	// The tiny encoder has too few features to tell many canaries apart in one sum.
 	{Audit: auditedEncoder, Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
 }}
@@ -66,6 +68,11 @@ func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 		s.Encoder = pooled.NewSettings(r.Encoder, s.image())
 		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
 			s.Encoder.Pass = pooled.PassOf(g.EncoderSteps)
+		}
+		if g := r.Spec.Guide; g != nil && g.Format == config.TokenFormat {
+			s.Tokens = tokens.NewSettings(r.Encoder, s.image(), s.Encoder.Size)
+			// More statistics hold an image in place, so its steps may be longer and sharper.
+			s.Encoder.Pass.Rate, s.Encoder.Smoothing.Blur, s.Encoder.Smoothing.Masking = 1.2*s.Encoder.Pass.Rate, 0.9, 4
 		}
 	}
 	return s
@@ -120,7 +127,7 @@ func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan
 		if total < minFullSignal {
 			p.settings.Depth = compactDepth
 		}
-		if !p.settings.format3 && !p.settings.Direct {
+		if !p.settings.format3 && !p.settings.Direct && p.settings.Tokens == nil { // with tokens, the mixture keeps modes apart
 			p.settings.Components = componentsFor(total / float64(p.settings.Classes))
 		}
 		for _, m := range newRelease(p.settings).models {

@@ -13,7 +13,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-# The statistics of formats 3 and 4. The filters and all settings of the steering are in the file.
+# The statistics of formats 3 to 5. The filters and all settings of the steering are in the file.
 BANDS, MIN_CONTRAST, FLATNESS = 16, 0.01, 0.05
 INHERITED, INHERITED_GAIN = slice(16, 28), 1.5  # the channels that a level hands to the next
 PEAKED, PEAK_WEIGHT = [9, 10, 11, 33, 34, 35], 5
@@ -21,6 +21,7 @@ MAPPED, MAP_SIDE = [*range(8), *range(16, 24)], 8
 REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
 SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1}  # where the file has no such keys
 BIAS_INPUT, CONTRAST_FLOOR = 0.2, 5e-6
+CHANNEL_GAIN, MIN_DEVIATION = 4, 1e-3  # of the tokens' covariance
 PIXELS = {"image_mean": [0.485, 0.456, 0.406], "image_std": [0.229, 0.224, 0.225]}  # ImageNet's, for an encoder that names none
 
 
@@ -187,19 +188,62 @@ class Encoder(Model):
         zoom = self.steering["min_zoom"] + (1 - self.steering["min_zoom"]) * zoom
         return torch.stack([top * (1 - zoom), left * (1 - zoom), zoom, zoom], 1)
 
-    def features(self, images: Tensor, boxes: Tensor) -> Tensor:
+    def encode(self, images: Tensor, boxes: Tensor) -> tuple[Tensor, Tensor]:
+        """The statistics, and the patch tokens of their layers."""
         rows, columns = (triangles(images.shape[2 + a], self.steering["size"][a], boxes[:, a], boxes[:, 2 + a]) for a in range(2))
         x = ((rows @ images @ columns.mT + 1) / 2 - self.mean.to(images)) / self.std.to(images)
         config, states = self.network.config, self.network(x, output_hidden_states=True).hidden_states
         layers = [F.layer_norm(states[i], [config.hidden_size], eps=config.layer_norm_eps) for i in self.steering["layers"]]
         leading = 1 + getattr(config, "num_register_tokens", 0)
-        return self.standardise(torch.cat([*(tokens[:, leading:].mean(1) for tokens in layers), layers[-1][:, 0]], 1))
+        patches = torch.stack(layers)[:, :, leading:]
+        return torch.cat([*patches.mean(2), layers[-1][:, 0]], 1), patches
+
+    def features(self, images: Tensor, boxes: Tensor) -> Tensor:
+        return self.standardise(self.encode(images, boxes)[0])
 
     @torch.enable_grad()
-    def gradient(self, cohort: Tensor, k: int, boxes: Tensor, assigned: Assigned) -> Tensor:
+    def gradient(self, cohort: Tensor, k: int, boxes: Tensor, assigned: Assigned, targets: Tensor | None = None, done: float = 0) -> Tensor:
         cohort = cohort.detach().requires_grad_()
         features = self.features(cohort, boxes.to(cohort))
         return torch.autograd.grad(features, cohort, self.match(features, k, 1, assigned))[0]
+
+
+class TokenEncoder(Encoder):
+    """Format 5 adds the covariance of the projected patch tokens, and pulls these toward each image's own map."""
+
+    def encode(self, images: Tensor, boxes: Tensor) -> tuple[Tensor, Tensor]:
+        """The statistics, and the projected tokens less their mean."""
+        t, (pooled, patches) = self.tensors, super().encode(images, boxes)
+        layers = [self.steering["layers"].index(layer) for layer in self.steering["map"]["layers"]]
+        tokens = torch.einsum("lntw,lcw->ntc", patches[layers], t["token_basis"]) + t["token_offsets"]
+        tokens = tokens - tokens.mean(1, keepdim=True)
+        x = CHANNEL_GAIN * tokens / (t["token_deviations"] + MIN_DEVIATION).sqrt()
+        i, j = torch.triu_indices(x.shape[2], x.shape[2])
+        statistics = torch.cat([pooled, (x.mT @ x / x.shape[1])[:, i, j]], 1)
+        return F.pad(statistics, (0, len(t["centre"]) - statistics.shape[1])), tokens
+
+    def crop(self, targets: Tensor, boxes: Tensor) -> Tensor:
+        """Evaluates the DCT of each image's map at the tokens of its crop."""
+        s, cosines = self.steering, []
+        for axis, (n, m) in enumerate(zip(s["map"]["grid"], s["grid"], strict=True)):
+            k, at = torch.arange(n).to(boxes), boxes[:, axis, None] + boxes[:, 2 + axis, None] * (torch.arange(m).to(boxes) + 0.5) / m
+            cosines.append((math.pi * k * at[..., None]).cos() * ((k + 1).clamp(max=2) / n).sqrt())
+        shape = [*s["map"]["grid"], s["map"]["channels"]]
+        maps = F.pad(targets.to(boxes), (0, math.prod(shape) - targets.shape[1])).unflatten(1, shape)
+        wanted = torch.einsum("nuvc,nyu,nxv->nyxc", maps, *cosines).flatten(1, 2)
+        return s["contrast"] * (wanted - wanted.mean((0, 1)))
+
+    @torch.enable_grad()
+    def gradient(self, cohort: Tensor, k: int, boxes: Tensor, assigned: Assigned, targets: Tensor | None = None, done: float = 0) -> Tensor:
+        def normalised(d: Tensor) -> Tensor:
+            return F.layer_norm(d, d.shape[1:], eps=1e-12)
+
+        s, cohort, boxes = self.steering, cohort.detach().requires_grad_(), boxes.to(cohort)
+        (statistics, tokens), metric = self.encode(cohort, boxes), torch.ones_like(self.tensors["gains"])
+        metric[(len(s["layers"]) + 1) * s["width"] :] = s["covariance"]
+        match = normalised(self.match(self.standardise(statistics), k, metric, assigned) * self.tensors["gains"])
+        pull = 0 * tokens if targets is None else s["pull"] * max(0, 1 - done / s["until"]) * normalised(self.crop(targets, boxes) - tokens)
+        return torch.autograd.grad([statistics, tokens], cohort, [match, pull])[0]
 
 
 class Guide(Model):
@@ -222,7 +266,8 @@ class Guide(Model):
             if not encoder:
                 raise ValueError(f"set DPLODA_ENCODER to the folder of this run's encoder, whose SHA-256 is {settings['encoder']['sha256']}")
             own = {name.removeprefix("encoder."): tensor for name, tensor in self.tensors.items() if name.startswith("encoder.")}
-            self.encoder = Encoder(own, settings["encoder"], encoder, encoder_settings)
+            tokens = settings.get("tokens", {})
+            self.encoder = (TokenEncoder if tokens else Encoder)(own, settings["encoder"] | tokens, encoder, encoder_settings)
 
     def channels(self, images: Tensor, finer: Tensor | None) -> Tensor:
         """Describes each pixel of a level. finer are the channels of the level from which it inherits."""
@@ -276,7 +321,8 @@ class Guide(Model):
                 part *= torch.where(outward & (level > self.thumbnail), s["grow"], s["fade"])
         return torch.autograd.grad(features, cohort, d)[0]
 
-    def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float) -> Tensor:
+    def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float,
+                targets: Tensor | None = None) -> Tensor:
         """Follows the texture's gradient and, given randn for its crops, the encoder's."""
         s = SMOOTHING | self.steering
         assigned: Assigned = {}
@@ -285,32 +331,33 @@ class Guide(Model):
             averaging = 1 / min(step + 1, s["memory"])
             velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], averaging, s)
             if randn and (e := self.encoder):
-                gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn), assigned)
+                gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn), assigned, targets, step / steps)
                 smoothing = e.steering["smoothing"]
                 velocity += e.steering["gain"] * mask(cohort, smoothing) * precondition(gradient, variances[1], averaging, smoothing)
             cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
         return cohort
 
     @torch.inference_mode(False)
-    def steer(self, images: Tensor, classes: Tensor, settings: dict[str, Any], randn: Callable[..., Tensor] | None = None) -> Tensor:
+    def steer(self, images: Tensor, classes: Tensor, settings: dict[str, Any], randn: Callable[..., Tensor] | None = None, targets: Tensor | None = None) -> Tensor:
         """One pass. The images of each class must fill whole cohorts."""
         images = images.to(self.tensors["means"], copy=True)
         for rows in classes.argsort(stable=True).split(self.steering["cohort"]):
-            images[rows] = self.descend(images[rows], int(classes[rows[0]]), randn, **settings)
+            images[rows] = self.descend(images[rows], int(classes[rows[0]]), randn, **settings, targets=None if targets is None else targets[rows.to(targets.device)])
         return images
 
     def prepare(self, starts: Tensor, classes: Tensor) -> Tensor:
         """Steers a mixture's samples, before the network denoises them."""
         return self.steer(starts, classes, self.steering["prepare"]).to(starts)
 
-    def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor], refine: Callable[[Tensor], Tensor] = lambda x: x) -> Tensor:
+    def finish(self, images: Tensor, classes: Tensor, randn: Callable[..., Tensor], refine: Callable[[Tensor], Tensor] = lambda x: x,
+               targets: Tensor | None = None) -> Tensor:
         """Steers what the network drew, lets it refine that, and enlarges thumbnails."""
         images = refine(self.steer(images, classes, self.steering["finish"]))
         if self.thumbnail > 0:
             grain = self.steering["grain"] * randn(len(images), 1, *self.sizes[0]).to(images)
             images = F.interpolate(images, self.sizes[0], mode="bicubic", antialias=True) + grain
             images = self.steer(images, classes, self.steering["enlarge"])
-        return self.steer(images, classes, self.encoder.steering["pass"], randn) if self.encoder else images
+        return self.steer(images, classes, self.encoder.steering["pass"], randn, targets) if self.encoder else images
 
 
 @torch.inference_mode(False)
@@ -319,4 +366,4 @@ def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None
     guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""),
                   settings.get("encoder_settings", ""))
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
-    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine)
+    job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine, job.targets)

@@ -66,9 +66,8 @@ func (m *model) layout() (tensors []tensor) {
 // name is that of one of the model's tensors, in the file and on a device.
 func (m *model) name(tensor string) string { return m.Prefix + tensor }
 
-// fitted is the kind's part of the state.
-func (m *model) fitted() (fields phase.Fields) {
-	for _, t := range m.Fitted {
+func fieldsOf(tensors []safetensors.Tensor) (fields phase.Fields) {
+	for _, t := range tensors {
 		fields = append(fields, t.Data)
 	}
 	return fields

@@ -43,16 +43,18 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 		if !p.takes(m) {
 			continue
 		}
-		values, target := m.kind.Record(g), g.Index(m.name(targetName), m.classes*(1+m.components))
-		if m.components > 0 {
-			g.Output(m.name(statisticsName), values)
-		}
-		length := g.Shape(values).Len()
-		t := term{m, m.kind.Objective(p.Pass, m.gains, m.dim-length), length}
+		t := term{model: m}
+		gradient := m.kind.Gradient(g, func(values device.Value) device.Value {
+			if m.components > 0 {
+				g.Output(m.name(statisticsName), values)
+			}
+			t.length = g.Shape(values).Len()
+			t.Objective = m.kind.Objective(p.Pass, m.gains, m.dim-t.length)
+			return g.Match(values, class, g.Index(m.name(targetName), m.classes*(1+m.components)), t.matching(g, r.Steering.Cohort))
+		})
 		g.Momentum(device.Momentum{
 			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: p.shape.H, W: p.shape.W}), Averaging: averaging,
-			G: g.Pullback(values, g.Match(values, class, target, t.matching(g, r.Steering.Cohort)), g.Image), X: g.Image,
-			Smoothing: t.Smoothing, Decay: decay, Gain: t.Gain,
+			G: gradient, X: g.Image, Smoothing: t.Smoothing, Decay: decay, Gain: t.Gain,
 		})
 		o.terms, decay = append(o.terms, t), 1 // later terms add to the velocity that the first has left
 	}
@@ -124,8 +126,10 @@ func (o *optimizer) schedule(s device.Stream, members []member, step int) (err e
 	for lane, m := range members {
 		rate[0] = m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)
 		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
+	}
+	for first := 0; first < len(members); first += o.Steering.Cohort {
 		for _, t := range o.terms {
-			err = errors.Join(err, t.kind.Augment(s, lane, m.Random))
+			err = errors.Join(err, t.kind.Schedule(s, first, *members[first].Cohort, float32(step)/float32(o.pass.Steps)))
 		}
 	}
 	return err

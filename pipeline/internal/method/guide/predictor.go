@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
@@ -32,8 +33,8 @@ func (r *release) newPredictor(encoder *vit.Model, dev device.Device, threads in
 
 // Predict implements task.Predictor.
 func (p predictor) Predict(ctx context.Context, images classifier.Images) (predicted []int, _ error) {
-	for first := 0; first < images.Len(); first += prefetchImages {
-		n, classes := min(prefetchImages, images.Len()-first), p[0].model.classes
+	for first := 0; first < images.Len(); first += phase.PrefetchImages {
+		n, classes := min(phase.PrefetchImages, images.Len()-first), p[0].model.classes
 		logits := make([]float32, n*classes)
 		for _, e := range p {
 			vectors, err := e.Extract(ctx, n, func(i int) statistics.Example { return statistics.ExampleOf(images.Image(first + i)) })

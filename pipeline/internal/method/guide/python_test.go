@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
 // The error of steered images is measured against how far the steering moved them.
@@ -46,7 +47,7 @@ for case in json.load(sys.stdin):
     features = g.features(list(g.blocks(image)))
     compare("features", features, go["features"])
     compare("logits", g.logits(features), go["logits"])
-    prepared, finished = g.prepare(starts, classes), g.finish(starts, classes, go["grain"].reshape)
+    prepared, finished = g.prepare(starts, classes), g.finish(starts, classes, go["grain"].reshape, targets=go["targets"])
     compare("prepared", prepared, prepared - starts)
     s["steering"]["finish"]["steps"] = s["steering"]["enlarge"]["steps"] = 0
     g.encoder = None
@@ -54,11 +55,11 @@ for case in json.load(sys.stdin):
 `
 
 // randomRelease has random means and weights. Its classifiers know class 1 alone.
-func randomRelease(t *testing.T, s settings, random *draws.Stream) *release {
+func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.Stream) *release {
 	r := newRelease(s)
 	for _, m := range r.models {
 		fit := &training{model: m, deviations: make([]float32, m.dim), emphasis: make([]float32, m.dim)}
-		if err := new(priors).apply(fit); err != nil {
+		if err := new(priors).apply(fit, encoder); err != nil {
 			t.Fatal(err)
 		}
 		fit.setGains(slices.Clone(fit.deviations), 0)
@@ -85,8 +86,16 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 		s.Encoder = pooled.NewSettings(encoder, s.image())
 		s.Encoder.Pass.Steps, s.Encoder.Classifier = 2, 1
 	}
-	random := phasetest.Random(0)
-	r := randomRelease(t, s, random)
+	random, targets := phasetest.Random(0), make([][]float32, s.Steering.Cohort)
+	for i := range targets {
+		if targets[i] = []float32{}; s.Tokens != nil {
+			s.Tokens = tokens.NewSettings(encoder, s.image(), s.Encoder.Size)
+			targets[i] = make([]float32, s.Tokens.Map.Len())
+			random.Normals(targets[i])
+			linalg.Scale(targets[i], 0.2)
+		}
+	}
+	r := randomRelease(t, s, encoder, random)
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
 		image := make([]float32, shape.Len())
@@ -110,7 +119,7 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 	}
 	vectors, extracting := e.Extract(t.Context(), 1, func(int) statistics.Example { return statistics.Example{Image: image} })
 	file, encoding := r.encode()
-	cohorts := []sampler.Cohort{{Class: class, Images: finished, Random: phasetest.Random(1)}}
+	cohorts := []sampler.Cohort{{Class: class, Images: finished, Targets: targets, Random: phasetest.Random(1)}}
 	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared}}),
 		passes.Finish(t.Context(), cohorts), passes.Enlarge(t.Context(), cohorts))
 	if err != nil {
@@ -120,7 +129,7 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 	return map[string]any{
 		"file": file, "settings": s, "class": class, "encoder": folder, "image": image, "features": features,
 		"logits": m.Logits(make([]float32, logistic.Inputs(m.dim)), features),
-		"starts": starts, "grain": grain, "boxes": append(boxes, make([]float32, 4)), "prepared": prepared, "finished": finished,
+		"starts": starts, "targets": targets, "grain": grain, "boxes": append(boxes, make([]float32, 4)), "prepared": prepared, "finished": finished,
 	}
 }
 
@@ -143,6 +152,7 @@ func TestPyTorchSteersAlike(t *testing.T) {
 		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth, Components: 2}, 0, ""),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth, Components: 2}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Components: 2}, 1, vittest.WithOwnPixels(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Tokens: new(tokens.Settings)}, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -51,7 +51,7 @@ func (p *guide) plan(m plan.Mechanism) (trainings []*training) {
 func (p *guide) newSchedule(m plan.Mechanism) (*schedule, error) {
 	s := &schedule{settings: p.settings, mechanism: m, trainings: p.plan(m)}
 	for _, t := range s.trainings {
-		if err := p.priors.apply(t); err != nil {
+		if err := p.priors.apply(t, p.run.Encoder); err != nil {
 			return nil, err
 		}
 		s.Fields = append(s.Fields, t.fields()...)
@@ -114,7 +114,11 @@ func (s *schedule) Encode() ([]byte, error) {
 	if r.Encoder != nil && last.informative() {
 		r.models, r.Steering.Enlarge = append(r.models, last.model), warmupFor(first.skill(), last.skill())
 	} else {
-		r.Encoder = nil
+		r.Encoder, r.Tokens = nil, nil
+	}
+	if r.Tokens != nil { // textures alone must not move a start far from its map
+		r.Steering.Prepare.Rate /= 2
+		r.Steering.Enlarge.Rate /= 2
 	}
 	return r.encode()
 }

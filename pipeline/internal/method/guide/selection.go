@@ -63,7 +63,7 @@ func (s *source) selected(images []uint32) []uint32 {
 // reads takes other units in each round.
 func (s *source) reads(images []uint32, round int) bool {
 	if n := s.legacyEvery; n > 0 {
-		return n == 1 || (crc32.ChecksumIEEE(s.worker.Data.Image(int(images[0])))+uint32(round))%n == 0
+		return n == 1 || (crc32.ChecksumIEEE(s.Data.Image(int(images[0])))+uint32(round))%n == 0
 	}
 	return math.Mod(s.coins.Of(images)+float64(float64(round)*s.fraction), 1) < s.fraction
 }

@@ -3,6 +3,7 @@ package guide
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/dploda/dploda/internal/device"
@@ -20,12 +21,8 @@ const quantum = 1.0 / 6
 // maxFeature is the largest that a byte holds.
 const maxFeature = 127 * quantum
 
-// prefetchImages bounds the statistics that wait in memory for their units' turn.
-const prefetchImages = 1024
-
-// guideTask prefetches the statistics of some units on the device, and then lets task.Blocks sum those units.
+// guideTask follows the schedule from one training to the next.
 type guideTask struct {
-	blocks   task.Blocks
 	worker   *phase.Worker
 	encoder  *vit.Model
 	schedule *schedule
@@ -36,23 +33,15 @@ type guideTask struct {
 // A source has the statistics of a worker's images for one training.
 type source struct {
 	*training
-	*statistics.Extractor
-	worker     *phase.Worker
-	coins      phase.Coins
-	codes      *phase.Cache[uint8]   // the quantised features
-	encoded    *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains; else nil
-	prefetched map[uint32][]float32
-	readers    sync.Pool
+	phase.Prefetcher
+	coins   phase.Coins
+	codes   *phase.Cache[uint8]   // the quantised features
+	encoded *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains; else nil
+	readers sync.Pool
 }
 
 func newTask(s *schedule, encoder *vit.Model, w *phase.Worker) *guideTask {
-	t := &guideTask{worker: w, encoder: encoder, schedule: s, coins: w.Coins(name)}
-	t.blocks = task.Blocks{Mechanism: s.mechanism, Units: w.Units, Threads: w.Threads, Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
-		r := t.source.readers.Get().(*reader)
-		defer t.source.readers.Put(r)
-		t.source.contribute(dst, t.source.selected(images), touch, r)
-	}}
-	return t
+	return &guideTask{worker: w, encoder: encoder, schedule: s, coins: w.Coins(name)}
 }
 
 // SetParameters implements worker.Task.
@@ -81,7 +70,8 @@ func (t *guideTask) newSource(of *training) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{training: of, Extractor: e, worker: w, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
+	s := &source{training: of, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
+	s.Prefetcher = phase.Prefetcher{Extractor: e, Data: w.Data, Missing: s.missing, Blocks: task.Blocks{Mechanism: t.schedule.mechanism, Units: w.Units, Threads: w.Threads, Unit: s.unit}}
 	if of.Slow {
 		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)
 	}
@@ -103,42 +93,19 @@ func (t *guideTask) Drop() {
 
 // Accumulate implements worker.Task.
 func (t *guideTask) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	for len(ids) > 0 {
-		n, err := t.source.prefetch(ctx, ids)
-		if err == nil {
-			err = t.blocks.Accumulate(ctx, step, key, ids[:n], sum)
-		}
-		for _, values := range t.source.prefetched {
-			clear(values)
-		}
-		if err != nil {
-			clear(sum)
-			return err
-		}
-		ids = ids[n:]
-	}
-	return nil
+	return t.source.Accumulate(ctx, step, key, ids, sum)
 }
 
-// prefetch computes the statistics that the first n units need and the caches lack.
-func (s *source) prefetch(ctx context.Context, ids []uint32) (n int, _ error) {
-	var missing []uint32
-	for ; n < len(ids) && len(missing) < prefetchImages; n++ {
-		if int(ids[n]) >= s.worker.Units.Len() { // which task.Blocks refuses
-			continue
-		}
-		for _, i := range s.selected(s.worker.Units.Images(int(ids[n]))) {
-			if !(s.stage() >= meanStage && s.codes.Has(int(i)) || s.encoded != nil && s.encoded.Has(int(i))) {
-				missing = append(missing, i)
-			}
-		}
-	}
-	vectors, err := s.Extract(ctx, len(missing), func(j int) statistics.Example { return statistics.ExampleOf(s.worker.Data.Image(int(missing[j]))) })
-	s.prefetched = make(map[uint32][]float32, len(missing))
-	for j, i := range missing {
-		s.prefetched[i] = vectors[j]
-	}
-	return n, err
+func (s *source) missing(images []uint32) []uint32 {
+	return slices.DeleteFunc(slices.Clone(s.selected(images)), func(i uint32) bool {
+		return s.stage() >= meanStage && s.codes.Has(int(i)) || s.encoded != nil && s.encoded.Has(int(i))
+	})
+}
+
+func (s *source) unit(dst []float32, images []uint32, touch func(from, to int)) {
+	r := s.readers.Get().(*reader)
+	defer s.readers.Put(r)
+	s.contribute(dst, s.selected(images), touch, r)
 }
 
 // A reader gives one thread the features of a source's images. Each call overwrites the last one's result.
@@ -147,10 +114,10 @@ type reader struct {
 	features, input []float32
 }
 
-func (r *reader) label(i int) int { return r.worker.Data.Label(i) }
+func (r *reader) label(i int) int { return r.Data.Label(i) }
 
 func (r *reader) exact(i int) []float32 {
-	values := r.prefetched[uint32(i)]
+	values := r.Prefetched(i)
 	if r.encoded != nil {
 		values = r.encoded.Get(i, func() []float32 { return append([]float32(nil), values...) })
 	}

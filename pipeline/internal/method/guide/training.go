@@ -63,10 +63,7 @@ func (t *training) fields() phase.Fields {
 	if t.components > 0 {
 		fields = append(append(fields, t.clustering.Fields()...), &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
 	}
-	for _, tensor := range t.tensors() {
-		fields = append(fields, tensor.Data)
-	}
-	return fields
+	return append(fields, fieldsOf(t.tensors())...)
 }
 
 // centreSteps are more where the noise is large. Each divides the centre's squared error by one plus its
@@ -107,7 +104,7 @@ func (t *training) estimator() clipped.Means {
 
 // broadcast is all of the state that the workers read in the next step.
 func (t *training) broadcast() phase.Fields {
-	fields := slices.Concat(phase.Fields{&t.step, &t.totals.Radius}, t.fitted(), phase.Fields{t.centre, t.gains, t.emphasis, t.Pooled})
+	fields := slices.Concat(phase.Fields{&t.step, &t.totals.Radius}, fieldsOf(t.Fitted), phase.Fields{t.centre, t.gains, t.emphasis, t.Pooled})
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}

@@ -1,4 +1,4 @@
-"""Diffusion that starts from a dploda run's mixture.safetensors of format 4, in PyTorch. Images are from -1 to 1."""
+"""Diffusion that starts from a dploda run's mixture.safetensors of format 4 or 5, in PyTorch. Images are from -1 to 1."""
 
 import math
 from collections.abc import Callable, Sequence
@@ -11,6 +11,7 @@ from torch.nn import functional as F
 POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 LAYOUT_END = 0.3  # that share, where a refinement follows
+STRATA, STRIDE = 16, 7  # in format 5, consecutive images of a class take their components from different strata
 
 
 def dct_matrix(n: int) -> Tensor:
@@ -48,19 +49,35 @@ def first_timesteps(alpha_bar: Tensor, noise: Tensor, end: int, replicated: bool
     return timesteps_of(alpha_bar, noise * math.sqrt(3 if replicated else 1)).clamp(max=end - 1)
 
 
-def starts(
-    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor],
-    alpha_bar: Tensor, noise: float, end: int, replicated: bool,
-) -> tuple[Tensor, Tensor]:
-    """Samples, and the timestep below end to which each is noised; -1 where it stays as it is."""
+def draw4(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor]) -> tuple[Tensor, Tensor, None]:
     n, varying = len(classes), mixture["factors"].shape[-1]
     components = (mixture["shares"][classes].cumsum(1)[:, :-1] <= torch.special.ndtr(randn(n, 1))).sum(1)
     features = mixture["means"][classes, components]
     for row, z, k, component in zip(features, randn(n, varying), classes, components, strict=True):
         row[:varying] += z @ mixture["factors"][k, component]
-    images, contrast = images_of(mixture, shape, features)
+    return *images_of(mixture, shape, features), None
+
+
+def draw5(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor]) -> tuple[Tensor, Tensor, Tensor]:
+    """Images, their contrasts, and the DCT of their maps of tokens without its trailing zeros."""
+    n, varying, size, order = len(classes), len(mixture["factor"]), math.prod(shape), mixture["terms"].long()
+    ordinals = F.one_hot(classes).cumsum(0).gather(1, classes[:, None]) - 1
+    components = (mixture["shares"][classes].cumsum(1)[:, :-1] <= (ordinals * STRIDE % STRATA + torch.special.ndtr(randn(n, 1))) / STRATA).sum(1)
+    terms = torch.zeros(n, int(order.max()) + 1)
+    terms[:, order] = mixture["means"][components] + mixture["offsets"][classes]
+    terms[:, order[:varying]] += mixture["spreads"][components, None] * randn(n, varying) @ mixture["factor"]
+    images = torch.einsum("npuv,pc,uy,vx->ncyx", terms[:, :size].reshape(n, *shape), *map(dct_matrix, shape))
+    return images.clamp(-1, 1), images.var((2, 3), correction=0).mean(1).sqrt(), terms[:, size:]
+
+
+def draw(
+    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor],
+    alpha_bar: Tensor, noise: float, end: int, replicated: bool,
+) -> tuple[Tensor, Tensor, Tensor | None]:
+    """Samples, the timestep below end to which each is noised (-1 where it stays as it is), and in format 5 their targets for the guide."""
+    images, contrast, targets = (draw5 if "terms" in mixture else draw4)(mixture, shape, classes, randn)
     first = first_timesteps(alpha_bar, noise * contrast, end, replicated)
-    return images, first if noise else torch.full_like(first, -1)
+    return images, first if noise else torch.full_like(first, -1), targets
 
 
 def denoise(
@@ -100,7 +117,7 @@ def refine(
 def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline start from the mixture."""
     alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
-    start, first = starts(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
+    start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
     strength = settings["refine_noise"]
     job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction, strength > 0)
     if strength:

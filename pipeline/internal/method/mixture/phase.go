@@ -1,6 +1,6 @@
 // Package mixture is the phase that releases a mixture of Gaussians over the layout of each class's images,
 // once their light, contrast and pose are taken out. It knows no textures: those are the guide's.
-// It writes format 4 of the file. Package format3 is the frozen earlier method.
+// It writes format 4 of the file. Package format3 is the frozen earlier method, and package joint writes format 5.
 package mixture
 
 import (
@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
@@ -26,8 +27,8 @@ const (
 	maxBatch = 16_000
 )
 
-// Method registers the phase, and the file of both formats.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.EveryStage}}
+// Method registers the phase, and the file of all formats.
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.EveryStage}, Variants: []phase.Method{joint.Method}}
 
 type mixturePhase struct {
 	phase.Info
@@ -37,6 +38,9 @@ type mixturePhase struct {
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
+	if c != nil && c.Format == config.TokenFormat {
+		return joint.Method.New(r)
+	}
 	if c == nil || c.Format != config.MixtureFormat {
 		return nil, nil
 	}

@@ -2,6 +2,7 @@
 package pooled
 
 import (
+	"errors"
 	"fmt"
 	"runtime"
 	"slices"
@@ -10,11 +11,11 @@ import (
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
-
-const boxName = "box"
 
 // Kind implements statistics.Kind.
 type Kind struct {
@@ -38,26 +39,34 @@ func New(s *Settings) *Kind {
 
 // Record implements statistics.Network.
 func (k *Kind) Record(g *statistics.Graph) device.Value {
+	features, _ := k.Encode(g)
+	return features
+}
+
+// Encode is Record, and also returns the network that has the tokens, or nil after an error.
+func (k *Kind) Encode(g *statistics.Graph) (device.Value, *vit.Network) {
 	s := k.settings
 	if g.Encoder == nil || g.Encoder.Hash != s.Hash {
 		g.Fail(fmt.Errorf("the guide needs the encoder that it was trained with, whose SHA-256 is %s", s.Hash))
-		return g.Image
+		return g.Image, nil
 	}
 	net := g.Network()
 	net.Damping = s.Damping
-	features, err := net.Features(g.Crop(g.Image, g.Input(boxName, device.Shape{C: 4, H: 1, W: 1}), s.Size[0], s.Size[1]), s.Layers)
-	g.Fail(err)
-	return features
+	features, err := net.Features(g.Cropped(s.Size[0], s.Size[1]), s.Layers)
+	if g.Fail(err); err != nil {
+		return g.Image, nil
+	}
+	return features, net
 }
 
 // Augment implements statistics.Network.
 func (k *Kind) Augment(s device.Stream, lane int, random *draws.Stream) error {
-	return s.SetInput(boxName, lane, k.settings.Box(random))
+	return s.SetInput(statistics.BoxName, lane, k.settings.Box(random))
 }
 
 // Prior implements statistics.Kind. It needs no images: a layer norm bounds each token's root mean square by 1. A mean over
 // the patches varies less than the class token.
-func (k *Kind) Prior(_, deviations []float32) (radius float32, _ error) {
+func (k *Kind) Prior(_ *vit.Model, _, deviations []float32) (radius float32, _ error) {
 	const meanDeviation, tokenDeviation, firstRadius = 0.25, 0.65, 0.7
 	linalg.Fill(deviations, meanDeviation)
 	linalg.Fill(deviations[len(deviations)-k.settings.Width:], tokenDeviation)
@@ -74,6 +83,20 @@ func (k *Kind) Recentre(centre, mean []float32, noise float32) {
 func (k *Kind) Objective(statistics.Pass, []float32, int) statistics.Objective {
 	s := k.settings
 	return statistics.Objective{Metric: slices.Repeat([]float32{1}, s.Dim()), Classifier: s.Classifier, Temperature: s.Temperature, Gain: s.Gain, Smoothing: s.Smoothing}
+}
+
+// Gradient implements statistics.Kind.
+func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
+	values := k.Record(g)
+	return g.Pullback(values, match(values), g.Image)
+}
+
+// Schedule implements statistics.Kind.
+func (k *Kind) Schedule(s device.Stream, first int, c sampler.Cohort, _ float32) (err error) {
+	for i := range c.Images {
+		err = errors.Join(err, k.Augment(s, first+i, c.Random))
+	}
+	return err
 }
 
 // Cost implements statistics.Kind. Memory is that of the weights as loaded, packed and transposed, and of each thread's activations.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
@@ -104,3 +105,12 @@ func (k *Kind) Objective(p statistics.Pass, gains []float32, first int) statisti
 	}
 	return o
 }
+
+// Gradient implements statistics.Kind.
+func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
+	values := k.Record(g)
+	return g.Pullback(values, match(values), g.Image)
+}
+
+// Schedule implements statistics.Kind.
+func (*Kind) Schedule(device.Stream, int, sampler.Cohort, float32) error { return nil }

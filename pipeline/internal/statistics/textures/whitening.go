@@ -6,6 +6,7 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
@@ -20,7 +21,7 @@ const (
 )
 
 // Prior implements statistics.Kind. It also sets the first whitening.
-func (k *Kind) Prior(centre, deviations []float32) (radius float32, _ error) {
+func (k *Kind) Prior(_ *vit.Model, centre, deviations []float32) (radius float32, _ error) {
 	for _, b := range k.Blocks {
 		for i := range b.Side {
 			k.whitening[b.Level*texture.WhiteningSize+i*b.Side+i] = 1

@@ -1,0 +1,61 @@
+package phase
+
+import (
+	"context"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/worker/task"
+)
+
+// PrefetchImages bounds the vectors that wait in memory for their units' turn.
+const PrefetchImages = 1024
+
+// A Prefetcher computes vectors of some units' images on the device, and then lets task.Blocks sum those units.
+type Prefetcher struct {
+	*statistics.Extractor
+	Blocks task.Blocks
+	Data   dataset.Dataset
+	// Missing returns those of a unit's images that the next step reads and no cache holds.
+	Missing func(images []uint32) []uint32
+
+	vectors map[int][]float32
+}
+
+// Prefetched is a missing image's vector. It is wiped once its unit is summed.
+func (p *Prefetcher) Prefetched(image int) []float32 { return p.vectors[image] }
+
+// Accumulate implements worker.Task.
+func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
+	for len(ids) > 0 {
+		n, err := p.prefetch(ctx, ids)
+		if err == nil {
+			err = p.Blocks.Accumulate(ctx, step, key, ids[:n], sum)
+		}
+		for _, vector := range p.vectors {
+			clear(vector)
+		}
+		if err != nil {
+			clear(sum)
+			return err
+		}
+		ids = ids[n:]
+	}
+	return nil
+}
+
+// prefetch computes what the first n units are missing.
+func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32) (n int, _ error) {
+	var missing []uint32
+	for ; n < len(ids) && len(missing) < PrefetchImages; n++ {
+		if int(ids[n]) < p.Blocks.Units.Len() { // task.Blocks refuses the others
+			missing = append(missing, p.Missing(p.Blocks.Units.Images(int(ids[n])))...)
+		}
+	}
+	vectors, err := p.Extract(ctx, len(missing), func(j int) statistics.Example { return statistics.ExampleOf(p.Data.Image(int(missing[j]))) })
+	p.vectors = make(map[int][]float32, len(missing))
+	for j, i := range missing {
+		p.vectors[int(i)] = vectors[j]
+	}
+	return n, err
+}
