@@ -72,7 +72,9 @@ func (r *run) beganWith(images dataset.Dataset, units *dataset.Units) bool {
 // sameImages reports that the run began with today's images. If it began with what an earlier
 // release decoded of their files, it takes those.
 func (r *run) sameImages() (same bool) {
+	today := r.units.Len()
 	r.train, r.units, same = inputs.Matching(r.Spec.Data, r.opts.Data, r.train, r.units, r.beganWith)
+	r.earlierUnits = r.earlierUnits || r.units.Len() != today
 	if same {
 		r.scored, same = r.scored.matching(r.Spec.Data, r.opts.Data, func(s *testSplit) bool {
 			return bytes.Equal(s.digest(dataset.Fingerprint, r.identity.DataKey), r.identity.TestFingerprint)

@@ -30,6 +30,8 @@ type Run struct {
 	ID       ledger.RunID
 	Ledger   ledger.View
 	TestMode bool
+	// EarlierUnits says that the units follow an earlier release's rule, so the statement must not name today's.
+	EarlierUnits bool
 }
 
 // New holds what is known before anything is judged.
@@ -149,7 +151,9 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2],
 		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
-	s.UnitRule = r.Spec.Data.UnitRule()
+	if !r.EarlierUnits {
+		s.UnitRule = r.Spec.Data.UnitRule()
+	}
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if r.Spec.Partial() {
 		s.OfShare(r.Spec.DataShare)
