@@ -88,8 +88,8 @@ func (l linear) before(scale []float32) linear {
 // is left out.
 func Load(folder string) (*Model, error) {
 	if err := checkFormat(folder); err != nil {
-return nil, err
-}
+		return nil, err
+	}
 	c, err := readConfig(folder)
 	if err != nil {
 		return nil, err

@@ -65,7 +65,7 @@ func FromEnvironment() (*Client, error) {
 		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),
 		Cache:     cache,
 		Offline:   isTrue(os.Getenv(offlineSwitch())),
-		CABundle: cmp.Or(path(bundleVariable), path(curlBundleVariable), path(opensslBundleVariable)),
+		CABundle:  cmp.Or(path(bundleVariable), path(curlBundleVariable), path(opensslBundleVariable)),
 		Anonymous: isTrue(os.Getenv(anonymousVariable)),
 		Timeout:   time.Duration(cmp.Or(seconds, 10)) * time.Second,
 		Retries:   5,

@@ -1,12 +1,12 @@
 package hub
 
 import (
-	"net/http"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -22,7 +22,7 @@ type Client struct {
 	Anonymous bool // the token is not sent
 	Cache     string
 	Offline   bool
-	CABundle string // a PEM file, or a folder of them
+	CABundle  string        // a PEM file, or a folder of them
 	Timeout   time.Duration // of silence, in any request
 	Retries   int           // after a transient failure
 	Backoff   time.Duration // before the first retry
@@ -47,8 +47,8 @@ func (c *Client) Fetch(ctx context.Context, ref Ref, kind Kind) (Model, error) {
 	s := cache.snapshot(cache.commit(ref.Revision))
 	if !s.complete(kind) {
 		client := *c
-client.transport = c.newTransport()
-defer client.transport.CloseIdleConnections()
+		client.transport = c.newTransport()
+		defer client.transport.CloseIdleConnections()
 		if s.usable(kind) {
 			client.Retries = 0 // the cache will do
 		}
