@@ -77,7 +77,7 @@ func (t *training) descend(gradient []float32) {
 func (t *training) tally(sums []float32) {
 	linalg.AddScaled(t.tallies, 1, sums)
 	steps := float32(int(t.step) + 1 - t.ends[meanStage])
-	answers, visits := steps*t.batch()/float32(validationEvery*t.classes), max(1, steps*float32(t.mechanism.SampleRate()))
+	answers, visits := steps*t.batch()/float32(t.validationEvery*t.classes), max(1, steps*float32(t.mechanism.SampleRate()))
 	for k, share := range t.shares {
 		variance := float32(visits*answers*share*(1-share)) + float32(steps*t.sigma()*t.sigma())
 		t.known[k] = 0

@@ -15,14 +15,16 @@ const (
 	// All steps take the same images for slow statistics, and at most maxSlow of a unit.
 	maxSlow = 8
 	// One unit in validationEvery gives no gradient. On the others, a classifier that has memorised them would beat chance.
-	validationEvery = 8
+	// Below fewUnits twice as many do, or the noise would hide what they report.
+	validationEvery, fewUnits = 8, 200
 )
 
 // A selection says which of a step's units are read, and which of these validate. A unit's own pixels decide both.
 type selection struct {
 	fraction float64 // that is read in the steps which thin the units
 	// legacyEvery is 0 unless phase.Run.LegacySelection. Then one unit in legacyEvery is read, and its first image alone decides.
-	legacyEvery uint32
+	legacyEvery     uint32
+	validationEvery int
 }
 
 // selection is for a model's steps within the whole mechanism.
@@ -33,9 +35,13 @@ func (p *guide) selection(m *model, whole plan.Mechanism) selection {
 		fraction, every = p.run.Thinning(whole), max(1, p.run.Spec.Nominal()/maxBatch)
 	}
 	if p.run.LegacySelection {
-		return selection{1 / float64(every), uint32(every)}
+		return selection{1 / float64(every), uint32(every), validationEvery}
 	}
-	return selection{fraction: fraction}
+	s := selection{fraction: fraction, validationEvery: validationEvery}
+	if p.run.Spec.Nominal() < fewUnits {
+		s.validationEvery /= 2
+	}
+	return s
 }
 
 // scale is the fraction of a batch that is in a model's means and tallies. A legacy run takes them for whole.
@@ -73,5 +79,5 @@ func (r *reader) validates(images []uint32) bool {
 	if r.legacyEvery > 0 {
 		return crc32.ChecksumIEEE(r.quantised(int(images[0])))%validationEvery == 0
 	}
-	return uint64(r.coins.Of(images)*0x1p53)%validationEvery == 0
+	return uint64(r.coins.Of(images)*0x1p53)%uint64(r.validationEvery) == 0
 }
