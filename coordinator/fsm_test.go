@@ -59,7 +59,7 @@ func everything(t *testing.T) *fsm {
 		jobs.NameCheckpoint{Job: first, Checkpoint: jobs.Checkpoint{Phase: "finetune", Commits: 2, Charges: 3, Hash: jobs.Hash{4}, Size: 5}},
 		jobs.Finish{Job: first, Outcome: jobs.Complete, Text: "done"},
 		jobs.Begin{Job: second, Run: jobs.ID{12}},
-		jobs.AddToken{Token: jobs.Hash{5}, Worker: "w1", By: "op", Time: now, Expires: now + 9},
+		jobs.AddToken{Token: jobs.Hash{5}, Worker: "w1", By: "op", Time: now, Expires: now + 9, SamplingOnly: true},
 		jobs.UseToken{Token: jobs.Hash{5}, Worker: "w1", Key: jobs.Hash{6}, Time: now},
 		jobs.Meet{Worker: "w3"},
 		jobs.Evict{Worker: "w2", Reason: "it lied"},

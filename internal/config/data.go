@@ -90,7 +90,7 @@ type Data struct {
 	// UnitColumn names the column that holds the units, in Units or else in Table. By default it is the column unit, or
 	// the only one with a name like patient_id.
 	UnitColumn string `yaml:"unit_column,omitempty"`
-	// UnitFallback, set to image, makes each image with an empty cell in that column a unit of its own. Without it such a
+	// UnitFallback may be image, which makes each image with an empty cell in that column a unit of its own. Without it such a
 	// cell is refused.
 	UnitFallback string `yaml:"unit_fallback,omitempty"`
 	// UnitFolder makes one unit of the images in folders of the same name: 1 means an image's own folder, 2 the one above
