@@ -118,10 +118,10 @@ func (s *Score) inconclusive() bool {
 	return c != nil && c.Measured == 1 && len(c.Classes) > 1 && c.MajorityAccuracy != nil && *c.MajorityAccuracy > 0.5 && !s.beats(*c.MajorityAccuracy)
 }
 
-// beats reports that the accuracy exceeds the majority class's by two standard deviations. Their difference
+// beats reports that the accuracy exceeds the majority class's by 3.5 standard deviations, as a constant answer does once in 4,000 runs. Their difference
 // is the other classes' right answers less that class's wrong ones, so its noise is that of an accuracy of 1.
 func (s *Score) beats(majority float64) bool {
-	return s.Accuracy != nil && *s.Accuracy-majority > 2*s.Error/math.Hypot(*s.Accuracy, 1-*s.Accuracy)
+	return s.Accuracy != nil && *s.Accuracy-majority > 3.5*s.Error/math.Hypot(*s.Accuracy, 1-*s.Accuracy)
 }
 
 // halfway is the balanced accuracy between that of a constant answer and no error.

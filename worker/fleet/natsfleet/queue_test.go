@@ -16,7 +16,7 @@ func TestAPieceWithoutAnAnswerIsAnError(t *testing.T) {
 	f := &Fleet{works: works{pieces: map[uint64]*piece{1: p}}}
 	f.carryOut([]workqueue.Action{workqueue.Settle{Piece: 1, Late: "w2"}})
 	if o := <-p.answer; o.err == nil || !strings.Contains(o.err.Error(), "worker w2: it takes too long, or its device hangs") {
-		t.Errorf("%q, %v", o.result, o.err)
+		t.Errorf("%+v, %v", o.result, o.err)
 	}
 }
 
