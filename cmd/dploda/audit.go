@@ -38,7 +38,7 @@ ring, workers, coins, noise) and judges what they release:
      a control without noise; the same for every stage of the other phases, and for
      the share/ folder of a whole default run
 
-It takes about three minutes on two cores, --quick half a minute, and needs no
+It takes about five minutes on two cores, less with --quick, and needs no
 images and no state folder. The exit code is 1 if a row fails. What the parts
 show and what they cannot show: docs/audit.md.
 

@@ -71,11 +71,6 @@ func (p *jointPhase) blankProjection() *tokenmap.Projection {
 	return tokenmap.NewProjection(p.spec.Map, p.run.Encoder.Width, p.spec.Map.Grid)
 }
 
-// thinning is the fraction of the units that is read. With hardly any noise, the components still need units to differ in.
-func (p *jointPhase) thinning(m plan.Mechanism) float64 {
-	return min(1, maxSignal*max(m.NoiseMultiplier(), 1)/(p.run.Batch(m)*math.Sqrt(steps)))
-}
-
 func (p *jointPhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
 	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
@@ -105,7 +100,7 @@ func (p *jointPhase) Forecast() phase.Forecast {
 			Sigma   float64 `json:"noise_multiplier"`
 		}{p.spec, p.Epsilon, m.NoiseMultiplier()},
 		ClassSignal: p.run.ClassSignal(m), CacheBytes: p.run.CacheSize(entry),
-		Work: []phase.Work{{Name: name, Images: int(p.run.Misses(m, p.thinning(m), entry)), Step: step}},
+		Work: []phase.Work{{Name: name, Images: int(p.run.Misses(m, p.run.ThinningTo(m, maxSignal), entry)), Step: step}},
 	}
 }
 

@@ -37,7 +37,7 @@ func (p *jointPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error
 	projection, err := p.projection()
 	t := &jointTask{
 		fit: newFit(p.spec, m), compile: func() (*statistics.Extractor, error) { return p.extractor(projection, w) },
-		thumbnails: w.Thumbnails(p.run.Base), codes: phase.NewCache[byte](w.Data.Len(), termBytes*p.spec.codeLen()), coins: w.Coins(name), fraction: p.thinning(m),
+		thumbnails: w.Thumbnails(p.run.Base), codes: phase.NewCache[byte](w.Data.Len(), termBytes*p.spec.codeLen()), coins: w.Coins(name), fraction: p.run.ThinningTo(m, maxSignal),
 	}
 	t.Prefetcher = phase.Prefetcher{Data: w.Data, Missing: t.missing, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit}}
 	return t, err
