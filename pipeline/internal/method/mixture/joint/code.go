@@ -41,7 +41,7 @@ func newCoder(s spec) *coder {
 	linalg.Scale(weights, 1/linalg.Sqrt(float32(s.Map.Grid[0]*s.Map.Grid[1])))
 	for i := range image.Len() {
 		ranks[i] = frequency(i, image.H, image.W)
-		if weights[i] = 3.5 * linalg.Sqrt((ranks[i]+0.03)/float32(image.Len())); i >= image.H*image.W {
+		if weights[i] = float32(3.5 * linalg.Sqrt((ranks[i]+0.03)/float32(image.Len()))); i >= image.H*image.W {
 			ranks[i], weights[i] = chromaRank*ranks[i], chromaWeight*weights[i]
 		}
 	}
