@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -150,6 +151,8 @@ type Worker struct {
 	Device  device.Device
 	Threads int
 	Earlier []worker.Task // of the mechanisms before this one
+	// Attributes returns those of an image of Data. It is nil in a run without any.
+	Attributes func(image int) attributes.Row
 }
 
 // Coordinator is what a learner is made of.
@@ -165,6 +168,11 @@ type Coordinator struct {
 type Learner interface {
 	coordinator.Learner
 	Save(*Output) error
+}
+
+// AttributeLearner is the Learner that estimates which attributes go together. It precedes those that estimate their effects.
+type AttributeLearner interface {
+	Moments() attributes.Moments
 }
 
 // Output is where learners save, in their order.

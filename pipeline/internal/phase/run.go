@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -25,6 +26,7 @@ type Run struct {
 	Base       *pretrained.Base
 	Encoder    *vit.Model // the guide's, if it has one
 	Classes    []string
+	Attributes attributes.Schema
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far

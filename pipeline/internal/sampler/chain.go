@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -26,6 +27,20 @@ type Format struct {
 
 // A Link is an opened file. It implements those of the interfaces below that it has a part in.
 type Link any
+
+// An Attributer draws the attributes of an image, given its class. None of them is unknown. Goroutines call it at once.
+type Attributer interface {
+	Schema() attributes.Schema
+	Row(g *Generator, index int) attributes.Row
+}
+
+// Attributes are those of an image; nil without an Attributer.
+func (g *Generator) Attributes(index int) attributes.Row {
+	if a, ok := First[Attributer](g); ok {
+		return a.Row(g, index)
+	}
+	return nil
+}
 
 // A Starter sets the image and the timestep from which a request is denoised, in place of pure noise.
 // Goroutines call it at once, each with its own random.
@@ -64,10 +79,11 @@ type Steering interface {
 
 // A Cohort is images from -1 to 1.
 type Cohort struct {
-	Class   int
-	Images  [][]float32
-	Random  *draws.Stream
-	Targets [][]float32 // of each image; nil without a Targeter
+	Class      int
+	Images     [][]float32
+	Random     *draws.Stream
+	Targets    [][]float32      // of each image; nil without a Targeter
+	Attributes []attributes.Row // of each image
 }
 
 // A Supplier makes the first images of a class in place of the network. Later links go first.

@@ -86,6 +86,9 @@ func drawCohorts(ctx context.Context, c *Compiled, indices []int, out Sink) erro
 
 func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) Cohort {
 	cohort := Cohort{Class: requests[0].Class, Images: slices.Clone(images), Random: draws.New(c.Key).Stream(requests[0].Index, 0, draws.Grain)}
+	for _, r := range requests {
+		cohort.Attributes = append(cohort.Attributes, c.Attributes(int(r.Index)))
+	}
 	if t, ok := First[Targeter](c.Generator); ok {
 		for i := range requests {
 			cohort.Targets = append(cohort.Targets, t.Target(c, &requests[i], draws.New(c.Key)))
