@@ -19,7 +19,7 @@ var flagGroups = map[string][]flagGroup{
 		{"Labels", "table image label* sheet paths class*"},
 		{"Files to read", "train test ignore skip-dicom archives follow-links slices slice-*"},
 		{"Pixels", "channels window background resize fill crop-margins"},
-		{"Models", "encoder base gradients"},
+		{"Models", "encoder base gradients method"},
 		{"Other flags", "*"},
 	},
 }

@@ -31,6 +31,7 @@ type Options struct {
 	Epsilon float64 // of the run
 	Delta   float64 // 0: chosen from the nominal size
 	Hours   float64 // that the run should take on this machine; 0: the default settings
+	Method  string  // "loda" for DP-LoDA alone; "" or "default": with the mixture and the guide
 	// Gradients, unless 0, is how many per-example gradients fine-tuning may take, in the place of Hours.
 	Gradients int
 	GPU       bool // this process computes on one, so large images get the encoder without Hours
@@ -100,6 +101,7 @@ type draft struct {
 	grouping  dataset.Grouping   // as the config has it
 	dir       string             // as it was given; "": found.Folder
 	base      *pretrained.Base
+	encoder   encoder // for allocations that have one
 	// folder and source are the images and the base as the config names them.
 	folder, source string
 	manifest       string // data.manifest
@@ -123,6 +125,9 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	}
 	if o.Gradients != 0 && (o.Gradients < fewestMeasured || o.Hours > 0) {
 		return nil, terminal.Usage(fmt.Errorf("--gradients must be at least %s, and cannot be given with --hours", terminal.Grouped(fewestMeasured)))
+	}
+	if !slices.Contains([]string{"", config.MethodDefault, methodLoDA}, o.Method) {
+		return nil, terminal.Usage(fmt.Errorf("--method must be default or loda, not %q", o.Method))
 	}
 	if o.Nominal == 0 && !o.Public {
 		// A count would tell, however it is rounded, of the one image that changes it.
@@ -161,7 +166,7 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 
 // fit returns the draft with all its choices, for the compute that it may take.
 func (d *draft) fit(ctx context.Context) (*draft, error) {
-	if d.Gradients > 0 && d.Base == "" && d.Hub != nil {
+	if d.Gradients > 0 && d.Base == "" && d.Hub != nil && d.Method != methodLoDA {
 		if err := d.usePublished(); err != nil {
 			return nil, err
 		}
@@ -170,20 +175,28 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 	if err := d.decide(ctx); err != nil {
 		return nil, err
 	}
-	if d.Gradients > 0 {
-		if err := d.withGradients(ctx, d.Gradients); err != nil {
+	a := d.usual()
+	if d.Encoder != "" {
+		if err := d.useNamedEncoder(); err != nil {
 			return nil, err
 		}
+		a.encoder, a.images, a.encoderSteps = true, d.boundImages(2*minEncodedImages), minEncoderSteps
 	}
 	switch {
-	case d.Encoder != "":
-		return d.withNamedEncoder(ctx)
 	case d.Hours > 0:
-		return d.fitToHours(ctx, surveyed)
-	case d.GPU && d.Gradients == 0 && d.encodable():
+		fitted, err := d.fitToHours(ctx, surveyed, d.suitsLayouts())
+		if err == nil {
+			fitted.notes = append(fitted.notes, d.aboutLargerSize(ctx, surveyed)...)
+		}
+		return fitted, err
+	case d.Gradients > 0:
+		if a.gradients, a.layouts = d.Gradients, d.Method != methodLoDA; a.layouts && d.settings.Guide == nil {
+			return nil, terminal.Usage(errors.New("--gradients needs a base that draws pixels, and at most 500 classes; use --hours instead"))
+		}
+	case d.GPU && !a.encoder && d.encodable() && d.longerSide() >= maxPixelSize:
 		return d.fitToGPU(ctx)
 	}
-	return d, nil
+	return d.with(ctx, a)
 }
 
 // decide makes every choice that does not depend on the machine.

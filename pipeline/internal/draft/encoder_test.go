@@ -11,23 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/vit/vittest"
 )
 
-func TestMoreHoursNeverBuyLess(t *testing.T) {
-	t.Parallel()
-	const leastSteps, mostImages = 24, 5000
-	c, lastSteps, lastImages := cost{fixed: 0.1, steering: 3e-4, other: 1e-4}, leastSteps, minImages
-	for hours := c.hours(minImages, 1) + 1e-9; hours < 10; hours *= 1.03 {
-		steps, images := c.spend(hours, leastSteps, mostImages)
-		takes := c.hours(images, float64(steps)/leastSteps)
-		if steps < lastSteps || images < lastImages || takes > hours || takes < 0.9*hours && images < mostImages {
-			t.Fatalf("%.2f hours buy %d images of %d steps, which take %.2f; fewer bought %d of %d", hours, images, steps, takes, lastImages, lastSteps)
-		}
-		lastSteps, lastImages = steps, images
-	}
-	if lastSteps != maxEncoderSteps || lastImages != mostImages {
-		t.Errorf("ample time buys %d images of %d steps", lastImages, lastSteps)
-	}
-}
-
 // encoderHub has the encoder in a folder, and no base.
 type encoderHub struct {
 	folder    string
@@ -53,8 +36,10 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 		refused              bool
 	}{
 		{Options{}, folder, "", "with --hours 1,", 0, false},
-		{Options{GPU: true}, folder, vit.Default, "88 MB", 1, false},
-		{Options{GPU: true}, "", "", "names its folder: no network", 1, false},
+		{Options{GPU: true, Size: 64}, folder, vit.Default, "88 MB", 1, false},
+		{Options{GPU: true, Size: 64}, "", "", "names its folder: no network", 1, false},
+		{Options{Hours: 9000, Size: 28}, folder, vit.Default, "28x28", 1, false},
+		{Options{Hours: 9000, Size: 48}, folder, vit.Default, "48x48", 1, false},
 		{Options{Hours: 9000}, folder, vit.Default, "88 MB", 1, false},
 		{Options{Hours: 9000}, "", "", "--encoder FOLDER", 1, true},
 		{Options{Hours: 9000, NoEncoder: true}, folder, "", "", 0, false},
@@ -62,7 +47,7 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 		{Options{Hours: 1e-6, Encoder: folder}, "", "", "too short for the encoder", 0, true},
 	} {
 		o, hub := c.Options, &encoderHub{folder: c.onHub}
-		o.SkipChecks, o.Epsilon, o.Nominal, o.Size, o.Hub = "nominal_size", 8, 300, 64, hub
+		o.SkipChecks, o.Epsilon, o.Nominal, o.Hub = "nominal_size", 8, 300, hub
 		d, err := New(t.Context(), twoClasses(t), o)
 		said, encoder := fmt.Sprint(err), ""
 		if err == nil {

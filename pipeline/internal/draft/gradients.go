@@ -5,17 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/forecast"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
 const (
-	// So many have been measured (docs/results). Hours buy at least minGradients, the fewest that are known to pay.
+	// These have been measured (docs/results). Hours buy at least minGradients, the fewest that are known to pay.
 	fewestMeasured, measuredGradients = 5000, 30_000
 	minGradients                      = 10_000
 	layoutNoise, layoutSteps          = 2.5, 2
@@ -24,8 +24,6 @@ const (
 	layoutEvaluations = 2 * (layoutSteps + 1)
 	// Hours lead there only from minLayoutSignal units times ε on. With more noise, the network may spoil the mixture's layout.
 	minLayoutSignal = 100_000
-	// Each image now takes long, and more than minDrawn teach a classifier little more.
-	minDrawn = 4000
 	// DPDM (Dockhorn et al. 2023) has batches of maxBatch, and spends further time on copies.
 	maxBatch = 4096
 )
@@ -34,7 +32,7 @@ const (
 // of the weights of those on all convolutions, and most of the gradient's norm. The others would take up little but noise.
 var layoutTargets = []string{"*.conv_shortcut", "conv_out"}
 
-// drawLayouts changes init's usual settings so that they take about so many per-example gradients.
+// drawLayouts changes init's usual settings so that they take about the given number of per-example gradients.
 func drawLayouts(r *phase.Run, gradients int) error {
 	const (
 		batchPerRoot     = 1.6  // times the root of the gradients
@@ -66,20 +64,6 @@ func shareLeft(epochs, classSignal float64) float64 {
 	return min(max(math.Pow(epochs, -0.25), neededSignal/classSignal, least), 1)
 }
 
-// withGradients sets the draft to so many.
-func (d *draft) withGradients(ctx context.Context, gradients int) error {
-	if d.settings.Guide == nil {
-		return terminal.Usage(errors.New("--gradients needs a base that draws pixels, and at most 500 classes; use --hours instead"))
-	}
-	if err := drawLayouts(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}, gradients); err != nil {
-		return err
-	}
-	d.notes = append(d.notes, aboutGradients(d.settings.Finetune))
-	err := d.fitToNoise(ctx)
-	fitRateToSteps(&d.settings.Finetune)
-	return err
-}
-
 // fitRateToSteps lowers the learning rate of a longer run: the noise is a random walk of the weights, which grows with the root of the steps.
 func fitRateToSteps(f *config.Finetune) {
 	const stepsAtFullRate = 24
@@ -88,7 +72,7 @@ func fitRateToSteps(f *config.Finetune) {
 
 // aboutGradients tells the owner what is known of such settings.
 func aboutGradients(f config.Finetune) string {
-	gradients := f.Steps * f.Batch * f.Copies
+	gradients := gradientsOf(f)
 	note := fmt.Sprintf("the adapters learn the layout from %s gradients, which has improved faces but not textures (docs/results)", terminal.Grouped(gradients))
 	if gradients > minGradients {
 		note += fmt.Sprintf("; more than %s have given no further gain", terminal.Grouped(minGradients))
@@ -99,65 +83,48 @@ func aboutGradients(f config.Finetune) string {
 	return note
 }
 
-// A layoutCost is the hours of a run whose network draws the layout.
-type layoutCost struct{ fixed, gradient, image float64 }
-
-// layoutCostOf takes the time of the draft's settings, and is for a network that is so many times as slow.
-func (d *draft) layoutCostOf(h *forecast.Hours, slower float64) layoutCost {
-	f, s := d.settings.Finetune, d.settings.Sample
-	network := (h.Sample - h.Steering()) * slower * layoutEvaluations / float64(s.Steps)
-	return layoutCost{
-		fixed:    h.Total - h.Finetune - h.Sample - h.Evaluate,
-		gradient: h.Finetune * slower / float64(f.Steps*f.Batch*f.Copies),
-		image:    (network + h.Steering() + h.Evaluate) / float64(s.Images),
-	}
+// suitsLayouts reports that ample hours should go to a network that draws the layout. The shipped ones are too small.
+func (d *draft) suitsLayouts() bool {
+	large := !pretrained.IsBuiltin(d.Base) && (d.Base != "" || d.Hub != nil)
+	return large && d.settings.Guide != nil && float64(d.nominal)*d.Epsilon >= minLayoutSignal
 }
 
-// spend gives half of the time beyond the least run's to images, until there are mostImages. Neither falls as
-// the hours grow. With too few hours, there are fewer than minGradients.
-func (c layoutCost) spend(hours float64, mostImages int) (gradients, images int) {
-	least := min(minDrawn, mostImages)
-	spare := max(hours-c.fixed-minGradients*c.gradient-float64(least)*c.image, 0)
-	more := min(spare/2/c.image, float64(mostImages-least))
-	fit := (hours - c.fixed - (float64(least)+more)*c.image) / c.gradient
-	return int(min(fit, maxSteps*maxBatch*maxCopies)), least + int(more)/100*100
-}
-
-// withLayouts returns the draft whose network draws the layout in Options.Hours, or nil if these or the units are too few.
-// surveyed is d before its choices, and h the time of d.
-func (d *draft) withLayouts(ctx context.Context, surveyed draft, h *forecast.Hours) (_ *draft, err error) {
-	if d.settings.Guide == nil || pretrained.IsBuiltin(d.Base) || float64(d.nominal)*d.Epsilon < minLayoutSignal {
-		return nil, nil
-	}
-	larger := *d
+// estimateLayouts returns what a cost would be if the large base drew the layout.
+func (d *draft) estimateLayouts(c cost) cost {
+	slower := 1.0
 	if d.Base == "" {
-		if gradients, _ := d.layoutCostOf(h, publishedOverGeneral()).spend(d.Hours, d.settings.Sample.Images); gradients < minGradients || d.Hub == nil {
-			return nil, nil
-		}
-		larger = surveyed
-		if err = larger.usePublished(); err == nil {
-			err = larger.decide(ctx)
-		}
-		if err != nil {
-			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s, unless --base names its folder: %v", pretrained.Published, pretrained.General, err))
-			return nil, nil
-		}
-		if h, err = larger.measure(ctx); err != nil {
-			return nil, err
-		}
+		slower = publishedOverGeneral()
 	}
-	gradients, images := larger.layoutCostOf(h, 1).spend(d.Hours, larger.settings.Sample.Images)
-	if gradients < minGradients {
-		return nil, nil
+	c.gradient, c.network = slower*c.gradient, slower*layoutEvaluations*c.network
+	return c
+}
+
+// onLargeBase returns the draft on the published base, unless the owner has named one. surveyed is d before its choices.
+func (d *draft) onLargeBase(ctx context.Context, surveyed draft) (*draft, error) {
+	if d.Base != "" {
+		return d, nil
 	}
-	larger.settings.Sample.Images = images
-	return &larger, larger.withGradients(ctx, gradients)
+	if len(d.found.Classes) == 10 && d.base.Traits.Image[0] == 3 {
+		return nil, errors.New("ten classes in colour may be CIFAR-10, which that base has seen")
+	}
+	large := &surveyed
+	large.encoder, large.notes = d.encoder, slices.Clip(large.notes)
+	if err := large.usePublished(); err != nil {
+		return nil, err
+	}
+	if err := large.decide(ctx); err != nil {
+		return nil, err
+	}
+	if large.base.Traits.Image != d.base.Traits.Image {
+		return nil, errors.New("that base would change the size of the images")
+	}
+	return large, nil
 }
 
 // usePublished downloads the published base, for a draft that has made no choices yet.
 func (d *draft) usePublished() (err error) {
 	d.Base, d.BaseName, err = d.Hub.Download(pretrained.Published)
-	d.notes = append(d.notes, fmt.Sprintf("the base is %s, which was made from CIFAR-10; if your images are from there, name another with --base", pretrained.Published))
+	d.notes = append(d.notes, fmt.Sprintf("WARNING: the base is %s, which was made from CIFAR-10; if your images are from there, name another with --base", pretrained.Published))
 	return err
 }
 

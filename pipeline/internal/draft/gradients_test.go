@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/vit/vittest"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
@@ -70,20 +71,16 @@ func TestTheExampleForFourGPUsFollowsTheRule(t *testing.T) {
 	}
 }
 
-func TestMoreHoursNeverBuyFewerGradients(t *testing.T) {
+func TestGradientsGoWithAnEncoder(t *testing.T) {
 	t.Parallel()
-	const mostImages = 20_000
-	c, lastGradients, lastImages := layoutCost{fixed: 0.05, gradient: 4e-5, image: 9e-5}, 0, 0
-	for hours := 0.1; hours < 100; hours *= 1.05 {
-		gradients, images := c.spend(hours, mostImages)
-		takes := c.fixed + float64(gradients)*c.gradient + float64(images)*c.image
-		if (gradients >= minGradients) != (hours > 0.81) || gradients < lastGradients && lastGradients > 0 || images < lastImages || takes > 1.001*hours || takes < 0.95*hours {
-			t.Fatalf("%.2f hours buy %d gradients and %d images, which take %.2f; fewer bought %d and %d", hours, gradients, images, takes, lastGradients, lastImages)
-		}
-		lastGradients, lastImages = gradients, images
-	}
-	if lastImages != mostImages {
-		t.Errorf("ample time buys %d images", lastImages)
+	o := Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 30_000, Gradients: 100_000}
+	without, err := New(t.Context(), twoClasses(t), o)
+	must(t, err)
+	o.Encoder = vittest.Write(t, 1)
+	d, err := New(t.Context(), twoClasses(t), o)
+	must(t, err)
+	if s := d.Spec; s.Mixture.Format != config.TokenFormat || s.Mixture.Noise != layoutNoise || s.Finetune.LearningRate > 1.2*without.Spec.Finetune.LearningRate {
+		t.Errorf("with an encoder:\n%s\nwithout:\n%s", d.Content, without.Content)
 	}
 }
 

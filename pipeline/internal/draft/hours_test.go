@@ -9,36 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/vit/vittest"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/forecast"
 )
-
-func TestSettingsScaleToTheHours(t *testing.T) {
-	t.Parallel()
-	base, err := pretrained.Load(pretrained.General)
-	if err != nil {
-		t.Fatal(err)
-	}
-	before, h := config.RunSpec{Finetune: config.Finetune{Batch: 512, Steps: 100, Copies: 1}, Sample: config.Sample{Images: 30_000}}, &forecast.Hours{Finetune: 0.5, Sample: 0.3, Evaluate: 0.1, Total: 1}
-	for _, hours := range []float64{0.15, 0.25, 1, 3, 40, 200} {
-		d, err := survey(twoClasses(t), Options{Hours: hours})
-		if err != nil {
-			t.Fatal(err)
-		}
-		d.base, d.nominal, d.settings = base, 9000, before
-		if err := d.scale(h); (err != nil) != (hours < 0.19) {
-			t.Fatalf("%g hours: %v", hours, err)
-		} else if err != nil {
-			continue
-		}
-		s, images := d.settings.Finetune, d.settings.Sample.Images
-		takes := 0.1 + 0.5*float64(s.Batch*s.Steps*s.Copies)/51_200 + 0.4*float64(images)/30_000
-		if takes > 1.001*hours || takes < 0.65*hours || s.Batch > 3000 || images > 60_000 {
-			t.Errorf("%g hours: %+v takes %.2f", hours, s, takes)
-		}
-	}
-}
 
 func twoClasses(t *testing.T) string {
 	dir := t.TempDir()
@@ -62,16 +35,26 @@ func (h fakeHub) Download(name string) (folder, pinned string, err error) {
 func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 	defer func(before time.Duration) { measureTime = before }(measureTime)
 	measureTime = 100 * time.Millisecond
-	for want, failure := range map[string]error{"builtin:objects": nil, pretrained.General: errors.New("no network")} {
-		d, err := New(t.Context(), twoClasses(t), Options{SkipChecks: "nominal_size", Epsilon: 8, Nominal: 30_000, Hours: 9000, Hub: fakeHub{failure}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		said := slices.ContainsFunc(d.Problems, func(p string) bool {
-			return strings.Contains(p, pretrained.Published) && strings.Contains(p, "no network") == (failure != nil)
-		})
-		if d.Spec.Base != want || d.Spec.Finetune.Steps != maxSteps || !said {
-			t.Errorf("download error %v: base %s, %d steps, notes %q", failure, d.Spec.Base, d.Spec.Finetune.Steps, d.Problems)
+	two, ten := twoClasses(t), t.TempDir()
+	for i := range 20 {
+		writePNG(t, filepath.Join(ten, fmt.Sprint(i%10), fmt.Sprintf("%d.png", i)), 32, 32, true, uint8(i))
+	}
+	for _, c := range []struct {
+		Options
+		dir, base, said string
+	}{
+		{Options{Size: 28, Hub: fakeHub{}, Encoder: vittest.Write(t, 1)}, two, "builtin:objects", "made from CIFAR-10"},
+		{Options{Size: 28, Hub: fakeHub{errors.New("no network")}}, two, pretrained.General, "no network"},
+		{Options{Hub: fakeHub{}}, two, pretrained.General, "would change the size"},
+		{Options{Hub: fakeHub{}, Channels: "rgb"}, ten, pretrained.General, "may be CIFAR-10"},
+	} {
+		o := c.Options
+		o.SkipChecks, o.Epsilon, o.Nominal, o.Hours, o.NoEncoder = "nominal_size", 8, 30_000, 9000, o.Encoder == ""
+		d, err := New(t.Context(), c.dir, o)
+		must(t, err)
+		said := slices.ContainsFunc(d.Problems, func(p string) bool { return strings.Contains(p, pretrained.Published) && strings.Contains(p, c.said) })
+		if d.Spec.Base != c.base || d.Spec.Finetune.Steps != maxSteps || d.Spec.Encoder() != o.Encoder || !said {
+			t.Errorf("%s: base %s, %d steps, notes %q", c.said, d.Spec.Base, d.Spec.Finetune.Steps, d.Problems)
 		}
 	}
 }

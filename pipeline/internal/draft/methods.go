@@ -52,7 +52,7 @@ func recommend(r *phase.Run, grouped bool) error {
 
 // enlarges reports that a guide can make larger images of the base's own.
 func (d *draft) enlarges() bool {
-	return d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes})
+	return d.Method != methodLoDA && d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes})
 }
 
 // withGuide gives most of ε and of the time to the guide, which adds most (docs/results). It returns

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
@@ -21,9 +22,49 @@ func (d *draft) chooseSettings() error {
 	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
+	if d.Method == methodLoDA {
+		lodaAlone(&d.settings, d.grouping != dataset.Grouping{})
+	}
 	recommendScore(r, d.testUnits)
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
 	return nil
+}
+
+// usual is the allocation of a draft that has the default settings.
+func (d *draft) usual() allocation {
+	return allocation{images: d.settings.Sample.Images, gradients: gradientsOf(d.settings.Finetune)}
+}
+
+// with returns a copy of such a draft, with the settings of an allocation.
+func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
+	usual := d.usual()
+	d = new(*d)
+	if d.notes = slices.Clone(d.notes); a == usual {
+		return d, nil
+	}
+	s := &d.settings
+	if s.Sample.Images = a.images; s.Guide != nil {
+		s.Mixture, s.Guide = new(*s.Mixture), new(*s.Guide)
+	}
+	if a.encoder {
+		d.addEncoder(a.encoderSteps)
+	}
+	switch {
+	case a.layouts:
+		if err := drawLayouts(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: s}, a.gradients); err != nil {
+			return nil, err
+		}
+		d.notes = append(d.notes, aboutGradients(s.Finetune))
+	case d.Method == methodLoDA:
+		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.nominal, maxLoDASteps)
+	case a.gradients != usual.gradients:
+		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.nominal, maxSteps)
+	}
+	err := d.fitToNoise(ctx)
+	if a.layouts {
+		fitRateToSteps(&s.Finetune)
+	}
+	return d, err
 }
 
 func (d *draft) boundImages(images int) int {
@@ -31,6 +72,9 @@ func (d *draft) boundImages(images int) int {
 }
 
 func (d *draft) fitToNoise(ctx context.Context) error {
+	if d.Method == methodLoDA {
+		return ctx.Err()
+	}
 	return cmp.Or(fitToNoise(&d.settings, d.plan), ctx.Err())
 }
 

@@ -71,10 +71,10 @@ SENTENCES = {
     "different lengths": "the arrays of images and labels differ in length",
     "encoder would draw": "the run has no pre-trained encoder, which draws objects rather than textures: it needs more hours= on this machine",
     "encoder, but the config has none": "the run has no pre-trained encoder, since it could not be downloaded: pass its folder as encoder=",
-    "^with --size 128, a pre": "the run has no pre-trained encoder, though hours= was given: that needs size=64 or more",
+    "which was made from CIFAR-10": "the base is google/ddpm-cifar10-32, which was made from CIFAR-10: if your images are from there, pass another as base=",
     "encoder draws no objects": "the images are too small for the encoder to draw objects: pass a larger size=",
     "the guide uses DINOv2": "the guide uses the pre-trained encoder DINOv2, which must not have seen your images",
-    "but the config keeps builtin": "there is time for a larger base, but it could not be loaded: pass its folder as base=",
+    "but the config keeps builtin": "there is time for a larger base, but it could not be loaded, or may not suit these images: name one with base=",
     "is no base|there is no base|not a base": "the base cannot be loaded: check base=",
 }
 
@@ -96,7 +96,6 @@ def retell(lines: list[str], has_units: bool = False) -> list[str]:
 
 
 def of_init(output: str, has_units: bool) -> list[str]:
-    """Retells the remarks of `dploda init`: the indented lines of its first paragraph, and why hours bought no encoder."""
+    """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
     lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
-    lines += re.findall(r"^with --size 128, a pre.*", output, re.MULTILINE)
     return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the )", line)], has_units)

@@ -103,7 +103,8 @@ class Synthesizer:
                 aligned by its index, and a dict by its keys.
             groups: for each image its unit of privacy, such as its patient, or the name of a column.
             image_column: the column of the images, unless it has a usual name.
-            **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1.
+            **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1. method="loda" trains
+                DP-LoDA alone, as published.
         """
         if self._on_cluster and not isinstance(images, str | os.PathLike):
             raise ValueError("images are never sent to a cluster: store them in a folder that its machines have too, and pass that folder")

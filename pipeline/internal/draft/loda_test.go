@@ -1,0 +1,32 @@
+package draft
+
+import (
+	"testing"
+	"time"
+)
+
+func TestLoDAAloneSuitsUnitsAndHours(t *testing.T) {
+	defer func(before time.Duration) { measureTime = before }(measureTime)
+	measureTime = 100 * time.Millisecond
+	for _, c := range []struct {
+		Options
+		batch, steps, rank int
+		rate               float64
+	}{
+		{Options{Nominal: 1500, Size: 64}, 500, 200, 4, 0.01},
+		{Options{Nominal: 6000, Gradients: 25_600}, 256, 100, 4, 0.02},
+		{Options{Nominal: 60_000, Hours: 1e5}, maxBatch, maxLoDASteps, 8, 0.02},
+	} {
+		o, hub := c.Options, new(encoderHub)
+		o.Method, o.SkipChecks, o.Epsilon, o.Hub = methodLoDA, "nominal_size", 10, hub
+		d, err := New(t.Context(), twoClasses(t), o)
+		must(t, err)
+		s, f := d.Spec, d.Spec.Finetune
+		alone := s.Mixture == nil && s.Guide == nil && s.Thumbnail == nil && s.Adapter.ClassMultiplier > 1 && f.LabelDrop == 0 && f.TimeRange[1] > 0.9
+		if !alone || hub.downloads > 0 || d.Hint != "" || f.Batch != c.batch || f.Steps != c.steps || s.Adapter.Rank != c.rank || f.LearningRate != c.rate {
+			t.Errorf("%+v:\n%s", c, d.Content)
+		}
+	}
+	refuses(t, twoClasses(t), Options{Epsilon: 8, Nominal: 300, Method: "lora"}, "--method must")
+	refuses(t, twoClasses(t), Options{Epsilon: 8, Nominal: 300, Method: methodLoDA, Encoder: "dinov2"}, "--encoder needs")
+}
