@@ -1,12 +1,16 @@
 package pipeline
 
 import (
+	"crypto/sha256"
+
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
@@ -64,6 +68,22 @@ func auditedImages(r *phase.Run, n int) (dataset.Dataset, error) {
 	return dataset.Transform{Pad: side}.Apply(images)
 }
 
+// auditedAttributes are random, and a function of the image alone. About a fifth are unknown.
+func auditedAttributes(r *phase.Run, data dataset.Dataset) func(image int) attributes.Row {
+	if len(r.Attributes) == 0 {
+		return nil
+	}
+	return func(image int) attributes.Row {
+		row, random := make(attributes.Row, len(r.Attributes)), draws.New(sha256.Sum256(data.Image(image))).Stream(0, 0, draws.Condition)
+		for j, a := range r.Attributes {
+			if row[j] = int16(random.Intn(len(a.Values))); random.Intn(5) == 0 {
+				row[j] = attributes.Unknown
+			}
+		}
+		return row
+	}
+}
+
 // fewerClasses joins the classes of a data set.
 type fewerClasses struct {
 	dataset.Dataset
@@ -118,7 +138,7 @@ func audited(method phase.Method, mechanism, canaries, steps int) (audit.Trainin
 	return audit.Training{
 		Dim: attacked.Dim, Arithmetic: choice.Current().Kind(),
 		NewTask: func(m plan.Mechanism) (t worker.Task, err error) {
-			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1}
+			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data)}
 			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
 				t, err = p.Task(m, new(w))
 				w.Earlier = append(w.Earlier, t)

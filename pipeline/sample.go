@@ -53,7 +53,7 @@ func (r *run) sampleStage(ctx context.Context, m *model) error {
 		return err
 	}
 	r.obs.Stage("write the images")
-	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len())}, r.pngEncoders(ctx)); err != nil {
+	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len()), Metadata: m.Metadata()}, r.pngEncoders(ctx)); err != nil {
 		return err
 	}
 	if !r.resumed { // else its time is not that of all images

@@ -19,7 +19,7 @@ func (r *RunSpec) Shareable() []byte {
 	part := *r
 	part.Privacy.Domain, part.Evaluate.Features = "", ""
 	part.hideEncoderFolder()
-	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "mixture", "guide", "adapter", "finetune", "sample", "evaluate", "data_share", "score"}
+	public := []string{"seed", "privacy", "prototypes", "teacher", "distill", "mixture", "guide", "adapter", "finetune", "sample", "evaluate", "data_share", "score", "labels"}
 	if r.Direct != nil {
 		public = []string{"seed", "privacy", "direct", "finetune", "data_share", "score"}
 	}

@@ -33,6 +33,8 @@ type RunSpec struct {
 	Sample     Sample      `yaml:"sample"`
 	Evaluate   Evaluate    `yaml:"evaluate"`
 	Workers    Workers     `yaml:"workers"`
+	// Labels counts only in a run with several labels.
+	Labels *LabelStatistics `yaml:"labels,omitempty"`
 	// CheckpointEvery is the number of steps between checkpoints.
 	CheckpointEvery int `yaml:"checkpoint_every"`
 
@@ -287,6 +289,9 @@ func (r *RunSpec) Validate() error {
 	}
 	if r.Guide != nil {
 		r.checkGuide(&c)
+	}
+	if r.Labels != nil {
+		r.checkLabelStatistics(&c)
 	}
 	if r.Mixture != nil {
 		r.checkMixture(&c)

@@ -24,6 +24,7 @@ type SampleJob struct {
 	Classes     []string       `json:"classes,omitempty"`
 	Proportions string         `json:"proportions,omitempty"`
 	Counts      map[string]int `json:"counts,omitempty"`
+	Where       []string       `json:"where,omitempty"`
 	Sampler     string         `json:"sampler,omitempty"`
 	Steps       *int           `json:"steps,omitempty"`
 	Guidance    *float64       `json:"guidance,omitempty"`

@@ -147,7 +147,7 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 
 func (f *sampling) layout(g *sampler.Generator) images.Layout {
 	n := f.Sample.Images
-	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n)}
+	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n), Metadata: g.Metadata()}
 }
 
 func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Generator) error {

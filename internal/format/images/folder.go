@@ -8,6 +8,7 @@ import (
 	"image/png"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 
@@ -55,7 +56,7 @@ func (e *Encoder) Encode(m Image) ([]byte, error) {
 // Until it is closed it lies beside its place, under a name that ends in
 // disk.PartialSuffix.
 func CreateFolder(path string, l Layout) (*Folder, error) {
-	f := &Folder{path: path, layout: l, names: SafeNames(l.Classes), encoder: NewEncoder()}
+	f := &Folder{path: path, layout: l, names: l.folders(), encoder: NewEncoder()}
 	if err := os.RemoveAll(f.partial()); err != nil { // of one that was killed
 		return nil, err
 	}
@@ -66,7 +67,7 @@ func CreateFolder(path string, l Layout) (*Folder, error) {
 		if n == 0 { // ImageFolder refuses an empty folder
 			continue
 		}
-		if err := os.Mkdir(filepath.Join(f.partial(), f.names[class]), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Join(f.partial(), f.names[class]), 0o755); err != nil {
 			return nil, f.failed(err)
 		}
 	}
@@ -107,7 +108,9 @@ func (f *Folder) write(i int, content []byte) error {
 }
 
 // file is the path of image i in the folder.
-func (f *Folder) file(i int) string { return fmt.Sprintf("%s/%06d.png", f.names[f.layout.Label(i)], i) }
+func (f *Folder) file(i int) string {
+	return path.Join(f.names[f.layout.Label(i)], fmt.Sprintf("%06d.png", i))
+}
 
 // Tables that may lie beside the classes' folders.
 const (
@@ -116,10 +119,15 @@ const (
 )
 
 // IsFolderTable reports whether a file beside the classes' folders is one that Folder writes.
-func IsFolderTable(name string) bool { return name == originsFile || name == metadataFile }
+func IsFolderTable(name string) bool {
+	return name == originsFile || name == metadataFile || name == MetadataCSV
+}
 
-// writeMetadata gives Hugging Face datasets the true class names, unless the folders have them.
+// writeMetadata gives Hugging Face datasets the true labels, unless the folders have them.
 func (f *Folder) writeMetadata() error {
+	if f.layout.Metadata != nil {
+		return f.writeCSV()
+	}
 	if slices.Equal(f.names, f.layout.Classes) {
 		return nil
 	}

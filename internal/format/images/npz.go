@@ -137,12 +137,15 @@ func (z *NPZ) writeOthers() error {
 	if err != nil || !z.form.named {
 		return err
 	}
-	err = z.writeText("class_names", len(l.Classes), func(i int) string { return l.Classes[i] })
+	err = z.writeText("class_names", []int{len(l.Classes)}, func(i int) []string { return l.Classes[i : i+1] })
 	if err == nil && l.Probabilities != nil {
 		err = z.writeArray("probabilities", "<f4", []int{l.Images, len(l.Classes)}, func(i int) []byte { return floatbits.Append(nil, l.Probabilities(i)) })
 	}
 	if err == nil && l.Origin != nil {
-		err = z.writeText("origins", l.Images, l.Origin)
+		err = z.writeText("origins", []int{l.Images}, func(i int) []string { return []string{l.Origin(i)} })
+	}
+	if err == nil && l.Metadata != nil {
+		err = z.writeMetadata()
 	}
 	return err
 }
@@ -164,18 +167,23 @@ func (z *NPZ) writeArray(name, dtype string, shape []int, row func(i int) []byte
 	return err
 }
 
-// writeText stores n texts as numpy does: each in as many code points of four bytes as the longest has.
-func (z *NPZ) writeText(array string, n int, at func(i int) string) error {
+// writeText stores texts as numpy does: each in as many code points of four bytes as the longest has.
+func (z *NPZ) writeText(array string, shape []int, row func(i int) []string) error {
 	longest := 1
-	for i := range n {
-		longest = max(longest, len([]rune(at(i))))
-	}
-	return z.writeArray(array, fmt.Sprintf("<U%d", longest), []int{n}, func(i int) []byte {
-		text := make([]byte, 4*longest)
-		for k, letter := range []rune(at(i)) {
-			binary.LittleEndian.PutUint32(text[4*k:], uint32(letter))
+	for i := range shape[0] {
+		for _, text := range row(i) {
+			longest = max(longest, len([]rune(text)))
 		}
-		return text
+	}
+	return z.writeArray(array, fmt.Sprintf("<U%d", longest), shape, func(i int) []byte {
+		texts := row(i)
+		stored := make([]byte, 4*longest*len(texts))
+		for j, text := range texts {
+			for k, letter := range []rune(text) {
+				binary.LittleEndian.PutUint32(stored[4*(j*longest+k):], uint32(letter))
+			}
+		}
+		return stored
 	})
 }
 

@@ -36,7 +36,7 @@ func ReadDPImageBench(path string, l Layout, visit func(image []uint8) error) er
 
 // ReadFolder is ReadNPZ for what CreateFolder wrote.
 func ReadFolder(path string, l Layout, visit func(image []uint8) error) error {
-	f := &Folder{layout: l, names: SafeNames(l.Classes)}
+	f := &Folder{layout: l, names: l.folders()}
 	for i := range l.Images {
 		file, err := os.ReadFile(filepath.Join(path, f.file(i)))
 		if err != nil {

@@ -29,6 +29,8 @@ type Layout struct {
 	Probabilities func(i int) []float32
 	// Origin says in a word where image i comes from; nil where that is not stored.
 	Origin func(i int) string
+	// Metadata are nil where an image has one label.
+	Metadata *Metadata
 }
 
 func layoutOf(s Set) Layout {
@@ -39,15 +41,16 @@ func layoutOf(s Set) Layout {
 	}
 	if mixed, ok := s.(WithOrigins); ok {
 		l = layoutOf(mixed.Set)
-		l.Origin = mixed.Origin
+		l.Origin, l.Metadata = mixed.Origin, mixed.Metadata
 	}
 	return l
 }
 
-// WithOrigins is a set whose Layout has this Origin.
+// WithOrigins is a set whose Layout has this Origin and these Metadata.
 type WithOrigins struct {
 	Set
-	Origin func(i int) string
+	Origin   func(i int) string
+	Metadata *Metadata
 }
 
 // Writer stores images one after another, in memory that does not grow with
@@ -88,7 +91,7 @@ func writeAll(w Writer, s Set) error {
 // Hugging Face datasets skips none of the folders, and takes none for a split.
 func SafeNames(classes []string) []string {
 	names := make([]string, len(classes))
-	taken := map[string]bool{originsFile: true, metadataFile: true}
+	taken := map[string]bool{originsFile: true, metadataFile: true, MetadataCSV: true}
 	for i, class := range classes {
 		name := strings.TrimRight(strings.Map(safeRune, norm.NFC.String(class)), " .")
 		name = nameWord.ReplaceAllStringFunc(name, markSplitWord)

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/direct"
 	"github.com/dploda/dploda/pipeline/internal/method/finetune"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
+	"github.com/dploda/dploda/pipeline/internal/method/labels"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
@@ -21,6 +22,7 @@ import (
 
 // Methods is the registry of all that reads private images, in the order in which runs take it.
 var Methods = []phase.Method{
+	labels.Method,
 	format3.Method,
 	mixture.Method,
 	guide.Method,

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/vit"
@@ -30,7 +31,8 @@ type Generator struct {
 	Chain   []Link
 	Times   diffusion.Range // where the adapters are on
 	Classes []string
-	Turn    []int // the classes of the images, in turn; nil: all classes
+	Turn    []int          // the classes of the images, in turn; nil: all classes
+	Where   attributes.Row // its known values are those of every image; may be nil
 
 	Settings config.Sample // the number of images aside
 	Key      draws.Key     // an image is a function of it, its index and the model

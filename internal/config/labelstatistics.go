@@ -1,0 +1,14 @@
+package config
+
+// LabelStatistics configures the release of which labels go together. Every run with several labels makes it.
+type LabelStatistics struct {
+	// Share sets the noise of the labels' frequencies and pairwise relations, so that they alone would cost this fraction of privacy.epsilon.
+	Share float64 `yaml:"share"`
+}
+
+// DefaultLabelStatistics also holds without the section.
+func DefaultLabelStatistics() *LabelStatistics { return &LabelStatistics{Share: 0.1} }
+
+func (r *RunSpec) checkLabelStatistics(c *checker) {
+	c.require("labels.share", r.Labels.Share > 0 && r.Labels.Share < 1, "must lie between 0 and 1, not %v", r.Labels.Share)
+}

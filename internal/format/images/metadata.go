@@ -1,0 +1,94 @@
+package images
+
+import (
+	"encoding/binary"
+	"encoding/csv"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// MetadataCSV lies in a folder of images that have several labels.
+const MetadataCSV = "metadata.csv"
+
+// Metadata are the labels of images that have several.
+type Metadata struct {
+	attributes.Table
+	Row func(i int) attributes.Row
+}
+
+// Header is the table's columns, with a suffix where Hugging Face datasets would take one for the image.
+func (m *Metadata) Header() []string {
+	header := m.Columns()
+	for i, name := range header {
+		if name == "image" || strings.HasSuffix("_"+strings.TrimSuffix(name, "s"), "_file_name") {
+			for slices.Contains(header, name) {
+				name += "_label"
+			}
+			header[i] = name
+		}
+	}
+	return header
+}
+
+// Cells are image i's line of the Metadata.
+func (l Layout) Cells(i int) (cells []string) {
+	row := l.Metadata.Row(i)
+	for _, column := range l.Metadata.Columns() {
+		cells = append(cells, l.Metadata.Cell(column, l.Label(i), row))
+	}
+	return cells
+}
+
+// folders are those of the classes. The images of an implicit class lie beside the table.
+func (l Layout) folders() []string {
+	if l.Metadata != nil && l.Metadata.ClassColumn == "" {
+		return []string{""}
+	}
+	return SafeNames(l.Classes)
+}
+
+func (f *Folder) writeCSV() error {
+	return disk.Stream(filepath.Join(f.partial(), MetadataCSV), func(file io.Writer) error {
+		w := csv.NewWriter(file)
+		err := w.Write(append([]string{"file_name"}, f.layout.Metadata.Header()...))
+		for i := 0; i < f.layout.Images && err == nil; i++ {
+			err = w.Write(append([]string{f.file(i)}, f.layout.Cells(i)...))
+		}
+		w.Flush()
+		return w.Error()
+	})
+}
+
+// writeMetadata stores the table as text, and the attributes as indices of their values.
+func (z *NPZ) writeMetadata() error {
+	l, schema, header := z.layout, z.layout.Metadata.Schema, z.layout.Metadata.Header()
+	values := 0
+	for _, a := range schema {
+		values = max(values, len(a.Values))
+	}
+	for _, array := range []struct {
+		name  string
+		shape []int
+		row   func(int) []string
+	}{
+		{"metadata_columns", []int{len(header)}, func(j int) []string { return header[j : j+1] }},
+		{"metadata", []int{l.Images, len(header)}, l.Cells},
+		{"attribute_names", []int{len(schema)}, func(j int) []string { return []string{schema[j].Name} }},
+		{"attribute_values", []int{len(schema), values}, func(j int) []string { return slices.Concat(schema[j].Values, make([]string, values))[:values] }},
+	} {
+		if err := z.writeText(array.name, array.shape, array.row); err != nil {
+			return err
+		}
+	}
+	return z.writeArray("attributes", "<i8", []int{l.Images, len(schema)}, func(i int) (row []byte) {
+		for _, value := range l.Metadata.Row(i) {
+			row = binary.LittleEndian.AppendUint64(row, uint64(value))
+		}
+		return row
+	})
+}
