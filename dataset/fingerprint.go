@@ -8,12 +8,12 @@ import (
 )
 
 // Fingerprint is a keyed hash of the multiset of d's units, each a multiset of
-// (image, label) pairs, whatever their order: two data sets with the same
+// (image, labels) pairs, whatever their order: two data sets with the same
 // fingerprint under a secret key hold the same examples in the same groups.
 // Without the key it tells nothing, not even to one who guesses an image; keep
 // both inside the trust boundary.
 //
-// Each example gets an HMAC-SHA256 of shape, label and decoded pixels; the
+// Each example gets an HMAC-SHA256 of shape, labels and decoded pixels; the
 // tags of a unit are added modulo 2²⁵⁶ (Clarke, Devadas, van Dijk, Gassend, Suh,
 // "Incremental Multiset Hash Functions", 2003, MSet-Add-Hash) and the sum is
 // hashed again together with the count; so are the units' tags.
@@ -27,7 +27,7 @@ func Fingerprint(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 		images := units.Images(u)
 		for _, i := range images {
 			mac.Reset()
-			mac.Write(words("example", uint64(c), uint64(h), uint64(w), uint64(d.Label(int(i)))))
+			mac.Write(words("example", append([]uint64{uint64(c), uint64(h), uint64(w)}, labelsOf(d, int(i))...)...))
 			mac.Write(d.Image(int(i)))
 			add(&unit, mac.Sum(tag[:0]))
 		}
@@ -53,7 +53,7 @@ func Sequence(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 		images := units.Images(u)
 		mac.Write(words("unit", uint64(len(images))))
 		for _, i := range images {
-			mac.Write(words("image", uint64(d.Label(int(i)))))
+			mac.Write(words("image", labelsOf(d, int(i))...))
 			mac.Write(d.Image(int(i)))
 		}
 	}

@@ -81,6 +81,12 @@ func exported(y layout.Layout) Layout {
 	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
 }
 
+func (s Source) layout() layout.Layout {
+	y := s.Layout.internal()
+	y.Attributes = s.Attributes
+	return y
+}
+
 func (s Source) list(split Split) (*layout.Listing, error) {
-	return layout.List(s.Layout.internal(), s.Folder, layout.Part(split == Test), s.Classes)
+	return layout.List(s.layout(), s.Folder, layout.Part(split == Test), s.Classes)
 }

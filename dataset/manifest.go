@@ -23,7 +23,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 	if s.Layout.Table.Folder > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
 		return true
 	}
-	t, err := layout.Open(s.Layout.internal(), s.Folder)
+	t, err := layout.Open(s.layout(), s.Folder)
 	if err != nil {
 		return true // Manifest says why
 	}
@@ -37,7 +37,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 	return s.Layout.Table.File != "" && slices.ContainsFunc([]Split{Train, Test}, func(split Split) bool {
 		want, err1 := s.resolve(g, split)
 		got, err2 := exact.resolve(g, split)
-		return (err1 == nil) != (err2 == nil) || !slices.Equal(got, want)
+		return (err1 == nil) != (err2 == nil) || !slices.EqualFunc(got, want, layout.Entry.Equal)
 	})
 }
 
@@ -45,7 +45,7 @@ func (s Source) NeedsManifest(g Grouping) bool {
 // split, as the rest of the layout and g give them. It decodes no image. Its errors name files.
 func (s Source) Manifest(g Grouping) ([]byte, error) {
 	s.Layout.Manifest = ""
-	if err := layout.Check(s.Layout.internal(), s.Folder, layout.Train, s.Classes, layout.Checks{LeaveOut: true, Resolving: true}); err != nil {
+	if err := layout.Check(s.layout(), s.Folder, layout.Train, s.Classes, layout.Checks{LeaveOut: true, Resolving: true}); err != nil {
 		return nil, err
 	}
 	train, err := s.resolve(g, Train)
@@ -53,7 +53,7 @@ func (s Source) Manifest(g Grouping) ([]byte, error) {
 		return nil, err
 	}
 	test, _ := s.resolve(g, Test) // a run that needs them is told what is wrong
-	return layout.EncodeManifest(append(train, test...)), nil
+	return layout.EncodeManifest(append(train, test...), s.Attributes.Schema()), nil
 }
 
 // resolve gives the sorted entries of a split without the manifest. If only their units cannot be
@@ -65,7 +65,7 @@ func (s Source) resolve(g Grouping, split Split) ([]layout.Entry, error) {
 		return nil, err
 	}
 	defer l.Close()
-	entries := l.Entries(layout.Part(split == Test))
+	entries := l.Entries(layout.Part(split == Test), s.Attributes.Schema())
 	defer layout.SortEntries(entries)
 	if g.File == "" {
 		return entries, nil

@@ -49,7 +49,7 @@ func (s Source) conflicts(g *Grouping, split Split) error {
 	if g != nil {
 		checks.UnitOf = g.unitInPath()
 	}
-	return layout.Check(s.Layout.internal(), s.Folder, layout.Part(split == Test), s.Classes, checks)
+	return layout.Check(s.layout(), s.Folder, layout.Part(split == Test), s.Classes, checks)
 }
 
 // aboutFolder names what an image folder holds beyond the images that were read, and images that

@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/spool"
 	"github.com/dploda/dploda/dataset/internal/survey"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -29,9 +30,11 @@ type Source struct {
 	Images, Labels []string
 	// Classes are the declared names. With nil ones the classes are those that
 	// occur, which tells which occur: that is for public data.
-	Classes   []string
-	Layout    Layout // of KindFolder
-	Transform Transform
+	Classes []string
+	Layout  Layout // of KindFolder
+	// Attributes are the columns of Layout.Table with further labels. Beside them, a table without a Label has one class.
+	Attributes attributes.Columns
+	Transform  Transform
 	// LeaveOut leaves out the files that cannot be used, each for itself, where
 	// Open refuses them otherwise.
 	LeaveOut bool
@@ -62,6 +65,8 @@ type Opened struct {
 	Names []string
 	// LeftOut are the files that Source.LeaveOut left out.
 	LeftOut []Unreadable
+	// Attributes are those of each image; nil without Source.Attributes.
+	Attributes []attributes.Row
 
 	// doubts are what the files say against the way in which they are read.
 	doubts    []string
@@ -152,7 +157,10 @@ func (s Source) checkNames() error {
 			seen[n] = true
 		}
 	}
-	return nil
+	if len(s.Attributes) > 0 && (s.Kind != KindFolder || s.Layout.Table.File == "") {
+		return errors.New("attributes need a table in a folder of images")
+	}
+	return s.Attributes.Check(s.Layout.Table.Label)
 }
 
 // openArrays opens the kinds whose files hold many images each.
@@ -290,6 +298,9 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 			return nil, fmt.Errorf("%s: %w", s.Folder, err)
 		}
 		o.Names, o.flags = append(o.Names, f.Path), append(o.flags, p.Flags)
+		if len(s.Attributes) > 0 {
+			o.Attributes = append(o.Attributes, f.Attributes)
+		}
 		if p.Flags&flagUnrotated != 0 && !s.Transform.Upright {
 			unrotated = append(unrotated, f.Path)
 		}

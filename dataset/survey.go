@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
@@ -60,6 +61,11 @@ type Found struct {
 	Layout
 	Questions []string `json:"questions,omitempty"`
 	Remarks   []string `json:"remarks,omitempty"` // on names and tables
+	// Attributes are the labels beside the class, and AttributeCounts the images with each value of each.
+	Attributes      attributes.Columns `json:"attributes,omitempty"`
+	AttributeCounts [][]int            `json:"attribute_counts,omitempty"`
+
+	evidence survey.Evidence
 }
 
 // Size is a size of images and how many have it.
@@ -169,10 +175,20 @@ type Known struct {
 	Each func(Traits)
 	// Kept is where it is kept what a survey tells of each file, for the next one.
 	Kept Kept
+	// Labels, if they have columns, take the place of Table.Label.
+	Labels Labels
 }
 
 // SurveyAs is Survey of a folder of which something is known.
 func SurveyAs(dir string, known Known) (*Found, error) {
+	if len(known.Labels.Columns) > attributes.MaxLabels {
+		return nil, survey.ErrManyLabels
+	}
+	if len(known.Labels.Columns) > 0 {
+		known.Table.Label = known.Labels.Columns[0]
+	} else if known.Labels.Declared != nil {
+		return nil, errors.New("name the columns of the labels with --label, since something is declared of them")
+	}
 	if known.Table != (Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
 		return surveyFolder(dir, known)
 	}
@@ -234,12 +250,17 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 }
 
 func surveyFolder(dir string, known Known) (*Found, error) {
-	p, err := survey.Propose(dir, known.Layout.internal(), survey.Units{Folder: known.Units.Folder, File: known.Units.File})
+	p, err := survey.Propose(dir, known.Layout.internal(), survey.Given{
+		UnitFolder: known.Units.Folder, UnitFile: known.Units.File, UnitColumn: known.Units.Column, Labels: survey.Labels(known.Labels), Classes: known.Classes != nil,
+	})
 	if err != nil {
 		return nil, err
 	}
 	if p.Within != "" {
 		return surveyFolder(dir+string(os.PathSeparator)+p.Within, known)
+	}
+	if (len(known.Labels.Columns) > 1 || known.Labels.Declared != nil) && p.Layout.Table.File == "" {
+		return nil, fmt.Errorf("the labels need a table in %s that names the images: say with --table which, and leave out --paths", dir)
 	}
 	classes := known.Classes
 	if classes == nil {
@@ -257,6 +278,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	s := newSurveyor(KindFolder, dir)
 	s.each = known.Each
 	s.found.Layout, s.found.Questions, s.found.Remarks = exported(p.Layout), p.Questions, append(p.Remarks, survey.AlikeClasses(l.Classes)...)
+	s.found.Attributes, s.found.evidence = p.Layout.Attributes, p.Evidence
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
 	series := s.found.selectDICOM(l)
@@ -269,6 +291,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 			continue
 		}
 		s.add(f.Path, f.Class, p.summary)
+		s.found.countAttributes(f.Attributes)
 	}
 	test, err := layout.List(p.Layout, dir, layout.Test, classes)
 	if errors.Is(err, layout.ErrNoHeldOut) {

@@ -35,7 +35,7 @@ func (f *Found) ByUnit(images []Traits, g Grouping) ([][]Traits, error) {
 }
 
 func (f *Found) units(images []Traits, g Grouping) (*Units, error) {
-	s := Source{Kind: f.Kind, Folder: f.Folder, Layout: f.Layout, Classes: f.Classes}
+	s := Source{Kind: f.Kind, Folder: f.Folder, Layout: f.Layout, Attributes: f.Attributes, Classes: f.Classes}
 	switch {
 	case g == Grouping{} && f.Slices.Count == 0:
 		return EachImage(len(images)), nil

@@ -120,16 +120,11 @@ func listConfig(cmd *cobra.Command, f output, file string) (err error) {
 func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.StringVar(&y.Table.File, "table", "", "a table in the folder that gives the images their classes (data.table)")
 	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images")
-	flags.Func("label", "the `COLUMN` of --table that holds the classes", func(column string) error {
-		if y.Table.Label != "" && y.Table.Label != column {
-			return errors.New("an image has one class, so several labels cannot be used: name one column, or join them in a new one")
-		}
-		y.Table.Label = column
-		return nil
-	})
+	labelFlags(flags, &y.Labels)
 	flags.StringVar(&y.Table.Sheet, "sheet", "", "the sheet to read, if --table is a workbook")
 	flags.StringVar(&y.Split.Train, "train", "", "the folder of the training images, . for all of DIR (data.split.train)")
 	flags.StringArrayVar(&y.Split.Test, "test", nil, "a folder of held-out images; may be repeated (data.split.test)")
+	flags.StringArrayVar(&y.Split.TestTables, "test-table", nil, "a table in the folder whose rows are held-out images; may be repeated (data.split.test_tables)")
 	flags.Func("archives", "`HOW` archives are placed: folders, each in one of its name, or merge (data.archives)", func(mode string) error {
 		if y.Archives = mode; mode != "folders" && mode != "merge" {
 			return errors.New("it must be folders or merge")

@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/dploda/dploda/internal/attributes"
 )
 
 // The kinds of data.
@@ -43,6 +45,9 @@ type Data struct {
 	Labels []string `yaml:"labels,omitempty"`
 	// ClassNames lists the names of the labels 0, 1 and so on. The list is published, and is required for private images.
 	ClassNames []string `yaml:"class_names,omitempty"`
+	// Attributes lists the further columns of Table that label the images. Each has the keys column and kind (category, binary,
+	// list or binned), values or bins, for a list separator and none, and optionally empty, uncertain and other. The list is published.
+	Attributes attributes.Columns `yaml:"attributes,omitempty"`
 
 	// Archives says how archives in the folder are read: each as a folder of its name (folders), or unpacked in place
 	// (merge).
@@ -112,7 +117,8 @@ type Data struct {
 	SkipChecks []string `yaml:"skip_checks,omitempty"`
 }
 
-// Table is a table within the data folder that gives the images their classes. Without a label each class is a column that holds 1.
+// Table is a table within the data folder that gives the images their classes. Without a label each class is a column that holds 1,
+// or with data.attributes all images are of one class.
 type Table struct {
 	// File is the path of the table within the data folder.
 	File string `yaml:"file,omitempty"`
@@ -270,6 +276,7 @@ func (d *Data) check(c *checker) {
 		c.require("data.colour", !d.Colour, large)
 	}
 	d.checkLayout(c)
+	d.checkAttributes(c)
 	d.checkSkipped(c)
 	if !d.Drawn() {
 		d.checkFiles(c)

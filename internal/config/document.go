@@ -80,10 +80,11 @@ func parseDocument(name string, content []byte, t reflect.Type) (*document, erro
 	return d, d.walk("", d.root, t)
 }
 
-// No config comes near these: all keys that there are make 1 kB.
+// No config comes near these: all keys that there are make 1 kB, and those of 64 labels 5 kB.
 const (
 	maxDepth = 20      // words and brackets that something stands below
-	maxKeys  = 2 << 10 // bytes, with 4 more for each
+	maxKeys  = 8 << 10 // bytes, with 4 more for each
+	maxKey   = 200     // bytes
 )
 
 // unbearable finds what no config has and the parser would take gigabytes or minutes
@@ -109,7 +110,7 @@ func unbearable(tokens token.Tokens) (at *token.Token, problem string) {
 			if last != nil {
 				keys += len(last.Value)
 			}
-			if keys += 4; keys > maxKeys {
+			if keys += 4; keys > maxKeys || last != nil && len(last.Value) > maxKey {
 				return t, "no config file has as many keys, or as long ones"
 			}
 		case token.SequenceStartType, token.MappingStartType:
@@ -191,6 +192,13 @@ func (d *document) value(key string, node ast.Node, t reflect.Type) (ast.Node, e
 		return nil, d.fail(at, "%s has no value", key)
 	case *ast.SequenceNode:
 		switch {
+		case t.Kind() == reflect.Slice && section(t.Elem()) != nil:
+			for i, entry := range n.Values {
+				if err := d.walk(fmt.Sprintf("%s[%d]", key, i), entry, t.Elem()); err != nil {
+					return nil, err
+				}
+			}
+			fits = true
 		case t.Kind() == reflect.Slice:
 			for i, entry := range n.Values {
 				var err error
@@ -426,6 +434,8 @@ func describe(t reflect.Type) string {
 		return "a number"
 	case reflect.String:
 		return "text"
+	case reflect.Struct:
+		return "a section"
 	default:
 		return "a list, each " + describe(t.Elem())
 	}

@@ -160,7 +160,7 @@ func setValue(key, text string, field reflect.Value) error {
 	if err != nil || len(file.Docs) != 1 || file.Docs[0].Body == nil {
 		return impossible
 	}
-	d := &document{lines: strings.Split(text, "\n")}
+	d := &document{lines: strings.Split(text, "\n"), keys: map[string]place{}}
 	node, err := d.value(key, file.Docs[0].Body, field.Type())
 	var slip *SyntaxError
 	if errors.As(err, &slip) {

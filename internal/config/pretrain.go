@@ -215,6 +215,7 @@ func (p *PretrainSpec) Validate() error {
 	var c checker
 	c.name("name", p.Name)
 	p.Data.check(&c)
+	c.require("data.attributes", len(p.Data.Attributes) == 0, "is for runs: pre-training takes one label for each image")
 	c.require("data.units", !p.Data.Grouped(), "is for runs on private images; nothing is protected in pre-training")
 	c.require("data.public", p.Data.Public, "must be true: a base is trained without privacy, on public images only")
 	if p.Classes != "" {

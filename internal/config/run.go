@@ -268,6 +268,7 @@ func (r *RunSpec) Validate() error {
 	var c checker
 	c.name("name", r.Name)
 	r.Data.check(&c)
+	r.checkAttributes(&c)
 	c.require("data.kind", !r.Data.Drawn() || r.Data.DrawnForRuns(),
 		"is %s, which is for pre-training; a run fine-tunes on images of its own or on drawn-private", r.Data.Kind)
 	c.require("data.images", len(r.Data.Images) == 0 || r.Data.Kind != KindIdx, "is for pre-training; a run reads MNIST's file names in its folder")

@@ -61,8 +61,8 @@ const mostPairs = 20
 
 func (f *dataFacts) text() string {
 	var t terminal.Table
-	fmt.Fprintf(&t, "%s\n%s: %s of kind %s in %s\n", f.Notice, f.Folder, terminal.Count(f.Images, "image"), f.Kind, terminal.Count(len(f.Classes), "class"))
-	for _, line := range f.Layout.Lines() {
+	fmt.Fprintf(&t, "%s\n%s: %s of kind %s %s\n", f.Notice, f.Folder, terminal.Count(f.Images, "image"), f.Kind, f.Labelling())
+	for _, line := range f.Lines() {
 		t.Row("read as", "%s", line)
 	}
 	for _, s := range f.Sizes {
@@ -81,7 +81,17 @@ func (f *dataFacts) text() string {
 	}
 	t.Row("held out", "%s", terminal.Count(f.TestImages, "image"))
 	for i, class := range f.Classes {
-		t.Row("class "+norm.NFC.String(class), "%s", terminal.Count(f.Counts[i], "image"))
+		if f.HasClasses() {
+			t.Row("class "+norm.NFC.String(class), "%s", terminal.Count(f.Counts[i], "image"))
+		}
+	}
+	schema := f.Attributes.Schema()
+	for j, counts := range f.AttributeCounts {
+		text, unknown := "", f.Images
+		for level, n := range counts {
+			text, unknown = text+fmt.Sprintf("%s: %s; ", schema[j].Values[level], terminal.Grouped(n)), unknown-n
+		}
+		t.Row("label "+schema[j].Name, "%sunknown: %s", text, terminal.Grouped(unknown))
 	}
 	for _, c := range f.Conflicts[:min(len(f.Conflicts), mostPairs)] {
 		t.Row("equal", "%s and %s, under different labels", c.First, c.Second)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/inputs"
@@ -24,10 +25,12 @@ type fileList struct {
 
 type listedFile struct {
 	File   string `json:"file"`
-	Class  string `json:"class"`
+	Class  string `json:"class"` // with several labels, all that are known in one line
 	Unit   string `json:"unit"`
 	Split  string `json:"split"`
 	Images int    `json:"images"` // more than one for a volume
+	// Labels are those that are known, if there are several.
+	Labels map[string]string `json:"labels,omitempty"`
 }
 
 // ListConfig lists each file that a run of a config would read, with its class, unit and split,
@@ -61,7 +64,7 @@ func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text st
 }
 
 func sourceOf(found *dataset.Found) dataset.Source {
-	return dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0}
+	return dataset.Source{Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Attributes: found.Attributes, Classes: found.Classes, LeaveOut: len(found.Unreadable) > 0}
 }
 
 const wouldBeRefused = "a private run would be refused: "
@@ -72,12 +75,12 @@ func list(s dataset.Source, g dataset.Grouping, problems ...string) (value any, 
 	if err != nil {
 		return nil, "", err
 	}
-	if err := l.add(train, g, "train"); err != nil {
+	if err := l.add(s, train, g, "train"); err != nil {
 		l.Problems = append(l.Problems, wouldBeRefused+err.Error())
 	}
 	test, err := s.Open(dataset.Test)
 	if err == nil {
-		err = l.add(test, g, "test")
+		err = l.add(s, test, g, "test")
 	}
 	if err != nil && !errors.Is(err, dataset.ErrNoHeldOut) {
 		l.Problems = append(l.Problems, "a private run cannot score on the held-out images: "+err.Error())
@@ -86,14 +89,19 @@ func list(s dataset.Source, g dataset.Grouping, problems ...string) (value any, 
 }
 
 // add lists a split even if a run would refuse it, and returns that refusal.
-func (l *fileList) add(o *dataset.Opened, g dataset.Grouping, split string) error {
+func (l *fileList) add(s dataset.Source, o *dataset.Opened, g dataset.Grouping, split string) error {
 	names, err := g.Names(o)
 	if err != nil {
 		names = make([]string, o.Len())
 	}
+	schema := s.Attributes.Schema()
 	for i, unit := range names {
 		if i == 0 || o.Path(i) != o.Path(i-1) {
-			l.Files = append(l.Files, listedFile{File: o.Path(i), Class: o.Classes()[o.Label(i)], Unit: unit, Split: split})
+			f := listedFile{File: o.Path(i), Class: o.Classes()[o.Label(i)], Unit: unit, Split: split}
+			if schema != nil {
+				f.label(s.Layout.Table.Label, schema, o.Attributes[i])
+			}
+			l.Files = append(l.Files, f)
 		}
 		l.Files[len(l.Files)-1].Images++
 	}
@@ -105,6 +113,21 @@ func (l *fileList) add(o *dataset.Opened, g dataset.Grouping, split string) erro
 		return err
 	}
 	return g.CheckNeighbours(o, units)
+}
+
+func (f *listedFile) label(classColumn string, schema attributes.Schema, row attributes.Row) {
+	var pairs []string
+	f.Labels = map[string]string{}
+	add := func(name, value string) { f.Labels[name], pairs = value, append(pairs, name+"="+value) }
+	if classColumn != "" {
+		add(classColumn, f.Class)
+	}
+	for j, a := range schema {
+		if row[j] != attributes.Unknown {
+			add(a.Name, a.Values[row[j]])
+		}
+	}
+	f.Class = strings.Join(pairs, ", ")
 }
 
 func (l *fileList) text() string {

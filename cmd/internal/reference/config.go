@@ -140,7 +140,7 @@ func (c configFile) children(section string) []key {
 	return slices.DeleteFunc(slices.Clone(c.keys), func(k key) bool { return k.Path[:max(0, strings.LastIndexByte(k.Path, '.'))] != section })
 }
 
-var shortType = strings.NewReplacer("a list, each a whole number", "integers", "a list, each a number", "numbers", "a list, each ", "list of ", "a whole number", "integer", "a number", "number")
+var shortType = strings.NewReplacer("a list, each a whole number", "integers", "a list, each a number", "numbers", "a list, each a section", "sections", "a list, each ", "list of ", "a whole number", "integer", "a number", "number")
 
 func (c configFile) table(section string) string {
 	table := tableHead("key", "type", "default", "limits", "meaning")

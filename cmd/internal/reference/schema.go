@@ -60,6 +60,13 @@ func typeSchema(t reflect.Type) object {
 		return object{"type": "number"}
 	case reflect.Array: // a size
 		return object{"type": []string{"integer", "array"}, "items": typeSchema(t.Elem()), "minItems": t.Len(), "maxItems": t.Len()}
+	case reflect.Struct: // an entry of a list
+		properties := object{}
+		for _, f := range reflect.VisibleFields(t) {
+			name, _, _ := strings.Cut(f.Tag.Get("yaml"), ",")
+			properties[name] = typeSchema(f.Type)
+		}
+		return object{"type": "object", "properties": properties, "additionalProperties": false}
 	case reflect.Slice:
 		return object{"type": "array", "items": typeSchema(t.Elem())}
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -219,9 +220,10 @@ const NotRegular = "is not a regular file"
 
 // File is a file of a listing.
 type File struct {
-	Path     string // in the collection, with slashes: CLASS/FILE
-	Class    int
-	Unusable string // why it cannot be an image, known before it is opened
+	Path       string // in the collection, with slashes: CLASS/FILE
+	Class      int
+	Attributes attributes.Row
+	Unusable   string // why it cannot be an image, known before it is opened
 }
 
 // IsTable says whether a file is called like nothing but a table.

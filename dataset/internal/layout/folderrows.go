@@ -37,10 +37,16 @@ func NewFolders(images []string, level int) Folders {
 			for tail := range tailsOf(folder) {
 				f.byTail[folderName(tail)] = append(f.byTail[folderName(tail)], folder)
 			}
+			if name := path.Base(folder); prefixedNumber.MatchString(name) {
+				f.byTail[folderName(name[1:])] = append(f.byTail[folderName(name[1:])], folder)
+			}
 		}
 	}
 	return f
 }
+
+// prefixedNumber is a folder that tables name without its letter, as MIMIC-CXR's do s50414267.
+var prefixedNumber = regexp.MustCompile(`^[A-Za-z][1-9]\d{2,}$`)
 
 // folderName drops a number's leading zeros, as spreadsheets do.
 func folderName(text string) string {

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/attributes"
 )
 
 // listTable lists the images of a part by the bytes of their paths, with the classes that the
@@ -39,7 +40,7 @@ func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, er
 		return !(part == Test && heldOut(dir) || (part == Train || byRow) && trains(dir))
 	})
 	r := &labelReader{
-		Listing: &Listing{Dir: t, Images: images, conflict: conflict}, part: part, spec: y.Table, split: split, names: names,
+		Listing: &Listing{Dir: t, Images: images, conflict: conflict}, part: part, spec: y.Table, split: split, names: names, declared: y.Attributes,
 		matcher: NewMatcher(Paths(images), nil), texts: make([]string, len(images)), heldOut: make([]bool, len(images)),
 	}
 	for i, name := range append([]string{file}, split.TestTables...) {
@@ -80,13 +81,14 @@ const (
 // labelReader gathers what tables say of the images of a listing.
 type labelReader struct {
 	*Listing
-	part    Part
-	spec    Table
-	split   Split
-	names   []string
-	matcher *Matcher
-	texts   []string // each image's class
-	heldOut []bool
+	part     Part
+	spec     Table
+	split    Split
+	names    []string
+	declared attributes.Columns
+	matcher  *Matcher
+	texts    []string // each image's class
+	heldOut  []bool
 }
 
 // matchedTable is the names in a table, and the sorted images that they were matched against.
@@ -119,6 +121,11 @@ func (r *labelReader) noteConflict(format string, args ...any) {
 type verdict struct {
 	class, unusable string
 	heldOut         bool
+	attributes      attributes.Row
+}
+
+func (v verdict) equal(w verdict) bool {
+	return v.class == w.class && v.unusable == w.unusable && v.heldOut == w.heldOut && slices.Equal(v.attributes, w.attributes)
 }
 
 // read applies the table of labels or, with test, one of held-out images, which need have no labels.
@@ -139,12 +146,13 @@ func (r *labelReader) read(file string, test bool) error {
 				taken = append(taken, pairing{row, i})
 			}
 			f := &r.Images[i]
-			differs := r.texts[i] != "" && v.class != r.texts[i] && (!test || v.class != "")
+			merged, agree := merge(f.Attributes, v.attributes)
+			differs := !agree || r.texts[i] != "" && v.class != r.texts[i] && (!test || v.class != "")
 			if len(images) > 1 {
 				r.noteConflict("%s %s", f.Path, Contested)
 			}
 			irrelevant := r.part == Train && v.heldOut && (test || r.heldOut[i])
-			if !irrelevant && (differs || seen[i] != nil && *seen[i] != v) {
+			if !irrelevant && (differs || seen[i] != nil && !seen[i].equal(v)) {
 				r.noteConflict("two rows disagree about %s, one of them in %s: keep one, or put the folders in front of the names if they are of two images; data.unusable does not cover this", f.Path, file)
 			}
 			switch {
@@ -161,6 +169,7 @@ func (r *labelReader) read(file string, test bool) error {
 			default:
 				f.Unusable = v.unusable
 			}
+			f.Attributes = merged
 			r.texts[i], r.heldOut[i], seen[i] = cmp.Or(v.class, r.texts[i]), r.heldOut[i] || v.heldOut, &verdicts[row]
 		}
 	})
@@ -208,7 +217,7 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 	if rows.PassesOver(spec.Image) {
 		r.noteConflict("%s: %s", file, table.RowsBesideArray)
 	}
-	columns, unlabelled := spec.columns(rows, r.names)
+	columns, unlabelled := r.columns(spec, rows, test)
 	if unlabelled != nil && !test {
 		return nil, nil, nil, unlabelled
 	}
@@ -226,6 +235,9 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 		v := verdict{heldOut: test}
 		if unlabelled == nil {
 			v.class, v.unusable = columns.class(row.Cells)
+		}
+		if v.unusable == "" {
+			v.attributes, v.unusable = columns.attributes.parse(row.Cells)
 		}
 		if mark >= 0 {
 			value := table.ClassName(row.Cells[mark])
@@ -289,9 +301,12 @@ type labelColumns struct {
 	image, label int      // label: -1 without one
 	classes      []string // without label: the names of the classes that have a column,
 	of           []int    // and these columns
+	only         string   // the class of all images, if all labels are attributes
+	attributes   attributeColumns
 }
 
-func (y Table) columns(t *table.Table, names []string) (c labelColumns, err error) {
+// columns finds them in a table. One of test images may lack some attributes.
+func (r *labelReader) columns(y Table, t *table.Table, test bool) (c labelColumns, err error) {
 	find := func(key, name string) int {
 		i := t.Column(name)
 		if i < 0 && err == nil {
@@ -303,14 +318,23 @@ func (y Table) columns(t *table.Table, names []string) (c labelColumns, err erro
 		return i
 	}
 	c = labelColumns{image: find("data.table.image", y.Image), label: -1}
+	var missing []string
+	c.attributes, missing = findAttributes(t, r.declared)
+	if missing != nil && (!test || y.Label == "" && len(missing) == len(r.declared)) {
+		find("data.attributes", missing[0])
+	}
 	if y.Label != "" {
 		c.label = find("data.table.label", y.Label)
 		return c, err
 	}
-	if names == nil {
+	if len(r.declared) > 0 {
+		c.only = cmp.Or(cmp.Or(r.names...), onlyClass)
+		return c, err
+	}
+	if r.names == nil {
 		return c, errors.New("say with data.table.label which column holds the classes, or name the columns of the classes in data.class_names")
 	}
-	for _, name := range names {
+	for _, name := range r.names {
 		c.classes, c.of = append(c.classes, name), append(c.of, find("data.class_names, without data.table.label", name))
 	}
 	return c, err
@@ -318,6 +342,9 @@ func (y Table) columns(t *table.Table, names []string) (c labelColumns, err erro
 
 // class is what a row says of its image's class, or what is wrong with that.
 func (c labelColumns) class(cells []string) (class, wrong string) {
+	if c.only != "" {
+		return c.only, ""
+	}
 	if c.label >= 0 {
 		if class = table.ClassName(cells[c.label]); class == "" {
 			return "", NoRow

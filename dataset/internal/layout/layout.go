@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/attributes"
 )
 
 // Layout is dataset.Layout, which documents it and its parts.
@@ -25,6 +26,7 @@ type Layout struct {
 	Slices      codec.Slices
 	SkipDICOM   []string
 	Manifest    string
+	Attributes  attributes.Columns // dataset.Source has them
 }
 
 // Table is dataset.Table.
@@ -60,10 +62,15 @@ func (y Layout) Lines() (all []string) {
 	switch {
 	case y.Table.Label != "":
 		say("classes in the column %q of %s, which names the images in %q", y.Table.Label, file, y.Table.Image)
+	case len(y.Attributes) > 0:
+		say("labels in %s, which names the images in %q", file, y.Table.Image)
 	case y.Table.File != "":
 		say("a column for each class in %s, which names the images in %q", file, y.Table.Image)
 	case y.Paths != "":
 		say("paths like %q", y.Paths)
+	}
+	for _, c := range y.Attributes {
+		all = append(all, describe(c))
 	}
 	if y.Table.Folder > 0 {
 		say("a row for each folder of images")
@@ -120,7 +127,7 @@ func ListDir(y Layout, t datadir.Dir, part Part, names []string) (l *Listing, er
 		}
 	}()
 	if y.Manifest != "" {
-		return listManifest(t, y.Manifest, part, names)
+		return listManifest(t, y, part, names)
 	}
 	if y.Table.File != "" {
 		return listTable(t, y, part, names)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -23,8 +24,14 @@ type Entry struct {
 	Class   string
 	Unit    string // "" unless a table gives it
 	Part    Part
-	Problem string // why it cannot be used
-	Line    int    // in the file that it was read from
+	Problem string   // why it cannot be used
+	Line    int      // in the file that it was read from
+	Values  []string // of its attributes; "" is unknown
+}
+
+// Equal ignores Line.
+func (e Entry) Equal(o Entry) bool {
+	return e.File == o.File && e.Class == o.Class && e.Unit == o.Unit && e.Part == o.Part && e.Problem == o.Problem && slices.Equal(e.Values, o.Values)
 }
 
 // RenewManifest is the remedy for a manifest that is damaged or out of date.
@@ -36,10 +43,10 @@ var (
 )
 
 // Entries are the listing's files in its order, without units.
-func (l *Listing) Entries(part Part) []Entry {
+func (l *Listing) Entries(part Part, schema attributes.Schema) []Entry {
 	all := make([]Entry, len(l.Images))
 	for i, f := range l.Images {
-		if all[i] = (Entry{File: path.Join(l.Root, f.Path), Part: part, Problem: f.Unusable}); f.Unusable == "" {
+		if all[i] = (Entry{File: path.Join(l.Root, f.Path), Part: part, Problem: f.Unusable, Values: valuesOf(schema, f.Attributes)}); f.Unusable == "" {
 			all[i].Class = l.Classes[f.Class]
 		}
 	}
@@ -52,18 +59,24 @@ func SortEntries(all []Entry) {
 }
 
 // EncodeManifest writes CSV. A cell that a spreadsheet would take for a formula gets an apostrophe.
-func EncodeManifest(all []Entry) []byte {
+func EncodeManifest(all []Entry, schema attributes.Schema) []byte {
 	var b bytes.Buffer
 	w := csv.NewWriter(&b)
-	_ = w.Write(manifestColumns) // to memory
-	for _, e := range all {
-		cells := []string{e.File, e.Class, e.Unit, partNames[e.Part], e.Problem}
+	write := func(cells []string) {
 		for i, cell := range cells {
 			if strings.IndexAny(cell, "=+-@\t\r'") == 0 {
 				cells[i] = "'" + cell
 			}
 		}
-		_ = w.Write(cells)
+		_ = w.Write(cells) // to memory
+	}
+	header := slices.Clone(manifestColumns)
+	for _, a := range schema {
+		header = append(header, a.Name)
+	}
+	write(header)
+	for _, e := range all {
+		write(append([]string{e.File, e.Class, e.Unit, partNames[e.Part], e.Problem}, e.Values...))
 	}
 	w.Flush()
 	return b.Bytes()
@@ -85,7 +98,7 @@ func ReadManifest(file string, part Part) ([]Entry, error) {
 // parseManifest is strict: nothing about the format is inferred from the rows.
 func parseManifest(content []byte, part Part) (all []Entry, _ error) {
 	r := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(content, []byte("\xef\xbb\xbf"))))
-	if header, err := r.Read(); err != nil || !slices.Equal(header, manifestColumns) {
+	if header, err := r.Read(); err != nil || !slices.Equal(header[:min(len(header), len(manifestColumns))], manifestColumns) {
 		return nil, fmt.Errorf("its first line is not %s", strings.Join(manifestColumns, ","))
 	}
 	seen := map[string]bool{}
@@ -101,7 +114,7 @@ func parseManifest(content []byte, part Part) (all []Entry, _ error) {
 		for i, cell := range cells {
 			cells[i] = strings.TrimPrefix(cell, "'")
 		}
-		e := Entry{File: cells[0], Class: cells[1], Unit: cells[2], Part: cells[3] == partNames[Test], Problem: cells[4]}
+		e := Entry{File: cells[0], Class: cells[1], Unit: cells[2], Part: cells[3] == partNames[Test], Problem: cells[4], Values: cells[5:]}
 		switch e.Line, _ = r.FieldPos(0); {
 		case cells[3] != partNames[e.Part]:
 			return nil, fmt.Errorf("the split on line %d is neither train nor test", e.Line)
@@ -117,8 +130,8 @@ func parseManifest(content []byte, part Part) (all []Entry, _ error) {
 }
 
 // listManifest lists a part as a manifest says, without a look at the folder.
-func listManifest(t datadir.Dir, file string, part Part, names []string) (*Listing, error) {
-	all, err := ReadManifest(file, part)
+func listManifest(t datadir.Dir, y Layout, part Part, names []string) (*Listing, error) {
+	all, err := ReadManifest(y.Manifest, part)
 	if err != nil {
 		return nil, err
 	}
@@ -126,8 +139,13 @@ func listManifest(t datadir.Dir, file string, part Part, names []string) (*Listi
 		return nil, noHeldOut(t.Where)
 	}
 	l, texts := &Listing{Dir: t, Images: make([]datadir.File, len(all))}, make([]string, len(all))
+	schema := y.Attributes.Schema()
 	for i, e := range all {
-		l.Images[i], texts[i] = datadir.File{Path: e.File, Unusable: e.Problem}, e.Class
+		row, ok := rowOf(schema, e.Values)
+		if !ok {
+			return nil, fmt.Errorf("the manifest %s has other labels than data.attributes declares: %s", y.Manifest, RenewManifest)
+		}
+		l.Images[i], texts[i] = datadir.File{Path: e.File, Attributes: row, Unusable: e.Problem}, e.Class
 	}
 	l.label(texts, names, "has a class in the manifest that data.class_names does not hold")
 	return l, nil
@@ -144,6 +162,8 @@ func Outdated(then, now []Entry) string {
 			return then[i].File + " is gone"
 		case then[i].Class != now[i].Class:
 			return fmt.Sprintf("the class of %s was %q and is %q", now[i].File, cmp.Or(then[i].Class, "none"), cmp.Or(now[i].Class, "none"))
+		case !slices.Equal(then[i].Values, now[i].Values):
+			return now[i].File + " has other labels"
 		case then[i].Unit != now[i].Unit:
 			return now[i].File + " has another unit"
 		}

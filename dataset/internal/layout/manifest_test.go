@@ -11,8 +11,8 @@ const manifestHeader = "file,class,unit,split,problem\n"
 
 func TestManifestKeepsTextAsText(t *testing.T) {
 	want := []Entry{{File: "'a\",\n\xff.png", Class: "-1", Unit: "@p", Line: 2}, {File: "=cmd.png", Problem: NoRow, Line: 4}}
-	content := EncodeManifest(append(slices.Clone(want), Entry{File: "=cmd.png", Part: Test}))
-	if got, err := parseManifest(content, Train); err != nil || !slices.Equal(got, want) {
+	content := EncodeManifest(append(slices.Clone(want), Entry{File: "=cmd.png", Part: Test}), nil)
+	if got, err := parseManifest(content, Train); err != nil || !slices.EqualFunc(got, want, func(a, b Entry) bool { return a.Equal(b) && a.Line == b.Line }) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	if !bytes.Contains(content, []byte("\n'=cmd.png,")) || !bytes.Contains(content, []byte(",'-1,'@p,")) {
@@ -39,7 +39,7 @@ func FuzzManifest(f *testing.F) {
 		if err != nil || bytes.Contains(content, []byte("\r")) { // CSV does not keep one before a line feed
 			return
 		}
-		if again, err := parseManifest(EncodeManifest(first), Train); err != nil || Outdated(first, again) != "" {
+		if again, err := parseManifest(EncodeManifest(first, nil), Train); err != nil || Outdated(first, again) != "" {
 			t.Errorf("%+v becomes %+v, %v", first, again, err)
 		}
 	})

@@ -23,7 +23,7 @@ var patternParts = regexp.MustCompile(`\*\*/|\*\*|\*|CLASS|[^*C]+|C`)
 
 // ParsePaths makes a pattern for declared classes or, with nil names, for any.
 func ParsePaths(pattern string, names []string) (*PathPattern, error) {
-	p := &PathPattern{only: "images"}
+	p := &PathPattern{only: onlyClass}
 	// Within a file's name a class ends before the first number, in that of a folder with it.
 	class := `[^/]+`
 	if strings.Contains(pattern[strings.LastIndex(pattern, "/")+1:], "CLASS") {

@@ -134,7 +134,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 			p.Classes = append(p.Classes, f.columns[i].name)
 		}
 		if !f.oneEach(ones) {
-			p.ask("the columns %s of %s hold 1 for several classes of one image, or for none: an image can be of one class. Say with --label (data.table.label) which column holds the classes, or with --class which columns count", layout.Joined(layout.Quoted(p.Classes)), f.spec.File)
+			p.ask("the columns %s of %s hold 1 for several classes of one image, or for none: name each column that is a label with --label, or all with --label '*'; or say with --class which columns are classes that exclude each other", layout.Joined(layout.Quoted(p.Classes)), f.spec.File)
 		}
 		return p
 	}

@@ -71,7 +71,7 @@ func TestAnnotationsAreNoClasses(t *testing.T) {
 		for folder := range strings.FieldsSeq(c.folders) {
 			files[folder+"/1.png"], files[folder+"/2.png"] = []byte("x"), []byte("x")
 		}
-		if p, err := Propose(testfiles.Tree(t, files), layout.Layout{}, Units{}); err != nil || !strings.Contains(fmt.Sprint(p.Questions), c.want) {
+		if p, err := Propose(testfiles.Tree(t, files), layout.Layout{}, Given{}); err != nil || !strings.Contains(fmt.Sprint(p.Questions), c.want) {
 			t.Errorf("%s: %+v, %v", c.file, p, err)
 		}
 	}

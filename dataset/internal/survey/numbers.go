@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/table"
+	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // numbered matches a name up to the end of its first number. A minus counts only at the start.
@@ -48,8 +49,8 @@ func (p *Proposal) judgeNumbers(classes []string) {
 		}
 	}
 	if spec := p.Layout.Table; spec.Label != "" && numbers > mostLevels && (fractions || measureName.MatchString(plain(spec.Label))) {
-		p.OfClasses = fmt.Sprintf("the column %q of %s has %d different numbers, which look like measurements and not classes: put them into a few ranges with fixed limits, such as low, medium and high, in a new column, and name that with --label; if they are classes, name each with --class",
-			spec.Label, spec.File, numbers)
+		p.OfClasses = fmt.Sprintf("the column %q of %s has %d different numbers, which look like measurements and not classes: declare the edges of a few ranges, as in --label %s --bins %s; if they are classes, name each with --class",
+			spec.Label, spec.File, numbers, terminal.Quote(spec.Label), terminal.Quote(spec.Label+"=40,60"))
 	}
 }
 

@@ -29,13 +29,17 @@ type Proposal struct {
 	Remarks, Questions []string
 	OfClasses          string // a question that declared classes answer
 
-	units Units
+	Evidence Evidence // for Layout.Attributes
+
+	given Given
 }
 
-// Units are the declared data.unit_folder and data.units.
-type Units struct {
-	Folder int
-	File   string
+// Given is what the owner has said beside the layout.
+type Given struct {
+	UnitFolder           int
+	UnitFile, UnitColumn string
+	Labels               Labels
+	Classes              bool // they are declared
 }
 
 func (p *Proposal) ask(format string, args ...any) {
@@ -44,7 +48,7 @@ func (p *Proposal) ask(format string, args ...any) {
 
 // Propose is how a folder is likely meant of which something is known. The layout declares all
 // that a run would otherwise guess.
-func Propose(dir string, known layout.Layout, units Units) (*Proposal, error) {
+func Propose(dir string, known layout.Layout, given Given) (*Proposal, error) {
 	guessed := known.Archives == ""
 	if guessed {
 		known.Archives = archiveMode(dir, known)
@@ -54,7 +58,7 @@ func Propose(dir string, known layout.Layout, units Units) (*Proposal, error) {
 		return nil, err
 	}
 	defer t.Close()
-	p, err := propose(t, known, units)
+	p, err := propose(t, known, given)
 	if err == nil && guessed && known.Archives != "" && len(p.Questions) > 0 {
 		p.Questions[len(p.Questions)-1] += "; beside --paths or --table say --archives " + known.Archives
 	}
@@ -103,8 +107,8 @@ func archiveMode(dir string, y layout.Layout) string {
 }
 
 // propose finds out how an image folder is meant. What is known is not asked.
-func propose(t datadir.Dir, known layout.Layout, units Units) (*Proposal, error) {
-	p := &Proposal{Layout: known, units: units}
+func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error) {
+	p := &Proposal{Layout: known, given: given}
 	all, err := t.Files()
 	if err != nil {
 		return nil, err
@@ -189,7 +193,7 @@ func proposeClasses(t datadir.Dir, p *Proposal, all []datadir.File) error {
 // mentionTable asks about a table that gives the images in class folders other classes: the folders
 // may be places or days at which they were taken.
 func mentionTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []string) {
-	other := &Proposal{Layout: p.Layout}
+	other := &Proposal{Layout: p.Layout, given: Given{Classes: true}}
 	if found, err := proposeTable(t, other, all, tables); !found || err != nil {
 		return
 	}
@@ -288,7 +292,7 @@ func (p *Proposal) checkFolders(s shape) {
 		other := names[(i+1)%len(names)]
 		p.ask("%q is called like no class, so that %q beside it may hold masks or copies: say --ignore %s (data.ignore), or --paths 'CLASS/*' if each folder is a class", names[i], other, terminal.Quote(other))
 	}
-	if len(names) < 2 || p.units.Folder != 1 && !ArePeople(names, len(s.images)) {
+	if len(names) < 2 || p.given.UnitFolder != 1 && !ArePeople(names, len(s.images)) {
 		return
 	}
 	p.Layout.Paths = "*/*"
@@ -296,16 +300,18 @@ func (p *Proposal) checkFolders(s shape) {
 }
 
 // AlikeClasses tells of classes that are likely one.
-func AlikeClasses(names []string) (remarks []string) {
+func AlikeClasses(names []string) []string { return alike("class", "classes", names) }
+
+func alike(singular, plural string, names []string) (remarks []string) {
 	known := map[string]string{}
 	for _, name := range names {
 		key := table.Fold(name)
 		if other, ok := known[key]; ok && key != "" {
-			remarks = append(remarks, fmt.Sprintf("the classes %q and %q differ in capitals, spaces or signs only: if they are the same class, give them one name", other, name))
+			remarks = append(remarks, fmt.Sprintf("the %s %q and %q differ in capitals, spaces or signs only: if they are the same %s, give them one name", plural, other, name, singular))
 		}
 		known[key] = name
 		if strings.TrimSpace(name) != name {
-			remarks = append(remarks, fmt.Sprintf("the class %q has a space around its name, which is likely a slip", name))
+			remarks = append(remarks, fmt.Sprintf("the %s %q has a space around its name, which is likely a slip", singular, name))
 		}
 	}
 	return remarks
@@ -446,8 +452,8 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	if s.deepest > 2 || s.depths[1] > 0 {
 		below = "**"
 	}
-	outerUnits := p.units.Folder == s.deepest || ArePeople(outer, len(s.images))
-	secondUnits := p.units.Folder == s.deepest-1 || ArePeople(second, len(s.images))
+	outerUnits := p.given.UnitFolder == s.deepest || ArePeople(outer, len(s.images))
+	secondUnits := p.given.UnitFolder == s.deepest-1 || ArePeople(second, len(s.images))
 	if !outerUnits && !secondUnits {
 		outerUnits, secondUnits = areIdentifiers(outer, second), areIdentifiers(second, outer)
 	}
@@ -468,7 +474,7 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 		units = "" // folders of people lie at several heights
 	}
 	another := ""
-	if p.units.Folder == 0 || !outerUnits && !secondUnits {
+	if p.given.UnitFolder == 0 || !outerUnits && !secondUnits {
 		another = fmt.Sprintf("; another way is '%s'", other(p.Layout.Paths))
 	}
 	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths). If folders are people or objects, whose images belong together, --unit-folder (data.unit_folder) says so: 1 for those that the images lie in, 2 for the ones above", path.Dir(s.images[0]), p.Layout.Paths, units, another)

@@ -19,7 +19,7 @@ import (
 func reading(t *testing.T, files fstest.MapFS) string {
 	t.Helper()
 	c := datadir.Dir{FS: files, Where: "DIR"}
-	p, err := propose(c, layout.Layout{}, Units{})
+	p, err := propose(c, layout.Layout{}, Given{})
 	if err != nil {
 		return "refused: " + err.Error() + "\n"
 	}

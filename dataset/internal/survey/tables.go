@@ -97,6 +97,9 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	p.Questions, p.Remarks = append(p.Questions, one.Questions...), append(p.Remarks, one.Remarks...)
 	s.findTestTables(p)
 	s.askAboutFolders(p)
+	if err := s.proposeLabels(p); err != nil {
+		return false, err
+	}
 	s.settle(p)
 	return true, nil
 }
@@ -156,7 +159,7 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 				if slices.ContainsFunc(facts.names(), func(name string) bool {
 					return labelName.MatchString(plain(name)) || measureName.MatchString(plain(name))
 				}) {
-					note += " (measurements must first be put into a few ranges)"
+					note += " (measurements need a few ranges, as in --label age --bins age=40,60)"
 				}
 			} else {
 				facts.mentionBoxes(one, s.known.Table.Label != "")
@@ -236,8 +239,7 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 
 var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[bgp]m|(nii|img)(\.gz)?)$`)
 
-// findTestTables declares the tables that are called after held-out images and name some in the
-// training folder.
+// findTestTables declares the tables that are called after held-out images and name some that are read.
 func (s tableSurvey) findTestTables(p *Proposal) {
 	split := &p.Layout.Split
 	find := layout.NewMatcher(layout.Paths(s.images), nil).Find
@@ -258,11 +260,14 @@ func (s tableSurvey) findTestTables(p *Proposal) {
 		if err != nil {
 			continue // it is named as unused
 		}
+		labels := slices.ContainsFunc(rows.Columns, func(name string) bool {
+			return !strings.EqualFold(name, column) && name != "" && (matchesColumn(p.Layout.Table.Label, name) || slices.Contains(p.Classes, name))
+		})
 		for row, err := range rows.Rows {
 			if err != nil {
 				break
 			}
-			if i := find(row.Cells[rows.Column(column)]); i >= 0 && split.Trains(path.Dir(s.images[i].Path)) {
+			if i := find(row.Cells[rows.Column(column)]); i >= 0 && (split.Trains(path.Dir(s.images[i].Path)) || labels && split.HeldOut(path.Dir(s.images[i].Path))) {
 				split.TestTables = append(split.TestTables, file)
 				break
 			}
@@ -300,19 +305,17 @@ func (s tableSurvey) askAboutFolders(p *Proposal) {
 	}
 }
 
-// settle declares how rows are matched, and orders the classes.
-func (s tableSurvey) settle(p *Proposal) {
-	var best *layout.Listing
+// bestListing lists the training images by the rule of matching that labels most.
+func (s tableSurvey) bestListing(y layout.Layout, classes []string) (best *layout.Listing, match string, _ error) {
 	most := -1
 	rules := []string{layout.ByPath, layout.ByName}
-	if rule := s.known.Table.Match; rule != "" || p.Layout.Table.Folder > 0 {
+	if rule := s.known.Table.Match; rule != "" || y.Table.Folder > 0 {
 		rules = []string{rule}
 	}
-	y := p.Layout
 	for _, y.Table.Match = range rules {
-		l, err := layout.ListDir(y, borrowed(s.Dir), layout.Train, p.Classes)
+		l, err := layout.ListDir(y, borrowed(s.Dir), layout.Train, classes)
 		if err != nil {
-			return // the survey lists it again
+			return nil, "", err
 		}
 		usable := 0
 		for _, f := range l.Images {
@@ -321,13 +324,23 @@ func (s tableSurvey) settle(p *Proposal) {
 			}
 		}
 		if usable > most {
-			best, most, p.Layout.Table.Match = l, usable, y.Table.Match
+			best, most, match = l, usable, y.Table.Match
 		}
 		if usable == len(l.Images) {
 			break
 		}
 	}
-	if p.Classes != nil {
+	return best, match, nil
+}
+
+// settle declares how rows are matched, and orders the classes.
+func (s tableSurvey) settle(p *Proposal) {
+	y := p.Layout
+	best, match, err := s.bestListing(y, p.Classes)
+	if err != nil {
+		return // the survey lists it again
+	}
+	if p.Layout.Table.Match = match; p.Classes != nil {
 		return
 	}
 	if mounted, ok := s.FS.(archive.FS); ok && mounted.ClassNames[y.Table.Label] != nil {
@@ -348,5 +361,4 @@ func (s tableSurvey) settle(p *Proposal) {
 		p.Classes = best.Classes
 	}
 	p.judgeNumbers(best.Classes)
-	p.judgeLists(best.Classes)
 }

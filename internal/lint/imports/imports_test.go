@@ -33,14 +33,15 @@ var layers = map[string][]string{
 	"internal/process/logs":      {},
 	"internal/format/tfevents":   {}, // points and pictures; not of what
 	"internal/process/safeguard": {},
-	"internal/storage/disk":      {},                                                                                                           // whole and durable files; not what is in them
-	"internal/display/terminal":  {},                                                                                                           // text for people; not of what
-	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                   // who a node is; not what it does
-	"checkpoint":                 {"internal/storage/disk"},                                                                                    // named sections and blobs; neither training nor ranks
-	"dataset":                    {"internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
+	"internal/storage/disk":      {},                                                                                                                                  // whole and durable files; not what is in them
+	"internal/display/terminal":  {},                                                                                                                                  // text for people; not of what
+	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                          // who a node is; not what it does
+	"checkpoint":                 {"internal/storage/disk"},                                                                                                           // named sections and blobs; neither training nor ranks
+	"dataset":                    {"internal/attributes", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
 	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
 	"cmd/internal/reference":     {"internal/config"},
-	"internal/config":            {},
+	"internal/config":            {"internal/attributes"},
+	"internal/attributes":        {},
 	"internal/network/admin":     {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
 	"internal/display/owner":     {"internal/display/terminal", "internal/storage/disk"},
 	"internal/display/charts":    {},                                      // curves; not of what

@@ -28,10 +28,15 @@ type dataValues struct {
 	SkipChecks   []string
 	Manifest     string
 	UnitFallback string
+	Attributes   []dataset.LabelColumn
 }
 
 func (d *draft) dataValues() dataValues {
-	return dataValues{Layout: d.found.Layout, Reading: d.found.Layout.Lines(), Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback}
+	var reading []string
+	if d.found.Attributes == nil { // which speak for themselves
+		reading = d.found.Lines()
+	}
+	return dataValues{Layout: d.found.Layout, Attributes: d.found.Attributes, Reading: reading, Units: d.grouping, Grouped: d.grouped(), ReadOff: d.readOff(), SkipChecks: d.skippedChecks(), Manifest: d.manifest, UnitFallback: d.UnitFallback}
 }
 
 func (d *draft) grouped() bool { return d.grouping != dataset.Grouping{} || d.found.Slices.Count > 0 }
@@ -43,7 +48,7 @@ func (d *draft) readOff() string {
 		name    string
 		written bool
 	}{
-		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
+		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"attributes", d.found.Attributes != nil}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
 	} {
 		if k.written {
 			keys = append(keys, k.name)
@@ -125,7 +130,7 @@ func (d *draft) ask() error {
 		return terminal.Usage(fmt.Errorf("%s has folders without images, which the config would name for all to read so that they are left out: %s. Move them away or, where anybody may know the name, say --ignore NAME",
 			d.found.Folder, strings.Join(names, ", ")))
 	}
-	var questions []string
+	questions := d.found.RareLabels(d.units, maxFew, d.unitName())
 	if q := d.askOfClasses(); q != "" {
 		questions = append(questions, q)
 	}
@@ -192,11 +197,14 @@ func (d *Draft) Owner() string {
 		whose = ", for the owner of the images alone (the config holds no count of it)"
 	}
 	fmt.Fprintf(&b, "%s%s:\n", f.Folder, whose)
-	fmt.Fprintf(&b, "  kind %s, %s in %s, %s held out\n", f.Kind, terminal.Count(f.Images, "image"), terminal.Count(len(f.Classes), "class"), terminal.Grouped(f.TestImages))
-	for _, line := range f.Layout.Lines() {
+	fmt.Fprintf(&b, "  kind %s, %s %s, %s held out\n", f.Kind, terminal.Count(f.Images, "image"), f.Labelling(), terminal.Grouped(f.TestImages))
+	for _, line := range f.Lines() {
 		fmt.Fprintf(&b, "  read as: %s\n", line)
 	}
-	if !d.Spec.Data.Public {
+	if !d.Spec.Data.Public && f.Attributes != nil {
+		b.WriteString("  the config makes the names, values and bins of these labels public\n")
+	}
+	if !d.Spec.Data.Public && f.HasClasses() {
 		fmt.Fprintf(&b, "  the names of the classes, which the config makes public: %s\n", strings.Join(f.Classes, ", "))
 	}
 	for i, s := range f.Sizes {

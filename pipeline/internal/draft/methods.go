@@ -17,7 +17,7 @@ import (
 // Recommend gives a config the generator that init would write, and keeps its sample.images, evaluate and score.
 func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
 	images, evaluate := spec.Sample.Images, spec.Evaluate
-	if err := recommend(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data)}, spec.Data.Grouped()); err != nil {
+	if err := recommend(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data), Attributes: spec.Data.Attributes.Schema()}, spec.Data.Grouped()); err != nil {
 		return err
 	}
 	spec.Sample.Images, spec.Evaluate = images, evaluate
@@ -52,7 +52,7 @@ func recommend(r *phase.Run, grouped bool) error {
 
 // enlarges reports that a guide can make larger images of the base's own.
 func (d *draft) enlarges() bool {
-	return d.Method != methodLoDA && d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes})
+	return d.Method != methodLoDA && d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema()})
 }
 
 // withGuide gives most of ε and of the time to the guide, which adds most (docs/results). It returns
@@ -71,7 +71,7 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 
 // recommendTargets gives each image of a run with an encoder a target of its own, where the noise allows that.
 func recommendTargets(s *config.RunSpec, classes []string) {
-	if joint.Suits(&phase.Run{Spec: s, Classes: classes}) {
+	if joint.Suits(&phase.Run{Spec: s, Classes: classes, Attributes: s.Data.Attributes.Schema()}) {
 		s.Mixture = new(*s.Mixture) // the draft without an encoder keeps its own
 		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
 	}

@@ -17,8 +17,8 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 
 // chooseSettings sets all that does not describe the images.
 func (d *draft) chooseSettings() error {
-	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
-	r := &phase.Run{Base: d.base, Classes: d.found.Classes, Spec: &d.settings}
+	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
+	r := &phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Spec: &d.settings}
 	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 	}
 	switch {
 	case a.layouts:
-		if err := drawLayouts(&phase.Run{Base: d.base, Classes: d.found.Classes, Spec: s}, a.gradients); err != nil {
+		if err := drawLayouts(&phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Spec: s}, a.gradients); err != nil {
 			return nil, err
 		}
 		d.notes = append(d.notes, aboutGradients(s.Finetune))

@@ -22,6 +22,7 @@ type Data struct {
 	Units  *dataset.Units
 
 	census dataset.Census
+	values [][]int // see countValues
 }
 
 // problem is what a check found. Only the evidence holds names and counts.
@@ -38,6 +39,7 @@ var checks = []struct {
 	{config.CheckNominalSize, Data.fewUnits},
 	{config.CheckEmptyClass, Data.emptyClass},
 	{config.CheckUnitNames, Data.unitsAsClasses},
+	{config.CheckUnitNames, Data.unitsAsValues},
 	{config.CheckGrouping, Data.ungrouped},
 	{config.CheckMasks, Data.masks},
 	{config.CheckScouts, Data.scouts},
@@ -53,6 +55,7 @@ func (d Data) Check() (warnings []string, err error) {
 	if opened, ok := d.Images.(*dataset.Opened); ok {
 		d.census = opened.Census(d.Units)
 	}
+	d.values = d.countValues()
 	var failed, summaries, details []string
 	for _, c := range checks {
 		p := c.find(d)
@@ -66,11 +69,11 @@ func (d Data) Check() (warnings []string, err error) {
 		}
 		failed, summaries, details = append(failed, c.name), append(summaries, p.cause+": "+p.remedy), append(details, detail)
 	}
-	warnings = slices.Concat(warnings, d.smallClasses(), d.aboutFiles())
+	warnings = slices.Concat(warnings, d.smallClasses(), d.absentValues(), d.aboutFiles())
 	if failed == nil {
 		return warnings, nil
 	}
-	overrule := fmt.Sprintf("\nNothing was spent. To go on all the same, set data.skip_checks: [%s] (--skip-checks of 'dploda init').", strings.Join(failed, ", "))
+	overrule := fmt.Sprintf("\nNothing was spent. To go on all the same, set data.skip_checks: [%s] (--skip-checks of 'dploda init').", strings.Join(slices.Compact(failed), ", "))
 	return warnings, &owner.Error{Public: refusal, Summary: strings.Join(summaries, "\n") + overrule, Detail: strings.Join(details, "\n") + overrule}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
@@ -54,7 +55,21 @@ func (r *Plan) StartTraining(w *phase.Worker) (worker.Task, *dpsgd.Learner, erro
 
 // PublicWorker computes on made-up images; their latents are blank.
 func (r *Plan) PublicWorker(images dataset.Dataset, dev device.Device, threads int) *phase.Worker {
-	return &phase.Worker{Data: images, Latents: r.BlankLatents(images.Len()), Units: dataset.EachImage(images.Len()), Device: dev, Threads: threads}
+	return &phase.Worker{Data: images, Attributes: RandomAttributes(r.Attributes), Latents: r.BlankLatents(images.Len()), Units: dataset.EachImage(images.Len()), Device: dev, Threads: threads}
+}
+
+// RandomAttributes are public: uniform from a fixed key, and some unknown. It is nil for an empty schema.
+func RandomAttributes(schema attributes.Schema) func(image int) attributes.Row {
+	if len(schema) == 0 {
+		return nil
+	}
+	return func(image int) attributes.Row {
+		s, row := draws.New(draws.SeedKey(uint64(image), "probe attributes")).Stream(0, 0, draws.Noise), make(attributes.Row, len(schema))
+		for j, a := range schema {
+			row[j] = int16(s.Intn(len(a.Values)+1)) + attributes.Unknown
+		}
+		return row
+	}
 }
 
 // BlankLatents stand for those of n images where only time counts; nil where the network sees pixels.

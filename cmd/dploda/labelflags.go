@@ -1,0 +1,60 @@
+package main
+
+import (
+	"encoding/csv"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/dploda/dploda/dataset"
+)
+
+// labelFlags take the columns of labels, and what the owner declares of them.
+func labelFlags(flags *pflag.FlagSet, l *dataset.Labels) {
+	flags.StringArrayVar(&l.Columns, "label", nil, "a `COLUMN` of --table that holds a label, with * for anything; may be repeated (data.table.label, data.attributes)")
+	declare := func(name, usage string, set func(c *dataset.LabelColumn, value string) error) {
+		flags.Func(name, usage, func(text string) error {
+			column, value, named := strings.Cut(text, "=")
+			if !named && strings.Contains(usage, "[COLUMN=]") {
+				column, value = "", text
+			}
+			if value == "" || named && column == "" {
+				form, _ := pflag.UnquoteUsage(flags.Lookup(name))
+				return errors.New("it must be " + form)
+			}
+			i := slices.IndexFunc(l.Declared, func(c dataset.LabelColumn) bool { return strings.EqualFold(c.Name, column) })
+			if i < 0 {
+				i, l.Declared = len(l.Declared), append(l.Declared, dataset.LabelColumn{Name: column})
+			}
+			return set(&l.Declared[i], value)
+		})
+	}
+	declare("bins", "cut a label's numbers into bins at `COLUMN=EDGES`, such as age=40,60", func(c *dataset.LabelColumn, edges string) error {
+		for edge := range strings.SplitSeq(edges, ",") {
+			x, err := strconv.ParseFloat(strings.TrimSpace(edge), 64)
+			if err != nil {
+				return errors.New("the edges must be numbers, as in age=40,60")
+			}
+			c.Bins = append(c.Bins, x)
+		}
+		return nil
+	})
+	declare("values", "declare a label's public values as `COLUMN=A,B` (default: all that are found)", func(c *dataset.LabelColumn, text string) error {
+		r := csv.NewReader(strings.NewReader(text))
+		r.TrimLeadingSpace = true
+		values, err := r.Read()
+		c.Values = append(c.Values, values...)
+		return err
+	})
+	declare("separator", "declare that a label's cells are lists, as `COLUMN=SIGN` (default: read off the cells)",
+		func(c *dataset.LabelColumn, sign string) error { c.Separator = sign; return nil })
+	declare("empty", "what a label's empty cells mean, as `[COLUMN=]VALUE`, such as no (default unknown)",
+		func(c *dataset.LabelColumn, value string) error { c.Empty = value; return nil })
+	declare("uncertain", "what -1 means in a column of 0 and 1, as `[COLUMN=]VALUE`, such as yes (default unknown)",
+		func(c *dataset.LabelColumn, value string) error { c.Uncertain = value; return nil })
+	declare("other", "what a label's undeclared values mean, as `[COLUMN=]VALUE` (default: unknown with --values, else they are refused)",
+		func(c *dataset.LabelColumn, value string) error { c.Other = value; return nil })
+}
