@@ -8,20 +8,33 @@ beside that of as many real training images (where there are that many). Needs t
   reverse the CNN that learnt from real images, tested on the synthetic ones: far below its own accuracy, they are
           mislabelled; far above, they are only the easy cases
   distance the Fréchet distance of the probe's features from those of 1,000 real test images
+
+DATA may instead have labels.csv and images/ in train/ and test/, with the file names in the first column. A run with several
+labels then also gets these, by a probe for each column, on 2,000 test images. Each cell is a category, or unknown if empty.
+
+  auc          each column's macro one-vs-rest AUC, the class's too, and mean_auc, their mean
+  within_class the same probe's AUC among the test images of one class, averaged over the classes. A value counts
+               in a class that has at least 10 test images with it and 10 without
 """
 
 import argparse
+import csv
 import json
 import pathlib
 from collections.abc import Callable, Iterable
+from typing import Any
 
 import numpy as np
 import timm
 import torch
 from PIL import Image
 from sklearn.linear_model import LogisticRegression
+from sklearn.metrics import roc_auc_score
 from torch import Tensor, nn
 from torch.nn import functional as F
+
+Table = dict[str, np.ndarray]  # the cells of each column
+Labelled = tuple[Tensor, Tensor, Table]  # images, their classes, and all their labels if they have several
 
 
 def tensor(images: Iterable[Image.Image], side: int) -> Tensor:
@@ -29,10 +42,23 @@ def tensor(images: Iterable[Image.Image], side: int) -> Tensor:
     return torch.tensor(x).permute(0, 3, 1, 2) / 127.5 - 1
 
 
-def real(folder: pathlib.Path, names: list[str], most: int, side: int) -> tuple[Tensor, Tensor]:
+def real_table(folder: pathlib.Path, names: list[str], most: int, side: int) -> Labelled:
+    with (folder / "labels.csv").open(newline="", encoding="utf-8-sig") as file:
+        header, *rows = csv.reader(file)
+    files, *columns = np.array(rows)[np.random.default_rng(0).permutation(len(rows))].T
+    classes = names * len(rows) if len(names) == 1 else next((c for c in columns if set(c) == set(names)), None)
+    if classes is None:
+        raise SystemExit(f"no column of {folder / 'labels.csv'} has the run's classes {names}")
+    images = tensor((Image.open(folder / "images" / f) for f in files[:most]), side)
+    return images, torch.tensor([names.index(c) for c in classes[:most]]), {name: c[:most] for name, c in zip(header[1:], columns, strict=True)}
+
+
+def real(folder: pathlib.Path, names: list[str], most: int, side: int) -> Labelled:
+    if (folder / "labels.csv").exists():
+        return real_table(folder, names, most, side)
     files = sorted(f for f in folder.glob("*/*") if f.parent.name in names)
     files = [files[i] for i in np.random.default_rng(0).permutation(len(files))[:most]]
-    return tensor(map(Image.open, files), side), torch.tensor([names.index(f.parent.name) for f in files])
+    return tensor(map(Image.open, files), side), torch.tensor([names.index(f.parent.name) for f in files]), {}
 
 
 def at(x: Tensor, side: int) -> Tensor:
@@ -74,10 +100,40 @@ def features(net: nn.Module, x: Tensor) -> Tensor:
     return torch.cat([net.forward_features(((at(c, 128) + 1) / 2 - mean) / std).mean((2, 3)) for c in x.split(32)])
 
 
-def probe(f: Tensor, y: Tensor, test: Tensor, labels: Tensor) -> float:
+def probabilities(f: Tensor, y: np.ndarray, test: Tensor) -> np.ndarray:
+    """Has a column for each value of y, in sorted order."""
+    if len(set(y)) < 2:
+        return np.ones((len(test), len(set(y))))
     mean, scale = f.mean(0), f.std(0).mean()
     model = LogisticRegression(C=30 / len(f), class_weight="balanced", max_iter=200).fit((f - mean) / scale, y)
-    return balanced(torch.tensor(model.predict((test - mean) / scale)), labels)
+    return np.asarray(model.predict_proba((test - mean) / scale))
+
+
+def probe(f: Tensor, y: Tensor, test: Tensor, labels: Tensor) -> float:
+    return balanced(y.unique()[probabilities(f, y.numpy(), test).argmax(1)], labels)
+
+
+def average(values: Iterable[float | None]) -> float | None:
+    known = [v for v in values if v is not None]
+    return round(float(np.mean(known)), 4) if known else None
+
+
+def macro_auc(scores: Table, truth: np.ndarray, among: np.ndarray, fewest: int) -> float | None:
+    """A value that the probe never saw counts as 0.5."""
+    truth = truth[among]
+    values = [v for v in np.unique(truth) if fewest <= (truth == v).sum() <= len(truth) - fewest]
+    return average(roc_auc_score(truth == v, scores[v][among]) if v in scores else 0.5 for v in values)
+
+
+def by_column(f: Tensor, table: Table, test: Tensor, classes: np.ndarray, answers: Table) -> dict[str, Any]:
+    auc, within = {}, {}
+    for name, column in table.items():
+        cells, truth = column[: len(f)], answers[name]
+        known = cells != ""
+        scores = dict(zip(np.unique(cells[known]), probabilities(f[known], cells[known], test).T, strict=True))
+        auc[name] = macro_auc(scores, truth, truth != "", 1)
+        within[name] = average(macro_auc(scores, truth, (truth != "") & (classes == c), 10) for c in np.unique(classes))
+    return {"mean_auc": average(auc.values()), "auc": auc, "within_class": {k: v for k, v in within.items() if v is not None}}
 
 
 def frechet(a: Tensor, b: Tensor) -> int:
@@ -85,18 +141,19 @@ def frechet(a: Tensor, b: Tensor) -> int:
     return round(float((a.mean(0) - b.mean(0)).square().sum() + A.square().sum() + B.square().sum() - 2 * torch.linalg.svdvals(A @ B.T).sum()))
 
 
-def synthetic(share: pathlib.Path, side: int) -> tuple[tuple[Tensor, Tensor], list[str]]:
+def synthetic(share: pathlib.Path, side: int) -> tuple[Labelled, list[str]]:
     z = np.load(share / "samples.npz")
     some = np.random.default_rng(0).permutation(len(z["arr_1"]))[:4000]
     images = tensor((Image.fromarray(i.squeeze()) for i in z["arr_0"][some]), side)
-    return (images, torch.tensor(z["arr_1"][some])), [str(n) for n in z["class_names"]]
+    table = dict(zip(z["metadata_columns"].tolist(), z["metadata"][some].T, strict=True)) if "metadata" in z else {}
+    return (images, torch.tensor(z["arr_1"][some]), table), [str(n) for n in z["class_names"]]
 
 
-def sheet(sets: list[tuple[Tensor, Tensor]], side: int) -> Image.Image:
+def sheet(sets: list[Labelled], side: int) -> Image.Image:
     """Has a row for each of the first classes, with each set's first images side by side."""
     columns = 12 // len(sets)
     rows = [
-        torch.cat([i for x, y in sets for i in at(x[(y == c).nonzero()[:, 0].repeat(columns)[:columns]], side)], 2)
+        torch.cat([i for x, y, _ in sets for i in at(x[(y == c).nonzero()[:, 0].repeat(columns)[:columns]], side)], 2)
         for c in sets[0][1].unique()[:12]
     ]
     return Image.fromarray(((torch.cat(rows, 1) + 1) * 127.5).byte().permute(1, 2, 0).numpy())
@@ -109,15 +166,19 @@ class Judge:
         self.classes = len(names)
         self.train, self.test = real(data / "train", names, n, side), real(data / "test", names, 2000, side)
         self.encoder = pretrained()
-        self.held = features(self.encoder, self.test[0][:1000])
+        self.held = features(self.encoder, self.test[0][: 2000 if self.test[2] else 1000])
         self.real, self.reverse = self.figures(*self.train)
 
-    def figures(self, x: Tensor, y: Tensor) -> tuple[dict[str, float], Callable[[Tensor, Tensor], float]]:
-        score, f = cnn(x, y, self.classes), features(self.encoder, x[:1500])
-        return {"cnn": score(*self.test), "probe": probe(f, y[:1500], self.held, self.test[1][:1000]), "distance": frechet(f, self.held)}, score
+    def figures(self, x: Tensor, y: Tensor, table: Table) -> tuple[dict[str, Any], Callable[[Tensor, Tensor], float] | None]:
+        f, held, (images, classes, answers) = features(self.encoder, x[:1500]), self.held[:1000], self.test
+        score = cnn(x, y, self.classes) if self.classes > 1 else None
+        of_class = {"cnn": score(images, classes), "probe": probe(f, y[:1500], held, classes[:1000])} if score else {}
+        of_columns = by_column(f, table, self.held, classes.numpy(), answers) if table else {}
+        return {**of_class, "distance": frechet(f, held), **of_columns}, score
 
-    def __call__(self, x: Tensor, y: Tensor) -> dict[str, object]:
-        return {"synthetic": self.figures(x, y)[0], "real": self.real, "reverse": self.reverse(x, y)}
+    def __call__(self, x: Tensor, y: Tensor, table: Table) -> dict[str, object]:
+        same_columns = {"mean_auc": average(self.real["auc"][name] for name in table)} if table else {}
+        return {"synthetic": self.figures(x, y, table)[0], "real": self.real | same_columns, "reverse": self.reverse(x, y) if self.reverse else None}
 
 
 def main() -> None:

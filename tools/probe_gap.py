@@ -20,11 +20,11 @@ def main() -> None:
     parser.add_argument("data", type=pathlib.Path)
     args = parser.parse_args()
     drawn, names = judge.synthetic(args.share, SIDE)
-    encoder, (test, answers) = judge.pretrained(), judge.real(args.data / "test", names, 1000, SIDE)
+    encoder, (test, answers, _) = judge.pretrained(), judge.real(args.data / "test", names, 1000, SIDE)
     held = judge.features(encoder, test)
     means: dict[str, Tensor] = {}
     deviations: dict[str, tuple[Tensor, Tensor]] = {}
-    for source, (x, y) in {"synthetic": drawn, "real": judge.real(args.data / "train", names, len(drawn[1]), SIDE)}.items():
+    for source, (x, y, _) in {"synthetic": drawn, "real": judge.real(args.data / "train", names, len(drawn[1]), SIDE)}.items():
         features = judge.features(encoder, x)
         means[source] = torch.stack([features[y == c].mean(0) for c in range(len(names))])
         deviations[source] = features - means[source][y], y
