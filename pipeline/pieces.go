@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/format/images"
@@ -58,8 +59,9 @@ type samplingFrom struct {
 
 // samplingOptions are those of a SampleJob, as in sampler.Generator.
 type samplingOptions struct {
-	Settings config.Sample `json:"settings"`
-	Turn     []int         `json:"turn"`
+	Settings config.Sample  `json:"settings"`
+	Turn     []int          `json:"turn"`
+	Where    attributes.Row `json:"where,omitempty"`
 }
 
 // encodeSampling is what m draws from, for the workers.

@@ -119,7 +119,7 @@ func (m *releasedModels) decodeSampling(state []byte) (*sampler.Generator, error
 		return nil, err
 	}
 	if from.Options != nil {
-		g.Settings, g.Turn = from.Options.Settings, from.Options.Turn
+		g.Settings, g.Turn, g.Where = from.Options.Settings, from.Options.Turn, from.Options.Where
 	}
 	if g.Adapter, err = adapter.Start(base.Base, m.job.Adapter, draws.New(g.Key)); err != nil {
 		return nil, err

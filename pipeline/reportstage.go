@@ -63,7 +63,8 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		return nil, err
 	}
 	if m != nil {
-		card := results.DatasetCard{Run: rep.Name, TestMode: rep.TestMode, Classes: r.Classes, Label: r.synthetic.Label, Origins: rep.Origins(), Public: rep.PublicImages, Notes: m.Notes()}
+		card := results.DatasetCard{Run: rep.Name, TestMode: rep.TestMode, Classes: r.Classes, Label: r.synthetic.Label, Origins: rep.Origins(), Public: rep.PublicImages, Notes: m.Notes(),
+			Metadata: m.Metadata(), Proportional: m.Metadata() != nil}
 		if err := cmp.Or(card.Write(r.folder.Share()), metrics.AddSamples(r.folder)); err != nil {
 			return nil, err
 		}

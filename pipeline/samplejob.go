@@ -74,7 +74,7 @@ func (j *sampleJob) lead(ctx context.Context) (err error) {
 		return err
 	}
 	opts := sampling.SampleOptions{
-		Files: j.Files, Out: folder.Share(), Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts,
+		Files: j.Files, Out: folder.Share(), Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts, Where: s.Where,
 		Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Formats: s.Formats, Remote: j.draw, Drawn: j.Drawn,
 	}
 	if len(opts.Formats) == 0 {
@@ -143,7 +143,7 @@ func (j *sampleJob) draw(ctx context.Context, g *sampler.Generator, recipe resul
 	if err := j.hire(releasedJob{j.Spec.Base, j.Spec.Encoder, wholeBase(g.Base), g.Adapter.Spec}, choice.CPU().Drawing(g.Adapter.Device)); err != nil {
 		return "", err
 	}
-	parameters, err := encodeSamplingWith(m, &samplingOptions{g.Settings, g.Turn})
+	parameters, err := encodeSamplingWith(m, &samplingOptions{g.Settings, g.Turn, g.Where})
 	if err != nil {
 		return "", err
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,6 +85,7 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 
   dploda sample --run run/mnist --n 60000 --out mnist60k
   dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others
+  dploda sample --run share --where sex=female --where Effusion=1 --out rare
   dploda sample --run share --n 60000 --shard $SLURM_ARRAY_TASK_ID/32 --out mnist60k`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -92,7 +94,9 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 			}
 			opts.Images, opts.Steps, opts.Seed = given(cmd, "n", &images), given(cmd, "steps", &steps), given(cmd, "seed", &seed)
 			opts.Guidance, opts.Eta = given(cmd, "guidance", &guidance), given(cmd, "eta", &eta)
-			if slices.Equal(opts.Classes, []string{"balanced"}) || len(opts.Classes) == 0 {
+			if slices.Equal(opts.Classes, []string{"balanced"}) {
+				opts.Classes, opts.Proportions = nil, cmp.Or(opts.Proportions, sampling.ProportionsBalanced)
+			} else if len(opts.Classes) == 0 {
 				opts.Classes = nil
 			}
 			var err error
@@ -115,8 +119,9 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 	flags := cmd.Flags()
 	flags.StringVar(&opts.Out, "out", "", "folder for the images (required)")
 	flags.IntVar(&images, "n", 0, "number of images (default the run's sample.images)")
-	flags.StringSliceVar(&opts.Classes, "classes", nil, "names of classes, drawn in turn (default balanced: all)")
-	flags.StringVar(&opts.Proportions, "proportions", sampling.ProportionsBalanced, "of the classes: balanced, or released for the noised proportions of the private images")
+	flags.StringSliceVar(&opts.Classes, "classes", nil, "names of classes, drawn in turn (default all)")
+	flags.StringVar(&opts.Proportions, "proportions", "", "of the classes: balanced, or released for the noised proportions of the private images (default balanced, and released with several labels)")
+	flags.StringArrayVar(&opts.Where, "where", nil, "LABEL=VALUE that every image has, in a run with several labels; may be repeated")
 	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: N images of each of these classes, in place of --n")
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")

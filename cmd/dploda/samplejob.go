@@ -56,7 +56,7 @@ func (f *sampleJobFlags) onCluster(cmd *cobra.Command) bool {
 func (f *sampleJobFlags) sample(cmd *cobra.Command, o *sampling.SampleOptions) error {
 	began := time.Now()
 	spec := &config.SampleJob{
-		Images: o.Images, Classes: o.Classes, Proportions: o.Proportions, Counts: o.Counts,
+		Images: o.Images, Classes: o.Classes, Proportions: o.Proportions, Counts: o.Counts, Where: o.Where,
 		Sampler: o.Sampler, Steps: o.Steps, Guidance: o.Guidance, Eta: o.Eta, Seed: o.Seed, Formats: o.Formats,
 	}
 	if err := f.compute(cmd, jobs.Sample, spec, &o.Files, o, o.Out); err != nil {

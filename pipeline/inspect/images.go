@@ -3,6 +3,7 @@ package inspect
 import (
 	"archive/zip"
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/arrays"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -160,13 +162,17 @@ func inspectPNG(path string) (facts, error) {
 type imageFolderFacts struct {
 	header
 	Classes  []classFacts `json:"classes"`
-	Width    int          `json:"width"` // of the first image, as Height and Channels
+	Unsorted int          `json:"images_without_class,omitempty"` // beside a metadata.csv
+	Width    int          `json:"width"`                          // of the first image, as Height and Channels
 	Height   int          `json:"height"`
 	Channels int          `json:"channels"`
 }
 
 func (f *imageFolderFacts) title() string {
-	n := 0
+	if f.Classes == nil {
+		return fmt.Sprintf("%s of %d x %d pixels, %s, with their labels in %s", terminal.Count(f.Unsorted, "image"), f.Width, f.Height, colours(f.Channels), images.MetadataCSV)
+	}
+	n := f.Unsorted
 	for _, c := range f.Classes {
 		n += c.Images
 	}
@@ -179,9 +185,14 @@ func (f *imageFolderFacts) rows(t *terminal.Table) { classRows(t, f.Classes) }
 // but folders in it, or no PNG file in these.
 func inspectImageFolder(path string, entries []fs.DirEntry) (facts, error) {
 	found := &imageFolderFacts{header: header{"image-folder", path}}
-	first := ""
+	first, labelled := "", disk.Exists(path, images.MetadataCSV)
 	for _, e := range entries {
 		if images.IsFolderTable(e.Name()) {
+			continue
+		}
+		if labelled && !e.IsDir() && filepath.Ext(e.Name()) == ".png" {
+			first = cmp.Or(first, filepath.Join(path, e.Name()))
+			found.Unsorted++
 			continue
 		}
 		if !e.IsDir() {
@@ -271,7 +282,14 @@ func (f *sampledFacts) rows(t *terminal.Table) {
 		t.Row("prototypes", "sha256 %s", f.Prototypes)
 	}
 	t.Row("images", "%d x %d x %d (channels, height, width)", f.Shape[0], f.Shape[1], f.Shape[2])
-	t.Row("classes in turn", "%s", strings.Join(f.Turn, ", "))
+	if f.Proportional {
+		t.Row("classes", "in their noised proportions")
+	} else {
+		t.Row("classes in turn", "%s", strings.Join(f.Turn, ", "))
+	}
+	if f.Where != nil {
+		t.Row("where", "%s", strings.Join(f.Conditions(), " "))
+	}
 	t.Row("sampler", "%s, %s, guidance %g, eta %g", f.Sample.Sampler, terminal.Count(f.Sample.Steps, "step"), f.Sample.Guidance, f.Sample.Eta)
 	if f.Seed != nil {
 		t.Row("seed", "%d", *f.Seed)

@@ -13,6 +13,7 @@ import (
 	"text/template"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -30,6 +31,9 @@ type DatasetCard struct {
 	Public   *PublicImages
 	Notes    []string // sentences about how the images were sampled
 	Parquet  string   // the file that is read in the place of images/, if there is one
+
+	Metadata     *images.Metadata // nil where an image has one label
+	Proportional bool             // the classes have their noised proportions
 }
 
 //go:embed datasetcard.md.tmpl
@@ -49,8 +53,8 @@ func (c DatasetCard) Write(folder string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	images, counts := c.Origins.Drawn+c.Origins.Distilled+c.Origins.Public, make([]int, len(c.Classes))
-	for i := range images {
+	n, counts := c.Origins.Drawn+c.Origins.Distilled+c.Origins.Public, make([]int, len(c.Classes))
+	for i := range n {
 		counts[c.Label(i)]++
 	}
 	var card bytes.Buffer

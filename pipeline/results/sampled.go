@@ -1,7 +1,10 @@
 package results
 
 import (
+	"maps"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/jsonfile"
@@ -35,6 +38,28 @@ type Sampled struct {
 	Segments []Segment `json:"segments,omitempty"`
 	// Kept is the size of the complete sampling that this one extends, until it is complete itself.
 	Kept int `json:"kept_images,omitempty"`
+
+	// Where has the values that all images share, of the labels beside the class.
+	Where map[string]string `json:"where,omitempty"`
+	// Proportional gives the classes their noised proportions under Where, in place of equal turns.
+	Proportional bool `json:"proportional,omitempty"`
+	// Extrapolated says that the released counts cannot tell whether any real image of a drawn class meets Where.
+	Extrapolated bool `json:"extrapolated,omitempty"`
+}
+
+// Conditions are sentences about Where.
+func (s *Sampled) Conditions() (sentences []string) {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(s.Where)) {
+		pairs = append(pairs, name+"="+s.Where[name])
+	}
+	if pairs != nil {
+		sentences = append(sentences, "All images were drawn for "+strings.Join(pairs, ", ")+".")
+	}
+	if s.Extrapolated {
+		sentences = append(sentences, "By the noised counts, few or no real images have this combination of labels and class: these images add up the labels' separate effects.")
+	}
+	return sentences
 }
 
 // A Segment is the first Images of a sequence in which the classes, with these Counts, are spread evenly.

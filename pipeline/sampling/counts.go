@@ -43,6 +43,8 @@ func (m *sharedModel) counts(opts SampleOptions, n int) ([]int, error) {
 		return nil, nil
 	case opts.Classes != nil:
 		return nil, badOption("--proportions %s draws all classes: leave --classes out", ProportionsReleased)
+	case m.linked.Metadata() != nil: // see planLabels
+		return nil, nil
 	}
 	sizes, err := m.classSizes()
 	if err != nil {

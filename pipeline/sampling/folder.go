@@ -68,6 +68,7 @@ func (f *sampling) settle(s results.Sampled, opts SampleOptions) (*results.Sampl
 		return nil, fmt.Errorf("%s is damaged: its settings contradict each other", filepath.Join(f.path, results.SampledFile))
 	case opts.Finish:
 		s.Sample, s.Turn, s.Seed, s.Counts, s.Formats = known.Sample, known.Turn, known.Seed, known.Counts, known.Formats
+		s.Where, s.Proportional, s.Extrapolated = known.Where, known.Proportional, known.Extrapolated
 	}
 	if err := f.extend(known, opts.Proportions == ProportionsReleased); err != nil {
 		return nil, err
@@ -88,7 +89,7 @@ func (f *sampling) extend(known *results.Sampled, proportional bool) error {
 	f.Kept, f.Segments, f.Distilled, f.PublicImages = known.Kept, known.Segments, known.Distilled, known.PublicImages
 	f.Formats = slices.Compact(slices.Sorted(slices.Values(slices.Concat(f.Formats, known.Formats))))
 	was := *known
-	was.Complete, was.Formats, was.Sample.Images = false, f.Formats, f.Sample.Images
+	was.Complete, was.Formats, was.Sample.Images, was.Extrapolated = false, f.Formats, f.Sample.Images, f.Extrapolated
 	fewer := f.Sample.Images < known.Sample.Images
 	if fewer || extendCounts(f.Sampled, known, proportional) {
 		was.Counts, was.Segments = f.Counts, f.Segments

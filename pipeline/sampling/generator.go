@@ -81,6 +81,19 @@ func (g *Generator) Sample(ctx context.Context, n int) (*dataset.Memory, error) 
 // Class is that of image i.
 func (g *Generator) Class(i int) int { return g.internal().Class(i) }
 
+// Labels are those of image i by their columns, in a run with several; else nil.
+func (g *Generator) Labels(i int) map[string]string {
+	m := g.internal().Metadata()
+	if m == nil {
+		return nil
+	}
+	labels, class, row := map[string]string{}, g.Class(i), m.Row(i)
+	for _, column := range m.Columns() {
+		labels[column] = m.Cell(column, class, row)
+	}
+	return labels
+}
+
 // Origins says where each of the first n images comes from; it is nil if the network draws them all.
 func (g *Generator) Origins(n int) func(i int) string { return g.internal().Origins(n) }
 

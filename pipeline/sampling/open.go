@@ -25,6 +25,9 @@ func Open(files SharedFiles) (*Generator, error) {
 		Base: m.base, Adapter: m.adapter, Times: m.Times(), Classes: m.Classes, Turn: slices.Collect(UpTo(len(m.Classes))),
 		Settings: m.Sample, Key: key, Threads: runtime.NumCPU(), Device: deviceFor(m.adapter), encoder: m.linked.Encoder,
 	}
+	if m.linked.Turn != nil {
+		g.Turn = m.linked.Turn
+	}
 	return g, g.Attach(m.Recipe, m.files)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -35,31 +36,71 @@ type parquetImage struct {
 	Path  string `parquet:"path,optional"` // names the origin too, unless all images are drawn
 }
 
+// orderedGroup keeps the order of its fields, which parquet.Group would sort.
+type orderedGroup struct {
+	parquet.Group
+	fields []parquet.Field
+}
+
+func (g orderedGroup) Fields() []parquet.Field { return g.fields }
+
+// parquetSchema also returns the features for datasets. Several labels take the place of the column label.
+func parquetSchema(l images.Layout) (*parquet.Schema, map[string]any) {
+	schema, features := parquet.SchemaOf(parquetRow{}), map[string]any{"image": map[string]any{"_type": "Image"}}
+	if l.Metadata == nil {
+		features["label"] = map[string]any{"_type": "ClassLabel", "names": l.Classes}
+		return schema, features
+	}
+	fields, types := []parquet.Field{schema.Fields()[0]}, l.Metadata.Types()
+	for j, name := range l.Metadata.Header() {
+		node := parquet.String()
+		if types[j] == "int64" {
+			node = parquet.Int(64)
+		}
+		fields = append(fields, parquet.Group{name: parquet.Optional(node)}.Fields()...)
+		features[name] = map[string]any{"_type": "Value", "dtype": types[j]}
+	}
+	return parquet.NewSchema(schema.Name(), orderedGroup{fields: fields}), features
+}
+
+// parquetValues are image i's row.
+func parquetValues(schema *parquet.Schema, l images.Layout, i int, png []byte) parquet.Row {
+	path, cells := fmt.Sprintf("%06d.png", i), []string{strconv.Itoa(l.Label(i))}
+	if l.Origin != nil {
+		path = l.Origin(i) + "-" + path
+	}
+	if l.Metadata != nil {
+		cells = l.Cells(i)
+	}
+	row := parquet.Row{parquet.ValueOf(bytes.Clone(png)).Level(0, 2, 0), parquet.ValueOf(path).Level(0, 2, 1)}
+	for j, field := range schema.Fields()[1:] {
+		value := parquet.ValueOf(cells[j])
+		if n, err := strconv.ParseInt(cells[j], 10, 64); err == nil && field.Type().Kind() == parquet.Int64 {
+			value = parquet.Int64Value(n)
+		}
+		row = append(row, value.Level(0, 1, len(row)))
+	}
+	return row
+}
+
 // writeParquet stores the images that each hands to its argument.
 func writeParquet(path string, l images.Layout, each func(add func(image []uint8) error) error) error {
-	schema, err := json.Marshal(map[string]any{"info": map[string]any{"features": map[string]any{
-		"image": map[string]any{"_type": "Image"},
-		"label": map[string]any{"_type": "ClassLabel", "names": l.Classes},
-	}}})
+	schema, features := parquetSchema(l)
+	info, err := json.Marshal(map[string]any{"info": map[string]any{"features": features}})
 	if err != nil {
 		return err
 	}
 	return disk.Stream(path, func(file io.Writer) error {
-		w := parquet.NewGenericWriter[parquetRow](file,
-			parquet.KeyValueMetadata("huggingface", string(schema)), parquet.MaxRowsPerRowGroup(rowGroupImages), parquet.SkipPageBounds("image", "bytes"))
+		w := parquet.NewWriter(file, schema,
+			parquet.KeyValueMetadata("huggingface", string(info)), parquet.MaxRowsPerRowGroup(rowGroupImages), parquet.SkipPageBounds("image", "bytes"))
 		encoder, i := images.NewEncoder(), 0
 		err := each(func(image []uint8) error {
 			png, err := encoder.Encode(images.Image{C: l.C, H: l.H, W: l.W, Pix: image})
 			if err != nil {
 				return err
 			}
-			label := int64(l.Label(i))
-			row := parquetRow{&parquetImage{bytes.Clone(png), fmt.Sprintf("%06d.png", i)}, &label}
-			if l.Origin != nil {
-				row.Image.Path = l.Origin(i) + "-" + row.Image.Path
-			}
+			_, err = w.WriteRows([]parquet.Row{parquetValues(schema, l, i, png)})
 			i++
-			_, err = w.Write([]parquetRow{row})
 			return err
 		})
 		if err != nil {
@@ -81,10 +122,13 @@ func readParquet(path string, l images.Layout, visit func(image []uint8) error) 
 			err = fmt.Errorf("it is damaged: %v", cause)
 		}
 	}()
-	r := parquet.NewGenericReader[parquetRow](file)
+	type imageRow struct {
+		Image *parquetImage `parquet:"image"`
+	}
+	r := parquet.NewGenericReader[imageRow](file)
 	defer r.Close()
 	for i := range l.Images {
-		var row [1]parquetRow
+		var row [1]imageRow
 		if n, _ := r.Read(row[:]); n == 0 || row[0].Image == nil {
 			return fmt.Errorf("image %d is missing or damaged", i)
 		}

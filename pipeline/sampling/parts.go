@@ -130,7 +130,8 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 		obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, give the same command with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))
 	}
 	if folder || packed {
-		card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: g.Notes()}
+		card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
+		card.Metadata, card.Proportional = g.Metadata(), f.Proportional
 		if packed {
 			card.Parquet = parquetFile
 		}

@@ -29,10 +29,11 @@ from safetensors.torch import load_file
 from torch.nn import functional as F
 
 ADAPTER, PREFIX = "adapter.safetensors", "base_model.model."
+LABELS = "labels.safetensors"  # its link comes before the cohorts are filled, since it draws the classes
 DOCUMENTS = "README.md", "privacy.json", "PRIVACY.md"
 
 # The export appends a function link(job, tensors, settings) for each further file. It reads the job's
-# classes, randn, steps, scheduler, device, grey and latent, and may set
+# classes, attributes, randn, steps, scheduler, device, grey and latent, and may set
 #   condition: channels that the network gets beside the image;
 #   denoise(predict, noise): what replaces the scheduler's loop;
 #   prepare(starts): what changes the images from which denoise starts;
@@ -155,6 +156,7 @@ class DplodaPipeline(DiffusionPipeline):
         prototypes: torch.Tensor | None = None,
         output_type: str = "pil",
         return_dict: bool = True,
+        where: dict[str, Any] | None = None,  # values that all images have, in a run with several labels
     ) -> ImagePipelineOutput | tuple:
         config, device, dtype = self.unet.config, self._execution_device, self.unet.dtype
         if class_labels is not None and not isinstance(class_labels, (int, str)):
@@ -166,20 +168,32 @@ class DplodaPipeline(DiffusionPipeline):
         if num_inference_steps is None:
             num_inference_steps = self.config.num_inference_steps
         wanted, rows = len(latents), self.rows(len(latents), class_labels)
+
+        def randn(*shape: int) -> torch.Tensor:
+            return randn_tensor(shape, generator=generator)
+
+        table = SimpleNamespace(classes=None if class_labels is None else rows, count=wanted, where=where or {}, randn=randn, attributes=None, labels=None)
+        if LABELS in LINKS:
+            LINKS[LABELS](table, self.released(LABELS), self.config.links[LABELS])
+            rows = table.classes
+        elif where:
+            raise ValueError("where= is for runs with several labels: use class_labels")
         if rows is not None and self.config.cohort > 1:
             source = whole_cohorts(rows, self.config.cohort)
             rows, prototypes = rows[source], None if prototypes is None else prototypes[source]
+            table.attributes = None if table.attributes is None else table.attributes[source]
             if isinstance(generator, list) and len(generator) > 1:
                 generator = [generator[i] for i in source]
             surplus = randn_tensor((len(rows), *latents.shape[1:]), generator=generator, device=device)[wanted:]
             latents = torch.cat([latents, surplus.to(latents)])
         job = SimpleNamespace(
-            classes=rows, randn=lambda *shape: randn_tensor(shape, generator=generator), steps=num_inference_steps, scheduler=self.scheduler,
+            classes=rows, attributes=table.attributes, randn=randn, steps=num_inference_steps, scheduler=self.scheduler,
             device=device, grey=self.config.grey, latent=self.vae is not None, condition=prototypes, denoise=None, targets=None,
             prepare=lambda starts: starts, finish=lambda images, _: images, refine=lambda _predict, _like, images: images,
         )
         for file, apply in LINKS.items():
-            apply(job, self.released(file), self.config.links[file])
+            if file != LABELS:
+                apply(job, self.released(file), self.config.links[file])
         no_condition = latents.new_zeros(len(latents), config.in_channels - config.out_channels, *latents.shape[2:]).to(device)
         condition = no_condition if job.condition is None else job.condition.to(device, dtype)
         hooks = self.adapter_hooks()
@@ -223,4 +237,7 @@ class DplodaPipeline(DiffusionPipeline):
         images = images.cpu().permute(0, 2, 3, 1).float().numpy()
         if output_type == "pil":
             images = self.numpy_to_pil(images)
-        return ImagePipelineOutput(images=images) if return_dict else (images,)
+        output = ImagePipelineOutput(images=images)
+        if table.labels is not None:
+            output["labels"] = table.labels
+        return output if return_dict else output.to_tuple()

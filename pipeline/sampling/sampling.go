@@ -45,8 +45,10 @@ type SampleOptions struct {
 	Formats  []string
 	Threads  int // 0: all cores; they do not change the images
 
-	Proportions string         // of the classes; "" is ProportionsBalanced
+	Proportions string         // of the classes; "" is ProportionsBalanced or, with several labels, ProportionsReleased
 	Counts      map[string]int // the images of each class, in place of Images, Classes and Proportions
+	// Where are conditions LABEL=VALUE that every image meets, in a run with several labels.
+	Where []string
 
 	Shard *Shard // nil: all images
 	// Finish ends the sampling in Out with the images that it has, and with the settings that it began with.
@@ -102,6 +104,9 @@ func (r *SampleReport) Summary() string {
 	}
 	if r.Planned > s.Images {
 		fmt.Fprintf(&b, "The sampling was ended early, at %d of %d images. The command that began it draws the rest.\n", s.Images, r.Planned)
+	}
+	for _, sentence := range r.Conditions() {
+		b.WriteString(terminal.Harmless(sentence) + "\n")
 	}
 	if r.Distilled > 0 {
 		fmt.Fprintf(&b, "%d of the images, the first of their classes, are distilled.\n", r.Distilled)
@@ -159,6 +164,9 @@ func Sample(ctx context.Context, opts SampleOptions, obs watch.Observer) (*Sampl
 		return nil, err
 	}
 	defer folder.close()
+	if folder.Extrapolated {
+		obs.Note(strings.Join(folder.Conditions(), " "))
+	}
 	statement, err := results.ReadStatement(m.share)
 	report := &SampleReport{Out: opts.Out, Statement: err == nil && statement.RunID == m.RunID, Shard: opts.Shard, Planned: folder.planned}
 	if !folder.Complete {
@@ -258,6 +266,9 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 		}
 		s.Turn = append(s.Turn, m.Classes[i])
 	}
+	if err := m.planLabels(s, opts); err != nil {
+		return nil, err
+	}
 	for _, f := range opts.Formats {
 		if _, ok := formatFile[f]; !ok {
 			return nil, badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s and %s", f, FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatRGB, FormatDPImageBench)
@@ -298,5 +309,6 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 	if s.Counts != nil {
 		g.Turn = classOrder(s)
 	}
+	m.condition(g, s)
 	return g, nil
 }

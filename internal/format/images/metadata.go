@@ -6,6 +6,7 @@ import (
 	"io"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/dploda/dploda/internal/attributes"
@@ -33,6 +34,26 @@ func (m *Metadata) Header() []string {
 		}
 	}
 	return header
+}
+
+// Types are those of the columns in Arrow: int64 where that keeps the text of every value, and else string.
+func (m *Metadata) Types() (types []string) {
+	values := map[string][]string{m.ClassColumn: m.Classes}
+	for _, a := range m.Schema {
+		values[a.Name] = a.Values
+	}
+	isText := func(value string) bool {
+		n, _ := strconv.ParseInt(value, 10, 64)
+		return strconv.FormatInt(n, 10) != value
+	}
+	for _, column := range m.Columns() {
+		if values[column] == nil || slices.ContainsFunc(values[column], isText) {
+			types = append(types, "string")
+		} else {
+			types = append(types, "int64")
+		}
+	}
+	return types
 }
 
 // Cells are image i's line of the Metadata.
@@ -77,6 +98,7 @@ func (z *NPZ) writeMetadata() error {
 		row   func(int) []string
 	}{
 		{"metadata_columns", []int{len(header)}, func(j int) []string { return header[j : j+1] }},
+		{"metadata_types", []int{len(header)}, func(j int) []string { return l.Metadata.Types()[j : j+1] }},
 		{"metadata", []int{l.Images, len(header)}, l.Cells},
 		{"attribute_names", []int{len(schema)}, func(j int) []string { return []string{schema[j].Name} }},
 		{"attribute_values", []int{len(schema), values}, func(j int) []string { return slices.Concat(schema[j].Values, make([]string, values))[:values] }},

@@ -38,7 +38,7 @@ func (r rows) values(column int) (names []string) {
 
 // release takes so many steps of the phase in a run of this ε, with seeded noise.
 func (r rows) release(t testing.TB, epsilon float64, steps, seed int) learner {
-	run := &phase.Run{Spec: &config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon, Delta: 1e-5}, Data: config.Data{NominalSize: len(r)}}, Classes: r.values(0)}
+	run := &phase.Run{Spec: &config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon, Delta: 1e-5}, Data: config.Data{NominalSize: len(r), Table: config.Table{Label: "label"}}}, Classes: r.values(0)}
 	for j := 1; j < len(r[0]); j++ {
 		run.Attributes = append(run.Attributes, attributes.Attribute{Name: strconv.Itoa(j), Values: r.values(j)})
 	}

@@ -1,6 +1,7 @@
 package labels
 
 import (
+	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,9 +13,12 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
+//go:embed labels.py
+var module []byte
+
 var format = sampler.Format{File: file, Open: open, Describe: describe}
 
-// link implements sampler.Attributer and sampler.Counter.
+// link implements sampler.Attributer, Counter and Exporter.
 type link struct {
 	model    *model
 	settings settings
@@ -56,4 +60,11 @@ func (l link) Matching(where attributes.Row) (units []float64, noise float64) {
 		units = append(units, float64(size)*total(l.model.likelihoods(k, where))/float64(l.model.components))
 	}
 	return units, float64(l.settings.CountNoise)
+}
+
+func (l link) Export(*sampler.Generator) sampler.Export {
+	return sampler.Export{
+		File: file, Module: module, Settings: map[string]any{"table": l.Table(), "min_probability": minProbability, "min_likelihood": minLikelihood},
+		Card: "Each image has several labels, which the output's `labels` lists. `where={LABEL: VALUE}` fixes some of them, and the others follow. Without `class_labels`, the classes have their noised proportions.",
+	}
 }

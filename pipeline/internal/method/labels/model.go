@@ -56,15 +56,16 @@ func decode(content []byte) (l link, err error) {
 }
 
 // minProbability stands for zero in a condition. One that the model rules out then selects the components that
-// meet most of it. Its power of attributes.MaxLabels is still a float64.
-const minProbability = 2e-5
+// meet most of it. minLikelihood keeps their product from underflowing.
+const minProbability, minLikelihood = 1e-9, 1e-250
 
 // likelihoods are those of the known values of where, in each component of a class.
 func (m *model) likelihoods(class int, where attributes.Row) []float64 {
 	likelihoods := slices.Repeat([]float64{1}, m.components)
 	for j, value := range where {
 		for c := 0; c < m.components && value != attributes.Unknown; c++ {
-			likelihoods[c] *= max(float64(m.values(m.row(m.probabilities, class*m.components+c), j)[value]), minProbability)
+			p := m.values(m.row(m.probabilities, class*m.components+c), j)[value]
+			likelihoods[c] = max(likelihoods[c]*max(float64(p), minProbability), minLikelihood)
 		}
 	}
 	return likelihoods

@@ -39,10 +39,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if len(r.Attributes) == 0 {
 		return nil, nil
 	}
-	table := attributes.Table{Classes: r.Classes, Schema: r.Attributes}
-	if len(r.Classes) > 1 {
-		table.ClassColumn = "label"
-	}
+	table := attributes.Table{ClassColumn: r.Spec.Data.Table.Label, Classes: r.Classes, Schema: r.Attributes}
 	p := &labelsPhase{run: r, layout: newLayout(table)}
 	epsilon := cmp.Or(r.Spec.Labels, config.DefaultLabelStatistics()).Share * r.Spec.Privacy.Epsilon
 	m, err := r.Subsampled(name, epsilon, steps, maxBatch, func(float64) int { return p.dim() })
@@ -108,5 +105,6 @@ func audited(r *phase.Run, _ int) error {
 			r.Attributes = append(r.Attributes, attributes.Attribute{Name: strconv.Itoa(j), Kind: attributes.Category, Values: []string{"a", "b", "c"}[:2+j%8/7]})
 		}
 	}
+	r.Spec.Data.Table.Label = "label"
 	return r.Add(phase.Method{New: newPhase})
 }
