@@ -19,8 +19,10 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -35,8 +37,11 @@ import (
 func eachExample(t *testing.T, test func(*testing.T, *config.RunSpec, phase.Info)) {
 	withBase, _ := distilling(t)
 	eachMethod(t, func(t *testing.T, s *specimen) {
-		spec, err := config.ParseRun(s.testdata("conformance.yaml"), append(fileOf(t, s.testdata("conformance.yaml")), `
-data: {kind: idx, class_names: [a, b, c], nominal_size: 300, skip_checks: [empty_class]}
+		text := fileOf(t, s.testdata("conformance.yaml"))
+		if !bytes.Contains(text, []byte("\ndata:")) {
+			text = append(text, "\ndata: {kind: idx, class_names: [a, b, c], nominal_size: 300, skip_checks: [empty_class]}"...)
+		}
+		spec, err := config.ParseRun(s.testdata("conformance.yaml"), append(text, `
 privacy: {domain: tiny, epsilon: 20}
 finetune: {batch: 1, steps: 2}
 workers: {count: 1, threads: 1}
@@ -60,6 +65,22 @@ workers: {count: 1, threads: 1}
 func onPrivate(t *testing.T, images dataset.Dataset) RunOptions {
 	o := RunOptions{Out: t.TempDir(), State: registered(t, 20, 1e-5), Data: t.TempDir()}
 	must(t, dataset.WriteIdx(o.Data, dataset.Train, images))
+	return o
+}
+
+// withTable replaces the data by a folder with random attributes, if the config has any.
+func withTable(t *testing.T, spec *config.RunSpec, o RunOptions, set dataset.Dataset) RunOptions {
+	if schema := spec.Data.Attributes.Schema(); schema != nil {
+		random := auditedAttributes(&phase.Run{Attributes: schema}, set)
+		known := func(i int) (row attributes.Row) {
+			for _, value := range random(i) {
+				row = append(row, max(value, 0))
+			}
+			return row
+		}
+		table := attributes.Table{ClassColumn: spec.Data.Table.Label, Classes: spec.Data.ClassNames, Schema: schema}
+		must(t, images.WriteFolder(o.Data, images.WithOrigins{Set: set, Metadata: &images.Metadata{Table: table, Row: known}}, images.Remote{}))
+	}
 	return o
 }
 
@@ -113,7 +134,7 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 	eachExample(t, func(t *testing.T, spec *config.RunSpec, own phase.Info) {
 		released := map[string][]int32{}
 		left := func(images dataset.Dataset) map[string][]byte {
-			o := onPrivate(t, images)
+			o := withTable(t, spec, onPrivate(t, images), images)
 			o.intercept = func(m plan.Mechanism, l coordinator.Learner) coordinator.Learner {
 				return tapped{l, func(step uint64, noised []int32) []int32 {
 					at := fmt.Sprint(m.Phase, step)
@@ -175,6 +196,7 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 			spec.Evaluate.Classifiers = nil
 		}
 		o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
+		o = withTable(t, spec, o, barred(t, 300, 1))
 		finish := func(obs watch.Observer) map[string][]byte {
 			report, err := Run(t.Context(), spec, o, obs)
 			must(t, err)
@@ -207,7 +229,8 @@ func TestPhasesMayEndBeforeTheirFirstRelease(t *testing.T) {
 	testtier.Need(t, "a run for each phase")
 	t.Parallel()
 	eachExample(t, func(t *testing.T, spec *config.RunSpec, own phase.Info) {
-		o := onPrivate(t, barred(t, 300, 2))
+		set := barred(t, 300, 2)
+		o := withTable(t, spec, onPrivate(t, set), set)
 		o.intercept = func(m plan.Mechanism, l coordinator.Learner) coordinator.Learner {
 			if !slices.ContainsFunc(own.Mechanisms, func(own plan.Mechanism) bool { return own.Phase == m.Phase }) {
 				return l

@@ -20,6 +20,7 @@ func planStages(spec *config.RunSpec) (plan []plannedStage) {
 			plan = append(plan, plannedStage{name, phase, mark})
 		}
 	}
+	add(len(spec.Data.Attributes) > 0, "labels", "labels", rundir.StageFinetune)
 	add(spec.Mixture != nil, "mixture", "mixture", rundir.StageFinetune)
 	add(spec.Guide != nil, "guide", "guide", rundir.StageFinetune)
 	add(spec.Prototypes != nil, "prototypes", "prototypes", rundir.StageFinetune)

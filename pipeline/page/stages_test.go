@@ -5,12 +5,13 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
 func TestEveryPhaseHasAStage(t *testing.T) {
-	var all config.RunSpec
+	all := config.RunSpec{Data: config.Data{Attributes: make(attributes.Columns, 1)}}
 	for _, section := range reflect.ValueOf(&all).Elem().Fields() {
 		if section.Kind() == reflect.Pointer && section.CanSet() {
 			section.Set(reflect.New(section.Type().Elem()))

@@ -173,7 +173,7 @@ assert set(drawn.label) == {"b", "c"} and 35 < sum(drawn.label == "c") < 65
 assert [row["label"] for row in pipe(class_labels=["c", "a"], num_inference_steps=1).labels] == ["c", "a"]
 `
 
-func TestLabelsOpenInPython(t *testing.T) {
+func TestLabelsOpenInDatasetsAndDiffusers(t *testing.T) {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
 		t.Skip("DPLODA_PYTHON names no Python with datasets and diffusers")

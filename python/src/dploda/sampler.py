@@ -4,7 +4,7 @@ import secrets
 import sys
 import tempfile
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Literal
 
@@ -26,16 +26,35 @@ class Samples:
     labels: NDArray[np.int64]  # [n], the class that an image was made for
     class_names: list[str] | None  # None in files of the first release
     probabilities: NDArray[np.float32] | None  # [n, classes], a teacher's soft labels
+    metadata: dict[str, NDArray[Any]] | None = None  # with several labels: the owner's columns, each [n]
+    attributes: NDArray[np.int64] | None = None  # [n, attributes], the index of each one's value: 0 or 1 for a yes or no, or a list's item
+    attribute_names: list[str] | None = None  # the labels beside the class
 
     @classmethod
     def read(cls, folder: Path) -> "Samples":
         with np.load(folder / "samples.npz") as arrays:
             names = arrays["class_names"].tolist() if "class_names" in arrays else None
-            return cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
+            samples = cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
+            if "metadata" not in arrays:
+                return samples
+            columns = zip(arrays["metadata_columns"].tolist(), arrays["metadata_types"], arrays["metadata"].T, strict=True)
+            metadata = {name: cells.astype(np.int64) if kind == "int64" else cells for name, kind, cells in columns}
+            return replace(samples, metadata=metadata, attributes=arrays["attributes"], attribute_names=arrays["attribute_names"].tolist())
+
+    def table(self) -> Any:
+        """Each image's labels as a pandas DataFrame or, where pandas is not installed, as a dict of columns."""
+        columns = self.metadata or {"label": self.labels if self.class_names is None else np.array(self.class_names)[self.labels]}
+        try:
+            import pandas
+        except ImportError:
+            return columns
+        return pandas.DataFrame(columns)
 
 
 class Sampler:
     """Draws from a run's folder or its share/, and says so when it repeats images."""
+
+    last_where: tuple[str, ...] = ()
 
     def __init__(self, run: Path | None, progress: bool = True) -> None:
         self.run = run
@@ -43,7 +62,7 @@ class Sampler:
         self.drew_without_seed = False
 
     def draw(self, n: int | None, fresh: bool, seed: int | None, proportions: Proportions | None,
-             counts: Mapping[Any, int] | None, options: Mapping[str, Any]) -> Samples:
+             counts: Mapping[Any, int] | None, where: Mapping[Any, Any] | None, options: Mapping[str, Any]) -> Samples:
         options = keywords.as_flags(options, reserved=("run", "format"))
         if options.keys() & {"shard", "finish"}:
             raise TypeError("shard= and finish= need a folder that outlasts the call: use the command `dploda sample --out DIR`")
@@ -51,10 +70,13 @@ class Sampler:
             raise TypeError("fresh=True chooses a seed at random: leave seed= out")
         if counts is not None and len(counts) == 0:
             raise ValueError("counts= names no class")
+        if where is not None and not isinstance(where, Mapping):
+            raise TypeError('where= takes a dict of labels and their values, such as {"sex": "female", "Effusion": 1}')
+        options["where"] = tuple(f"{name}={value}" for name, value in (where or {}).items())
         if seed is None and not fresh:
-            if self.drew_without_seed:
+            if self.drew_without_seed and options["where"] == self.last_where:
                 print("sample() repeats the images of its earlier call: pass fresh=True for new ones, which costs no privacy", file=sys.stderr)
-            self.drew_without_seed = True
+            self.drew_without_seed, self.last_where = True, options["where"]
         pairs = [csv_field(f"{name}={count}") for name, count in ({} if counts is None else counts).items()]
         if isinstance(options.get("classes"), list):
             options["classes"] = [csv_field(str(name)) for name in options["classes"]]

@@ -13,6 +13,7 @@ from dploda.program import StrPath, command
 from dploda.results import Score
 from dploda.sampler import Proportions, Sampler, Samples
 
+Targets = Literal["hard", "soft", "attributes"]
 HUB_BASE = ".dploda-base"  # the name of a run's published base, of which share/ holds only the hash
 
 
@@ -20,13 +21,17 @@ class Dataset:
     """A map-style data set for torch.utils.data.DataLoader, which turns its arrays into tensors.
 
     An item is a float32 image [channels, height, width] from 0 to 1, and a class index or a row of
-    probabilities. torch.nn.functional.cross_entropy takes both.
+    probabilities. torch.nn.functional.cross_entropy takes both. With labels="attributes" it is a row of Samples.attributes.
     """
 
-    def __init__(self, samples: Samples, labels: Literal["hard", "soft"] = "hard") -> None:
-        if labels not in ("hard", "soft"):
-            raise ValueError(f'labels is "hard" or "soft", not {labels!r}')
-        targets = samples.labels if labels == "hard" else samples.probabilities
+    def __init__(self, samples: Samples, labels: Targets = "hard") -> None:
+        if labels not in ("hard", "soft", "attributes"):
+            raise ValueError(f'labels is "hard" or "soft" or, with several labels, "attributes", not {labels!r}')
+        if labels == "attributes" and samples.attributes is None:
+            raise ValueError('these samples have one label each; take labels="hard"')
+        if labels == "hard" and samples.metadata and len(samples.class_names or ()) == 1:
+            raise ValueError('these samples have several labels and no class; take labels="attributes"')
+        targets = {"hard": samples.labels, "soft": samples.probabilities, "attributes": samples.attributes}[labels]
         if targets is None:
             raise ValueError('these samples have no soft labels, as their run had no teacher; take labels="hard"')
         self.images = samples.images
@@ -57,17 +62,17 @@ class Share:
         return Samples.read(self.folder)
 
     def sample(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
-               counts: Mapping[Any, int] | None = None, **options: Any) -> tuple[NDArray[np.uint8], NDArray[np.str_]]:
-        """Draws images from the folder's model, and returns them with their classes' names. It needs no ledger.
+               counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> tuple[NDArray[np.uint8], Any]:
+        """Draws images from the folder's model, and returns them with their classes' names, or a table of several labels. It needs no ledger.
 
         Equal arguments give equal images: pass fresh=True for new ones at each call. See Synthesizer.sample.
         """
         if (self.folder / HUB_BASE).exists():
             options = {"base": (self.folder / HUB_BASE).read_text(encoding="utf-8")} | options
-        samples = self._sampler.draw(n, fresh, seed, proportions, counts, options)
-        return samples.images, np.array(samples.class_names)[samples.labels]
+        samples = self._sampler.draw(n, fresh, seed, proportions, counts, where, options)
+        return samples.images, samples.table() if samples.metadata else np.array(samples.class_names)[samples.labels]
 
-    def dataset(self, labels: Literal["hard", "soft"] = "hard") -> Dataset:
+    def dataset(self, labels: Targets = "hard") -> Dataset:
         return Dataset(self.samples(), labels)
 
     def report(self) -> dict[str, Any]:

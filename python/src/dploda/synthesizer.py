@@ -128,18 +128,22 @@ class Synthesizer:
         return self
 
     def sample(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
-               counts: Mapping[Any, int] | None = None, **options: Any) -> tuple[NDArray[np.uint8], NDArray[Any]]:
+               counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> tuple[NDArray[np.uint8], Any]:
         """Returns synthetic images [n, height, width, channels] and their labels, at no cost in privacy.
 
         Equal arguments give equal images: pass fresh=True for new ones at each call, or a seed for others
         that can be repeated. The labels are names if fit got names, and else indices into class_names.
         Classes are balanced unless proportions or counts say otherwise. options are flags of `dploda sample`.
+
+        Several labels come as a DataFrame, in their noised frequencies. where={"sex": "female"} fixes some of them.
         """
         self._require_fitted()
         base = self._local_base() or (self._workspace.stored_config().get("base") if self._on_cluster else None)
         stored = self._workspace.stored_config().get("guide", {}).get("encoder")
         encoder = stored and (local_folder(self._encoder({})) or (stored if self._on_cluster else None))
-        samples = self._sampler.draw(n, fresh, seed, proportions, counts, {"base": base, "encoder": encoder} | options)
+        samples = self._sampler.draw(n, fresh, seed, proportions, counts, where, {"base": base, "encoder": encoder} | options)
+        if samples.metadata:
+            return samples.images, samples.table()
         named = self._workspace.recorded()["labels_are_names"]
         return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
 

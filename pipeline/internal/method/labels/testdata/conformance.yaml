@@ -1,0 +1,10 @@
+labels: {share: 0.2}
+data:
+  kind: folder
+  class_names: [a, b, c]
+  nominal_size: 300
+  skip_checks: [empty_class]
+  table: {file: metadata.csv, image: file_name, label: label}
+  attributes:
+    - {column: sex, kind: category, values: [female, male]}
+    - {column: findings, kind: list, values: [Effusion, Mass], separator: "|", none: No Finding}
