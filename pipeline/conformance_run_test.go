@@ -196,7 +196,9 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 			spec.Evaluate.Classifiers = nil
 		}
 		o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
-		o = withTable(t, spec, o, barred(t, 300, 1))
+		if o = withTable(t, spec, o, barred(t, 300, 1)); spec.Data.Attributes != nil {
+			spec.Evaluate.Classifiers = nil // the folder has no test images
+		}
 		finish := func(obs watch.Observer) map[string][]byte {
 			report, err := Run(t.Context(), spec, o, obs)
 			must(t, err)

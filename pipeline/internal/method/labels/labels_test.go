@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -138,6 +139,25 @@ func TestRowsHaveTheFrequenciesAndPairs(t *testing.T) {
 		if a, b, c := slices.Max(single), slices.Max(pairs), slices.Max(invented); a > 0.02 || b > 0.03 || c > 0.01 {
 			t.Errorf("%s: frequencies are off by %.3f, pairs by %.3f, and %.3f are invented", name, a, b, c)
 		}
+	}
+}
+
+// Findings of one syndrome come together, so the rows that matter have the largest norms.
+func TestManyRareFindings(t *testing.T) {
+	testtier.Need(t, "2,016 pairs of labels")
+	real, random := make(rows, 30_000), phasetest.Random(2)
+	for i := range real {
+		real[i] = make(attributes.Row, attributes.MaxLabels)
+		for j := 1; j < len(real[i]); j++ {
+			if p := random.Float64(); p < 0.01 || j/4 == i%20 && p < 0.8 {
+				real[i][j] = 1
+			}
+		}
+	}
+	single, pairs, _ := distances(real, drawn(real.release(t, 10, steps, 1).generator(t), 30_000))
+	t.Log(slices.Max(single), slices.Max(pairs))
+	if a, b := slices.Max(single), slices.Max(pairs); a > 0.01 || b > 0.02 { // independent findings would have 0.06
+		t.Errorf("frequencies are off by %.3f, and pairs by %.3f", a, b)
 	}
 }
 
