@@ -197,7 +197,10 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 		}
 		o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
 		if o = withTable(t, spec, o, barred(t, 300, 1)); spec.Data.Attributes != nil {
-			spec.Evaluate.Classifiers = nil // the folder has no test images
+			spec.Data.Split.TestTables = []string{"test.csv"}
+			lines := bytes.SplitAfter(fileOf(t, o.Data, images.MetadataCSV), []byte("\n"))
+			must(t, os.WriteFile(filepath.Join(o.Data, "test.csv"), slices.Concat(lines[:10]...), 0o600))
+			must(t, os.WriteFile(filepath.Join(o.Data, images.MetadataCSV), slices.Concat(slices.Delete(lines, 1, 10)...), 0o600))
 		}
 		finish := func(obs watch.Observer) map[string][]byte {
 			report, err := Run(t.Context(), spec, o, obs)

@@ -86,10 +86,12 @@ func drawn(g *sampler.Generator, n int) (r rows) {
 // distances are total variation distances, for each column and each pair of columns.
 // invented is the share of a pair's synthetic values that no real row has.
 func distances(real, synthetic rows) (single, pairs, invented []float64) {
+	var widths []int
 	for j := range real[0] {
+		widths = append(widths, len(real.values(j)))
 		for l := range j + 1 {
-			width := len(real.values(l))
-			cells := make([][2]float64, len(real.values(j))*width)
+			width := widths[l]
+			cells := make([][2]float64, widths[j]*width)
 			for side, r := range []rows{real, synthetic} {
 				for _, row := range r {
 					cells[int(row[j])*width+int(row[l])][side] += 1 / float64(len(r))
@@ -155,7 +157,6 @@ func TestManyRareFindings(t *testing.T) {
 		}
 	}
 	single, pairs, _ := distances(real, drawn(real.release(t, 10, steps, 1).generator(t), 30_000))
-	t.Log(slices.Max(single), slices.Max(pairs))
 	if a, b := slices.Max(single), slices.Max(pairs); a > 0.01 || b > 0.02 { // independent findings would have 0.06
 		t.Errorf("frequencies are off by %.3f, and pairs by %.3f", a, b)
 	}
