@@ -197,7 +197,7 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 		}
 		o := RunOptions{Out: t.TempDir(), State: t.TempDir(), Data: barredFolder(t), TestSeed: new(uint64(1))}
 		if o = withTable(t, spec, o, barred(t, 300, 1)); spec.Data.Attributes != nil {
-			spec.Data.Split.TestTables = []string{"test.csv"}
+			spec.Data.Split = config.Split{Train: ".", TestTables: []string{"test.csv"}}
 			lines := bytes.SplitAfter(fileOf(t, o.Data, images.MetadataCSV), []byte("\n"))
 			must(t, os.WriteFile(filepath.Join(o.Data, "test.csv"), slices.Concat(lines[:10]...), 0o600))
 			must(t, os.WriteFile(filepath.Join(o.Data, images.MetadataCSV), slices.Concat(slices.Delete(lines, 1, 10)...), 0o600))

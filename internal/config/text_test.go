@@ -59,7 +59,7 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 	usual.Prototypes, usual.Teacher, run.Teacher = DefaultPrototypes(), DefaultTeacher(), DefaultTeacher()
 	usual.Direct, usual.Score, run.Direct, run.Score = DefaultDirect(), DefaultScore(), DefaultDirect(), DefaultScore()
 	usual.Distill, run.Distill, usual.Mixture, run.Mixture = DefaultDistill(), DefaultDistill(), DefaultMixture(), DefaultMixture()
-	usual.Guide, run.Guide = DefaultGuide(), DefaultGuide()
+	usual.Guide, run.Guide, usual.Labels, run.Labels = DefaultGuide(), DefaultGuide(), DefaultLabelStatistics(), DefaultLabelStatistics()
 	everySection(t, *run, usual, FirstRunKeys)
 
 	base, err := LoadPretrain("testdata/released/pretrain-broad.yaml")

@@ -22,7 +22,7 @@ var layers = map[string][]string{
 	"dp/plan":                    {},
 	"internal/safetensors":       {"internal/storage/disk"},
 	"internal/numeric/tensors":   {}, // shapes on slices; not of what
-	"internal/format/images":     {"internal/format/arrays", "internal/storage/disk", "internal/format/floatbits"},
+	"internal/format/images":     {"internal/attributes", "internal/format/arrays", "internal/storage/disk", "internal/format/floatbits"},
 	"internal/format/arrays":     {}, // npy and idx; not of what
 	"internal/process/clock":     {},
 	"internal/format/jsonfile":   {"internal/storage/disk"},

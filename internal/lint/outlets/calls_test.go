@@ -35,6 +35,7 @@ var allowedCalls = map[string]string{
 	`pipeline/internal/parts: obs.Note(fmt.Sprintf("there is no preview: %v", err))`:                                             "an error of writing synthetic images",
 	`pipeline/sampling: obs.Note("waiting for another dploda that works in " + f.path)`:                                          "the folder that the user named",
 	`pipeline/sampling: obs.Note(fmt.Sprintf("no images are kept from %s: %v", filepath.Join(f.path, formatFile[format]), err))`: "an error of reading synthetic images",
+	`pipeline/sampling: obs.Note(strings.Join(folder.Conditions(), " "))`:                                                        "public labels, and what their noised counts say",
 	`pipeline/sampling: obs.Stage("keep the images that are there")`:                                                             "a constant name",
 	`pipeline: d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", d.set.Len(), planned))`:                     "counts of synthetic images",
 

@@ -30,10 +30,11 @@ class Cluster:
         self._progress = progress
 
     def sample(self, n: int | None = None, *, job: str | None = None, share: StrPath | None = None, fresh: bool = False, seed: int | None = None,
-               proportions: Proportions | None = None, counts: Mapping[Any, int] | None = None, **options: Any) -> Samples:
+               proportions: Proportions | None = None, counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None,
+               **options: Any) -> Samples:
         """Returns the images that `dploda sample` draws; options are its flags. See Synthesizer.sample."""
         run, source = self._source(job, share)
-        return Sampler(run, self._progress).draw(n, fresh, seed, proportions, counts, source | options)
+        return Sampler(run, self._progress).draw(n, fresh, seed, proportions, counts, where, source | options)
 
     def retrain(self, out: StrPath, *, job: str | None = None, share: StrPath | None = None, n: int | None = None, epochs: int | None = None,
                 **options: Any) -> dict[str, Any]:
