@@ -50,7 +50,7 @@ mixture:
 
 # Private texture statistics and a private classifier steer each image toward its class (docs/guide.md).
 guide:
-  format: 4 # Format 5 needs an encoder, and steers each image toward a target of its own.
+  format: 4 # Format 5 steers each image toward a target of its own, given an encoder or several labels.
   share: 0.78 # The guide alone would cost this fraction. Phases compose to less than their sum.
 
 # The score tells you whether the run worked. It is a noisy count of the real images, unseen in

@@ -2,7 +2,7 @@ package config
 
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 type Guide struct {
-	// Format is 4 for a guide that keeps two modes of a class apart, where the units allow it, and 5 for one that steers an encoder's patch tokens instead.
+	// Format is 4 for a guide that keeps two modes of a class apart, where the units allow it, and 5 for one that also takes several labels and an encoder's patch tokens.
 	// Without the key it is 3, unless there is an encoder.
 	Format int `yaml:"format,omitempty"`
 	// Share sets the guide's noise, so that the guide alone would cost this fraction of privacy.epsilon.
@@ -18,7 +18,7 @@ type Guide struct {
 // GuideFormat is the one that `dploda init` writes.
 const GuideFormat = 4
 
-// TokenFormat is that of a guide, and of a mixture, that use an encoder's patch tokens.
+// TokenFormat is that of a guide, and of a mixture, that take several labels and an encoder's patch tokens.
 const TokenFormat = 5
 
 // DefaultGuide is the section before its keys are read, if there is one.
@@ -33,7 +33,6 @@ const MinGuideSteps = 5
 func (r *RunSpec) checkGuide(c *checker) {
 	g := r.Guide
 	c.require("guide.format", g.Format == 0 || g.Format == GuideFormat || g.Format == TokenFormat, "must be 4, 5 or left out, not %d", g.Format)
-	c.require("guide.format", g.Format != TokenFormat || g.Encoder != "", "is 5, which needs guide.encoder")
 	c.require("guide.share", g.Share > 0 && g.Share < 1, "must lie between 0 and 1, not %v", g.Share)
 	c.within("guide.steps", g.Steps, MinGuideSteps, 1000)
 	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)

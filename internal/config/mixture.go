@@ -3,7 +3,7 @@ package config
 // Mixture configures a private mixture of Gaussians for each class, from whose samples diffusion starts.
 type Mixture struct {
 	// Format is 4 for a mixture of layouts, which leaves textures to a guide. Without the key it is 3, which has
-	// textures of its own and also works on latents. Format 5 gives each image a map of an encoder's tokens too.
+	// textures of its own and also works on latents. In format 5 all classes share the components, and an encoder adds a map of its tokens.
 	Format int `yaml:"format,omitempty"`
 	// Share sets the mixture's noise, so that the mixture alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`

@@ -13,12 +13,13 @@ import (
 )
 
 const (
-	maxPadding   = 4   // pixels by which a side may be too short for the image to be padded and not scaled
-	maxStretch   = 25  // percent by which a side is stretched rather than given thin margins, which would be learnt as edges
-	maxPixelSize = 64  // the longest side that a small base draws well by itself
-	usualSize    = 128 // is recommended unless --hours allow more
-	maxSize      = 256 // bounds --size: time grows with its square
-	maxResize    = 512 // bounds --resize, as a config does
+	maxPadding    = 4   // pixels by which a side may be too short for the image to be padded and not scaled
+	maxStretch    = 25  // percent by which a side is stretched rather than given thin margins, which would be learnt as edges
+	slightStretch = 4   // percent, which nobody sees
+	maxPixelSize  = 64  // the longest side that a small base draws well by itself
+	usualSize     = 128 // is recommended unless --hours allow more
+	maxSize       = 256 // bounds --size: time grows with its square
+	maxResize     = 512 // bounds --resize, as a config does
 
 	defaultWindow = "0.5%..99.5%"
 )
@@ -127,7 +128,13 @@ func (d *draft) chooseBox(canvas [2]int) [2]int {
 		if dh, dw := canvas[0]-t.Height, canvas[1]-t.Width; min(dh, dw) >= 0 && max(dh, dw) <= maxPadding {
 			return sizeOf(t)
 		}
-		return scaled(sizeOf(t), canvas)
+		box, multiple := scaled(sizeOf(t), canvas), d.base.SideMultiple()
+		for i, side := range box { // a slight stretch, since padding would leave a black line in every image
+			if rounded := (side + multiple - 1) / multiple * multiple; 100*(rounded-side) <= slightStretch*side {
+				box[i] = rounded
+			}
+		}
+		return box
 	}
 	votes := tally(d.units, boxOf)
 	box := slices.MaxFunc(slices.Collect(maps.Keys(votes)), func(a, b [2]int) int {
@@ -177,7 +184,10 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	}
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)
 	note(func(from, to [2]int) bool { return 2*max(from[0], from[1]) <= max(to[0], to[1]) }, "be enlarged", "that adds time and noise, and no detail; a smaller --size avoids it")
-	note(func(from, to [2]int) bool { return !d.Fill && to != scaled(from, box) },
+	note(func(from, to [2]int) bool {
+		fitted := scaled(from, box)
+		return !d.Fill && 100*to[0]*to[1] > (100+slightStretch)*fitted[0]*fitted[1]
+	},
 		fmt.Sprintf("be stretched by up to %d %%", maxStretch), "that avoids thin margins; where exact proportions matter, set data.transform.max_stretch to 0")
 	note(func(_, to [2]int) bool { return 4*to[0]*to[1] <= 3*canvas[0]*canvas[1] },
 		fmt.Sprintf("be padded to %dx%d, to keep the proportions", canvas[0], canvas[1]), "synthetic images will have such borders too")

@@ -155,6 +155,14 @@ type Worker struct {
 	Attributes func(image int) attributes.Row
 }
 
+// Row is an image's attributes, or nil.
+func (w *Worker) Row(image int) attributes.Row {
+	if w.Attributes == nil {
+		return nil
+	}
+	return w.Attributes(image)
+}
+
 // Coordinator is what a learner is made of.
 type Coordinator struct {
 	TestMode   bool

@@ -24,8 +24,8 @@ import (
 var Methods = []phase.Method{
 	labels.Method,
 	format3.Method,
-	mixture.Method,
-	guide.Method,
+	mixture.After(labels.Method),
+	guide.After(labels.Method),
 	prototypes.Method,
 	teacher.Method,
 	clusters.On(teacher.Method),

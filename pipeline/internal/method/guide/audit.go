@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
@@ -21,6 +22,14 @@ func audited(r *phase.Run, _ int) error {
 	r.Classes = r.Classes[:3]
 	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: 7}
 	return r.Add(phase.Method{New: calibrate})
+}
+
+// After is Method, which is also audited on the attributes that an earlier method counts.
+func After(labels phase.Method) phase.Method {
+	return effects.Audited(Method, labels, name, func(r *phase.Run, _ int) error {
+		r.Spec.Guide = &config.Guide{Format: config.TokenFormat, Share: 0.1, Steps: 7}
+		return r.Add(phase.Method{New: calibrate})
+	})
 }
 
 // auditedComponents has a step that sums by component.

@@ -67,7 +67,7 @@ func (t *training) batch() float32 {
 }
 
 func (t *training) descend(gradient []float32) {
-	total, left := float32(t.mechanism.Steps-t.ends[meanStage]), float32(t.mechanism.Steps-int(t.step))
+	total, left := float32(t.mechanism.Steps-t.ends[effectStage]), float32(t.mechanism.Steps-int(t.step))
 	rate := min(maxRate*float32(t.classes)/t.batch(), logitNoise*(1-momentum)/(t.sigma()*linalg.Sqrt(total)))
 	linalg.WeightedSum(t.velocity, momentum, t.velocity, 1, gradient)
 	linalg.AddScaled(t.Weights, rate*min(1, cooldown*left/total), t.velocity)
@@ -76,7 +76,7 @@ func (t *training) descend(gradient []float32) {
 // tally decides which classes the classifier knows.
 func (t *training) tally(sums []float32) {
 	linalg.AddScaled(t.tallies, 1, sums)
-	steps := float32(int(t.step) + 1 - t.ends[meanStage])
+	steps := float32(int(t.step) + 1 - t.ends[effectStage])
 	answers, visits := steps*t.batch()/float32(t.validationEvery*t.classes), max(1, steps*float32(t.mechanism.SampleRate()))
 	for k, share := range t.shares {
 		variance := float32(visits*answers*share*(1-share)) + float32(steps*t.sigma()*t.sigma())
@@ -89,5 +89,5 @@ func (t *training) tally(sums []float32) {
 
 // skill is how many more answers were right than a guess's, in a whole batch of the finished descent. The first step has no weights yet.
 func (t *training) skill() float32 {
-	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[meanStage]-1)) / float32(t.scale(t.model))
+	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[effectStage]-1)) / float32(t.scale(t.model))
 }

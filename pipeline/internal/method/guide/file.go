@@ -1,9 +1,11 @@
 package guide
 
 import (
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
@@ -21,9 +23,11 @@ type settings struct {
 	Components int               `json:"components,omitempty"`
 	Steering   textures.Steering `json:"steering"`
 	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
-	Direct  bool             `json:"direct,omitempty"`
-	Encoder *pooled.Settings `json:"encoder,omitempty"`
-	Tokens  *tokens.Settings `json:"tokens,omitempty"` // of the same encoder
+	Direct     bool              `json:"direct,omitempty"`
+	Encoder    *pooled.Settings  `json:"encoder,omitempty"`
+	Tokens     *tokens.Settings  `json:"tokens,omitempty"` // of the same encoder
+	Attributes attributes.Schema `json:"attributes,omitempty"`
+	Effects    effectSettings    `json:"effects,omitzero"`
 
 	format3 bool // a stopped run of release 43d9c5f must resume to the same bytes
 }
@@ -65,7 +69,7 @@ func (s *settings) kinds() []statistics.Kind {
 func newRelease(s settings) *release {
 	r := &release{settings: s}
 	for _, k := range r.kinds() {
-		r.models = append(r.models, newModel(k, s.Classes, s.Components))
+		r.models = append(r.models, newModel(k, s.Classes, s.Components, s.Attributes))
 	}
 	return r
 }
@@ -79,7 +83,7 @@ func (r *release) tensors() (tensors []safetensors.Tensor) {
 	return tensors
 }
 
-// Format 4 is format 3 with components and an encoder, and format 5 has tokens too. The texture statistics' channels and
+// Format 4 is format 3 with components and an encoder, and format 5 has tokens or attributes too. The texture statistics' channels and
 // levels belong to the format.
 var (
 	format3 = sampler.Container{Kind: name, Version: "3"}
@@ -91,7 +95,7 @@ func (r *release) encode() ([]byte, error) {
 	container := format4
 	if r.format3 {
 		container = format3
-	} else if r.Tokens != nil {
+	} else if r.Tokens != nil || len(r.Attributes) > 0 {
 		container = format5
 	}
 	return container.Encode(r.settings, r.tensors())
@@ -109,7 +113,7 @@ func (s settings) fit(values int) bool {
 		}
 		dim += s.Tokens.Pairs()
 	}
-	return s.Classes <= values/dim/(1+s.Components)
+	return s.Classes <= values/dim/(1+s.Components) && effects.Fits(s.Attributes, s.Classes, dim, values)
 }
 
 func decode(content []byte) (r *release, _ error) {

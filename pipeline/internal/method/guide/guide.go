@@ -64,6 +64,9 @@ func settingsOf(r *phase.Run) settings {
 
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0)}
+	if len(r.Attributes) > 0 {
+		s.Attributes, s.Effects = r.Attributes, defaultEffects
+	}
 	if r.Encoder != nil {
 		s.Encoder = pooled.NewSettings(r.Encoder, s.image())
 		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
@@ -98,7 +101,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 
 func calibrate(r *phase.Run) (phase.Phase, error) {
 	p, epsilon := &guide{run: r, settings: settingsOf(r)}, r.Spec.Guide.Share*r.Spec.Privacy.Epsilon
-	p.settings.format3 = r.Encoder == nil && r.Spec.Guide.Format != config.GuideFormat
+	p.settings.format3 = r.Encoder == nil && r.Spec.Guide.Format < config.GuideFormat
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
@@ -108,6 +111,9 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised gradients; these steer the drawn images",
 	}
 	p.mentionEncoder()
+	if len(r.Attributes) > 0 {
+		p.Releases += ". Each further label has a noised effect on the means"
+	}
 	return p, err
 }
 
@@ -127,7 +133,7 @@ func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan
 		if total < minFullSignal {
 			p.settings.Depth = compactDepth
 		}
-		if !p.settings.format3 && !p.settings.Direct && p.settings.Tokens == nil { // with tokens, the mixture keeps modes apart
+		if !p.settings.format3 && !p.settings.Direct && p.settings.Tokens == nil && len(p.settings.Attributes) == 0 { // in format 5, the mixture keeps modes apart
 			p.settings.Components = componentsFor(total / float64(p.settings.Classes))
 		}
 		for _, m := range newRelease(p.settings).models {
@@ -145,11 +151,12 @@ func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	return newTask(s, p.run.Encoder, w), nil
 }
 
-func (p *guide) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
+func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	s, err := p.newSchedule(m)
 	if err != nil {
 		return nil, err
 	}
+	s.coordinator = c
 	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
 	}}, nil

@@ -22,6 +22,7 @@ REDUCE_BLUR, POOL_BLUR, MAP_BLUR = 0.35, 0.6, 0.4
 SMOOTHING = {"coarse": 0, "coarse_blur": 2, "window": 1}  # where the file has no such keys
 BIAS_INPUT, CONTRAST_FLOOR = 0.2, 5e-6
 CHANNEL_GAIN, MIN_DEVIATION = 4, 1e-3  # of the tokens' covariance
+EFFECT_RIDGE = 0.1  # of the mean eigenvalue of the effects
 PIXELS = {"image_mean": [0.485, 0.456, 0.406], "image_std": [0.229, 0.224, 0.225]}  # ImageNet's, for an encoder that names none
 
 
@@ -93,12 +94,30 @@ class Model:
 
     def __init__(self, tensors: dict[str, Tensor], steering: dict[str, Any]) -> None:
         self.tensors, self.steering = tensors, steering
+        self.effect: Tensor | float = 0  # of the attributes, for each image of the cohort under way
+        self.pull = 0.0
+
+    def condition(self, k: int, attributes: Tensor, contrast: float, pull: float) -> None:
+        """Sets the effects for a cohort of class k."""
+        t = self.tensors
+        means = t["attribute_means"][k].repeat(len(attributes), 1)
+        indicators = torch.zeros_like(means).scatter(1, attributes.to(means.device) + t["attribute_starts"].long(), 1)
+        self.effect, self.pull = contrast * (indicators - means) @ t["attribute_basis"].T @ t["effects"], pull
+
+    def own_error(self, features: Tensor, k: int, metric: Tensor | float) -> Tensor | float:
+        """Points each image to its own prediction, within the span of the effects."""
+        if not self.pull:
+            return 0
+        weighted = self.tensors["effects"] * metric
+        gram, error = weighted @ self.tensors["effects"].T, self.tensors["means"][k] + self.effect - features.detach()
+        gram += EFFECT_RIDGE * (gram.trace() + 1e-12) / len(gram) * torch.eye(len(gram)).to(gram)
+        return self.pull * error @ weighted.T @ gram.inverse() @ weighted
 
     def standardise(self, statistics: Tensor) -> Tensor:
         """The pooled mean stands for the first statistics, where a thumbnail lacks them."""
         t = self.tensors
         first = len(t["centre"]) - statistics.shape[1]
-        return torch.cat([t["pooled"][:first].expand(len(statistics), -1), (statistics - t["centre"][first:]) * t["gains"][first:]], 1)
+        return torch.cat([(t["pooled"] + self.effect)[..., :first].expand(len(statistics), -1), (statistics - t["centre"][first:]) * t["gains"][first:]], 1)
 
     def logits(self, features: Tensor) -> Tensor:
         x = F.pad(F.normalize((features - self.tensors["pooled"]) * self.tensors["relevance"]), (0, 1), value=BIAS_INPUT)
@@ -130,7 +149,7 @@ class Model:
 
     def match(self, features: Tensor, k: int, metric: Tensor | float, assigned: "Assigned") -> Tensor:
         """Points to where the cohort has the mean features of class k, and the classifier recognises each image."""
-        t, s = self.tensors, self.steering
+        t, s, features = self.tensors, self.steering, features - self.effect
         d = self.mismatch(features.detach(), k, metric, assigned)
         if t["known"][k]:
             log_p = (self.logits(features) / s["temperature"]).log_softmax(1)[:, k, None]
@@ -241,7 +260,8 @@ class TokenEncoder(Encoder):
         s, cohort, boxes = self.steering, cohort.detach().requires_grad_(), boxes.to(cohort)
         (statistics, tokens), metric = self.encode(cohort, boxes), torch.ones_like(self.tensors["gains"])
         metric[(len(s["layers"]) + 1) * s["width"] :] = s["covariance"]
-        match = normalised(self.match(self.standardise(statistics), k, metric, assigned) * self.tensors["gains"])
+        features = self.standardise(statistics)
+        match = normalised((self.match(features, k, metric, assigned) + self.own_error(features, k, metric)) * self.tensors["gains"])
         pull = 0 * tokens if targets is None else s["pull"] * max(0, 1 - done / s["until"]) * normalised(self.crop(targets, boxes) - tokens)
         return torch.autograd.grad([statistics, tokens], cohort, [match, pull])[0]
 
@@ -255,7 +275,8 @@ class Guide(Model):
     def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu", encoder: str = "",
                  encoder_settings: str = "") -> None:
         super().__init__({name: tensor.to(device) for name, tensor in tensors.items()}, settings["steering"])
-        self.mapped = settings["mapped"]
+        self.mapped, self.effects = settings["mapped"], settings.get("effects", {})
+        self.attributes: Tensor | None = None  # [image, attribute] of those to be steered; without, they are their class's average
         self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid
         self.sizes = [settings["image"][1:]]
         for level in range(1, len(tensors["whitening"])):
@@ -319,6 +340,8 @@ class Guide(Model):
             if kind == "peaks":  # spots may grow only at coarse levels, where they leave no specks
                 outward = (part > 0) == torch.arange(part.shape[1], device=d.device) % 2
                 part *= torch.where(outward & (level > self.thumbnail), s["grow"], s["fade"])
+        smooth = torch.cat([torch.full_like(values[0], kind != "peaks") for kind, _, values in blocks])
+        d += self.own_error(features, k, F.pad(metric * smooth, (first, 0)) / self.tensors["gains"].square())
         return torch.autograd.grad(features, cohort, d)[0]
 
     def descend(self, cohort: Tensor, k: int, randn: Callable[..., Tensor] | None, steps: int, rate: float, momentum: float, peaks: float,
@@ -342,6 +365,9 @@ class Guide(Model):
         """One pass. The images of each class must fill whole cohorts."""
         images = images.to(self.tensors["means"], copy=True)
         for rows in classes.argsort(stable=True).split(self.steering["cohort"]):
+            if self.attributes is not None and "effects" in self.tensors:
+                for model in filter(None, [self, self.encoder]):
+                    model.condition(int(classes[rows[0]]), self.attributes[rows.to(self.attributes.device)], **self.effects)
             images[rows] = self.descend(images[rows], int(classes[rows[0]]), randn, **settings, targets=None if targets is None else targets[rows.to(targets.device)])
         return images
 
@@ -365,5 +391,6 @@ def link(job: Any, tensors: dict[str, Tensor], settings: dict[str, Any]) -> None
     """Makes an exported pipeline steer its cohorts. The tensors are cloned, since autograd refuses those loaded in inference mode."""
     guide = Guide({name: tensor.clone() for name, tensor in tensors.items()}, settings["guide"], job.device, settings.get("encoder", ""),
                   settings.get("encoder_settings", ""))
+    guide.attributes = job.attributes
     job.prepare = lambda starts: guide.prepare(starts, job.classes)
     job.finish = lambda images, refine: guide.finish(images, job.classes, job.randn, refine, job.targets)

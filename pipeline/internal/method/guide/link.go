@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -28,7 +29,7 @@ func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link
 	if r.Classes != len(g.Classes) || r.image() != g.Base.Codec().Image || r.thumbnail() != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
 		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", r.Classes, r.Image)
 	}
-	return link{r}, nil
+	return link{r}, effects.Check(r.Attributes, g)
 }
 
 func describe(content []byte) (string, error) {

@@ -27,10 +27,7 @@ func (t *training) setMeans(e clipped.Means) {
 	t.denoiseUnbiased(differences, noises)
 	t.Structure().Denoise([][]float32{pooled}, []float32{pooledNoise})
 
-	restore := slices.Clone(t.emphasis) // its inverse
-	if t.RawMetric {
-		linalg.Multiply(restore, t.gains, t.emphasis)
-	}
+	restore := t.inverseEmphasis()
 	linalg.Multiply(t.Pooled, pooled, restore)
 	clear(t.Relevance)
 	for k, mean := range differences {
@@ -41,6 +38,14 @@ func (t *training) setMeans(e clipped.Means) {
 	}
 	t.setRelevance()
 	t.setComponents(restore)
+}
+
+func (t *training) inverseEmphasis() []float32 {
+	inverse := slices.Clone(t.emphasis)
+	if t.RawMetric {
+		linalg.Multiply(inverse, t.gains, t.emphasis)
+	}
+	return inverse
 }
 
 // setRelevance takes the features' variances between the classes. A variance from few classes is

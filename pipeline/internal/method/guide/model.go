@@ -3,10 +3,12 @@ package guide
 import (
 	"slices"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
@@ -26,10 +28,14 @@ type model struct {
 	logistic.Classifier
 	counts []float32 // the noised units of each class
 	known  []float32 // 1 for a class that the classifier recognises more often than chance, else 0
+
+	effects     *effects.Model // of the attributes, on the features
+	effectWidth int
 }
 
-func newModel(k statistics.Kind, classes, components int) *model {
+func newModel(k statistics.Kind, classes, components int, schema attributes.Schema) *model {
 	m := &model{Info: k.About(), kind: k, classes: classes, components: components, dim: k.About().Dim()}
+	m.effects, m.effectWidth = effects.New(schema, classes, m.dim), effects.Width(schema, m.dim)
 	for _, t := range m.layout() {
 		size := 1
 		for _, n := range t.dims {
@@ -75,7 +81,7 @@ func fieldsOf(tensors []safetensors.Tensor) (fields phase.Fields) {
 
 // tensors share the model's memory.
 func (m *model) tensors() []safetensors.Tensor {
-	tensors := slices.Concat(m.Constant, m.Fitted)
+	tensors := slices.Concat(m.Constant, m.Fitted, m.effects.Tensors(m.Prefix))
 	for _, t := range m.layout() {
 		tensors = append(tensors, safetensors.Tensor{Name: m.name(t.name), Dims: t.dims, Data: *t.data})
 	}

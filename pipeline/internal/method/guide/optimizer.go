@@ -50,7 +50,9 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 			}
 			t.length = g.Shape(values).Len()
 			t.Objective = m.kind.Objective(p.Pass, m.gains, m.dim-t.length)
-			return g.Match(values, class, g.Index(m.name(targetName), m.classes*(1+m.components)), t.matching(g, r.Steering.Cohort))
+			return t.withEffects(g, r.Effects, values, func(values device.Value) device.Value {
+				return g.Match(values, class, g.Index(m.name(targetName), m.classes*(1+m.components)), t.matching(g, r.Steering.Cohort))
+			})
 		})
 		g.Momentum(device.Momentum{
 			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: p.shape.H, W: p.shape.W}), Averaging: averaging,
@@ -115,6 +117,9 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(statistics.ImageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
 		for _, t := range o.terms {
 			err = errors.Join(err, s.SetIndex(t.name(targetName), lane, m.Class), s.SetInput(t.name(varianceName), lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
+			if !t.effects.Empty() {
+				err = errors.Join(err, t.loadEffect(s, lane, m.Class, linalg.Scaled(o.Effects.Contrast, t.effects.Predict(m.Class, m.Attributes[lane%o.Steering.Cohort]))))
+			}
 		}
 	}
 	return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/numeric/linalg"
@@ -33,6 +34,7 @@ for case in json.load(sys.stdin):
     s, k = case.pop("settings"), case.pop("class")
     g = guide.Guide({name: t.double() for name, t in load(base64.b64decode(case.pop("file"))).items()}, s, encoder=case.pop("encoder"))
     go = {name: torch.tensor(values) for name, values in case.items()}
+    g.attributes = go["attributes"]
     if g.encoder:
         boxes = iter(go["boxes"].split(s["steering"]["cohort"]))
         g.encoder.boxes = lambda n, randn: next(boxes)
@@ -64,7 +66,7 @@ func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.S
 		}
 		fit.setGains(slices.Clone(fit.deviations), 0)
 		m.known[1] = 1
-		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights, m.offsets} {
+		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights, m.offsets, m.effects.Means, m.effects.Basis, m.effects.Weights} {
 			random.Normals(values)
 		}
 		copy(m.proportions, []float32{0, 0, 0.3, 0.7})
@@ -95,7 +97,7 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 			linalg.Scale(targets[i], 0.2)
 		}
 	}
-	r := randomRelease(t, s, encoder, random)
+	r, rows := randomRelease(t, s, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
 		image := make([]float32, shape.Len())
@@ -119,15 +121,15 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 	}
 	vectors, extracting := e.Extract(t.Context(), 1, func(int) statistics.Example { return statistics.Example{Image: image} })
 	file, encoding := r.encode()
-	cohorts := []sampler.Cohort{{Class: class, Images: finished, Targets: targets, Random: phasetest.Random(1)}}
-	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared}}),
+	cohorts := []sampler.Cohort{{Class: class, Images: finished, Attributes: rows, Targets: targets, Random: phasetest.Random(1)}}
+	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared, Attributes: rows}}),
 		passes.Finish(t.Context(), cohorts), passes.Enlarge(t.Context(), cohorts))
 	if err != nil {
 		t.Fatal(err)
 	}
 	features := m.standardise(vectors[0], vectors[0])
 	return map[string]any{
-		"file": file, "settings": s, "class": class, "encoder": folder, "image": image, "features": features,
+		"file": file, "settings": s, "class": class, "attributes": rows, "encoder": folder, "image": image, "features": features,
 		"logits": m.Logits(make([]float32, logistic.Inputs(m.dim)), features),
 		"starts": starts, "targets": targets, "grain": grain, "boxes": append(boxes, make([]float32, 4)), "prepared": prepared, "finished": finished,
 	}
@@ -153,6 +155,7 @@ func TestPyTorchSteersAlike(t *testing.T) {
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth, Components: 2}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Components: 2}, 1, vittest.WithOwnPixels(t, 1)),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Tokens: new(tokens.Settings)}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Tokens: new(tokens.Settings), Attributes: phasetest.Binary(2), Effects: defaultEffects}, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

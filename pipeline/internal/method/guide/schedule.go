@@ -14,8 +14,9 @@ import (
 type schedule struct {
 	settings
 	phase.Fields
-	mechanism plan.Mechanism
-	trainings []*training
+	mechanism   plan.Mechanism
+	trainings   []*training
+	coordinator *phase.Coordinator // nil on a worker
 }
 
 // divideSteps gives each kind its share, and the first what rounding leaves.
@@ -99,7 +100,13 @@ func (s *schedule) Update(step int, sum []float32) error {
 	if err := phase.CheckStep(s.mechanism, next, step, sum); err != nil {
 		return err
 	}
-	s.trainings[s.current()].update(sum)
+	t := s.trainings[s.current()]
+	if t.step == 0 {
+		if err := t.effects.SetDesign(s.coordinator); err != nil {
+			return err
+		}
+	}
+	t.update(sum)
 	return nil
 }
 

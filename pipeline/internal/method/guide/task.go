@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
@@ -34,6 +35,7 @@ type guideTask struct {
 type source struct {
 	*training
 	phase.Prefetcher
+	row     func(image int) attributes.Row
 	coins   phase.Coins
 	codes   *phase.Cache[uint8]   // the quantised features
 	encoded *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains; else nil
@@ -70,7 +72,7 @@ func (t *guideTask) newSource(of *training) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &source{training: of, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
+	s := &source{training: of, row: w.Row, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
 	s.Prefetcher = phase.Prefetcher{Extractor: e, Data: w.Data, Missing: s.missing, Blocks: task.Blocks{Mechanism: t.schedule.mechanism, Units: w.Units, Threads: w.Threads, Unit: s.unit}}
 	if of.Slow {
 		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)

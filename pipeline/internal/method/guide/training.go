@@ -16,6 +16,7 @@ const (
 	centreStage    stage = iota // all features, which centre and whiten them
 	deviationStage              // their absolute values, which give the gains
 	meanStage                   // each class's features
+	effectStage                 // what the class leaves of them, times the attributes
 	descentStage                // the classifier's gradient
 )
 
@@ -33,16 +34,19 @@ type training struct {
 	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
 	clustering clustering
-	velocity   []float32 // as the weights
-	shares     []float32 // of the classes among the units
-	tallies    []float32 // see validate
+	products   clipped.Totals // of the effectStage
+	velocity   []float32      // as the weights
+	shares     []float32      // of the classes among the units
+	tallies    []float32      // see validate
 }
 
 // classDim is the length of a sum by class: of the means, or of the gradient and the tallies.
 func (m *model) classDim() int { return max(clipped.Dim(m.classes, m.dim), len(m.Weights)+m.classes) }
 
 // sumDim is that of the longest sum.
-func (m *model) sumDim() int { return max(m.classDim(), clipped.Dim(m.classes*m.components, m.dim)) }
+func (m *model) sumDim() int {
+	return max(m.classDim(), clipped.Dim(m.classes*m.components, m.dim), clipped.Dim(1, m.effectWidth))
+}
 
 func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *training {
 	floats := func(n int) []float32 { return make([]float32, n) }
@@ -52,7 +56,12 @@ func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *trainin
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
 	centred := p.centreSteps(m, part)
-	t.ends = [...]int{centred, centred + 1, max(centred+2, part.Steps-int(p.descent*float64(part.Steps-centred)))}
+	descent := max(centred+2, part.Steps-int(p.descent*float64(part.Steps-centred)))
+	t.ends = [...]int{centred, centred + 1, descent, descent}
+	if !m.effects.Empty() { // they take half of the means' steps, and a third of the classifier's
+		t.ends[meanStage], t.ends[effectStage] = (centred+2+descent)/2, descent+(part.Steps-descent)/3
+		t.products.Rows = floats(clipped.Dim(1, m.effectWidth))
+	}
 	t.initClustering()
 	return t
 }
@@ -62,6 +71,9 @@ func (t *training) fields() phase.Fields {
 	fields := append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
 	if t.components > 0 {
 		fields = append(append(fields, t.clustering.Fields()...), &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
+	}
+	if !t.effects.Empty() {
+		fields = append(fields, t.products.Fields()...)
 	}
 	return append(fields, fieldsOf(t.tensors())...)
 }
@@ -87,9 +99,9 @@ func (t *training) stage() stage {
 
 func (t *training) done() bool { return int(t.step) >= t.mechanism.Steps }
 
-// informative reports that the means are there and, unless nothing validates it, that the classifier knows a class.
+// informative reports that the means are there and, unless nothing validates it or attributes need them, that the classifier knows a class.
 func (t *training) informative() bool {
-	return t.stage() == descentStage && (t.direct || t.classes == 1 || t.steered() > 0)
+	return t.stage() == descentStage && (t.direct || t.classes == 1 || !t.effects.Empty() || t.steered() > 0)
 }
 
 func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
@@ -105,6 +117,9 @@ func (t *training) estimator() clipped.Means {
 // broadcast is all of the state that the workers read in the next step.
 func (t *training) broadcast() phase.Fields {
 	fields := slices.Concat(phase.Fields{&t.step, &t.totals.Radius}, fieldsOf(t.Fitted), phase.Fields{t.centre, t.gains, t.emphasis, t.Pooled})
+	if t.stage() == effectStage {
+		fields = append(fields, &t.products.Radius, t.means, t.effects.Means, t.effects.Basis)
+	}
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
@@ -120,6 +135,8 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 	case len(images) == 0:
 	case stage == descentStage:
 		t.gradient(dst, images, touch, r)
+	case stage == effectStage:
+		t.contributeEffects(dst, images, touch, r)
 	case t.clusters():
 		t.contributeByComponent(dst, images, touch, r)
 	case stage == meanStage:
@@ -156,9 +173,12 @@ func (t *training) update(sum []float32) {
 		}
 		if int(t.step)+1 == t.ends[meanStage] {
 			t.setMeans(e)
+			t.products.Radius = e.Radius
 		} else if int(t.step)+1 == t.clustering.from {
 			t.split()
 		}
+	case effectStage:
+		t.updateEffects(sum)
 	case descentStage:
 		t.descend(sum[:len(t.Weights)])
 		t.tally(sum[len(t.Weights):][:t.classes])

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"fmt"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
@@ -11,6 +12,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -25,12 +27,12 @@ type distribution interface {
 	fmt.Stringer
 	Dims() (classes int, image device.Shape)
 	// Start draws an image from -1 to 1. ordinal counts those of its class.
-	Start(class, ordinal int, random *draws.Stream) (image []float32, contrast float32)
+	Start(class, ordinal int, row attributes.Row, random *draws.Stream) (image []float32, contrast float32)
 }
 
 func (m *model) Dims() (int, device.Shape) { return m.Classes, m.shape() }
 
-func (m *model) Start(class, _ int, random *draws.Stream) ([]float32, float32) {
+func (m *model) Start(class, _ int, _ attributes.Row, random *draws.Stream) ([]float32, float32) {
 	return m.sample(class, random)
 }
 
@@ -71,10 +73,14 @@ func open(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler
 		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", classes, shape)
 	}
 	l := link{d, shape, recipe.Mixture.Noise}
-	if m, ok := d.(*joint.Model); ok {
-		return jointLink{l, m}, nil
+	switch m, ok := d.(*joint.Model); {
+	case !ok:
+		return l, nil
+	case m.HasTargets():
+		return jointLink{l, m}, effects.Check(m.Attributes, g)
+	default:
+		return l, effects.Check(m.Attributes, g)
 	}
-	return l, nil
 }
 
 func describe(content []byte) (string, error) {
@@ -89,13 +95,13 @@ func describe(content []byte) (string, error) {
 }
 
 func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) {
-	image, contrast := l.distribution.Start(r.Class, c.Ordinal(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
+	image, contrast := l.distribution.Start(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
 	r.Start, r.From = image, c.Timestep(l.noise, float64(contrast))
 }
 
 // Target repeats the draw of Start.
 func (l jointLink) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) []float32 {
-	return l.model.Target(r.Class, c.Ordinal(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
+	return l.model.Target(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {

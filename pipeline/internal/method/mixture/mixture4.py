@@ -12,6 +12,8 @@ POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 LAYOUT_END = 0.3  # that share, where a refinement follows
 STRATA, STRIDE = 16, 7  # in format 5, consecutive images of a class take their components from different strata
+MAX_SHIFT = 100  # the factor by which attributes may change a component's share
+BUMP_WIDTH, MIN_BUMP_CELLS = 0.07, 0.55  # the standard deviation of a finding, in sides and in cells of a grid
 
 
 def dct_matrix(n: int) -> Tensor:
@@ -58,24 +60,52 @@ def draw4(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, ran
     return *images_of(mixture, shape, features), None
 
 
-def draw5(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor]) -> tuple[Tensor, Tensor, Tensor]:
+def bumps(grid: Sequence[int], places: Tensor) -> Tensor:
+    """The DCT of Gaussians of height 1, less their means. Places are from -1 to 1."""
+    down, across = (
+        (-((torch.arange(n) + 0.5 - (places[:, axis, None] + 1) * n / 2) / max(BUMP_WIDTH * n, MIN_BUMP_CELLS)).square() / 2).exp() @ dct_matrix(n).T
+        for axis, n in enumerate(grid)
+    )
+    return F.pad((down[:, :, None] * across[:, None]).flatten(1)[:, 1:], (1, 0))
+
+
+def findings(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor]) -> Tensor:
+    """The terms of each class's finding at a random place."""
+    token, colour, centre, reach = mixture["findings"][classes].tensor_split([-4 - shape[0], -4, -2], 1)
+    places = centre + reach * (2 * torch.special.ndtr(randn(len(classes), 2)) - 1)
+    pixels, tokens = colour[:, :, None] * bumps(shape[1:], places)[:, None], bumps(mixture["grid"].long().tolist(), places)[:, :, None] * token[:, None]
+    return torch.cat([pixels.flatten(1), tokens.flatten(1)], 1)
+
+
+def draw5(
+    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor], attributes: Tensor | None = None,
+) -> tuple[Tensor, Tensor, Tensor]:
     """Images, their contrasts, and the DCT of their maps of tokens without its trailing zeros."""
     n, varying, size, order = len(classes), len(mixture["factor"]), math.prod(shape), mixture["terms"].long()
     ordinals = F.one_hot(classes).cumsum(0).gather(1, classes[:, None]) - 1
-    components = (mixture["shares"][classes].cumsum(1)[:, :-1] <= (ordinals * STRIDE % STRATA + torch.special.ndtr(randn(n, 1))) / STRATA).sum(1)
-    terms = torch.zeros(n, int(order.max()) + 1)
-    terms[:, order] = mixture["means"][components] + mixture["offsets"][classes]
+    shares, offsets = mixture["shares"][classes], mixture["offsets"][classes]
+    if attributes is not None and "effects" in mixture:
+        means = mixture["attribute_means"][classes]
+        indicators = torch.zeros_like(means).scatter(1, attributes + mixture["attribute_starts"].long(), 1)
+        effects, shifts = ((indicators - means) @ mixture["attribute_basis"].T @ mixture["effects"]).tensor_split([len(order)], 1)
+        shares, offsets = F.normalize((shares + shifts).clamp(shares / MAX_SHIFT, shares * MAX_SHIFT), p=1), offsets + effects
+    components = (shares.cumsum(1)[:, :-1] <= (ordinals * STRIDE % STRATA + torch.special.ndtr(randn(n, 1))) / STRATA).sum(1)
+    terms = torch.zeros(n, max(size, int(order.max()) + 1))
+    terms[:, order] = mixture["means"][components] + offsets
     terms[:, order[:varying]] += mixture["spreads"][components, None] * randn(n, varying) @ mixture["factor"]
+    if "findings" in mixture:
+        found = findings(mixture, shape, classes, randn)
+        terms = found + F.pad(terms, (0, found.shape[1] - terms.shape[1]))
     images = torch.einsum("npuv,pc,uy,vx->ncyx", terms[:, :size].reshape(n, *shape), *map(dct_matrix, shape))
     return images.clamp(-1, 1), images.var((2, 3), correction=0).mean(1).sqrt(), terms[:, size:]
 
 
 def draw(
     mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor],
-    alpha_bar: Tensor, noise: float, end: int, replicated: bool,
+    alpha_bar: Tensor, noise: float, end: int, replicated: bool, attributes: Tensor | None = None,
 ) -> tuple[Tensor, Tensor, Tensor | None]:
     """Samples, the timestep below end to which each is noised (-1 where it stays as it is), and in format 5 their targets for the guide."""
-    images, contrast, targets = (draw5 if "terms" in mixture else draw4)(mixture, shape, classes, randn)
+    images, contrast, targets = draw5(mixture, shape, classes, randn, attributes) if "terms" in mixture else draw4(mixture, shape, classes, randn)
     first = first_timesteps(alpha_bar, noise * contrast, end, replicated)
     return images, first if noise else torch.full_like(first, -1), targets
 
@@ -117,7 +147,7 @@ def refine(
 def link(job: Any, mixture: dict[str, Tensor], settings: dict[str, Any]) -> None:
     """Makes an exported pipeline start from the mixture."""
     alpha_bar, prediction = job.scheduler.alphas_cumprod, job.scheduler.config.prediction_type
-    start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey)
+    start, first, job.targets = draw(mixture, settings["shape"], job.classes, job.randn, alpha_bar, settings["noise"], settings["end"], job.grey, job.attributes)
     strength = settings["refine_noise"]
     job.denoise = lambda predict, noise: denoise(predict, job.prepare(start), first, noise, alpha_bar, job.steps, prediction, strength > 0)
     if strength:

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
@@ -29,6 +30,11 @@ const (
 
 // Method registers the phase, and the file of all formats.
 var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.EveryStage}, Variants: []phase.Method{joint.Method}}
+
+// After is Method, which is also audited on the attributes that an earlier method counts.
+func After(labels phase.Method) phase.Method {
+	return effects.Audited(Method, labels, name, joint.AuditedOnPixels)
+}
 
 type mixturePhase struct {
 	phase.Info

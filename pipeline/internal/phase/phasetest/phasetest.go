@@ -48,12 +48,13 @@ func FitUnits(t testing.TB, method phase.Method, spec config.RunSpec, data datas
 	t.Helper()
 	c, h, w := data.Shape()
 	spec.Data.NominalSize, spec.Privacy.Delta = units.Len(), 1e-5
-	p, err := method.New(&phase.Run{Spec: &spec, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{c, h, w}}}})
+	labelled, _ := data.(Labelled)
+	p, err := method.New(&phase.Run{Spec: &spec, Attributes: labelled.Schema, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{c, h, w}}}})
 	must(t, err)
 	m := p.About().Mechanisms[0]
-	task, err := p.Task(m, &phase.Worker{Data: data, Units: units, Device: cpu.New()})
+	task, err := p.Task(m, &phase.Worker{Data: data, Units: units, Attributes: labelled.Row, Device: cpu.New()})
 	must(t, err)
-	learner, err := p.Learner(m, nil)
+	learner, err := p.Learner(m, labelled.Coordinator())
 	must(t, err)
 	fit, noise, ids := learner.(*phase.Fit), Random(-1), make([]uint32, units.Len())
 	for i := range ids {

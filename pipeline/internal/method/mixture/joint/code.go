@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
-// An image's terms are the DCT of its thumbnail, along the channels too, and then that of its map of tokens.
+// An image's terms are the DCT of its thumbnail, along the channels too, and then, given an encoder, that of its map of tokens.
 // Its code is the terms that vary most in any kind of image, weighted.
 
 const (
@@ -38,7 +38,7 @@ func newCoder(s spec) *coder {
 	image := s.shape()
 	ranks, weights := make([]float32, image.Len()+s.Map.Len()), slices.Repeat([]float32{1}, image.Len()+s.Map.Len())
 	// Both parts have about the norm of one token.
-	linalg.Scale(weights, 1/linalg.Sqrt(float32(s.Map.Grid[0]*s.Map.Grid[1])))
+	linalg.Scale(weights[image.Len():], 1/linalg.Sqrt(float32(s.Map.Grid[0]*s.Map.Grid[1])))
 	for i := range image.Len() {
 		ranks[i] = frequency(i, image.H, image.W)
 		if weights[i] = float32(3.5 * linalg.Sqrt((ranks[i]+0.03)/float32(image.Len()))); i >= image.H*image.W {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
@@ -20,12 +21,16 @@ import (
 
 var square = device.Shape{C: 1, H: 12, W: 12}
 
+func mixtureAt(epsilon float64, components int) config.RunSpec {
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Share: 0.5, Components: components}}
+}
+
 func fitted(t testing.TB, epsilon float64, components int, data dataset.Dataset, after func(*phase.Fit)) ([]byte, *Model) {
 	t.Helper()
 	file := phasetest.Fit(t, phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
 		r.Encoder = vit.Random(1)
-		return newPhase(r)
-	}}, config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Share: 0.5, Components: components}}, data, after)
+		return calibrate(r, 0)
+	}}, mixtureAt(epsilon, components), data, after)
 	m, err := Decode(file)
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +75,7 @@ func TestClassesShareViewsThatDoNotBlend(t *testing.T) {
 		var left, firstRow [2]float32
 		targets := map[bool][][]float32{}
 		for i := range 2 * samples {
-			image, _ := m.Start(i%2, i/2, phasetest.Random(i))
+			image, _ := m.Start(i%2, i/2, nil, phasetest.Random(i))
 			side := leaning(image)
 			if linalg.Abs(side) < 0.6 {
 				blended++
@@ -79,7 +84,7 @@ func TestClassesShareViewsThatDoNotBlend(t *testing.T) {
 				left[i%2] += 1.0 / samples
 			}
 			firstRow[i%2] += linalg.Sum(image[:square.W]) / float32(samples*square.W)
-			targets[side > 0] = append(targets[side > 0], m.Target(i%2, i/2, phasetest.Random(i)))
+			targets[side > 0] = append(targets[side > 0], m.Target(i%2, i/2, nil, phasetest.Random(i)))
 		}
 		if (blended > samples/8) != (components == 1) {
 			t.Errorf("with %d components, %d of %d samples blend the views", components, blended, 2*samples)
@@ -101,11 +106,54 @@ func TestClassesShareViewsThatDoNotBlend(t *testing.T) {
 	}
 }
 
+// There is no encoder. One attribute is the view, and is often unknown. Two brighten a row each, and never occur together.
+func TestEffectsAddUpToACombinationThatNoImageHas(t *testing.T) {
+	const samples, brighter = 64, 0.2
+	views, drawn := twoViews(t, 2400), 0
+	rows := make([]attributes.Row, views.Len())
+	images := phasetest.Images(t, square, 1, views.Len(), func(int) []float32 {
+		image, row := phase.Levels(views.Image(drawn)), make(attributes.Row, 3)
+		if drawn%7 < 2 {
+			row[0] = attributes.Unknown
+		} else if leaning(image) > 0 {
+			row[0] = 1
+		}
+		if j := drawn % 9; j == 1 || j == 2 {
+			row[j] = 1
+			linalg.AddScaled(image[4*j*square.W:][:square.W], brighter, slices.Repeat([]float32{1}, square.W))
+		}
+		rows[drawn], drawn = row, drawn+1
+		return image
+	})
+	m, err := Decode(phasetest.Fit(t, Method, mixtureAt(20, 2), phasetest.Labelled{Dataset: images, Schema: phasetest.Binary(3), Row: func(i int) attributes.Row { return rows[i] }}, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range []attributes.Row{{0, 0, 0}, {1, 1, 0}, {0, 1, 1}} {
+		var shown [3]float32
+		for i := range samples {
+			image, _ := m.Start(0, i, row, phasetest.Random(i))
+			if leaning(image) > 0 {
+				shown[0] += 1.0 / samples
+			}
+			for j := 1; j < 3; j++ {
+				shown[j] += linalg.Sum(image[4*j*square.W:][:square.W]) / float32(square.W) / (brighter * samples)
+			}
+		}
+		for j, value := range row {
+			if linalg.Abs(shown[j]-float32(value)) > 0.25 {
+				t.Errorf("samples with the attributes %v show %v", row, shown)
+			}
+		}
+	}
+}
+
 func TestAFitGoesOnFromAnyStep(t *testing.T) {
-	data := twoViews(t, 40)
+	data := phasetest.Labelled{Dataset: twoViews(t, 40), Schema: phasetest.Binary(1), Row: func(i int) attributes.Row { return attributes.Row{int16(i%3 - 1)} }}
 	want, _ := fitted(t, 20, 4, data, nil)
 	got, _ := fitted(t, 20, 4, data, func(f *phase.Fit) {
 		restored := newFit(f.Estimator.(*fit).spec, f.Mechanism)
+		restored.coordinator = data.Coordinator()
 		if err := restored.SetState(f.State()); err != nil {
 			t.Fatal(err)
 		}
@@ -118,22 +166,25 @@ func TestAFitGoesOnFromAnyStep(t *testing.T) {
 
 func TestDegenerateImagesGiveNumbers(t *testing.T) {
 	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
-		fitted(t, epsilon, 5, data, func(f *phase.Fit) {
+		check := func(f *phase.Fit) {
 			file, err := f.Encode()
 			m, damaged := Decode(file)
 			if err != nil || damaged != nil {
 				t.Fatal(err, damaged)
 			}
-			if image, contrast := m.Start(0, 0, phasetest.Random(1)); !linalg.Clamp(append(image, contrast), 1) {
+			if image, contrast := m.Start(0, 0, make(attributes.Row, len(m.Attributes)), phasetest.Random(1)); !linalg.Clamp(append(image, contrast), 1) {
 				t.Fatalf("a sample is %v", image)
 			}
-		})
+		}
+		fitted(t, epsilon, 5, data, check)
+		unknown := phasetest.Labelled{Dataset: data, Schema: phasetest.Binary(2), Row: func(int) attributes.Row { return attributes.Row{0, attributes.Unknown} }}
+		phasetest.Fit(t, Method, mixtureAt(epsilon, 5), unknown, check)
 	})
 }
 
 func randomModel() *Model {
-	m := newModel(spec{Shape: [3]int{3, 5, 8}, Map: tokenmap.Shape{Layers: []int{1}, Channels: 16, Grid: [2]int{2, 3}}, Classes: 2, Components: 3, Varying: 20})
-	for i, values := range [][]float32{m.means, m.offsets, m.factor, m.spreads} {
+	m := newModel(spec{Shape: [3]int{3, 5, 8}, Map: tokenmap.Shape{Layers: []int{1}, Channels: 16, Grid: [2]int{2, 3}}, Classes: 2, Components: 3, Varying: 20, Findings: true, Attributes: phasetest.Binary(2)})
+	for i, values := range [][]float32{m.means, m.offsets, m.factor, m.spreads, m.findings, m.effects.Means, m.effects.Basis, m.effects.Weights} {
 		phasetest.Random(i).Normals(values)
 		linalg.Scale(values, 0.3)
 	}
@@ -153,7 +204,7 @@ func FuzzDecode(f *testing.F) {
 		m.terms[0] = term
 		file, _ := Container.Encode(json.RawMessage(settings), m.tensors())
 		if decoded, err := Decode(file); err == nil { // it may fail, but not panic
-			decoded.Start(0, 0, phasetest.Random(1))
+			decoded.Start(0, 0, make(attributes.Row, len(decoded.Attributes)), phasetest.Random(1))
 		}
 	})
 }
@@ -162,9 +213,9 @@ const sampledInPyTorch = `
 import base64, json, sys, torch, mixture4
 from safetensors.torch import load
 file, shape, *rows = json.load(sys.stdin)
-uniform, z, *wanted = map(torch.tensor, rows)
-draws = iter([torch.special.ndtri(uniform), z])
-for got, want in zip(mixture4.draw5(load(base64.b64decode(file)), shape, torch.arange(len(z)) % 2, lambda *_: next(draws)), wanted):
+attributes, uniform, z, places, *wanted = map(torch.tensor, rows)
+draws = iter([torch.special.ndtri(uniform), z, torch.special.ndtri(places)])
+for got, want in zip(mixture4.draw5(load(base64.b64decode(file)), shape, torch.arange(len(z)) % 2, lambda *_: next(draws), attributes), wanted):
     torch.testing.assert_close(got.flatten(), want.flatten(), atol=1e-4, rtol=0)
 `
 
@@ -174,16 +225,18 @@ func TestPyTorchSamplesAlike(t *testing.T) {
 		t.Skip("set DPLODA_PYTHON to a Python with torch and safetensors to run this test")
 	}
 	m := randomModel()
-	var uniform, z, images, contrasts, targets [][]float32
+	var rows []attributes.Row
+	var uniform, z, places, images, contrasts, targets [][]float32
 	for i := range 8 {
 		random := phasetest.Random(i)
 		uniform, z = append(uniform, []float32{float32(random.Float64())}), append(z, make([]float32, m.Varying))
 		random.Normals(z[i])
-		image, contrast := m.Start(i%2, i/2, phasetest.Random(i))
-		images, contrasts, targets = append(images, image), append(contrasts, []float32{contrast}), append(targets, m.Target(i%2, i/2, phasetest.Random(i)))
+		rows, places = append(rows, attributes.Row{int16(i / 2 % 2), int16(i / 4)}), append(places, []float32{float32(random.Float64()), float32(random.Float64())})
+		image, contrast := m.Start(i%2, i/2, rows[i], phasetest.Random(i))
+		images, contrasts, targets = append(images, image), append(contrasts, []float32{contrast}), append(targets, m.Target(i%2, i/2, rows[i], phasetest.Random(i)))
 	}
 	file, encoding := Container.Encode(m.spec, m.tensors())
-	input, err := json.Marshal([]any{file, m.Shape, uniform, z, images, contrasts, targets})
+	input, err := json.Marshal([]any{file, m.Shape, rows, uniform, z, places, images, contrasts, targets})
 	if err != nil || encoding != nil {
 		t.Fatal(err, encoding)
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/vit"
@@ -27,6 +28,7 @@ type jointTask struct {
 	phase.Prefetcher
 	fit        *fit
 	compile    func() (*statistics.Extractor, error)
+	row        func(image int) attributes.Row
 	thumbnails dataset.Dataset
 	codes      *phase.Cache[byte]
 	coins      phase.Coins
@@ -34,12 +36,17 @@ type jointTask struct {
 }
 
 func (p *jointPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	projection, err := p.projection()
 	t := &jointTask{
-		fit: newFit(p.spec, m), compile: func() (*statistics.Extractor, error) { return p.extractor(projection, w) },
-		thumbnails: w.Thumbnails(p.run.Base), codes: phase.NewCache[byte](w.Data.Len(), termBytes*p.spec.codeLen()), coins: w.Coins(name), fraction: p.run.ThinningTo(m, maxSignal),
+		fit: newFit(p.spec, m), row: w.Row, thumbnails: w.Thumbnails(p.run.Base),
+		codes: phase.NewCache[byte](w.Data.Len(), termBytes*p.spec.codeLen()), coins: w.Coins(name), fraction: p.fraction(m),
 	}
 	t.Prefetcher = phase.Prefetcher{Data: w.Data, Missing: t.missing, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit}}
+	if !p.spec.HasTargets() {
+		t.Blocks.SetState = t.fit.broadcast().SetState
+		return phase.CachedTask{Blocks: &t.Blocks, Caches: []worker.Dropper{t.codes}}, nil
+	}
+	projection, err := p.projection()
+	t.compile = func() (*statistics.Extractor, error) { return p.extractor(projection, w) }
 	return t, err
 }
 
@@ -95,5 +102,5 @@ func (t *jointTask) add(image int, row func(group int) []float32) {
 	code := make([]float32, len(rounded)/termBytes)
 	defer clear(code)
 	_ = floatbits.AddBFloat16(code, 1, rounded) // the lengths agree
-	t.fit.contribute(code, t.Data.Label(image), row)
+	t.fit.contribute(code, t.Data.Label(image), t.row(image), row)
 }

@@ -52,6 +52,29 @@ func (f *fit) Update(step int, sum []float32) error {
 		f.setComponents(e)
 	case offsetStage:
 		f.setOffsets(e)
+		for class, offset := range f.rows(f.offsets) {
+			f.search.seed(class, f.termsOf(offset))
+		}
+		if err := f.effects.SetDesign(f.coordinator); err != nil {
+			return err
+		}
+	case detectorStage:
+		f.search.moveDetectors(e.Mean(0, 1))
+	case findingStage:
+		f.search.setFindings(e)
+	case effectStage:
+		mean, noise := e.Mean(0, 1)
+		f.effects.Solve(mean, noise, f.norm, shrinkage.Structure{Ends: append(f.bands().Ends, f.codeLen()+f.Components)})
+	}
+	switch next := f.stage().kind; {
+	case next == s.kind:
+	case next == detectorStage:
+		radius = detectionRadius
+	case next == findingStage:
+		radius = findingRadius
+	case next == effectStage:
+		radius = f.norm
+	case next == covarianceStage:
 		radius = varyingShare * f.norm * f.norm
 	}
 	e.Reset(radius)
@@ -109,9 +132,9 @@ func (f *fit) seedCentroids(covariance []float32) float32 {
 	}
 	f.random().Normals(f.centroids)
 	for k := range f.Components {
-		linalg.Multiply(f.centroid(k), f.centroid(k), linalg.Scaled(nearCentre, deviations[:latentDim]))
+		linalg.Multiply(f.centroid(k), f.centroid(k), linalg.Scaled(nearCentre, deviations[:f.latentDim()]))
 	}
-	return linalg.Norm(deviations[:latentDim])
+	return linalg.Norm(deviations[:f.latentDim()])
 }
 
 // moveCentroids also lets those with few units, whose means would be noise, split the largest components.
@@ -185,6 +208,12 @@ func (f *fit) Encode() ([]byte, error) {
 	}
 	for _, mean := range f.rows(m.means) {
 		linalg.AddScaled(mean, 1, centre)
+	}
+	m.findings, m.effects.Means, m.effects.Basis = f.search.findings, f.effects.Means, f.effects.Basis
+	copy(m.effects.Weights, f.effects.Weights)
+	for row := range slices.Chunk(m.effects.Weights, len(restore)+f.Components) {
+		linalg.Multiply(row[:len(restore)], row[:len(restore)], restore)
+		linalg.Scale(row[len(restore):], 1/max(membershipWeight*f.norm, 1e-12))
 	}
 	return Container.Encode(m.spec, m.tensors())
 }

@@ -1,0 +1,61 @@
+package joint
+
+import (
+	"github.com/dploda/dploda/internal/numeric/dct"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/model/draws"
+)
+
+// A finding, such as a tumour, lies elsewhere in each image, so no mean map shows it. It is modelled as a Gaussian
+// bump in the thumbnail and the map. Its values are the bump's token, its colour, and the mean and the range of its place.
+
+func (s spec) findingLen() int { return s.Map.Channels + s.Shape[0] + 4 }
+
+// findingClasses is the number of classes that have room for a finding.
+func (s spec) findingClasses() int {
+	if s.Findings {
+		return s.Classes
+	}
+	return 0
+}
+
+// A bump's standard deviation is bumpWidth of a side, and at least minBumpCells of a grid.
+const bumpWidth, minBumpCells = 0.07, 0.55
+
+// bump is the DCT of a Gaussian of height 1 on a grid, less its mean. A place is from -1 to 1.
+func bump(grid [2]int, place [2]float32) (terms []float32) {
+	var axes [2][]float32
+	for axis, n := range grid {
+		axes[axis] = make([]float32, n)
+		width := max(bumpWidth*float32(n), minBumpCells)
+		for i := range n {
+			z := (float32(i) + 0.5 - float32((place[axis]+1)*float32(n)/2)) / width
+			for k := range n {
+				axes[axis][k] += float32(linalg.Exp(max(-z*z/2, -30)) * dct.Basis(k, i, n))
+			}
+		}
+	}
+	for _, v := range axes[0] {
+		terms = append(terms, linalg.Scaled(v, axes[1])...)
+	}
+	terms[0] = 0
+	return terms
+}
+
+// addFinding draws a place, and adds the class's finding to a sample's terms.
+func (m *Model) addFinding(terms []float32, class int, random *draws.Stream) {
+	channels, image := m.Map.Channels, m.shape()
+	finding := m.findings[class*m.findingLen():][:m.findingLen()]
+	token, colour, places := finding[:channels], finding[channels:][:image.C], finding[channels+image.C:]
+	var place [2]float32
+	for axis := range place {
+		place[axis] = places[axis] + float32(places[2+axis]*float32(random.Uniform(-1, 1)))
+	}
+	plane := bump([2]int{image.H, image.W}, place)
+	for c, height := range colour {
+		linalg.AddScaled(terms[c*len(plane):][:len(plane)], height, plane)
+	}
+	for i, v := range bump(m.Map.Grid, place) {
+		linalg.AddScaled(terms[image.Len()+i*channels:][:channels], v, token)
+	}
+}
