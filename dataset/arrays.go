@@ -266,7 +266,7 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 }
 
 func severalLabels(shape []int) error {
-	return fmt.Errorf("has the shape %v with none or several labels for an image; each image has one class: save one whole number or word for each", shape)
+	return fmt.Errorf("has the shape %v with none or several labels for an image; each image has one class: save one whole number or word for each, or pass multi-hot arrays to fit in Python", shape)
 }
 
 // words reads labels in words and numbers them in the order of the names.

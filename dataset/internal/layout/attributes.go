@@ -111,7 +111,7 @@ func describe(c attributes.Column) string {
 	text := "one of " + all(c.Levels())
 	switch c.Kind {
 	case attributes.Binary:
-		if text = fmt.Sprintf("no (%q) or yes (%q)", c.Values[0], c.Values[1]); c.Values[0] == "0" {
+		if text = fmt.Sprintf("binary, %q or %q", c.Values[0], c.Values[1]); c.Values[0] == "0" {
 			text += "; -1 means " + cmp.Or(c.Uncertain, attributes.UnknownWord)
 		}
 	case attributes.Items:

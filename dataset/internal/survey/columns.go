@@ -127,6 +127,7 @@ func (f *tableFacts) propose(given layout.Table) *Proposal {
 		}
 	}
 	if given.Label != "" {
+		p.lacksLabel = !hasColumn(f.source, given.Label)
 		return p
 	}
 	if len(called) == 0 && len(ones) > 1 {

@@ -69,8 +69,7 @@ func (c *labelColumn) guessKind(all attributes.Column) {
 		c.Kind = attributes.Items
 	case separator != "" && !strings.Contains(strings.Join(v, ""), separator):
 		c.Kind, c.Separator = attributes.Items, separator
-		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "several labels in a cell", Remedy: "correct these cells, or say " + c.flag("separator", separator),
-			Images: c.with(func(cell string) bool { return strings.Contains(cell, separator) })})
+		c.publishSeparator(known)
 	case len(v) == 2 && truth(v[0]) == 1 && (truth(v[1]) == 0 || v[1] == "-1"):
 		c.Kind, c.Values = attributes.Binary, []string{v[1], v[0]}
 	case len(v) == 2 && truth(v[1]) == 1 && (truth(v[0]) == 0 || v[0] == "-1"),
@@ -89,9 +88,24 @@ func (c *labelColumn) guessKind(all attributes.Column) {
 	inherit(&c.Other, all.Other)
 }
 
+// publishSeparator notes the cells that make the column a list: those with several items, and any that it cannot do without.
+func (c *labelColumn) publishSeparator(known []string) {
+	g := Guess{Column: c.Name, What: "cells that make it a list", Remedy: "correct these cells, or say " + c.flag("separator", c.Separator),
+		Images: c.with(func(cell string) bool { return strings.Contains(cell, c.Separator) })}
+	c.guesses = append(c.guesses, g)
+	if len(known) > attributes.MaxIndicators { // it is no category either way
+		return
+	}
+	for i, cell := range known {
+		if g.Images = c.images[cell]; separatorOf(slices.Concat(known[:i], known[i+1:])) != c.Separator {
+			c.guesses = append(c.guesses, g)
+		}
+	}
+}
+
 // isClass decides that of the first label, which the owner may have named, and which may be the only one.
 func (c *labelColumn) isClass(named, only bool) bool {
-	if c.declared || c.Kind == attributes.Items {
+	if c.declared || c.Kind == attributes.Items || c.Kind == attributes.Binary && c.Empty+c.Uncertain != "" {
 		return false
 	}
 	g := Guess{Column: c.Name, What: "empty or uncertain cells", Images: c.with(c.unknown),

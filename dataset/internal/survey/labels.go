@@ -120,6 +120,10 @@ func (p *Proposal) labelNames(rows *table.Table) (names []string, _ error) {
 	return names, nil
 }
 
+func hasColumn(t *table.Table, pattern string) bool {
+	return pattern != "" && slices.ContainsFunc(t.Columns, func(name string) bool { return matchesColumn(pattern, name) })
+}
+
 func matchesColumn(pattern, name string) bool {
 	fits, _ := path.Match(pattern, strings.ReplaceAll(name, "/", " "))
 	return fits || strings.EqualFold(pattern, name)

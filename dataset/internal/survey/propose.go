@@ -31,7 +31,8 @@ type Proposal struct {
 
 	Evidence Evidence // for Layout.Attributes
 
-	given Given
+	given      Given
+	lacksLabel bool // its table has no column of the name given
 }
 
 // Given is what the owner has said beside the layout.

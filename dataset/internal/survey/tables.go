@@ -54,7 +54,7 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	s.images = slices.DeleteFunc(slices.Clone(all), func(f datadir.File) bool { return !datadir.MayBeImage(f.Path) })
 	s.hasTrain = slices.ContainsFunc(s.folderNames(), layout.TrainFolder.MatchString)
 	tables = slices.DeleteFunc(slices.Clone(s.tables), func(file string) bool {
-		return noLabelTable.MatchString(path.Base(file)) || slices.ContainsFunc(strings.Split(path.Dir(file), "/"), s.heldOut)
+		return slices.Contains(p.Layout.Split.TestTables, file) || noLabelTable.MatchString(path.Base(file)) || slices.ContainsFunc(strings.Split(path.Dir(file), "/"), s.heldOut)
 	})
 	if given := p.Layout.Table.File; given != "" {
 		tables = []string{path.Clean(strings.ReplaceAll(given, `\`, "/"))}
@@ -68,6 +68,9 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 		} else if datadir.IsTable(file) || p.Layout.Table.File != "" {
 			notes = append(notes, note)
 		}
+	}
+	if labelled := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return one.lacksLabel }); len(labelled) > 0 {
+		sensible = labelled
 	}
 	if others := slices.DeleteFunc(slices.Clone(sensible), func(one *Proposal) bool { return isTestTable(one.Layout.Table.File) }); len(others) > 0 {
 		sensible = others
@@ -239,7 +242,8 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 
 var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[bgp]m|(nii|img)(\.gz)?)$`)
 
-// findTestTables declares the tables that are called after held-out images and name some that are read.
+// findTestTables declares the tables that are called after held-out images and name some in the
+// training folder, or label those in a held-out one.
 func (s tableSurvey) findTestTables(p *Proposal) {
 	split := &p.Layout.Split
 	find := layout.NewMatcher(layout.Paths(s.images), nil).Find
@@ -260,17 +264,16 @@ func (s tableSurvey) findTestTables(p *Proposal) {
 		if err != nil {
 			continue // it is named as unused
 		}
-		labels := slices.ContainsFunc(rows.Columns, func(name string) bool {
-			return !strings.EqualFold(name, column) && name != "" && (matchesColumn(p.Layout.Table.Label, name) || slices.Contains(p.Classes, name))
-		})
-		for row, err := range rows.Rows {
-			if err != nil {
-				break
+		trained, heldOut, ambiguous := false, false, false
+		for _, cell := range cellsOf(rows, rows.Column(column)) {
+			i := find(cell)
+			if ambiguous = ambiguous || i == layout.Ambiguous; i >= 0 {
+				dir := path.Dir(s.images[i].Path)
+				trained, heldOut = trained || split.Trains(dir), heldOut || split.HeldOut(dir)
 			}
-			if i := find(row.Cells[rows.Column(column)]); i >= 0 && (split.Trains(path.Dir(s.images[i].Path)) || labels && split.HeldOut(path.Dir(s.images[i].Path))) {
-				split.TestTables = append(split.TestTables, file)
-				break
-			}
+		}
+		if trained || heldOut && !ambiguous && hasColumn(rows, p.Layout.Table.Label) {
+			split.TestTables = append(split.TestTables, file)
 		}
 	}
 }

@@ -32,7 +32,7 @@ func Clean(text string) string {
 // unseen reports whether a character is Default_Ignorable_Code_Point, which Unicode derives
 // from these classes (DerivedCoreProperties.txt).
 func unseen(r rune) bool {
-	return unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Cf, unicode.Variation_Selector) &&
+	return r > unicode.MaxASCII && unicode.In(r, unicode.Other_Default_Ignorable_Code_Point, unicode.Cf, unicode.Variation_Selector) &&
 		!unicode.Is(unicode.Prepended_Concatenation_Mark, r) && (r < 0xfff9 || r > 0xfffb) && (r < 0x13430 || r > 0x1343f)
 }
 
@@ -61,7 +61,10 @@ var nameParts = regexp.MustCompile(`[0-9]+|[^0-9\pP\pZ\pS\pC]+`)
 // ClassName is a class as a table holds it: as the eye reads it, and a whole number without
 // the .0 that programs add where a column has gaps.
 func ClassName(cell string) string {
-	return wholeNumber.ReplaceAllString(Clean(cell), "$1")
+	if cell = Clean(cell); !strings.Contains(cell, ".0") {
+		return cell
+	}
+	return wholeNumber.ReplaceAllString(cell, "$1")
 }
 
 var wholeNumber = regexp.MustCompile(`^(\d+)\.0+$`)

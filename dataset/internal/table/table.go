@@ -117,6 +117,8 @@ func Read(file io.Reader, f Format) (*Table, error) {
 		return parseJSON(start)
 	case start[0] == '{':
 		return fromObjects(jsonLines(text))
+	case !f.NoHeader && counted.Match(text):
+		return parseCounted(text)
 	case f.NoHeader && f.Separator == " ":
 		return parseList(text), nil
 	}

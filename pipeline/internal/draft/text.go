@@ -138,7 +138,7 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)
 	fmt.Fprintf(&b, "  dploda "+run+"\n", quoted)
-	if len(d.Spec.Data.ClassNames) > 1 {
+	if len(d.Spec.Data.ClassNames) > 1 && d.Spec.Data.Attributes == nil {
 		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
 	}
 	return b.String()

@@ -31,14 +31,19 @@ class Classes:
         """Turns a DataFrame with a named column for each class into a Series of their names. Other labels stay."""
         if not hasattr(labels, "iloc") or labels.ndim != 2 or labels.shape[1] == 1 or type(labels.columns).__name__ == "RangeIndex":
             return labels
-        columns = list(labels.columns)
+        if (names := self.of_columns(labels.columns)) is None:
+            raise ValueError("the columns of one-hot labels are matched by name, and one is not in class_names: rename it")
+        return labels.apply(lambda row: normal(self.names[names[hot(row.tolist(), len(names))]]), axis=1)
+
+    def of_columns(self, columns: Sequence[Any]) -> list[int] | None:
+        """The class of each column, if all are called after one."""
         # get_dummies calls them PREFIX_NAME.
         shared = os.path.commonprefix([str(column) for column in columns])
         for start in [0] + [found.end() for found in re.finditer(r"[\W_]", shared)]:
             names = [self.one(column, Origin()) if not isinstance(column, str) else self.by_name(column[start:]) for column in columns]
             if None not in names:
-                return labels.apply(lambda row, names=names: normal(self.names[names[hot(row.tolist(), len(names))]]), axis=1)
-        raise ValueError("the columns of one-hot labels are matched by name, and one is not in class_names: rename it")
+                return [name for name in names if name is not None]
+        return None
 
     def named_by(self, labels: Any, given: list[Any]) -> list[Origin] | None:
         """The origins of labels that bring their own names, as a column of a Hugging Face data set does."""
@@ -106,7 +111,11 @@ def number(label: Any) -> Any:
     return hot(label, len(label)) if isinstance(label, list) else label
 
 
+def is_one_hot(row: list[Any]) -> bool:
+    return all(isinstance(value, int | float) for value in row) and row.count(0) == len(row) - 1 and 1 in row
+
+
 def hot(row: list[Any], classes: int) -> int:
     if row.count(0) != classes - 1 or row.count(1) != 1 or len(row) != classes:
-        raise ValueError("each image needs exactly one class: a name, an index into class_names, or a one-hot row")
+        raise ValueError("each image needs exactly one class: a name, an index into class_names, or a one-hot row. For lists of labels, leave class_names out")
     return row.index(1)

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import PurePath
 from typing import Any
 
-from dploda import people, pixels
+from dploda import label_table, people, pixels
 from dploda.classes import Classes
-from dploda.origins import Origins
+from dploda.origins import Origin, Origins
 from dploda.pairing import per_image, refuse_other_orders, scalar
 
 IMAGE_COLUMNS = ("image", "img", "path", "image_path", "file", "filename", "file_name", "filepath", "pixel_values")
@@ -46,17 +46,29 @@ class Examples:
         label_column = find_column(first, labels, "labels", LABEL_COLUMNS) if isinstance(labels, str | None) else None
         group_column = find_column(first, groups, "groups") if isinstance(groups, str) else None
         own_column = label_column or next((name for name in LABEL_COLUMNS if name in first), None)
-        self.kept = list(dict.fromkeys(name for name in (own_column, group_column, *filter(people.is_person, first)) if name))
+        label_columns = [label_column] if label_column else list(labels) if label_table.are_columns(labels, first) else []
+        self.kept = list(dict.fromkeys(name for name in (own_column, group_column, *label_columns, *filter(people.is_person, first)) if name))
         columns, paths = self.read()
 
-        classes = Classes(class_names)
-        given = columns[label_column] if label_column else per_image(classes.from_one_hot_frame(labels), "labels", data, paths)
-        origins = Origins(own_column, not all(isinstance(label, str) for label in given)).of(data, columns.get(own_column or ""))
-        self.classes = classes.indices(given, classes.named_by(labels, given) or origins, separate=label_column is None)
-        self.labels_are_names = classes.are_names(given) and len(getattr(labels, "columns", ())) < 2
         self.groups: list[str] | None = None
         if groups is not None:
             self.groups = [group_name(group) for group in (columns[group_column] if group_column else per_image(groups, "groups", data, paths))]
+        classes = Classes(class_names)
+        if label_columns:
+            label_column = label_columns[0]
+            given = [scalar(list(row)) for row in zip(*(label_table.named(columns[name], data, name) for name in label_columns), strict=True)]
+        else:
+            given = per_image(labels, "labels", data, paths)
+        self.table = label_table.of(given, label_columns or label_table.names_of(labels), classes, self.units())
+        self.classes: list[int] = []
+        self.labels_are_names, origins = True, [Origin()] * len(self)
+        if self.table is None:
+            if len(label_columns) > 1:
+                raise ValueError("these columns are one-hot: pass them as a DataFrame, or leave class_names out")
+            given = columns[label_column] if label_column else per_image(classes.from_one_hot_frame(labels), "labels", data, paths)
+            origins = Origins(own_column, not all(isinstance(label, str) for label in given)).of(data, columns.get(own_column or ""))
+            self.classes = classes.indices(given, classes.named_by(labels, given) or origins, separate=label_column is None)
+            self.labels_are_names = classes.are_names(given) and len(getattr(labels, "columns", ())) < 2
         files = [path or origin.path for path, origin in zip(paths, origins, strict=True)]
         self.remarks = people.remarks(columns | people.index_columns(data), files, self.units(), len(class_names))
         if has_masks([PurePath(file) for file in files if file]):

@@ -37,6 +37,13 @@ SENTENCES = {
     "has no image[,:] so": "a class has no image: correct the labels, or take it out of class_names",
     "fewer than (five|5) ": "a class has fewer than five units, and a finished run proves that it is not empty: join it with another class, or leave it out",
     "the smallest class.*WARNING": "the smallest class has too few units for this ε, and the noise will hide most of what sets it apart",
+    "would publish that the column.*--values": "a label has a value that only a few units have, and values are published: name the public ones with values={COLUMN: [...]}",
+    "has empty or uncertain cells": "the first label is unknown for only a few units, which the run would publish: pass empty={COLUMN: \"unknown\"}, or drop those images",
+    "identifiers or free text|most values of a label": "a label seems to hold identifiers or free text, which would be published: leave it out, or pass values={COLUMN: [...]}",
+    "different numbers": "a label holds many numbers: pass the edges of a few bins, as bins={\"age\": [40, 60]}",
+    "if -1 is uncertain": "a label's -1 may mean no or uncertain: pass uncertain=\"unknown\", or values={COLUMN: [-1, 1]}",
+    "columns can be labels|counting each item|values in all": "at most 64 labels with 256 values in all are possible, counting each item of a list: leave some out",
+    "as its label|tells no images apart": "a label has a value without images, or only one value: leave it out or, if its empty cells mean no, pass empty=\"no\"",
     "hold a single unit": "most classes hold a single unit, so their names would publish who the units are: take classes and groups from different columns",
     "may be people|called like persons": "the classes seem to be people, and their names would be published: say with paths= which folders are the classes",
     "are blank as the run": "the images, or those of a class, are blank as the run would see them: check their range of values, window= and background=",
@@ -79,7 +86,7 @@ SENTENCES = {
 }
 
 # The flags of init, by which a message that is not in the table still shows what it is about.
-FLAG = re.compile(r"--(archives|background|base|channels|crop-margins|fill|follow-links|gradients|hours|ignore|image|label|paths|resize|score-on|sheet|size|"
+FLAG = re.compile(r"--(archives|background|base|channels|crop-margins|empty|fill|follow-links|gradients|hours|ignore|image|label|other|paths|resize|score-on|separator|sheet|size|"
                   r"skip-checks|slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
 
 

@@ -12,8 +12,9 @@ DECLARED = {"epsilon": "privacy.epsilon", "delta": "privacy.delta", "nominal_siz
 KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
         "table": "data.table.file", "image": "data.table.image", "label": "data.table.label", "sheet": "data.table.sheet",
         "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane"}
-FOR_FOLDERS = ("table", "image", "label", "sheet", "paths", "ignore", "train", "test", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
-REPEATED = ("class", "test", "ignore", "classes")
+FOR_FOLDERS = ("table", "image", "label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
+OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other")  # they also take a dict by column
+REPEATED = (*OF_LABELS, "label", "test_table", "class", "test", "ignore", "classes")
 JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
 ABSENT = object()
@@ -35,11 +36,28 @@ def as_flags(options: Mapping[str, Any], reserved: tuple[str, ...]) -> dict[str,
     for name, value in flags.items():
         if name in (*reserved, "out", "help", "json"):
             raise TypeError(f"{name}= is not a keyword here: the synthesizer sets it")
-        if isinstance(value, list) and name in JOINED:
+        if isinstance(value, dict) and name in OF_LABELS:
+            flags[name] = [f"{column}={','.join(map(quoted, given)) if isinstance(given, list) else given}" for column, given in value.items()]
+        elif isinstance(value, list) and name in JOINED:
             flags[name] = JOINED[name].join(map(str, value))
         elif isinstance(value, list) and name not in REPEATED:
             raise TypeError(f"{name}= takes one value")
     return flags
+
+
+def quoted(value: Any) -> str:
+    return '"' + value.replace('"', '""') + '"' if isinstance(value, str) else str(value)
+
+
+def join(own: dict[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
+    """The caller's options replace those of staged images, or follow them where a flag is repeated."""
+    joined = dict(own)
+    for name, value in options.items():
+        if value is not None and isinstance(own.get(name), list):
+            joined[name] = own[name] + (value if isinstance(value, list) else [value])
+        elif value is not None or name not in own:
+            joined[name] = value
+    return joined
 
 
 def refuse_conflicts(declared: Config, domain: str, keys: Config, options: Mapping[str, Any]) -> None:

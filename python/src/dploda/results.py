@@ -39,6 +39,7 @@ class Preview:
     warnings: tuple[str, ...]
     plan: Plan
     contact_sheet: bytes | None = field(repr=False)  # a PNG file of real images, if it was asked for
+    attributes: tuple[dict[str, Any], ...] = ()  # the labels beside the class, as data.attributes declares them
 
     def _repr_html_(self) -> str:
         from dploda.display import preview_html  # which imports this module

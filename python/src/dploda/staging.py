@@ -13,6 +13,7 @@ import numpy as np
 
 from dploda import pixels
 from dploda.examples import Examples
+from dploda.label_table import LabelTable
 
 
 def stage(examples: Examples, class_names: list[str], folder: Path, window: str | None) -> tuple[dict[str, Any], list[str]]:
@@ -23,11 +24,17 @@ def stage(examples: Examples, class_names: list[str], folder: Path, window: str 
         convert = pixels.Conversion(examples.extents, examples.units(), window)
         images, remarks = map(convert, images), remarks + convert.remarks
         options = {"window": convert.window} if convert.window else {}
-        if convert.stackable:
+        if convert.stackable and not examples.table:
             write_arrays(images, examples, folder)
             return options | {"unit_array": "groups" if examples.groups else None}, remarks
-    write_files(images, examples, class_names, folder)
-    return options | {"table": "labels.csv", "image": "image", "label": "label", "follow_links": True, "unit_column": "unit" if examples.groups else None}, remarks
+    table = examples.table or LabelTable({"label": [class_names[label] for label in examples.classes]}, True, {"label": "label"})
+    image, unit = unused("image", table.columns), unused("unit", table.columns)
+    write_files(images, image, table.columns | ({unit: examples.groups} if examples.groups else {}), folder)
+    return options | table.options | {"table": "labels.csv", "image": image, "follow_links": True, "unit_column": unit if examples.groups else None}, remarks
+
+
+def unused(name: str, columns: Iterable[str]) -> str:
+    return unused(name + "_", columns) if name in map(str.lower, columns) else name
 
 
 def write_arrays(images: Iterable[Any], examples: Examples, folder: Path) -> None:
@@ -40,14 +47,13 @@ def write_arrays(images: Iterable[Any], examples: Examples, folder: Path) -> Non
         np.save(folder / "groups.npy", np.array(examples.groups))
 
 
-def write_files(images: Iterable[Any], examples: Examples, class_names: list[str], folder: Path) -> None:
+def write_files(images: Iterable[Any], image_column: str, columns: Mapping[str, list[str]], folder: Path) -> None:
     """Names each file by its position, so that the program's messages point to the caller's rows."""
-    columns = 3 if examples.groups else 2
     with open(folder / "labels.csv", "w", encoding="utf-8", newline="") as file:
         table = csv.writer(file, quoting=csv.QUOTE_ALL)
-        table.writerow(["image", "label", "unit"][:columns])
-        for i, (image, label, unit) in enumerate(zip(images, examples.classes, examples.units(), strict=True)):
-            table.writerow([write_file(image, folder / f"{i:08d}").name, class_names[label], unit][:columns])
+        table.writerow([image_column, *columns])
+        for i, (image, *cells) in enumerate(zip(images, *columns.values(), strict=True)):
+            table.writerow([write_file(image, folder / f"{i:08d}").name, *cells])
 
 
 def write_file(image: Any, stem: Path) -> Path:

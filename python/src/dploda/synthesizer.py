@@ -36,6 +36,7 @@ class Input:
     options: dict[str, Any]  # of `dploda init`
     remarks: list[str] = dataclasses.field(default_factory=list)  # for the owner; they name nobody
     labels_are_names: bool = False
+    has_classes: bool = True  # else class_names, if there are any, name the columns of multi-hot labels
 
 
 def local_folder(model: str | None) -> str | None:
@@ -52,7 +53,7 @@ class Synthesizer:
         name: of the run and, by default, of its data domain.
         epsilon, delta: what the run may spend. delta defaults to well below 1 / nominal_size.
         nominal_size: about how many images there are or, with groups, how many groups. It becomes public.
-        class_names: all classes. They become public.
+        class_names: all classes, or the columns of multi-hot labels. They become public. Several labels in a table need none.
         domain: the data domain that the run is charged to. The first fit registers it; beside another
             private domain, only if it is named here.
         domain_epsilon: the budget of all runs of that domain. By default this run takes all of it.
@@ -65,7 +66,7 @@ class Synthesizer:
         **keys: any config key, as finetune={"steps": 50} or finetune__steps=50. None removes a key.
     """
 
-    def __init__(self, name: str, *, epsilon: float, nominal_size: int, class_names: Iterable[Any], delta: float | None = None,
+    def __init__(self, name: str, *, epsilon: float, nominal_size: int, class_names: Iterable[Any] | None = None, delta: float | None = None,
                  domain: str | None = None, domain_epsilon: float | None = None, state: StrPath | None = None,
                  cluster: str | None = None, identity: StrPath | None = None, encoder: StrPath | None = None,
                  progress: bool = True, show_private: bool = False, **keys: Any) -> None:
@@ -76,7 +77,7 @@ class Synthesizer:
         if identity is not None and cluster is None:
             raise TypeError("identity= is for a cluster: pass cluster= too")
         self.name = name
-        self.class_names: list[Any] = config.plain(list(class_names))
+        self.class_names: list[Any] = config.plain([] if class_names is None else list(class_names))
         if encoder is not None:
             keys["guide.encoder"] = None if encoder == "none" else encoder
         self._keys = config.from_keywords(keys | ({} if domain is None else {"privacy.domain": domain}))
@@ -100,7 +101,8 @@ class Synthesizer:
             images: an array, a list of arrays, PIL images or paths, a DataFrame of paths, a torch or
                 Hugging Face data set, or the path of a folder.
             labels: for each image a class name or an index into class_names, or the name of a column. A Series is
-                aligned by its index, and a dict by its keys.
+                aligned by its index, and a dict by its keys. Several labels are a DataFrame, a list of columns or a multi-hot array;
+                options such as bins={"age": [40, 60]} and empty="no" say how to read them.
             groups: for each image its unit of privacy, such as its patient, or the name of a column.
             image_column: the column of the images, unless it has a usual name.
             **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1. method="loda" trains
@@ -162,7 +164,9 @@ class Synthesizer:
             warnings.append("the contact sheet does not show the effect of the config keys in data.transform")
         if not spec["data"].get("public") and (refusal := self._second_budget()):
             warnings.append(refusal)
-        return Preview(tuple(spec["data"]["class_names"]), plan.unit, self.domain, tuple(warnings), plan, sheet)
+        attributes = tuple(spec["data"].get("attributes", ()))
+        classes = () if attributes and "label" not in spec["data"]["table"] else tuple(spec["data"]["class_names"])
+        return Preview(classes, plan.unit, self.domain, tuple(warnings), plan, sheet, attributes)
 
     def plan(self, images: Any = None, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
              measure: bool = False, **options: Any) -> Plan:
@@ -265,9 +269,11 @@ class Synthesizer:
         examples, folder = Examples(images, labels, groups, image_column, self.class_names), self._workspace.input
         window = options.get("window") or keywords.lookup(self._keys, "data.transform.window")
         own, remarks = staging.stage(examples, self._declared["class"], folder, window if isinstance(window, str) else None)
-        return Input(folder, own | {name: value for name, value in options.items() if value is not None or name not in own}, remarks, examples.labels_are_names)
+        return Input(folder, keywords.join(own, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes)
 
     def _stage_placeholders(self, options: dict[str, Any]) -> Input:
+        if not self.class_names:
+            raise TypeError("without class_names a plan needs the images and their labels")
         labels = self._declared["class"] * 32
         images = np.random.default_rng(0).integers(0, 256, (len(labels), 32, 32, 3), dtype=np.uint8)
         window = {"window": options.pop("window")} if "window" in options else {}
@@ -281,11 +287,14 @@ class Synthesizer:
             raise TypeError("data.folder is for a cluster: pass the folder in the place of the images")
         draft = self._workspace.folder / f"{draft_name}.yaml"
         base = self._local_base() or self._keys.get("base")
-        args = flags(data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | self._declared)
+        declared = self._declared | ({} if data.has_classes else {"class": None})
+        args = flags(data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | declared)
         found = command("init", data.folder, *args, "--out", draft, "--force", show_private=self._show_private)
         draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
         keywords.refuse_unknown(self._keys, json.loads(draft.with_name(".dploda-run.schema.json").read_bytes()))
         drafted = config.read(draft)
+        if not self.class_names and "attributes" not in drafted["data"]:
+            raise TypeError("the images have one label, so Synthesizer(...) needs class_names=")
         spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
         if encoder := drafted.get("guide", {}).get("encoder"):  # with its whole path, or pinned
             spec["guide"]["encoder"] = encoder
