@@ -67,6 +67,12 @@ func (g Grouping) readHeldOut(r roster) (*Units, error) {
 		return paths
 	}
 	r.names, r.leftOut, r.trained = within(r.root, r.names), within(r.root, r.leftOut), within(l.Root, layout.Paths(l.Images))
+	switch files, err := g.testTables(r); {
+	case err != nil:
+		return nil, err
+	case files != nil:
+		return g.readTestTables(r, files)
+	}
 	return g.read(r)
 }
 

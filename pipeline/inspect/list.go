@@ -30,7 +30,7 @@ type listedFile struct {
 	Split  string `json:"split"`
 	Images int    `json:"images"` // more than one for a volume
 	// Labels are those that are known, if there are several.
-	Labels map[string]string `json:"labels,omitempty"`
+	Labels map[string]string `json:"labels,omitzero"`
 }
 
 // ListConfig lists each file that a run of a config would read, with its class, unit and split,

@@ -43,6 +43,11 @@ func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, er
 		Listing: &Listing{Dir: t, Images: images, conflict: conflict}, part: part, spec: y.Table, split: split, names: names, declared: y.Attributes,
 		matcher: NewMatcher(Paths(images), nil), texts: make([]string, len(images)), heldOut: make([]bool, len(images)),
 	}
+	if part == Test && len(split.Test) > 0 && len(split.TestTables) > 0 {
+		for _, f := range images {
+			r.inTestFolder = append(r.inTestFolder, heldOut(path.Dir(f.Path)) && !inTrainFolder(f.Path))
+		}
+	}
 	for i, name := range append([]string{file}, split.TestTables...) {
 		if err := r.read(slashed(name), i > 0); err != nil {
 			return nil, fmt.Errorf("%s/%s: %w", t.Where, name, err)
@@ -89,6 +94,8 @@ type labelReader struct {
 	matcher  *Matcher
 	texts    []string // each image's class
 	heldOut  []bool
+	// inTestFolder is set where test images have both folders and tables of their own.
+	inTestFolder []bool
 }
 
 // matchedTable is the names in a table, and the sorted images that they were matched against.
@@ -106,6 +113,16 @@ func (t matchedTable) scope() Split {
 		return Split{Train: "."}
 	}
 	return own
+}
+
+// TablesBeside are the other tables whose rows name images of the listing.
+func (l *Listing) TablesBeside(file string) (files []string) {
+	for _, t := range l.tables {
+		if t.file != slashed(file) && len(t.taken) > 0 {
+			files = append(files, t.file)
+		}
+	}
+	return files
 }
 
 // pairing is a row and an image that took it.
@@ -138,6 +155,10 @@ func (r *labelReader) read(file string, test bool) error {
 	seen := make([]*verdict, len(r.Images))
 	blockers := r.match(cells, r.spec.Match, func(row int, images []int, stray bool) {
 		v := verdicts[row]
+		// In CheXpert all paths end alike, so that train/p1/study1/view1.jpg also fits valid/p2/study1/view1.jpg.
+		if r.inTestFolder != nil && !test && inTrainFolder(cells[row]) {
+			images = slices.DeleteFunc(images, func(i int) bool { return r.inTestFolder[i] })
+		}
 		if len(images) > 1 { // a file that is no image takes no row from one
 			images = slices.DeleteFunc(images, func(i int) bool { return !isImage(r.Dir, r.Images[i].Path) })
 		}
@@ -185,6 +206,11 @@ func (r *labelReader) read(file string, test bool) error {
 		})
 	}
 	return nil
+}
+
+func inTrainFolder(at string) bool {
+	folders := strings.Split(path.Dir(slashed(at)), "/")
+	return slices.ContainsFunc(folders, TrainFolder.MatchString) && !slices.ContainsFunc(folders, IsHeldOut)
 }
 
 // match is Matcher.Match, also for rows that name folders.

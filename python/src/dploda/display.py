@@ -24,7 +24,9 @@ def share_html(folder: Path) -> str:
 def preview_html(preview: Preview) -> str:
     plan = preview.plan
     rows = [("would spend", f"ε {plan.epsilon:g} at δ {plan.delta:g}, of the data domain {preview.domain}"), ("protects", UNITS[preview.unit]),
-            ("classes", ", ".join(preview.class_names)), ("forecast", plan.problem or plan.advice), *(("warning", text) for text in preview.warnings)]
+            *([("classes", ", ".join(preview.class_names))] if preview.class_names else []),
+            *(("label", f"{a['column']} ({a['kind']}): {', '.join(map(str, a.get('values') or a['bins']))}") for a in preview.attributes),
+            ("forecast", plan.problem or plan.advice), *(("warning", text) for text in preview.warnings)]
     if preview.contact_sheet is None:
         return table([*rows, ("real images", "contact_sheet=True shows some of each class")])
     return table([*rows, ("real images", "PRIVATE: clear this output before the notebook is shared")]) + png(preview.contact_sheet, "real images of each class")

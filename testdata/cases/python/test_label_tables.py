@@ -65,3 +65,14 @@ def test_celeba(ending: str, header: str, sign: str) -> None:
           [sign.join([f"{n:06d}.jpg", *(str((n >> i & 1) * 2 - 1) for i in range(3))]) for n in range(40)])
     table("data/list_bbox_celeba.csv", "image_id,x_1,y_1,width,height", [f"{n:06d}.jpg,1,2,3,4" for n in range(40)])
     assert labels("--label", "Male", "--label", "*")["img_align_celeba/000001.jpg"][1] == {"5_o_Clock_Shadow": "1", "Male": "-1", "Young": "-1"}
+
+
+def test_a_table_with_patients_in_each_part() -> None:
+    """Both parts number their files from 0, and the only label has gaps."""
+    for part in "train", "test":
+        for n in range(60):
+            picture(f"data/{part}/{n}.png")
+        table(f"data/{part}/labels.csv", "image,grade,patient", [f"{n}.png,{['low', 'high', ''][n % 3]},{part}-{n // 2}" for n in range(60)])
+    got = labels("--label", "grade", "--unit-column", "patient")
+    assert (got["train/2.png"], got["test/1.png"]) == (("train", {}), ("test", {"grade": "high"}))
+    assert len({f["unit"] for f in listed()}) == 60
