@@ -84,7 +84,7 @@ paths:
       parameters:
         - {name: follow, in: query, allowEmptyValue: true, description: "given, with any value: go on until the job ends", schema: {type: string}}
         - {name: here, in: query, allowEmptyValue: true, description: "given, with any value, and with a whole id: the log of the coordinator that is asked, some MiB at most", schema: {type: string}}
-        - {name: from, in: query, description: after so many bytes of it, schema: {type: integer, minimum: 0}}
+        - {name: from, in: query, description: the number of bytes to skip, schema: {type: integer, minimum: 0}}
       responses:
         "200": {description: The log, content: {text/plain: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/Problem"}

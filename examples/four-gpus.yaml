@@ -49,6 +49,7 @@ sample:
   steps: 2
   autoguidance: true
   guidance: 1.5
+  tune: true
   refine_noise: 0.25
 evaluate:
   augment_skip: 0.5

@@ -1,4 +1,4 @@
-# A public base for small grey photographs of single things on a dark ground.
+# A public base for small grey photographs of single objects on a dark ground.
 #   dploda pretrain examples/pretrain-objects.yaml --out base
 name: drawn-objects
 seed: 1

@@ -109,7 +109,7 @@ type drawing struct {
 
 // complete has the workers draw what is missing, unless the sampling is ended early.
 func (d *drawing) complete(ctx context.Context, parameters []byte) error {
-	if planned := d.set.Len(); d.finishing() {
+	if planned := d.set.Len(); d.finishing() && !d.model.Trial {
 		endEarly(d.set, len(d.model.Classes))
 		d.ended, d.done = true, d.set.Stored()
 		d.obs.Note(fmt.Sprintf("the sampling ends early, at %d of %d images", d.set.Len(), planned))
@@ -211,6 +211,9 @@ func (d *drawing) store(ctx context.Context, s parts.Span, kind string, result [
 		return err
 	}
 	d.done += d.set.Count([]parts.Span{s})
+	if d.model.Trial { // it is never cut short, and its progress would pass for that of the run's images
+		return nil
+	}
 	p := watch.Progress{Stage: "sample", Done: d.done, Total: d.set.Len(), Unit: "images"}
 	d.meter.Advance(&p, 1)
 	d.obs.Progress(p)

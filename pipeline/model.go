@@ -39,15 +39,21 @@ func (r *run) loadModel() (*model, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", path, err)
 	}
-	m := &model{r.generator(a), *recipe, map[string][]byte{}}
+	files := map[string][]byte{}
 	for _, p := range r.Phases {
 		if name := p.About().File; name != "" {
-			if m.files[name], err = os.ReadFile(r.folder.Share(name)); err != nil {
+			if files[name], err = os.ReadFile(r.folder.Share(name)); err != nil {
 				return nil, err
 			}
 		}
 	}
-	if err := m.Attach(runplan.Formats(), recipe, m.files); err != nil {
+	return r.newModel(a, *recipe, files)
+}
+
+func (r *run) newModel(a *adapter.Adapter, recipe results.Recipe, files map[string][]byte) (*model, error) {
+	m := &model{r.generator(a), recipe, files}
+	followTrial(m.Generator, &recipe)
+	if err := m.Attach(runplan.Formats(), &recipe, m.files); err != nil {
 		return nil, fmt.Errorf("%s: %w", r.folder.Share(), err)
 	}
 	return m, nil
@@ -55,14 +61,14 @@ func (r *run) loadModel() (*model, error) {
 
 // ablated is a model with only some of its files, and with the adapter before training if untrained.
 func (r *run) ablated(m *model, untrained bool, files ...string) (_ *model, err error) {
-	part := &model{r.generator(m.Adapter), m.recipe, maps.Clone(m.files)}
-	maps.DeleteFunc(part.files, func(name string, _ []byte) bool { return !slices.Contains(files, name) })
+	a, kept := m.Adapter, maps.Clone(m.files)
+	maps.DeleteFunc(kept, func(name string, _ []byte) bool { return !slices.Contains(files, name) })
 	if untrained {
-		if part.Adapter, err = r.Generative.Start(); err != nil {
+		if a, err = r.Generative.Start(); err != nil {
 			return nil, err
 		}
 	}
-	return part, part.Attach(runplan.Formats(), &part.recipe, part.files)
+	return r.newModel(a, m.recipe, kept)
 }
 
 // recipe says how the run samples, before the phases have added to it; nil where it does not.

@@ -54,6 +54,7 @@ type samplingFrom struct {
 	Recipe  results.Recipe    `json:"recipe"`
 	Files   map[string][]byte `json:"files"`
 	Options *samplingOptions  `json:"options,omitempty"` // nil: the run's own images
+	Trial   bool              `json:"trial,omitempty"`
 	releasedSampling
 }
 
@@ -68,7 +69,7 @@ type samplingOptions struct {
 func encodeSampling(m *model) ([]byte, error) { return encodeSamplingWith(m, nil) }
 
 func encodeSamplingWith(m *model, options *samplingOptions) ([]byte, error) {
-	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files, Options: options}
+	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files, Options: options, Trial: m.Trial}
 	if m.Adapter != nil {
 		from.Weights = floatbits.Append(nil, m.Adapter.Flat())
 	}
@@ -94,7 +95,17 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err er
 	}
 	weights := g.Adapter.Flat()
 	from.swapReleased()
-	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), g.Attach(runplan.Formats(), &from.Recipe, from.Files))
+	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), from.attach(g))
+}
+
+// attach gives a worker's generator its links.
+func (s *samplingFrom) attach(g *sampler.Generator) error {
+	followTrial(g, &s.Recipe)
+	err := g.Attach(runplan.Formats(), &s.Recipe, s.Files)
+	if s.Trial {
+		g.BeginTrial()
+	}
+	return err
 }
 
 // SetParameters implements worker.Task.

@@ -115,7 +115,7 @@ func (m *releasedModels) decodeSampling(state []byte) (*sampler.Generator, error
 		Base: base, Encoder: m.encoder, Times: recipe.Times(), Classes: recipe.Classes, Settings: recipe.Sample,
 		Key: draws.Key(from.Key), Threads: m.threads, Device: m.dev,
 	}
-	if err := g.Attach(runplan.Formats(), recipe, from.Files); err != nil {
+	if err := from.attach(g); err != nil {
 		return nil, err
 	}
 	if from.Options != nil {

@@ -48,6 +48,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		return nil, err
 	}
 	if m != nil {
+		r.reportTrial(m, rep)
 		if err := r.judge(ctx, m, out, rep); err != nil {
 			return nil, err
 		}

@@ -202,6 +202,11 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 		if err := r.once(ctx, rundir.StageSample, func(ctx context.Context) error { return r.sampleStage(ctx, model) }); err != nil {
 			return nil, err
 		}
+		if model.recipe.Sample.Tune { // the stage has rewritten the recipe, here or on the leader
+			if model, err = r.loadModel(); err != nil {
+				return nil, err
+			}
+		}
 		if err := r.loadEarlyEnd(); err != nil {
 			return nil, err
 		}

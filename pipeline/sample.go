@@ -46,6 +46,10 @@ func (r *run) sampleStage(ctx context.Context, m *model) error {
 	if err := r.checkDisk(r.partial.Bytes()); err != nil && !r.finishing() {
 		return err
 	}
+	m, err := r.tune(ctx, m)
+	if err != nil {
+		return err
+	}
 	done := r.measureSampling()
 	preview := r.folder.Path(parts.PreviewFile)
 	synthetic, err := r.sampleImages(ctx, m, r.SyntheticImages(), "synthetic images", parts.Preview(m.Generator, preview, r.opts.Drawn, r.obs))

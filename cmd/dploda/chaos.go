@@ -25,8 +25,8 @@ func newChaos() *cobra.Command {
 		Long: `chaos starts a cluster of processes of this program on this machine, gives it a
 job on public data again and again, and meanwhile kills, freezes, cuts off and
 wipes its processes at random, or takes their images away. After every job it
-compares ledgers, releases and results. It ends with 1 at the first thing that
-is wrong, and keeps states and logs.
+compares ledgers, releases and results. It ends with 1 at the first check that
+fails, and keeps states and logs.
 
 The choices are a function of --seed. Linux only; see docs/chaos.md.`,
 		Args: noArgs,

@@ -37,7 +37,7 @@ func (m *Machine) need(e Need) (bool, error) {
 	case m.s.HasNeed(e.What):
 		return false, nil
 	case len(m.s.Needs) >= maxNeeds:
-		return false, fmt.Errorf("the log holds %d things that earlier versions do not know, more cannot be", maxNeeds)
+		return false, fmt.Errorf("the log holds %d features that earlier versions do not know, more cannot be", maxNeeds)
 	}
 	m.s.Needs = append(m.s.Needs, e)
 	return true, nil
@@ -99,7 +99,7 @@ func (v View) checkNeeds() error {
 			return err
 		}
 		if known[n.What] {
-			return errors.New("it needs one thing twice")
+			return errors.New("it needs one feature twice")
 		}
 		known[n.What] = true
 	}

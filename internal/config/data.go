@@ -24,7 +24,7 @@ const (
 	KindDrawnPublic   = "drawn-public"   // characters of random strokes
 	KindDrawnObjects  = "drawn-objects"  // filled silhouettes on a dark ground
 	KindDrawnSurfaces = "drawn-surfaces" // large: textures, shapes and plates
-	KindDrawnScenes   = "drawn-scenes"   // like small photographs: clutter, things and glyphs
+	KindDrawnScenes   = "drawn-scenes"   // like small photographs: clutter, objects and glyphs
 	KindDrawnParts    = "drawn-parts"    // large: machine parts, which stand for private images
 )
 
@@ -193,7 +193,7 @@ type Transform struct {
 	Pad []int `yaml:"pad,omitempty"`
 	// KeepProportions makes Resize scale both axes alike, and fill the margins with the colours of the image's edges.
 	KeepProportions bool `yaml:"keep_proportions,omitempty"`
-	// MaxStretch exempts an image from KeepProportions if stretching one side by at most so many percent fills the margins.
+	// MaxStretch exempts an image from KeepProportions if stretching one side by at most this percentage fills the margins.
 	MaxStretch int `yaml:"max_stretch,omitempty"`
 	// Fill makes Resize keep the largest central part of an image that has its proportions, so that there are no margins.
 	Fill bool `yaml:"fill,omitempty"`

@@ -124,7 +124,7 @@ type Train struct {
 	// trained more.
 	TimePower float64 `yaml:"time_power"`
 	// PrototypeClusters above 1 makes the prototype of an image the mean of those like
-	// it, as if its class had up to so many clusters; else it is the mean of any.
+	// it, as if its class had up to this number of clusters; else it is the mean of any.
 	PrototypeClusters int `yaml:"prototype_clusters,omitempty"`
 	// Handwriting draws each image anew; nil: images are trained on as they are.
 	Handwriting *Handwriting `yaml:"handwriting,omitempty"`

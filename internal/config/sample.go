@@ -15,6 +15,8 @@ type Sample struct {
 	// RefineNoise is added to the steered images, in multiples of their contrast, and one more step of the network removes it
 	// together with the steering's artefacts. With 0 there is no such step.
 	RefineNoise float64 `yaml:"refine_noise,omitempty" json:"refine_noise,omitempty"`
+	// Tune lets the run lower Guidance and mixture.noise, where trial batches then come nearer to the guide's released statistics. It costs no privacy.
+	Tune bool `yaml:"tune,omitempty" json:"tune,omitempty"`
 	// Eta sets how much fresh noise the ddim sampler adds: none at 0, and as much as ddpm at 1.
 	Eta float64 `yaml:"eta" json:"eta"`
 }
@@ -40,6 +42,7 @@ func (r *RunSpec) checkSample(c *checker) {
 		"needs adapter.kind loda with a nonlinearity, since an export merges other adapters into the base")
 	c.require("sample.refine_noise", r.Sample.RefineNoise == 0 || r.Guide != nil && r.Mixture != nil && r.Mixture.Format >= MixtureFormat,
 		"needs the section guide, and mixture.format 4")
+	c.require("sample.tune", !r.Sample.Tune || r.Sample.RefineNoise > 0 && r.Teacher == nil, "needs sample.refine_noise, and goes with no teacher")
 }
 
 func (s Sample) check(c *checker) {

@@ -137,6 +137,7 @@ var layers = map[string][]string{
 	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/preflight": {"pipeline/internal/forecast", "pipeline/internal/runplan", "dp/plan", "dataset", "internal"},
+	"pipeline/internal/trial":     {},
 	"pipeline/internal/parts":     {"pipeline/internal/sampler", "pipeline/watch", "checkpoint", "dataset", "internal/format"},
 	"pipeline/internal/evaluate":  {"pipeline/internal/parts", "pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
 	"pipeline/internal/report":    {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},

@@ -51,7 +51,7 @@ func drawLayouts(r *phase.Run, gradients int) error {
 	s.Adapter.Alpha, s.Adapter.Targets = float64(s.Adapter.Rank), layoutTargets
 	scaleShares(s, shareLeft(total/float64(s.Nominal()), signal/float64(len(r.Classes))))
 	s.Mixture.Noise, s.Sample.Steps = layoutNoise, layoutSteps
-	s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise = true, layoutGuidance, refineNoise
+	s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise, s.Sample.Tune = true, layoutGuidance, refineNoise, true
 	maxTime, err := diffusionTime(r, layoutNoise*maxContrast)
 	f.TimeRange = []float64{0, maxTime}
 	return err

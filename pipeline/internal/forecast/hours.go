@@ -7,6 +7,8 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/trial"
 )
 
 // Workload is what a run computes, in images.
@@ -111,6 +113,7 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 		return h
 	}
 	drawn, phases := r.Spec.Sample.Images, map[string]float64{}
+	var judging float64 // an image of a trial, by the slowest statistics on one machine
 	for _, p := range r.Phases {
 		name, own := p.About().Name, p.Forecast()
 		for _, work := range own.Work {
@@ -119,6 +122,9 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 				parallel = on.count
 			}
 			phases[name] += float64(work.Images) / float64(parallel) / perHour(rates.work[work.Name])
+			if work.PerSample > 0 {
+				judging = max(judging, 1/float64(on.threads)/perHour(rates.work[work.Name]))
+			}
 			h.steering += float64(work.PerSample*r.Spec.Sample.Images) / float64(parallel) / perHour(rates.work[work.Name])
 		}
 		if drawn -= own.NotDrawn; own.Work != nil {
@@ -136,6 +142,10 @@ func hours(r *runplan.Plan, rates *Rates, on machines) *Hours {
 	if r.Base.Autoencoder != nil {
 		h.Latents = float64(r.Spec.Data.NominalSize) / perCore(rates.Encode, oneMachine)
 		sample = 1 / (1/sample + 1/perCore(rates.Decode, on.cores))
+	}
+	if r.Spec.Sample.Tune { // steering its thumbnails takes little beside a large network
+		took := float64(trial.Batches*sampler.TrialImages(r.Spec.Sample)) * (1/sample + judging)
+		h.Total, h.phases = h.Total+took, h.phases+"trial "+FormatHours(took)+", "
 	}
 	h.Sample = h.steering + float64(drawn)/sample
 	h.Evaluate = float64(w.Sample-r.Spec.Sample.Images) / sample

@@ -137,8 +137,10 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 		}
 	}
 	return eachGroup(func(ctx context.Context, first int, cohorts []Cohort) error {
-		if err := c.steering.Enlarge(ctx, cohorts); err != nil {
-			return err
+		if !c.Trial {
+			if err := c.steering.Enlarge(ctx, cohorts); err != nil {
+				return err
+			}
 		}
 		pixels := make([]uint8, len(cohorts[0].Images[0]))
 		for j := range len(cohorts) * size {

@@ -38,6 +38,7 @@ type Generator struct {
 	Key      draws.Key     // an image is a function of it, its index and the model
 	Threads  int
 	Device   device.Device
+	Trial    bool // see BeginTrial
 
 	indexTurn sync.Once
 	places    map[int][]int // of each class in Turn

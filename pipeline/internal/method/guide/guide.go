@@ -172,7 +172,7 @@ func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
 	}
 	if n := l.divided(); n > 0 {
-		section.Summary += fmt.Sprintf(" Two distinct looks were found, and are kept apart, in %d of the %d classes.", n, l.Classes)
+		section.Summary += fmt.Sprintf(" Two distinct modes were found, and are kept apart, in %d of the %d classes.", n, l.Classes)
 	}
 	if p.run.Baselines() {
 		own, err := l.newPredictor(p.run.Encoder, o.Device, o.Generator.Threads)

@@ -1,0 +1,67 @@
+package guide
+
+import (
+	"context"
+	"slices"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/resample"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+)
+
+// SeesLayouts implements sampler.Judge.
+func (l link) SeesLayouts() bool { return l.Encoder != nil }
+
+// Discrepancies implements sampler.Judge, by the encoder's statistics if there are any, and in the metric of steering.
+func (l link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnails dataset.Dataset) ([]float64, error) {
+	m, shape := l.texture(), l.thumbnail()
+	if l.SeesLayouts() {
+		m, shape = l.models[1], l.image()
+	}
+	residuals, err := l.extractAt(ctx, g, m, shape, thumbnails)
+	if err != nil {
+		return nil, err
+	}
+	first := m.dim - len(residuals[0]) // thumbnails have only the last statistics
+	metric := m.kind.Objective(l.Steering.Finish, m.gains, first).Metric[first:]
+	sums, counts := slices.Collect(slices.Chunk(make([]float32, m.classes*len(metric)), len(metric))), make([]int, m.classes)
+	for i, r := range residuals {
+		class := thumbnails.Label(i)
+		linalg.AddScaled(r, -1, m.centre[first:])
+		linalg.Multiply(r, r, m.gains[first:])
+		linalg.AddScaled(r, -1, m.means[class*m.dim:][first:m.dim])
+		linalg.AddScaled(sums[class], 1, r)
+		counts[class]++
+	}
+	terms, weighted := make([]float64, len(residuals)), make([]float32, len(metric))
+	for i, r := range residuals {
+		linalg.Multiply(weighted, r, metric)
+		product, n := linalg.Inner(weighted, sums[thumbnails.Label(i)]), counts[thumbnails.Label(i)]
+		// An image's product with itself would count variety as error. Only steered statistics have no such sampling error.
+		if m.Slow {
+			product, n = product-linalg.Inner(weighted, r), n-1
+		}
+		terms[i] = float64(product) / float64(n)
+	}
+	return terms, nil
+}
+
+// extractAt returns a model's statistics of thumbnails that are scaled to a shape. Each place in the set has a fixed augmentation.
+func (l link) extractAt(ctx context.Context, g *sampler.Generator, m *model, shape device.Shape, thumbnails dataset.Dataset) ([][]float32, error) {
+	e, err := statistics.NewExtractor(m.kind, shape, g.Encoder, g.Device, g.Threads)
+	if err != nil {
+		return nil, err
+	}
+	defer device.Close(e.Executable)
+	return e.Extract(ctx, thumbnails.Len(), func(i int) statistics.Example {
+		small, image := make([]float32, l.thumbnail().Len()), make([]float32, shape.Len())
+		diffusion.Levels(small, thumbnails.Image(i))
+		resample.Scale(resample.New(l.thumbnail(), shape.H, shape.W), image, small)
+		return statistics.Example{Image: image, Random: draws.New(g.Key).Stream(uint64(i), 0, draws.Augment)}
+	})
+}

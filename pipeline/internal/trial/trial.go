@@ -1,0 +1,52 @@
+// Package trial chooses a run's guidance and noise on small batches, by their discrepancy from released statistics.
+package trial
+
+import (
+	"math"
+
+	"gonum.org/v1/gonum/floats"
+	"gonum.org/v1/gonum/stat"
+)
+
+// A Setting is sample.guidance and mixture.noise.
+type Setting struct{ Guidance, Noise float64 }
+
+// Lower values are tried, by these divisors: the adapters have not been trained on more noise.
+var guidanceDivisors, noiseDivisors = [...]float64{3, math.Inf(1)}, [...]float64{2.5, 6.25}
+
+// Batches is the most that Choose measures.
+const Batches = 1 + len(guidanceDivisors) + len(noiseDivisors)
+
+// Choose lowers the guidance and then the noise, where that is clearly better. measure returns what a
+// sampler.Judge says of a batch, which has the same seeds at every setting.
+func Choose(start Setting, seesLayouts bool, measure func(Setting) ([]float64, error)) (Setting, error) {
+	best := start
+	least, err := measure(best)
+	try := func(s Setting, handicap float64) {
+		if err != nil || s == best {
+			return
+		}
+		var terms []float64
+		if terms, err = measure(s); err == nil && clearlyLess(terms, least, handicap) {
+			best, least = s, terms
+		}
+	}
+	for _, d := range guidanceDivisors {
+		try(Setting{start.Guidance / d, best.Noise}, 1)
+	}
+	handicap := 1.0
+	if !seesLayouts { // which are what the noise is for, so only gross harm to the textures outweighs them
+		handicap = 2
+	}
+	for _, d := range noiseDivisors {
+		try(Setting{best.Guidance, start.Noise / d}, handicap)
+	}
+	return best, err
+}
+
+// clearlyLess reports that the mean of handicap·a lies two standard errors below that of b. A discrepancy
+// is a statistic of pairs of images, whose error is about twice that of its terms' mean (Hoeffding 1948).
+func clearlyLess(a, b []float64, handicap float64) bool {
+	gain, deviation := stat.MeanStdDev(floats.AddScaledTo(make([]float64, len(a)), b, -handicap, a), nil)
+	return gain > 2*2*stat.StdErr(deviation, float64(len(a)))
+}
