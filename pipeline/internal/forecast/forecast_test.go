@@ -125,3 +125,13 @@ func TestHoursFollowASimulation(t *testing.T) {
 		t.Errorf("a step's traffic takes %v s at a byte per second, want %v", slow.Finetune*3600, bytes)
 	}
 }
+
+func TestATrialAddsItsBatchesToTheHours(t *testing.T) {
+	r, rates := smallPlan(t), &Rates{Finetune: 1, FinetuneThreads: 1, Sample: 1, Cores: 1}
+	r.Spec.Sample.Images = 1000
+	without := Local(r, rates)
+	r.Spec.Sample.Tune = true
+	if seconds := 3600 * (Local(r, rates).Total - without.Total); math.Round(seconds) != 5*192 {
+		t.Errorf("at an image a second, the trial takes %g s", seconds)
+	}
+}
