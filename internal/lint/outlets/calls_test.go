@@ -17,6 +17,7 @@ var allowedCalls = map[string]string{
 	`pipeline/internal/parts: obs.Note(path + " is damaged: its images are drawn again")`: "a file of synthetic images",
 	`pipeline: d.obs.Progress(p)`: "counts synthetic images",
 	`pipeline: r.obs.Note(fmt.Sprintf("%d of %d images were drawn before", d.done, n))`:                  "counts synthetic images",
+	`pipeline: r.obs.Note(fmt.Sprintf("%s has a discrepancy of %.3g", name, stat.Mean(terms, nil)))`:     "of synthetic images from released means",
 	`pipeline: r.obs.Note(fmt.Sprintf("%s cannot be read (%v): its images are drawn again", path, err))`: "a file of synthetic images",
 	`pipeline: r.obs.Progress(progress)`:                 "counts steps on synthetic or public images",
 	`pipeline: r.obs.Stage("account for the phases")`:    noImages,

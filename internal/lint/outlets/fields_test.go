@@ -210,6 +210,7 @@ var fields = map[string]map[string]string{
 	"pipeline.releasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
 	"pipeline.samplingFrom": {
 		"Options *samplingOptions": setting,
+		"Trial bool":               setting,
 		"Key []byte":               "of the run's id, which privacy.json holds",
 		"Public bool":              setting,
 		"Weights []byte":           released,
