@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -32,7 +33,18 @@ type Accuracy struct {
 	BalancedAccuracy float64 `json:"balanced_accuracy"`
 	MajorityClass    string  `json:"majority_class"`
 	MajorityAccuracy float64 `json:"majority_accuracy"`
+	// Labels is there in a run with several. If none of them is a class, Scores is nil and there is no accuracy.
+	Labels results.Labels `json:"labels,omitempty"`
 	*results.Scores
+}
+
+// MarshalJSON leaves the accuracies out where there is no class.
+func (a Accuracy) MarshalJSON() ([]byte, error) {
+	if a.Scores == nil && a.Labels != nil {
+		return json.Marshal(map[string]any{"notice": a.Notice, "tested_on": a.TestedOn, "labels": a.Labels})
+	}
+	type plain Accuracy
+	return json.Marshal(plain(a))
 }
 
 const accuracyNotice = "These figures are exact and outside ε: keep them as private as the images. " +
@@ -52,6 +64,17 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 	if err != nil {
 		return nil, err
 	}
+	a := &Accuracy{Notice: accuracyNotice, TestedOn: testedOn}
+	if len(r.Attributes) > 0 {
+		rows := dataset.AttributesOf(images.Dataset)
+		a.Labels, err = r.measureLabels(ctx, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
+		if err != nil {
+			return nil, err
+		}
+	}
+	if r.classless() {
+		return a, nil
+	}
 	trained, err := r.openClassifier(ctx, opts.Classifier)
 	if err != nil {
 		return nil, err
@@ -60,7 +83,8 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 	if err != nil {
 		return nil, err
 	}
-	a := &Accuracy{Notice: accuracyNotice, TestedOn: testedOn, Scores: results.NewScores(images, predicted, r.Classes)}
+	a.Scores = results.NewScores(images, predicted, r.Classes)
+	a.Labels = r.withClassRow(a.Labels, a.Scores, nil)
 	a.BalancedAccuracy, _ = a.Balanced()
 	a.MajorityClass, a.MajorityAccuracy = a.Majority()
 	return a, nil
@@ -96,7 +120,7 @@ func readReport(share string) (*results.Report, error) {
 }
 
 // imagesToTest prefers real images that the run did not train on.
-func (r *run) imagesToTest() (_ dataset.Dataset, description string, _ error) {
+func (r *run) imagesToTest() (_ evaluate.Subset, description string, _ error) {
 	r.obs.Stage("read the images")
 	if test, err := r.testImages(); err != nil || test.Len() > 0 {
 		return test, "the data folder's test images", err
@@ -166,11 +190,15 @@ func (r *run) openClassifier(ctx context.Context, path string) (task.Predictor, 
 // Text is the accuracy for a terminal.
 func (a *Accuracy) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n\nTested on %s.\n  %s\n  %s\n", a.Notice, a.TestedOn, a.Sentence(), a.AccuracySentence())
+	fmt.Fprintf(&b, "%s\n\nTested on %s.\n", a.Notice, a.TestedOn)
+	if a.Scores == nil {
+		return b.String() + a.Labels.Text()
+	}
+	fmt.Fprintf(&b, "  %s\n  %s\n", a.Sentence(), a.AccuracySentence())
 	for _, c := range a.Classes {
 		if c.Recall != nil {
 			fmt.Fprintf(&b, "  recall of %q: %.1f %% of %s\n", c.Name, 100**c.Recall, terminal.Count(c.Images, "image"))
 		}
 	}
-	return b.String()
+	return b.String() + a.Labels.Text()
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // privatePackages compute contributions. The devices have a conformance suite of their own.
-var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/phase", "./internal/phase/clipped", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/labelprobe", "./internal/phase", "./internal/phase/clipped", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{

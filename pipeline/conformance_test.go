@@ -113,7 +113,7 @@ func (s *specimen) tasks(t *testing.T, units population, dev device.Device, thre
 	var unitOf []uint32
 	for u, unit := range units {
 		for _, image := range unit {
-			pixels, labels, unitOf = append(pixels, image.pixels...), append(labels, uint16(image.class)), append(unitOf, uint32(u))
+			pixels, labels, unitOf = append(pixels, image.pixels...), append(labels, uint16(image.class%len(s.Classes))), append(unitOf, uint32(u))
 		}
 	}
 	shape := s.Base.Traits.Image

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"github.com/dploda/dploda/coordinator"
@@ -256,19 +255,17 @@ const (
 )
 
 // heldOutStages take the phases that test the run's classifier on held-out units, if there are any.
+// A run with attributes keeps their probe in any case, so that the owner can test it.
 func (r *run) heldOutStages(ctx context.Context, m *model) error {
-	if !r.Scored() {
-		return nil
-	}
-	if m != nil {
+	if m != nil && (r.Scored() || len(r.Attributes) > 0) {
 		if err := r.once(ctx, stageClassifier, func(ctx context.Context) error { return r.classifierStage(ctx, m) }); err != nil {
 			return err
 		}
 	}
-	if r.folder.Done(stageHeldOut) {
+	if !r.Scored() || r.folder.Done(stageHeldOut) {
 		return nil
 	}
-	file, err := os.ReadFile(r.folder.Share(results.ClassifierFile))
+	file, err := r.scoredModels()
 	if err != nil {
 		return err
 	}
@@ -280,6 +277,12 @@ func (r *run) heldOutStages(ctx context.Context, m *model) error {
 func (r *run) classifierStage(ctx context.Context, m *model) error {
 	if err := r.loadSamples(ctx, m); err != nil {
 		return err
+	}
+	if err := r.fitLabelProbe(ctx, m); err != nil {
+		return err
+	}
+	if !r.scoresClassifier() {
+		return r.folder.MarkDone(stageClassifier)
 	}
 	trained, err := r.fitClassifier(ctx)
 	if err != nil {

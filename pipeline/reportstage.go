@@ -52,6 +52,9 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		if err := r.judge(ctx, m, out, rep); err != nil {
 			return nil, err
 		}
+		if err := r.judgeLabels(ctx, rep); err != nil {
+			return nil, err
+		}
 	}
 	done()
 	r.obs.Stage("write the report")
@@ -64,7 +67,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		return nil, err
 	}
 	if m != nil {
-		card := results.DatasetCard{Run: rep.Name, TestMode: rep.TestMode, Classes: r.Classes, Label: r.synthetic.Label, Origins: rep.Origins(), Public: rep.PublicImages, Notes: m.Notes(),
+		card := results.DatasetCard{Run: rep.Name, TestMode: rep.TestMode, Classes: r.Classes, Label: r.synthetic.Label, Origins: rep.Origins(), Public: rep.PublicImages, Notes: append(m.Notes(), rep.Labels.Warnings()...),
 			Metadata: m.Metadata(), Proportional: m.Metadata() != nil}
 		if err := cmp.Or(card.Write(r.folder.Share()), metrics.AddSamples(r.folder)); err != nil {
 			return nil, err
@@ -122,7 +125,7 @@ func (r *run) failure(ctx context.Context, m *model, out *report.Run, before dat
 
 // judge fills in the accuracies and draws the pictures.
 func (r *run) judge(ctx context.Context, m *model, out *report.Run, report *results.Report) error {
-	if r.Scored() {
+	if r.scoresClassifier() {
 		report.Classifiers = []*results.Classifier{{}}
 		if err := r.folder.ReadJSON(trainedFile, report.Classifiers[0]); err != nil {
 			return err
@@ -179,6 +182,9 @@ func (r *run) describe(ctx context.Context, m *model, out *report.Run, before da
 	var err error
 	if report.Frechet, err = r.frechet(ctx); err != nil {
 		return err
+	}
+	if r.classless() {
+		return nil
 	}
 	report.NearestCentroidAccuracy = new(classifier.Accuracy(r.test, classifier.FitCentroids(r.train, len(r.Classes)).Predict(r.test)))
 	return nil

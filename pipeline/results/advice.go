@@ -108,4 +108,6 @@ func (r *Report) retrainingTime(c *Classifier) string {
 }
 
 // Unmeasured reports that the run has no accuracy on real images, noisy or exact.
-func (r *Report) Unmeasured() bool { return r.Score == nil && r.ClassifierAccuracy == nil }
+func (r *Report) Unmeasured() bool {
+	return r.Score == nil && r.ClassifierAccuracy == nil && !r.Labels.Measured()
+}

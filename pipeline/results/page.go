@@ -139,6 +139,9 @@ func (r *Report) HTML(statement *privacy.Statement, pictures map[string][]byte) 
 	return b.Bytes(), nil
 }
 
+// Classless reports that the run's one class is implicit, and no label.
+func (p page) Classless() bool { return len(p.Labels) > 0 && !p.Labels.HasClass() }
+
 // Usefulness is the headline figure in a few words.
 func (p page) Usefulness() string {
 	switch s := p.Score; {
@@ -148,6 +151,8 @@ func (p page) Usefulness() string {
 		return percent(*s.Accuracy) + " accuracy on real images"
 	case p.ClassifierAccuracy != nil:
 		return percent(*p.ClassifierAccuracy) + " accuracy on real images"
+	case p.Labels.Measured():
+		return p.Labels.Headline()
 	}
 	return "not measured on real images"
 }

@@ -31,6 +31,10 @@ func hostileReport(t *testing.T, public bool) (*Report, *privacy.Statement) {
 		Prototypes:  &Prototypes{EpsilonAlone: &epsilon, Clusters: 2, Rounds: 3},
 		Classifiers: []*Classifier{{Name: "cnn", Network: "CNN", Epochs: 9, ChosenEpoch: 7, HeldOut: scores}},
 	}
+	r.Labels = Labels{{Name: "finding", Class: true, Verdict: Carried}, {Name: "nuclear_cytoplasmic_ratio", Verdict: TooFewUnits}}
+	for i, v := range []Verdict{NotCarried, FollowsClass} {
+		r.Labels = append(r.Labels, Label{Name: hostile[i], Verdict: v, AUC: &AUC{0.51, 0.02}, ByClass: &AUC{0.5 + 0.4*float64(i), 0.01}})
+	}
 	s := &privacy.Statement{EpsilonGranted: 8.2, EpsilonSpent: 7.5, EpsilonBudget: 8.2, Delta: 1e-5, Adjacency: "add-remove", Unit: "image", DataPublic: public}
 	if public {
 		r.Classifiers[0].Test, r.ClassifierAccuracy = scores, &scores.Right
@@ -87,7 +91,7 @@ func elements(t *testing.T, content []byte) (found []string, text string) {
 func TestPageHoldsWhatNamesSayAndNothingThatTheyDo(t *testing.T) {
 	known := map[string]bool{"html": true, "head": true, "meta": true, "title": true, "style": true, "body": true, "h1": true, "h2": true, "section": true,
 		"p": true, "b": true, "bdi": true, "figure": true, "figcaption": true, "img": true, "div": true, "table": true, "tr": true, "th": true, "td": true,
-		"small": true, "ul": true, "li": true, "details": true, "summary": true, "pre": true, "svg": true, "polyline": true, "span": true, "a": true, "h3": true}
+		"small": true, "ul": true, "li": true, "details": true, "summary": true, "pre": true, "svg": true, "polyline": true, "span": true, "a": true, "h3": true, "br": true}
 	for _, public := range []bool{false, true} {
 		r, s := hostileReport(t, public)
 		r.Gallery = NewGallery(noiseOf(t, len(hostile), 4, hostile), 1)

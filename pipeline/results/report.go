@@ -36,6 +36,8 @@ type Report struct {
 	Direct bool `json:"direct,omitempty"`
 	// Score is there where some units were held out for a noisy count.
 	Score *Score `json:"score,omitempty"`
+	// Labels is there in a run with several labels an image.
+	Labels Labels `json:"labels,omitempty"`
 
 	// EndedShort lists the phases that released fewer steps than planned.
 	EndedShort []ShortPhase `json:"ended_short,omitempty"`
@@ -261,6 +263,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	if advice := r.advice(runDir); advice != "" {
 		fmt.Fprintf(&b, "  %s\n", advice)
 	}
+	b.WriteString(r.Labels.Text())
 	if r.EpsilonSpent != nil {
 		line("privacy spent", "ε %s of %g at δ %g", privacy.UpTo(3, *r.EpsilonSpent), r.EpsilonBudget, r.Delta)
 	} else {

@@ -57,6 +57,8 @@ type Score struct {
 	Opener    Opener // unless nil, it replaces Spec
 	Device    device.Device
 	Threads   int // at least 1
+	// Extend, unless nil, adds more of an image to the coordinates after the counts.
+	Extend func(dst []float32, image int)
 
 	classifier Predictor
 }
@@ -99,6 +101,9 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 		} else {
 			dst[outcome] += ScoreTotalWeight
 			dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
+		}
+		if s.Extend != nil {
+			s.Extend(dst, i)
 		}
 		return 0, len(dst)
 	}}.Accumulate(ctx, step, key, ids, sum)

@@ -526,6 +526,7 @@ var fields = map[string]map[string]string{
 		"Direct bool":                      setting,
 		"PlannedImages int":                setting,
 		"EndedShort []ShortPhase":          counter,
+		"Labels Labels":                    "a results.Label each",
 		"Score *Score":                     "a results.Score",
 		"PublicImages *PublicImages":       "of the released teacher and the base",
 		"Frechet *Frechet":                 declared,
@@ -576,6 +577,17 @@ var fields = map[string]map[string]string{
 		"BothAccuracy *float64":    declared,
 		"Clusters int":             setting,
 		"Rounds int":               setting,
+	},
+	"pipeline/results.Label": {
+		"Name string":     setting,
+		"Class bool":      setting,
+		"Verdict Verdict": "of the synthetic images, and of released counts or images declared public",
+		"AUC *AUC":        "a results.AUC",
+		"ByClass *AUC":    "a results.AUC",
+	},
+	"pipeline/results.AUC": {
+		"Value float64": "of released counts, or of images declared public",
+		"Error float64": "of released counts, or of images declared public",
 	},
 	"pipeline/results.ScoreByClass": {
 		"BalancedAccuracy *float64": released,

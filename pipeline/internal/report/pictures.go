@@ -50,7 +50,7 @@ const galleryImages = 36
 func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, report *results.Report) error {
 	origins := report.Origins()
 	report.Gallery = results.NewGallery(synthetic, galleryImages)
-	grid := images.Grid{Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: synthetic.Classes(), Scale: 2}
+	grid := images.Grid{Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: r.rowLabels(), Scale: 2}
 	columns := 2 * sampler.GridColumns
 	if r.Spec.Mixture == nil {
 		columns = sampler.GridColumns
@@ -73,6 +73,14 @@ func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Datase
 	return grid.Write(r.Folder.Share("samples.png"))
 }
 
+// rowLabels leave an implicit class unnamed.
+func (r *Run) rowLabels() []string {
+	if len(r.Attributes) > 0 && len(r.Classes) == 1 {
+		return []string{""}
+	}
+	return r.Classes
+}
+
 func (r *Run) afterTitle() string {
 	title := fmt.Sprintf("epsilon = %g", r.Spec.Privacy.Epsilon)
 	if r.TestMode {
@@ -88,7 +96,7 @@ func (r *Run) afterTitle() string {
 // ones, for data declared public.
 func (r *Run) DrawComparison(train, synthetic dataset.Dataset) error {
 	grid := images.Grid{
-		Title: fmt.Sprintf("%s: real beside synthetic", r.Spec.Name), RowLabels: synthetic.Classes(), Scale: 2,
+		Title: fmt.Sprintf("%s: real beside synthetic", r.Spec.Name), RowLabels: r.rowLabels(), Scale: 2,
 		Panels: []images.Panel{
 			{Title: "real", Rows: rowsOf(train, sampler.GridColumns, nil)},
 			{Title: "synthetic", Rows: rowsOf(synthetic, sampler.GridColumns, nil)},

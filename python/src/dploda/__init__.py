@@ -3,12 +3,15 @@
 from dploda import program
 from dploda.cluster import Cluster
 from dploda.program import Error, Interrupted, command
-from dploda.results import Budget, Plan, Preview, Score
+from dploda.results import Budget, LabelScore, Plan, Preview, Score
 from dploda.sampler import Samples
 from dploda.share import Dataset, Share, run
 from dploda.synthesizer import Synthesizer
 
-__all__ = ["Budget", "Cluster", "Dataset", "Error", "Interrupted", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer", "command", "run"]
+__all__ = [
+    "Budget", "Cluster", "Dataset", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer",
+    "command", "run",
+]
 
 __version__: str
 

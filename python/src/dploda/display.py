@@ -50,11 +50,17 @@ def report_rows(report: dict[str, Any]) -> dict[str, str]:
         rows["the run failed"] = f"the images are {report['failure']['images']}"
     if report.get("ended_short"):
         rows["ended early"] = ", ".join(f"{p['phase']} after {p['steps']} of {p['steps_planned']} steps" for p in report["ended_short"])
-    return rows | score_rows(Score.from_report(report))
+    score = Score.from_report(report)
+    rows |= score_rows(score)
+    for name, label in (score.labels if score else {}).items():
+        rows[f"label {name}"] = label.verdict + ("" if label.auc is None else f"; AUC {label.auc:.2f} ± {label.error:.2f}")
+    return rows
 
 
 def score_rows(score: Score | None) -> dict[str, str]:
     title = "accuracy on real images"
+    if score and score.labels and score.accuracy is None:
+        return {}
     if score is None or score.accuracy is None:
         return {title: "not measured" if score is None else "too few were held out to measure it"}
     rows = {}

@@ -64,6 +64,21 @@ class Budget:
 
 
 @dataclass(frozen=True)
+class LabelScore:
+    """Whether the synthetic images carry one of several labels. The class has a verdict alone."""
+
+    verdict: str  # "carried", "follows from the class", "not carried", "too few held-out units to tell" or "not measured"
+    auc: float | None = None  # on real images, within a class
+    error: float | None = None  # of auc
+    auc_by_class_alone: float | None = None
+
+    @classmethod
+    def from_json(cls, row: dict[str, Any]) -> "LabelScore":
+        auc = row.get("auc", {})
+        return cls(row["verdict"], auc.get("value"), auc.get("error"), row.get("auc_by_class_alone", {}).get("value"))
+
+
+@dataclass(frozen=True)
 class Score:
     """How the run's classifier does on held-out real images. None stands for a figure that the noise hides."""
 
@@ -72,12 +87,15 @@ class Score:
     balanced_accuracy: float | None = None  # the mean of the recalls
     majority_accuracy: float | None = None  # of always answering the largest class
     recall: dict[str, float | None] = field(default_factory=dict)
+    labels: dict[str, LabelScore] = field(default_factory=dict)  # of a run with several; without a class it has no accuracy
 
     @classmethod
     def from_report(cls, report: dict[str, Any]) -> "Score | None":
+        labels = {row["name"]: LabelScore.from_json(row) for row in report.get("labels", [])}
         if "score" not in report:
-            return cls(report["classifier_accuracy"]) if "classifier_accuracy" in report else None
+            measured = "classifier_accuracy" in report or any(label.verdict != "not measured" for label in labels.values())
+            return cls(report.get("classifier_accuracy"), labels=labels) if measured else None
         score = report["score"]
         by_class = score.get("by_class", {})
         return cls(score.get("accuracy"), score.get("error"), by_class.get("balanced_accuracy"), by_class.get("majority_accuracy"),
-                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])})
+                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])}, labels)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -16,13 +17,14 @@ import (
 type learner struct {
 	mechanism  plan.Mechanism
 	classes    []string
-	classifier []byte
+	classifier []byte            // after the probe, if there are attributes
 	hash       [sha256.Size]byte // of the classifier
 	noised     []int32
+	labels     labelprobe.Spec
 }
 
 func (p *score) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	return &learner{mechanism: m, classes: p.run.Classes, classifier: c.Classifier, hash: sha256.Sum256(c.Classifier), noised: make([]int32, m.Dim)}, nil
+	return &learner{mechanism: m, classes: p.run.Classes, classifier: c.Classifier, hash: sha256.Sum256(c.Classifier), noised: make([]int32, m.Dim), labels: labelprobe.For(p.run)}, nil
 }
 
 func (l *learner) Apply(_ uint64, noised []int32) error {
@@ -49,12 +51,36 @@ func (l *learner) UnmarshalState(state []byte) error {
 	return err
 }
 
-func (l *learner) Save(out *phase.Output) error { return out.Folder.WriteJSON(file, l.score()) }
+func (l *learner) Save(out *phase.Output) error {
+	if len(l.labels.Schema) > 0 {
+		probe, _, err := l.labels.Cut(l.classifier)
+		if err != nil {
+			return err
+		}
+		var rows results.Labels
+		if _, histograms := l.released(); histograms != nil {
+			rows = probe.Estimate(histograms, labelsNorm, phase.Sigma(l.mechanism))
+		}
+		if err := out.Folder.WriteJSON(labelsFile, rows); err != nil {
+			return err
+		}
+	}
+	return out.Folder.WriteJSON(file, l.score())
+}
 
-// score is nil if the phase ended before its release.
+// score is nil without a release, or without a class.
 func (l *learner) score() *results.Score {
-	if !slices.ContainsFunc(l.noised, func(v int32) bool { return v != 0 }) {
+	counts, _ := l.released()
+	if len(counts) == 0 {
 		return nil
+	}
+	return estimate(counts, phase.Sigma(l.mechanism), l.classes)
+}
+
+// released is the parts of the class and of the attributes; nil if the phase ended before its release.
+func (l *learner) released() (counts, histograms []float64) {
+	if !slices.ContainsFunc(l.noised, func(v int32) bool { return v != 0 }) {
+		return nil, nil
 	}
 	sum := make([]float64, len(l.noised))
 	for i, v := range l.noised {
@@ -64,5 +90,6 @@ func (l *learner) score() *results.Score {
 		}
 		sum[i] = float64(count) * l.mechanism.GridUnit()
 	}
-	return estimate(sum, phase.Sigma(l.mechanism), l.classes)
+	n := len(sum) - l.labels.Dim()
+	return sum[:n], sum[n:]
 }

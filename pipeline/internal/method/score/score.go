@@ -1,5 +1,5 @@
 // Package score is the phase that releases noisy counts, by class, of the held-out units that the
-// run's classifier gets right and wrong.
+// run's classifier gets right and wrong. With several labels, the same release has the histograms of package labelprobe.
 package score
 
 import (
@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
@@ -22,7 +23,8 @@ import (
 // AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
 func AuditedOn(trainer phase.Method) phase.Method {
 	return phase.Method{New: newPhase, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
-		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) }}
+		Audit:    func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
+		Variants: []phase.Method{auditedLabels("score of several labels", trainer, true), auditedLabels("score of labels without a class", trainer, false)}}
 }
 
 // file keeps the count for the report.
@@ -33,8 +35,9 @@ const maxParameters = wire.MaxWork / 8
 
 type score struct {
 	phase.Info
-	network classifier.Spec
-	run     *phase.Run
+	network  classifier.Spec
+	run      *phase.Run
+	classDim int // the coordinates before those of the attributes
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
@@ -42,8 +45,9 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if c == nil {
 		return nil, nil
 	}
-	p := &score{run: r}
-	if r.Opener == nil {
+	classDim, norm := layout(r)
+	p := &score{run: r, classDim: classDim}
+	if r.Opener == nil && classDim > 0 {
 		p.network = classifier.Spec{Network: classifier.Network(r.Spec.Evaluate.Classifiers[0]), Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
 		if n, err := p.network.Parameters(); err != nil || n > maxParameters {
 			return nil, cmp.Or(err, fmt.Errorf("score: the first of evaluate.classifiers has %s parameters, and one that is counted at most %s: name %s first, or take smaller images", terminal.Grouped(n), terminal.Grouped(maxParameters), classifier.CNN))
@@ -56,7 +60,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	// The number of test images is not declared. That of the training images bounds it.
 	m, err := plan.New(plan.Spec{
 		Phase: domain.PhaseScore, SampleRate: 1, Nominal: cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize), NoiseMultiplier: z,
-		ClipNorm: task.ScoreNorm, Dim: task.ScoreDim * (1 + len(r.Classes)), Steps: 1, Reserve: phase.SmallReserve,
+		ClipNorm: norm, Dim: classDim + labelprobe.For(r).Dim(), Steps: 1, Reserve: phase.SmallReserve,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("score: %w", err)
@@ -71,16 +75,30 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 }
 
 func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	return &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Opener: p.run.Opener, Device: w.Device, Threads: w.Threads}, nil
+	counts := &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Opener: p.run.Opener, Device: w.Device, Threads: w.Threads}
+	if len(p.run.Attributes) > 0 {
+		return p.withLabels(counts, w), nil
+	}
+	return counts, nil
 }
 
-func (p *score) Forecast() phase.Forecast {
+func (p *score) Forecast() (f phase.Forecast) {
+	if p.classDim > 0 {
+		f.Notes = append(f.Notes, p.classNote())
+	}
+	if len(p.run.Attributes) > 0 {
+		f.Notes = append(f.Notes, labelsNote(p.run, p.Mechanisms[0]))
+	}
+	return f
+}
+
+func (p *score) classNote() string {
 	const maxNoise = 10 // points of accuracy, above which a count tells little
 	n := p.run.Spec.NominalHeldOut()
 	m := p.Mechanisms[0]
-	noise := estimate(make([]float64, m.Dim), m.NoiseMultiplier(), p.run.Classes)
+	noise := estimate(make([]float64, p.classDim), m.ClipNorm*m.NoiseMultiplier(), p.run.Classes)
 	if p.TestImages {
-		return phase.Forecast{Notes: []string{fmt.Sprintf("the score counts the folder's test images, and a class needs about %.0f %s among them for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())}}
+		return fmt.Sprintf("the score counts the folder's test images, and a class needs about %.0f %s among them for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
 	}
 	points := 100 * noise.Noise / float64(n)
 	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",
@@ -88,10 +106,15 @@ func (p *score) Forecast() phase.Forecast {
 	if points > maxNoise {
 		text = "WARNING: " + text + ": raise score.epsilon or score.held_out"
 	}
-	return phase.Forecast{Notes: []string{text}}
+	return text
 }
 
 func (p *score) Report(_ context.Context, o *phase.Outcome) error {
+	if len(p.run.Attributes) > 0 {
+		if err := o.Folder.ReadJSON(labelsFile, &o.Report.Labels); err != nil {
+			return err
+		}
+	}
 	if err := o.Folder.ReadJSON(file, &o.Report.Score); err != nil || o.Report.Score == nil {
 		return err
 	}
@@ -100,7 +123,7 @@ func (p *score) Report(_ context.Context, o *phase.Outcome) error {
 }
 
 func unused(r *phase.Run) string {
-	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 {
+	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && len(r.Attributes) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which needs about 1,250 %s or more; "+
@@ -110,16 +133,22 @@ func unused(r *phase.Run) string {
 // Recommended returns the score that `init` writes for a folder with so many units in its test
 // split. It takes these if they are enough, and else holds out 500 units or 100 a class, but at most
 // a tenth. It returns nil if the noise would drown the counts, and for public images.
+// Several labels share the counts, and some are rare, so they get more units and more ε.
 func Recommended(r *phase.Run, testUnits int) *config.Score {
 	const maxError = 0.08
-	units := float64(max(500, 100*len(r.Classes)))
+	units, epsilon := float64(max(500, 100*len(r.Classes))), 0.5
+	if len(r.Attributes) > 0 {
+		units, epsilon = max(units, 4000), 2
+	}
+	classDim, norm := layout(r)
 	n := float64(r.Spec.Data.NominalSize)
-	c := &config.Score{HeldOut: min(phase.TwoDigitsUp(units/n), 0.1), Epsilon: phase.TwoDigitsUp(min(r.Spec.Privacy.Epsilon/5, 0.5))}
+	c := &config.Score{HeldOut: min(phase.TwoDigitsUp(units/n), 0.1), Epsilon: phase.TwoDigitsUp(min(r.Spec.Privacy.Epsilon/5, epsilon))}
 	network := classifier.Spec{Network: classifier.CNN, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
-	if size, err := network.Parameters(); err != nil || size > maxParameters || r.Spec.Data.Public || len(r.Classes) < 2 {
+	if size, err := network.Parameters(); classDim > 0 && (err != nil || size > maxParameters) || r.Spec.Data.Public {
 		return nil
 	}
 	z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve)
+	z *= norm
 	test, heldOut := float64(testUnits), c.HeldOut*n
 	const aboutHalf = 0.47 // init asks near the threshold, so it should not be a round number
 	c.TestImages = test >= max(z/maxError, aboutHalf*heldOut) && test <= plan.SlackNominal*n

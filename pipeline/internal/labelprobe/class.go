@@ -1,0 +1,43 @@
+package labelprobe
+
+import (
+	"math"
+
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// ClassRow judges the class by the classifier's exact scores if there are any, and else by its noisy ones.
+func ClassRow(name string, exact *results.Scores, noisy *results.Score) results.Label {
+	row := results.Label{Name: name, Class: true, Verdict: results.NotMeasured}
+	if exact != nil {
+		var recalls []results.NoisyRecall
+		for _, c := range exact.Classes {
+			recalls = append(recalls, results.NoisyRecall{Units: float64(c.Images), Recall: c.Recall})
+		}
+		row.Verdict = classVerdict(recalls)
+	} else if noisy != nil && noisy.ByClass != nil {
+		row.Verdict = classVerdict(noisy.ByClass.Classes)
+	}
+	return row
+}
+
+// classVerdict applies the attributes' thresholds to the balanced accuracy, scaled so that guessing gives 0.5.
+func classVerdict(classes []results.NoisyRecall) results.Verdict {
+	var n, recalls, variance float64
+	for _, c := range classes {
+		if c.Recall != nil {
+			n, recalls, variance = n+1, recalls+*c.Recall, variance+c.Error*c.Error+0.25/c.Units
+		}
+	}
+	if n < 2 {
+		return results.TooFewUnits
+	}
+	auc, margin := chance+(recalls-1)/(n-1)/2, significance*math.Sqrt(variance)/(n-1)/2
+	switch {
+	case auc >= negligible && auc-margin > chance:
+		return results.Carried
+	case auc+margin < weak && int(n) == len(classes): // else the right answers may be in the other classes
+		return results.NotCarried
+	}
+	return results.TooFewUnits
+}
