@@ -53,6 +53,7 @@ nav:
       - concepts.md
   - Guides:
       - data.md
+      - labels.md
       - formats.md
       - choosing.md
       - planning.md

@@ -203,6 +203,10 @@ func MayBeImage(at string) bool {
 
 // MayBePlainImage is MayBeImage without gzipped volumes.
 func MayBePlainImage(at string) bool {
+	switch path.Ext(at) {
+	case ".png", ".jpg", ".jpeg", ".tif", ".tiff", ".dcm": // the pattern took a quarter of the time to list them
+		return true
+	}
 	// The ending decides where there is one, and is matched much faster than a path.
 	return !besideImages.MatchString(cmp.Or(path.Ext(at), at))
 }

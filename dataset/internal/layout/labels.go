@@ -18,6 +18,9 @@ import (
 // listTable lists the images of a part by the bytes of their paths, with the classes that the
 // table gives them. Names must be given where each class has a column.
 func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, error) {
+	if s := y.Split; part == Test && s.Train != "" && len(s.Test)+len(s.TestTables)+len(s.TestColumn) == 0 {
+		return nil, noHeldOut(t.Where)
+	}
 	images, err := t.Images()
 	if err != nil {
 		return nil, err

@@ -136,7 +136,7 @@ func BenchmarkMillionRows(b *testing.B) {
 // FuzzTable: whatever the bytes are, each row has a cell for each column, and what is
 // wrong is a tableError, which quotes nothing.
 func FuzzTable(f *testing.F) {
-	for _, seed := range []string{"a,b\n1,2\n", "sep=;\na;b\n", "{\"a\": 1}\n", "a\x00,\x00b\x00", "\xfe\xff\x00a", "a\tb\n\"", "PK\x03\x04"} {
+	for _, seed := range []string{"a,b\n1,2\n", "1\na b c\nx 1 -1  1\n", "sep=;\na;b\n", "{\"a\": 1}\n", "a\x00,\x00b\x00", "\xfe\xff\x00a", "a\tb\n\"", "PK\x03\x04"} {
 		f.Add([]byte(seed), uint8(0))
 	}
 	f.Add(workbook.Of(f, [][]any{{"a", "b"}, {1, "x"}}), uint8(2))

@@ -20,6 +20,9 @@ func (d Data) CheckCapacity(r *runplan.Plan) error {
 // JudgeSmallestClass is the verdict on the noise in the smallest class that has images, and a
 // sentence that says it. Both are empty where no phase of the plan forecasts by class.
 func (d Data) JudgeSmallestClass(r *runplan.Plan) (verdict, sentence string) {
+	if len(d.Config.Attributes) > 0 && d.Config.Table.Label == "" { // the one class is no label
+		return "", ""
+	}
 	_, weights := d.classSizes()
 	least := slices.Min(slices.DeleteFunc(slices.Clone(weights), func(w float64) bool { return w == 0 }))
 	verdict, advice := forecast.JudgeClass(r, least)
