@@ -105,7 +105,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 	for i := range f.order {
 		f.order[i] = float32(i)
 	}
-	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.spreads, f.search.distinct, f.search.findings})
+	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.spreads, f.search.findings})
 	return f
 }
 
@@ -113,7 +113,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 func (f *fit) broadcast() phase.Fields {
 	return phase.Fields{
 		&f.step, &f.totals.Radius, &f.norm, f.centre, f.gains, f.order, f.axes, f.centroids, f.means, f.offsets, f.shares,
-		f.search.detectors, f.effects.Means, f.effects.Basis, f.effects.Weights,
+		f.search.detectors, f.search.shares, f.effects.Means, f.effects.Basis, f.effects.Weights,
 	}
 }
 
@@ -129,9 +129,9 @@ func (s spec) layout(k kind) (groups, width int) {
 	case offsetStage:
 		return s.Classes, s.codeLen() + s.Components
 	case detectorStage:
-		return 1, 2 * s.Classes * (s.Map.Channels + 1)
+		return 1, s.Classes * s.Map.Channels
 	case findingStage:
-		return s.Classes, s.findingLen()
+		return s.Classes, s.findingLen() + 1
 	case effectStage:
 		return 1, effects.Width(s.Attributes, s.codeLen()+s.Components)
 	}
@@ -185,7 +185,7 @@ func (f *fit) contribute(code []float32, class int, labels attributes.Row, row f
 	k, latent := f.nearest(x)
 	linalg.AddScaled(x, -1, f.means[k*n:][:n]) // zero until they are estimated
 	stage := f.stage().kind
-	if stage >= effectStage {
+	if stage > offsetStage {
 		linalg.AddScaled(x, -1, f.offsets[class*n:][:n])
 		linalg.AddScaled(x, -1, f.effects.Predict(class, labels)[:n])
 	}

@@ -12,7 +12,7 @@ import (
 type search struct {
 	spec
 	detectors []float32 // [class][channel]
-	distinct  []float32 // [class]: 1 where its detector responds clearly more to its own images
+	shares    []float32 // of the classes among the units
 	findings  []float32 // as in a Model
 	places    []place
 }
@@ -24,15 +24,14 @@ type place struct {
 }
 
 const (
-	detectionRadius, findingRadius = 1.8, 0.9
-	// Side values have these weights beside a token.
-	countWeight, placeWeight = 0.3, 0.5
+	detectionRadius, findingRadius = 2, 1
+	placeWeight                    = 0.5 // beside a token
 )
 
 func newSearch(s spec) search {
-	const side = 12
+	const side = 10
 	n := s.findingClasses()
-	f := search{spec: s, detectors: make([]float32, n*s.Map.Channels), distinct: make([]float32, n), findings: make([]float32, n*s.findingLen())}
+	f := search{spec: s, detectors: make([]float32, n*s.Map.Channels), shares: make([]float32, n), findings: make([]float32, n*s.findingLen())}
 	if !s.Findings {
 		return f
 	}
@@ -54,83 +53,74 @@ func (s search) detector(class int) []float32 {
 	return s.detectors[class*s.Map.Channels:][:s.Map.Channels]
 }
 
-// seed starts a detector at the mean token of its class's offset.
-func (s search) seed(class int, offset []float32) {
-	if s.Findings {
-		token := offset[s.shape().Len():][:s.Map.Channels]
-		copy(s.detector(class), linalg.Scaled(0.1/linalg.Norm(token), token)) // short, so that the first step outweighs it
-	}
-}
-
-// detect returns where a class's detector responds most to a map, and the token there.
-func (s search) detect(tokenMap []float32, class int) (best place, token []float32) {
-	responses, most := linalg.MatVec(tokenMap, s.detector(class)), float32(0)
+// detect returns where a class's detector responds most to a map, the token there, and its least response.
+// A detector that is still zero takes the longest token, since a finding is what its component explains least.
+func (s search) detect(tokenMap []float32, class int) (best place, token []float32, least float32) {
+	w := s.detector(class)
+	terms, blank, responses := linalg.MatVec(tokenMap, w), linalg.Inner(w, w) == 0, make([]float32, len(s.places))
 	for i, p := range s.places {
-		if response := linalg.Inner(p.tokens, responses); i == 0 || response > most {
-			best, most = p, response
+		if blank {
+			responses[i] = linalg.Norm(linalg.Combine(tokenMap, p.tokens))
+		} else {
+			responses[i] = linalg.Inner(p.tokens, terms)
 		}
 	}
-	return best, linalg.Combine(tokenMap, best.tokens)
+	best = s.places[max(slices.Index(responses, slices.Max(responses)), 0)]
+	return best, linalg.Combine(tokenMap, best.tokens), slices.Min(responses)
 }
 
-// addDetections adds to [class][own or other][channel, count]. Tokens are relative to their map, or unusual images would seem to have every finding.
+// addDetections adds a token for each class, weighted so that the sum contrasts that class with all others.
+// Tokens are relative to their map, or unusual images would seem to have every finding.
 func (s search) addDetections(dst, terms []float32, own int) {
 	defer clear(terms)
 	tokenMap, n := terms[s.shape().Len():], s.Map.Channels
 	scale := linalg.Sqrt(float32(len(tokenMap)/n)) / linalg.Norm(tokenMap[n:])
-	for class := range s.Classes {
-		row, weight := dst[2*class*(n+1):], float32(1)
-		if class != own {
-			row, weight = row[n+1:], 1/linalg.Sqrt(float32(s.Classes-1))
+	for class, share := range s.shares {
+		weight := -share
+		if class == own {
+			weight++
 		}
-		_, token := s.detect(tokenMap, class)
-		linalg.AddScaled(row[:n], weight*scale, token)
-		row[n] += float32(weight * countWeight)
+		_, token, _ := s.detect(tokenMap, class)
+		linalg.AddScaled(dst[class*n:][:n], scale*weight/max(share, 1-share), token)
 	}
 }
 
 // moveDetectors takes a mean of detections.
-func (s search) moveDetectors(mean []float32, noise float32) {
-	const inertia, minRatio, deviations = 0.6, 1.3, 2
-	n := s.Map.Channels
-	token := func(row int) (_ []float32, deviation float32) {
-		scale := countWeight / max(mean[row*(n+1)+n], noise, 1e-6)
-		return linalg.Scaled(scale, mean[row*(n+1):][:n]), scale * noise
-	}
+func (s search) moveDetectors(mean []float32) {
+	const inertia = 0.6
 	for class := range s.Classes {
-		own, deviation := token(2 * class)
-		other, _ := token(2*class + 1)
-		w := s.detector(class)
-		if s.distinct[class] = 0; linalg.Inner(own, w) > float32(minRatio*linalg.Abs(linalg.Inner(other, w)))+float32(deviations*deviation) {
-			s.distinct[class] = 1
-		}
-		linalg.AddScaled(own, -1, other)
-		linalg.WeightedSum(w, inertia, w, 1/linalg.Norm(own), own)
+		w, contrast := s.detector(class), mean[class*s.Map.Channels:][:s.Map.Channels]
+		linalg.WeightedSum(w, inertia, w, 1/linalg.Norm(contrast), contrast)
 		linalg.Scale(w, 1/linalg.Norm(w))
 	}
 }
 
-// addFinding adds an image's token, colour, place and squared place.
+// addFinding adds an image's token, colour, place, squared place and least response.
 func (s search) addFinding(dst, terms []float32, class int) {
 	defer clear(terms)
 	pixels := s.shape().Len()
-	p, token := s.detect(terms[pixels:], class)
+	p, token, least := s.detect(terms[pixels:], class)
 	y, x := p.at[0], p.at[1]
-	linalg.AddScaled(dst, 1, slices.Concat(token, linalg.Apply(terms[:pixels], p.pixels), linalg.Scaled(placeWeight, []float32{y, x, y * y, x * x})))
+	linalg.AddScaled(dst, 1, slices.Concat(token, linalg.Apply(terms[:pixels], p.pixels), linalg.Scaled(placeWeight, []float32{y, x, y * y, x * x}), []float32{least}))
 }
 
-// setFindings keeps the distinct ones. A detector misses some, which makes their mean fainter and their places wider than they are.
+// setFindings keeps those whose peak is far higher than their trough is deep: ordinary variation has both alike.
+// A detector misses some, which makes their mean fainter and their places wider than they are.
 func (s search) setFindings(e clipped.Means) {
-	const gain, reach = 1.5, 1.2 // the latter in standard deviations
-	for class, distinct := range s.distinct {
-		mean, _ := e.Mean(class, class+1)
-		bump, places := mean[:len(mean)-4], mean[len(mean)-4:]
-		linalg.Scale(bump, gain*distinct)
+	const minSkew, gain, reach = 1.6, 1.5, 1.2 // the last in standard deviations
+	n := s.findingLen()
+	for class := range s.Classes {
+		mean, noise := e.Mean(class, class+1)
+		if linalg.Inner(s.detector(class), mean) < float32(minSkew*linalg.Abs(mean[n]))+float32(2*noise) {
+			continue
+		}
+		places := mean[n-4 : n]
+		linalg.Scale(mean[:n-4], gain)
 		linalg.Scale(places, 1/placeWeight)
 		linalg.Clamp(places, 1)
 		for axis, centre := range places[:2] {
 			places[2+axis] = reach * linalg.Sqrt(max(places[2+axis]-float32(centre*centre), 0))
 		}
-		copy(s.findings[class*len(mean):], mean)
+		copy(s.findings[class*n:], mean[:n])
 	}
 }

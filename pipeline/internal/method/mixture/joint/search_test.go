@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 )
 
-// Class 1 has a bump of one token and of light somewhere in its upper half. Both detectors start almost blind to it.
+// Class 1 has a bump of one token and of light somewhere in its upper half.
 func TestASearchFindsABumpInItsClassAlone(t *testing.T) {
 	s := spec{Shape: [3]int{1, 16, 16}, Map: tokenmap.Shape{Channels: 16, Grid: [2]int{8, 8}}, Classes: 2, Findings: true}
 	truth, random, f := newModel(s), phasetest.Random(1), newSearch(s)
@@ -32,11 +32,10 @@ func TestASearchFindsABumpInItsClassAlone(t *testing.T) {
 		e.Add(sum)
 		return e
 	}
-	for class := range s.Classes {
-		f.seed(class, slices.Repeat([]float32{float32(2*class - 1)}, s.shape().Len()+s.Map.Len()))
-	}
+	linalg.Fill(f.shares, 0.5)
 	for range 5 {
-		f.moveDetectors(estimate(detectorStage, detectionRadius, f.addDetections).Mean(0, 1))
+		mean, _ := estimate(detectorStage, detectionRadius, f.addDetections).Mean(0, 1)
+		f.moveDetectors(mean)
 	}
 	f.setFindings(estimate(findingStage, findingRadius, f.addFinding))
 	n, got := s.Map.Channels+1, f.findings[s.findingLen():]

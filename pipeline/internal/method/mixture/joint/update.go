@@ -52,14 +52,12 @@ func (f *fit) Update(step int, sum []float32) error {
 		f.setComponents(e)
 	case offsetStage:
 		f.setOffsets(e)
-		for class, offset := range f.rows(f.offsets) {
-			f.search.seed(class, f.termsOf(offset))
-		}
 		if err := f.effects.SetDesign(f.coordinator); err != nil {
 			return err
 		}
 	case detectorStage:
-		f.search.moveDetectors(e.Mean(0, 1))
+		mean, _ := e.Mean(0, 1)
+		f.search.moveDetectors(mean)
 	case findingStage:
 		f.search.setFindings(e)
 	case effectStage:
@@ -179,6 +177,10 @@ func (f *fit) setComponents(e clipped.Means) {
 func (f *fit) setOffsets(e clipped.Means) {
 	offsets, memberships, noises := f.denoised(e)
 	copy(f.offsets, slices.Concat(offsets...))
+	for class := range f.search.shares {
+		f.search.shares[class] = max(e.Units(class), 1)
+	}
+	linalg.Scale(f.search.shares, 1/linalg.Sum(f.search.shares))
 	for class, m := range memberships {
 		shares, least := f.shares[class*f.Components:][:f.Components], min(2*noises[class], slices.Max(m))
 		for k, v := range m {
