@@ -37,7 +37,7 @@ class Row:
     epsilon: float = 10
     size: int = 32
     flags: tuple[str, ...] = ()
-    encoder_steps: int = 38  # what init writes for an hour on the two cores of the records
+    encoder_steps: int = 16  # the fewest that init writes
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
@@ -45,6 +45,10 @@ class Row:
 
 # Enough hours for any machine to get the encoder. The number of images, and so the time, is the row's.
 ENCODER = ("--hours", "4")
+WBCATT = (
+    "label", "cell_size", "cell_shape", "nucleus_shape", "nuclear_cytoplasmic_ratio", "chromatin_density",
+    "cytoplasm_vacuole", "cytoplasm_texture", "cytoplasm_colour", "granule_type", "granule_colour", "granularity",
+)
 ROWS = {
     "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
     "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
@@ -60,13 +64,17 @@ ROWS = {
     "flowers128": Row("flowers", "flowers", 1040, size=128, flags=("--fill",)),
     "flowers128-encoder": Row("flowers", "flowers, with the encoder", 1040, size=128, flags=("--fill", *ENCODER), picture="synthetic"),
     "leaves128": Row("leaves", "leaves", 1200, size=128),
-    "leaves128-encoder": Row("leaves", "leaves, with the encoder", 1200, size=128, flags=ENCODER, encoder_steps=24),
+    "leaves128-encoder": Row("leaves", "leaves, with the encoder", 1200, size=128, flags=ENCODER),
     "blood128": Row("blood200", "blood cells", 1024, size=128),
     "blood128-encoder": Row("blood200", "blood cells, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
     "histology128": Row("histology", "histology", 1024, size=128),
     "histology128-encoder": Row("histology", "histology, with the encoder", 1024, size=128, flags=ENCODER, picture="both"),
     "brain128": Row("brain", "brain tumours in MRI", 1024, size=128),
-    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER, encoder_steps=24),
+    "brain128-encoder": Row("brain", "brain tumours in MRI, with the encoder", 1024, size=128, flags=ENCODER),
+    "faces48": Row("faces", "facial expressions at 48 pixels", 1008, size=48),
+    "faces48-encoder": Row("faces", "facial expressions at 48 pixels, with the encoder", 1008, size=48, flags=ENCODER),
+    "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, size=128, flags=(*ENCODER, *(f"--label={c}" for c in WBCATT)), picture="both"),
+    "wbcatt-class": Row("wbcatt", "white blood cells with their class alone", 1024, size=128, flags=(*ENCODER, "--label=label")),
     "faces-default": Row("faces", "facial expressions, by default", 1008),
     "faces-10k": Row("faces", "10,000 gradients", 1008, flags=("--gradients", "10000"), without=PARTS[:2]),
     "eurosat-default": Row("eurosat", "EuroSAT, by default", 1120),

@@ -21,7 +21,7 @@ func (c cost) hours(a allocation) float64 {
 }
 
 const (
-	minEncoderSteps, maxEncoderSteps = 24, 48
+	minEncoderSteps, maxEncoderSteps = 16, 48
 	// Fewer than minEncodedImages teach too little to be worth the encoder.
 	minEncodedImages = 1000
 )

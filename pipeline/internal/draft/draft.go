@@ -180,7 +180,7 @@ func (d *draft) fit(ctx context.Context) (*draft, error) {
 		if err := d.useNamedEncoder(); err != nil {
 			return nil, err
 		}
-		a.encoder, a.images, a.encoderSteps = true, d.boundImages(2*minEncodedImages), minEncoderSteps
+		a.encoder, a.images, a.encoderSteps = true, d.boundImages(2*minEncodedImages), config.DefaultEncoderSteps
 	}
 	switch {
 	case d.Hours > 0:
