@@ -60,11 +60,11 @@ func (d *draft) enlarges() bool {
 func withGuide(r *phase.Run) (maxNoise float64) {
 	s := r.Spec
 	s.Mixture, s.Guide = &config.Mixture{Format: config.MixtureFormat, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
-	if s.Guide.Format = config.GuideFormat; len(r.Attributes) > 0 {
-		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
-	}
 	// The larger ε is, the more nearly shares add up.
 	scaleShares(s, math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1))
+	if s.Guide.Format = config.GuideFormat; len(r.Attributes) > 0 || joint.SuitsPixels(r) {
+		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
+	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
 	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}

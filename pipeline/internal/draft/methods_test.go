@@ -75,8 +75,17 @@ func TestTargetsNeedEnoughUnitsForTheirNoise(t *testing.T) {
 		units, classes, format int
 	}{{10, 2300, 4, 5}, {10, 100, 2, 4}, {1, 2300, 4, 4}, {1, 50_000, 10, 5}, {10, 2300, 40, 4}} {
 		s := &config.RunSpec{Data: config.Data{NominalSize: c.units}, Privacy: config.Privacy{Epsilon: c.epsilon, Delta: 1e-5}}
-		withGuide(&phase.Run{Spec: s})
+		withGuide(&phase.Run{Spec: s, Classes: make([]string, c.classes)})
 		if recommendTargets(s, make([]string, c.classes)); s.Mixture.Format != c.format || s.Guide.Format != c.format {
+			t.Errorf("%+v: a mixture of format %d, and a guide of %d", c, s.Mixture.Format, s.Guide.Format)
+		}
+	}
+}
+
+func TestFewClassesShareComponentsWithoutAnEncoder(t *testing.T) {
+	for _, c := range []struct{ units, classes, format int }{{2200, 2, 5}, {300, 2, 4}, {20_000, 2, 4}, {2200, 10, 4}} {
+		s := &config.RunSpec{Data: config.Data{NominalSize: c.units}, Privacy: config.Privacy{Epsilon: 10, Delta: 1e-5}}
+		if withGuide(&phase.Run{Spec: s, Classes: make([]string, c.classes)}); s.Mixture.Format != c.format || s.Guide.Format != c.format {
 			t.Errorf("%+v: a mixture of format %d, and a guide of %d", c, s.Mixture.Format, s.Guide.Format)
 		}
 	}

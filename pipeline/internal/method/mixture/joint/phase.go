@@ -88,6 +88,13 @@ func Suits(r *phase.Run) bool {
 	return min(int(signalOf(r)/signalPerComponent), maxComponents) >= max(minComponents, len(r.Classes))
 }
 
+// SuitsPixels is Suits without an encoder. Only where a mixture for each class would have hardly any components
+// do shared ones make up for the lack of registration.
+func SuitsPixels(r *phase.Run) bool {
+	const fewClasses, fewComponents = 4, 32
+	return len(r.Classes) <= fewClasses && Suits(r) && signalOf(r) < fewComponents*signalPerComponent
+}
+
 // fraction of the units is read.
 func (p *jointPhase) fraction(m plan.Mechanism) float64 {
 	if p.spec.HasTargets() {
