@@ -90,3 +90,17 @@ func TestFewClassesShareComponentsWithoutAnEncoder(t *testing.T) {
 		}
 	}
 }
+
+// A larger score, as with several labels, overdraws ε by a little.
+func TestSharesShrinkNoMoreThanNeeded(t *testing.T) {
+	t.Parallel()
+	d, err := survey(twoClasses(t), Options{Epsilon: 10, Nominal: 7200})
+	must(t, err)
+	must(t, d.choose())
+	usual := d.settings.Guide.Share
+	d.settings.Score.Epsilon = 2.5
+	must(t, d.fitToNoise(t.Context()))
+	if share := d.settings.Guide.Share; share >= usual || share < 0.85*usual {
+		t.Errorf("the guide's share goes from %v to %v", usual, share)
+	}
+}

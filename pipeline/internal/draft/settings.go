@@ -85,9 +85,9 @@ func fitToNoise(s *config.RunSpec, plan func() (*runplan.Plan, error)) error {
 		return err
 	}
 	at, err := r.AtEpsilon(s.Privacy.Epsilon)
-	// At a very large δ the phases compose to more than usual.
+	// With several labels, or at a very large δ, the phases compose to more than usual.
 	if errors.As(err, new(*runplan.NoRoomError)) && s.Guide != nil && s.Guide.Share > 0.2 {
-		s.Mixture.Share, s.Guide.Share = s.Mixture.Share/2, s.Guide.Share/2
+		scaleShares(s, 0.95)
 		return fitToNoise(s, plan)
 	}
 	if err == nil { // else the forecast says why there is no such run
