@@ -87,10 +87,10 @@ func (f *Found) RareLabels(units [][]Traits, few int, unit string) (questions []
 	}
 	var firsts []survey.Guess
 	rare := map[[2]string][]string{}
-	for _, g := range f.evidence.Guesses {
+	for _, g := range f.Evidence.Guesses {
 		seen := map[int]bool{}
 		if slices.ContainsFunc(g.Images, func(i int) bool {
-			if u, ok := unitOf[f.evidence.Files[i]]; ok {
+			if u, ok := unitOf[f.Evidence.Files[i]]; ok {
 				seen[u] = true
 			}
 			return len(seen) > few+g.Ignored

@@ -64,8 +64,8 @@ type Found struct {
 	// Attributes are the labels beside the class, and AttributeCounts the images with each value of each.
 	Attributes      attributes.Columns `json:"attributes,omitempty"`
 	AttributeCounts [][]int            `json:"attribute_counts,omitempty"`
-
-	evidence survey.Evidence
+	// Evidence is what RareLabels counts.
+	Evidence survey.Evidence `json:"-"`
 }
 
 // Size is a size of images and how many have it.
@@ -278,7 +278,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	s := newSurveyor(KindFolder, dir)
 	s.each = known.Each
 	s.found.Layout, s.found.Questions, s.found.Remarks = exported(p.Layout), p.Questions, append(p.Remarks, survey.AlikeClasses(l.Classes)...)
-	s.found.Attributes, s.found.evidence = p.Layout.Attributes, p.Evidence
+	s.found.Attributes, s.found.Evidence = p.Layout.Attributes, p.Evidence
 	s.found.Words = p.Layout.Table.File != "" || strings.Contains(path.Base(p.Layout.Paths), "CLASS")
 	s.found.Classes, s.found.Counts = l.Classes, make([]int, len(l.Classes))
 	series := s.found.selectDICOM(l)

@@ -44,13 +44,13 @@ base: "builtin:general" # It was trained on "drawn-scenes".
 # A private mixture of Gaussians gives each image its layout, colours and class. The adapted
 # network then refines it (docs/mixture.md).
 mixture:
-  format: 4 # This format leaves textures to the guide.
+  format: 5 # This format leaves textures to the guide.
   share: 0.45 # The mixture alone would cost this fraction of privacy.epsilon.
   noise: 0.4 # With more noise on the mixture's samples, the network changes them more.
 
 # Private texture statistics and a private classifier steer each image toward its class (docs/guide.md).
 guide:
-  format: 4 # Format 5 steers each image toward a target of its own, given an encoder or several labels.
+  format: 5 # Format 5 steers each image toward a target of its own, given an encoder or several labels.
   share: 0.78 # The guide alone would cost this fraction. Phases compose to less than their sum.
 
 # The score tells you whether the run worked. It is a noisy count of the real images, unseen in

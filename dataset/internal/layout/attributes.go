@@ -42,7 +42,7 @@ func (all attributeColumns) parse(texts []string) (row attributes.Row, wrong str
 		}
 		part := c.Parse(texts[c.place])
 		if part == nil {
-			return nil, fmt.Sprintf("has a value in the column %q that data.attributes does not cover: correct it, or declare other: unknown there (--other unknown)", c.Name)
+			return nil, fmt.Sprintf("has a value in the column %q that data.attributes does not cover: correct it, or declare other: unknown there (dploda init --other unknown)", c.Name)
 		}
 		row = append(row, part...)
 	}
