@@ -105,7 +105,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 	for i := range f.order {
 		f.order[i] = float32(i)
 	}
-	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.spreads, f.search.findings})
+	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.spreads, f.search.zScores, f.search.findings})
 	return f
 }
 

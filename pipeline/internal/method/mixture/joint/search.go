@@ -13,6 +13,7 @@ type search struct {
 	spec
 	detectors []float32 // [class][channel]
 	shares    []float32 // of the classes among the units
+	zScores   []float32 // [class]: of its detector's last contrast with the other classes
 	findings  []float32 // as in a Model
 	places    []place
 }
@@ -31,7 +32,7 @@ const (
 func newSearch(s spec) search {
 	const side = 10
 	n := s.findingClasses()
-	f := search{spec: s, detectors: make([]float32, n*s.Map.Channels), shares: make([]float32, n), findings: make([]float32, n*s.findingLen())}
+	f := search{spec: s, detectors: make([]float32, n*s.Map.Channels), shares: make([]float32, n), zScores: make([]float32, n), findings: make([]float32, n*s.findingLen())}
 	if !s.Findings {
 		return f
 	}
@@ -86,10 +87,11 @@ func (s search) addDetections(dst, terms []float32, own int) {
 }
 
 // moveDetectors takes a mean of detections.
-func (s search) moveDetectors(mean []float32) {
+func (s search) moveDetectors(mean []float32, noise float32) {
 	const inertia = 0.6
 	for class := range s.Classes {
 		w, contrast := s.detector(class), mean[class*s.Map.Channels:][:s.Map.Channels]
+		s.zScores[class] = linalg.Inner(w, contrast) / max(noise, 1e-12)
 		linalg.WeightedSum(w, inertia, w, 1/linalg.Norm(contrast), contrast)
 		linalg.Scale(w, 1/linalg.Norm(w))
 	}
@@ -104,14 +106,15 @@ func (s search) addFinding(dst, terms []float32, class int) {
 	linalg.AddScaled(dst, 1, slices.Concat(token, linalg.Apply(terms[:pixels], p.pixels), linalg.Scaled(placeWeight, []float32{y, x, y * y, x * x}), []float32{least}))
 }
 
-// setFindings keeps those whose peak is far higher than their trough is deep: ordinary variation has both alike.
+// setFindings keeps those that clearly tell their class, and whose peak is far higher than their trough is deep:
+// ordinary variation has both alike.
 // A detector misses some, which makes their mean fainter and their places wider than they are.
 func (s search) setFindings(e clipped.Means) {
-	const minSkew, gain, reach = 1.6, 1.5, 1.2 // the last in standard deviations
+	const minZScore, minSkew, gain, reach = 10, 1.5, 1.5, 1.2 // the last in standard deviations
 	n := s.findingLen()
 	for class := range s.Classes {
-		mean, noise := e.Mean(class, class+1)
-		if linalg.Inner(s.detector(class), mean) < float32(minSkew*linalg.Abs(mean[n]))+float32(2*noise) {
+		mean, _ := e.Mean(class, class+1)
+		if s.zScores[class] < minZScore || linalg.Inner(s.detector(class), mean) < minSkew*linalg.Abs(mean[n]) {
 			continue
 		}
 		places := mean[n-4 : n]

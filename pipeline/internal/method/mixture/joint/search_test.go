@@ -34,8 +34,7 @@ func TestASearchFindsABumpInItsClassAlone(t *testing.T) {
 	}
 	linalg.Fill(f.shares, 0.5)
 	for range 5 {
-		mean, _ := estimate(detectorStage, detectionRadius, f.addDetections).Mean(0, 1)
-		f.moveDetectors(mean)
+		f.moveDetectors(estimate(detectorStage, detectionRadius, f.addDetections).Mean(0, 1))
 	}
 	f.setFindings(estimate(findingStage, findingRadius, f.addFinding))
 	n, got := s.Map.Channels+1, f.findings[s.findingLen():]

@@ -56,8 +56,7 @@ func (f *fit) Update(step int, sum []float32) error {
 			return err
 		}
 	case detectorStage:
-		mean, _ := e.Mean(0, 1)
-		f.search.moveDetectors(mean)
+		f.search.moveDetectors(e.Mean(0, 1))
 	case findingStage:
 		f.search.setFindings(e)
 	case effectStage:
