@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -22,7 +24,13 @@ type record struct {
 	Seconds         float64 `json:"processor_seconds"`
 }
 
-type figures struct{ CNN, Probe, Distance float64 }
+type figures struct {
+	CNN, Probe, Distance float64
+	// With several labels, there are these too.
+	MeanAUC     float64 `json:"mean_auc"`
+	AUC         map[string]float64
+	WithinClass map[string]float64 `json:"within_class"`
+}
 
 func (f figures) cells() string { return fmt.Sprintf("%.1f | %.1f | %.0f", f.CNN, f.Probe, f.Distance) }
 
@@ -40,6 +48,18 @@ var forms = map[string]form{
 		s, real := r.Synthetic, r.Real
 		return []string{fmt.Sprintf("%s | %d | %d | %.1f (%.1f) | %.1f (%.1f) | %.0f (%.0f) | %.1f | %.0f",
 			r.Title, r.Units, r.Judged, s.CNN, real.CNN, s.Probe, real.Probe, s.Distance, real.Distance, r.Reverse, r.Seconds/60)}
+	}},
+	"labels": {"column | AUC | AUC within a class", func(r record) (rows []string) {
+		cell := func(synthetic, real float64) string {
+			if real == 0 {
+				return ""
+			}
+			return fmt.Sprintf("%.3f (%.3f)", synthetic, real)
+		}
+		for _, name := range slices.Sorted(maps.Keys(r.Synthetic.AUC)) {
+			rows = append(rows, fmt.Sprintf("`%s` | %s | %s", name, cell(r.Synthetic.AUC[name], r.Real.AUC[name]), cell(r.Synthetic.WithinClass[name], r.Real.WithinClass[name])))
+		}
+		return append(rows, "mean | "+cell(r.Synthetic.MeanAUC, r.Real.MeanAUC)+" | ")
 	}},
 	"parts": {"set | drawn with | cnn | probe | distance", func(r record) []string {
 		rows := []string{r.Title + " | all parts | " + r.Synthetic.cells()}
