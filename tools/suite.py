@@ -37,7 +37,7 @@ class Row:
     epsilon: float = 10
     size: int = 32
     flags: tuple[str, ...] = ()
-    encoder_steps: int = 16  # the fewest that init writes
+    encoder_steps: int = 16  # the fewest that hours buy
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
