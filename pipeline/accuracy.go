@@ -34,7 +34,7 @@ type Accuracy struct {
 	MajorityClass    string  `json:"majority_class"`
 	MajorityAccuracy float64 `json:"majority_accuracy"`
 	// Labels is there in a run with several. If none of them is a class, Scores is nil and there is no accuracy.
-	Labels results.Labels `json:"labels,omitempty"`
+	Labels *results.Labels `json:"labels,omitempty"` // a pointer keeps the type comparable
 	*results.Scores
 }
 
@@ -65,9 +65,11 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 		return nil, err
 	}
 	a := &Accuracy{Notice: accuracyNotice, TestedOn: testedOn}
+	var labels results.Labels
 	if len(r.Attributes) > 0 {
+		a.Labels = &labels
 		rows := dataset.AttributesOf(images.Dataset)
-		a.Labels, err = r.measureLabels(ctx, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
+		labels, err = r.measureLabels(ctx, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
 		if err != nil {
 			return nil, err
 		}
@@ -84,7 +86,7 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 		return nil, err
 	}
 	a.Scores = results.NewScores(images, predicted, r.Classes)
-	a.Labels = r.withClassRow(a.Labels, a.Scores, nil)
+	labels = r.withClassRow(labels, a.Scores, nil)
 	a.BalancedAccuracy, _ = a.Balanced()
 	a.MajorityClass, a.MajorityAccuracy = a.Majority()
 	return a, nil
@@ -191,8 +193,12 @@ func (r *run) openClassifier(ctx context.Context, path string) (task.Predictor, 
 func (a *Accuracy) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\nTested on %s.\n", a.Notice, a.TestedOn)
+	var labels string
+	if a.Labels != nil {
+		labels = a.Labels.Text()
+	}
 	if a.Scores == nil {
-		return b.String() + a.Labels.Text()
+		return b.String() + labels
 	}
 	fmt.Fprintf(&b, "  %s\n  %s\n", a.Sentence(), a.AccuracySentence())
 	for _, c := range a.Classes {
@@ -200,5 +206,5 @@ func (a *Accuracy) Text() string {
 			fmt.Fprintf(&b, "  recall of %q: %.1f %% of %s\n", c.Name, 100**c.Recall, terminal.Count(c.Images, "image"))
 		}
 	}
-	return b.String() + a.Labels.Text()
+	return b.String() + labels
 }

@@ -68,12 +68,12 @@ func TestEachLabelIsScored(t *testing.T) {
 	exact, err := ExactAccuracy(t.Context(), spec, o, nil)
 	must(t, err)
 	t.Log(report.Summary("run"), exact.Text())
-	for _, rows := range []results.Labels{report.Labels, exact.Labels} {
+	for _, rows := range []results.Labels{report.Labels, *exact.Labels} {
 		if len(rows) != 4 || rows[0].Name != "bar" || rows[0].Verdict != results.Carried || rows[1].Verdict != results.FollowsClass || rows[3].Verdict == results.Carried {
 			t.Fatal(rows.Text())
 		}
 	}
-	if noisy, want := report.Labels[2].ByClass.Value, exact.Labels[2].ByClass.Value; noisy == want || math.Abs(noisy-want) > 0.1 || math.Abs(report.Score.Right+report.Score.Wrong-180) > 10 {
+	if noisy, want := report.Labels[2].ByClass.Value, (*exact.Labels)[2].ByClass.Value; noisy == want || math.Abs(noisy-want) > 0.1 || math.Abs(report.Score.Right+report.Score.Wrong-180) > 10 {
 		t.Errorf("the AUC is %v with noise and %v without, and the counts are %+v", noisy, want, report.Score)
 	}
 }
@@ -90,7 +90,7 @@ func TestLabelsWithoutAClassHaveNoAccuracy(t *testing.T) {
 			must(t, err)
 			exact, err := ExactAccuracy(t.Context(), spec, o, nil)
 			must(t, err)
-			if len(report.Labels) != 3 || report.Unmeasured() != (name == "unscored") || exact.Labels[0].Verdict != results.Carried ||
+			if len(report.Labels) != 3 || report.Unmeasured() != (name == "unscored") || (*exact.Labels)[0].Verdict != results.Carried ||
 				(report.Labels[0].Verdict == results.Carried) == report.Unmeasured() {
 				t.Error(report.Summary("run"), exact.Text())
 			}

@@ -57,8 +57,10 @@ type Score struct {
 	Opener    Opener // unless nil, it replaces Spec
 	Device    device.Device
 	Threads   int // at least 1
-	// Extend, unless nil, adds more of an image to the coordinates after the counts.
-	Extend func(dst []float32, image int)
+	// Extension, unless nil, adds more of an image to the coordinates after the counts.
+	Extension interface {
+		Extend(dst []float32, image int)
+	}
 
 	classifier Predictor
 }
@@ -102,8 +104,8 @@ func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids [
 			dst[outcome] += ScoreTotalWeight
 			dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
 		}
-		if s.Extend != nil {
-			s.Extend(dst, i)
+		if s.Extension != nil {
+			s.Extension.Extend(dst, i)
 		}
 		return 0, len(dst)
 	}}.Accumulate(ctx, step, key, ids, sum)

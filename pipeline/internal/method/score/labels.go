@@ -32,16 +32,20 @@ func layout(r *phase.Run) (classDim int, norm float64) {
 // labelsTask extends a unit's vector by the histograms of its attributes, before it is clipped.
 type labelsTask struct {
 	*task.Score
-	spec  labelprobe.Spec
-	probe *labelprobe.Probe
+	spec     labelprobe.Spec
+	probe    *labelprobe.Probe
+	worker   *phase.Worker
+	classDim int
 }
 
 func (p *score) withLabels(counts *task.Score, w *phase.Worker) *labelsTask {
-	t := &labelsTask{Score: counts, spec: labelprobe.For(p.run)}
-	t.Extend = func(dst []float32, i int) {
-		t.probe.Add(dst[p.classDim:], labelsNorm, w.Data.Image(i), w.Data.Label(i), w.Attributes(i))
-	}
+	t := &labelsTask{Score: counts, spec: labelprobe.For(p.run), worker: w, classDim: p.classDim}
+	t.Extension = t
 	return t
+}
+
+func (t *labelsTask) Extend(dst []float32, i int) {
+	t.probe.Add(dst[t.classDim:], labelsNorm, t.Data.Image(i), t.Data.Label(i), t.worker.Attributes(i))
 }
 
 func (t *labelsTask) SetParameters(parameters []byte) (err error) {
