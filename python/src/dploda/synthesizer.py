@@ -53,7 +53,7 @@ class Synthesizer:
         name: of the run and, by default, of its data domain.
         epsilon, delta: what the run may spend. delta defaults to well below 1 / nominal_size.
         nominal_size: about how many images there are or, with groups, how many groups. It becomes public.
-        class_names: all classes, or the columns of multi-hot labels. They become public. Several labels in a table need none.
+        class_names: all classes, or the columns of multi-hot labels. They become public. None for a table of several labels.
         domain: the data domain that the run is charged to. The first fit registers it; beside another
             private domain, only if it is named here.
         domain_epsilon: the budget of all runs of that domain. By default this run takes all of it.
@@ -66,7 +66,7 @@ class Synthesizer:
         **keys: any config key, as finetune={"steps": 50} or finetune__steps=50. None removes a key.
     """
 
-    def __init__(self, name: str, *, epsilon: float, nominal_size: int, class_names: Iterable[Any] | None = None, delta: float | None = None,
+    def __init__(self, name: str, *, epsilon: float, nominal_size: int, class_names: Iterable[Any] | None, delta: float | None = None,
                  domain: str | None = None, domain_epsilon: float | None = None, state: StrPath | None = None,
                  cluster: str | None = None, identity: StrPath | None = None, encoder: StrPath | None = None,
                  progress: bool = True, show_private: bool = False, **keys: Any) -> None:
