@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
@@ -16,16 +17,16 @@ pipe = DiffusionPipeline.from_pretrained(sys.argv[1], trust_remote_code=True)
 assert pipe.config.num_inference_steps == 2, "the steps are not the run's"
 ours = numpy.load(sys.argv[2])["arr_0"].reshape(-1, 3, 12, 12, 1) / 255
 with torch.inference_mode():
-    theirs = pipe(batch_size=90, generator=[torch.Generator().manual_seed(i) for i in range(90)], output_type="np").images.reshape(30, 3, 12, 12, 1)
+    theirs = pipe(batch_size=n, generator=[torch.Generator().manual_seed(i) for i in range(n)], output_type="np").images.reshape(-1, 3, 12, 12, 1)
 deviation = ours.std(0).mean()
 means, deviations = abs(theirs.mean(0) - ours.mean(0)).mean() / deviation, theirs.std(0).mean() / deviation
 assert means < 0.25 and abs(deviations - 1) < 0.1, (means, deviations)
 `
 
-func TestPyTorchSamplesAGuidedRun(t *testing.T) { drawGuidedInPyTorch(t, func(*config.RunSpec) {}) }
+func TestPyTorchSamplesAGuidedRun(t *testing.T) { drawGuidedInPyTorch(t, 90, func(*config.RunSpec) {}) }
 
 func TestPyTorchSamplesWithAutoguidanceAndRefinement(t *testing.T) {
-	drawGuidedInPyTorch(t, func(s *config.RunSpec) {
+	drawGuidedInPyTorch(t, 90, func(s *config.RunSpec) {
 		s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise = true, 1.5, 1
 		s.Thumbnail = nil // or further steering would hide the noise that this untrained network leaves
 	})
@@ -34,12 +35,12 @@ func TestPyTorchSamplesWithAutoguidanceAndRefinement(t *testing.T) {
 func TestPyTorchSamplesWithTargets(t *testing.T) {
 	encoder := vittest.Write(t, 1)
 	t.Setenv("DPLODA_ENCODER", encoder)
-	drawGuidedInPyTorch(t, func(s *config.RunSpec) {
+	drawGuidedInPyTorch(t, 270, func(s *config.RunSpec) { // the means of 90 are too noisy here
 		s.Mixture.Format, s.Guide = config.TokenFormat, &config.Guide{Format: config.TokenFormat, Share: 0.5, Steps: 24, Encoder: encoder, EncoderSteps: 3}
 	})
 }
 
-func drawGuidedInPyTorch(t *testing.T, change func(*config.RunSpec)) {
+func drawGuidedInPyTorch(t *testing.T, images int, change func(*config.RunSpec)) {
 	python := pythonWithDiffusers(t)
 	spec, opts := fromMixture(t, 1)
 	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.MixtureFormat, 0.6, &config.Guide{Share: 0.5, Steps: 12}
@@ -49,5 +50,5 @@ func drawGuidedInPyTorch(t *testing.T, change func(*config.RunSpec)) {
 	opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
-	drawInPyTorch(t, python, drawSteered, spec, opts)
+	drawInPyTorch(t, python, fmt.Sprintln("n =", images)+drawSteered, spec, opts)
 }
