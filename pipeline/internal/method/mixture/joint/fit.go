@@ -46,14 +46,14 @@ func (s spec) stages() (stages []stage) {
 	add(deviationStage, 1)
 	add(principalStage, 3)
 	add(clusterStage, 1, 1, 1, 1, 1)
-	add(componentStage, 11)
+	add(componentStage, 22) // the noise in these means limits the pictures more than any other
 	add(offsetStage, 4)
 	if s.Findings {
 		add(detectorStage, 1, 1, 1, 1, 1)
 		add(findingStage, 1)
 	}
 	if effects.Rank(s.Attributes) > 0 {
-		add(effectStage, 12)
+		add(effectStage, 16)
 	}
 	add(covarianceStage, 4)
 	return stages
@@ -67,7 +67,7 @@ func (s spec) steps() int {
 func (s spec) latentDim() int { return min(16, s.Varying) }
 
 const (
-	margin = 1.1 // the clipping radius over a typical norm
+	margin = 0.9 // the clipping radius over a typical norm
 	// The side values beside a residual have these weights, relative to its typical norm.
 	membershipWeight, spreadWeight = 0.5, 0.5
 )

@@ -88,6 +88,9 @@ func Suits(r *phase.Run) bool {
 	return min(int(signalOf(r)/signalPerComponent), maxComponents) >= max(minComponents, len(r.Classes))
 }
 
+// Shortfall is the factor by which the signal of a run's mixture could grow before more would be of no use.
+func Shortfall(r *phase.Run) float64 { return max(maxSignal/signalOf(r), 1) }
+
 // SuitsPixels is Suits without an encoder. Only where a mixture for each class would have hardly any components
 // do shared ones make up for the lack of registration.
 func SuitsPixels(r *phase.Run) bool {

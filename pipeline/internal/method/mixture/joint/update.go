@@ -180,8 +180,9 @@ func (f *fit) setOffsets(e clipped.Means) {
 		f.search.shares[class] = max(e.Units(class), 1)
 	}
 	linalg.Scale(f.search.shares, 1/linalg.Sum(f.search.shares))
+	z := significantZ(memberships, noises)
 	for class, m := range memberships {
-		shares, least := f.shares[class*f.Components:][:f.Components], min(2*noises[class], slices.Max(m))
+		shares, least := f.shares[class*f.Components:][:f.Components], min(z*noises[class], slices.Max(m))
 		for k, v := range m {
 			if v >= least {
 				shares[k] = max(v, 1e-6)
@@ -189,6 +190,21 @@ func (f *fit) setOffsets(e clipped.Means) {
 		}
 		linalg.Scale(shares, 1/linalg.Sum(shares))
 	}
+}
+
+// significantZ is the z-score from which a value of the rows is not taken for noise. It rises as the true values get
+// sparser, which keeps the false discovery rate near 2 % (Abramovich, Benjamini, Donoho and Johnstone 2006).
+func significantZ(rows [][]float32, noises []float32) float32 {
+	const denseZ = 2
+	var all, large float32
+	for i, row := range rows {
+		for _, v := range row {
+			if all++; v >= denseZ*noises[i] {
+				large++
+			}
+		}
+	}
+	return linalg.Sqrt(denseZ*denseZ + float32(2*linalg.Log(all/max(large, 1))))
 }
 
 // Finish implements phase.Finisher. Without a covariance, all samples of a component would be equal.
