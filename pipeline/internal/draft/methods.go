@@ -73,10 +73,29 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 
 // recommendTargets gives each image of a run with an encoder a target of its own, where the noise allows that.
 func recommendTargets(s *config.RunSpec, classes []string) {
-	if joint.Suits(&phase.Run{Spec: s, Classes: classes, Attributes: s.Data.Attributes.Schema()}) {
-		s.Mixture = new(*s.Mixture) // the draft without an encoder keeps its own
-		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
+	r := &phase.Run{Spec: s, Classes: classes, Attributes: s.Data.Attributes.Schema()}
+	if !joint.Suits(r) {
+		return
 	}
+	if s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat; len(r.Attributes) == 0 { // the labels' effects need the guide's share
+		favourMixture(r)
+	}
+}
+
+// favourMixture moves ε from the guide to a mixture of targets. A component has far fewer units than a class, so its noise
+// shows long after the guide's has stopped mattering. Gaussian mechanisms compose about as the squares of their shares add.
+func favourMixture(r *phase.Run) {
+	const (
+		neededSignal = 3000 // a class's units times the guide's ε
+		leastKept    = 0.64 // of the guide's share
+	)
+	s := r.Spec
+	total, classSignal := math.Hypot(s.Mixture.Share, s.Guide.Share), float64(s.Nominal())*s.Privacy.Epsilon/float64(len(r.Classes))
+	rest := func(share float64) float64 { return math.Sqrt(total*total - share*share) }
+	leastGuide := min(max(neededSignal/classSignal, leastKept*s.Guide.Share), s.Guide.Share)
+	s.Mixture.Share = min(s.Mixture.Share*joint.Shortfall(r), rest(leastGuide))
+	s.Guide.Share = rest(s.Mixture.Share)
+	scaleShares(s, 1)
 }
 
 // maxContrast is that of an image from -1 to 1.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -102,5 +103,28 @@ func TestSharesShrinkNoMoreThanNeeded(t *testing.T) {
 	must(t, d.fitToNoise(t.Context()))
 	if share := d.settings.Guide.Share; share >= usual || share < 0.85*usual {
 		t.Errorf("the guide's share goes from %v to %v", usual, share)
+	}
+}
+
+func TestTargetsTakeWhatTheGuideCanSpare(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		units, classes, labels int
+		mixture, guide         float64
+	}{
+		{2300, 4, 0, 0.73, 0.52},
+		{4000, 2, 0, 0.75, 0.5},    // the guide's least
+		{3000, 10, 0, 0.45, 0.78},  // its classes are small
+		{50_000, 4, 0, 0.45, 0.78}, // the mixture has enough
+		{2300, 4, 3, 0.45, 0.78},
+	} {
+		s := &config.RunSpec{Data: config.Data{NominalSize: c.units}, Privacy: config.Privacy{Epsilon: 10, Delta: 1e-5}}
+		for i := range c.labels {
+			s.Data.Attributes = append(s.Data.Attributes, attributes.Column{Name: fmt.Sprint(i), Kind: attributes.Binary})
+		}
+		withGuide(&phase.Run{Spec: s, Classes: make([]string, c.classes)})
+		if recommendTargets(s, make([]string, c.classes)); s.Mixture.Share != c.mixture || s.Guide.Share != c.guide {
+			t.Errorf("%+v: the mixture has %v, and the guide %v", c, s.Mixture.Share, s.Guide.Share)
+		}
 	}
 }
