@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	// minEncodedSide is the longer side of the smallest images that hours buy the encoder for.
-	minEncodedSide = 28
+	// These are the longer sides of the smallest images that hours buy the encoder for. Small grey ones are mostly
+	// outlines, such as digits, which the default draws better in a tenth of the time.
+	minEncodedSide, minEncodedGreySide = 28, 48
 	// minEncoderCost is the least that the encoder multiplies the time of steering by, on any device.
 	minEncoderCost = 1.5
 )
@@ -21,9 +22,16 @@ type encoder struct{ name, folder, description string }
 
 func (d *draft) longerSide() int { return max(d.base.Traits.Image[1], d.base.Traits.Image[2]) }
 
+func (d *draft) minEncodedSide() int {
+	if d.base.Traits.Image[0] == 1 {
+		return minEncodedGreySide
+	}
+	return minEncodedSide
+}
+
 // encodable reports that an encoder would improve the run's images, and that the owner has not declined one.
 func (d *draft) encodable() bool {
-	return d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= minEncodedSide
+	return d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
 }
 
 // encoderHint names only what the owner has not decided yet.
@@ -43,8 +51,8 @@ func (d *draft) useNamedEncoder() error {
 	if d.settings.Guide == nil {
 		return terminal.Usage(errors.New("--encoder needs the default --method, a base that draws pixels, and at most 500 classes"))
 	}
-	if d.longerSide() < minEncodedSide {
-		d.notes = append(d.notes, fmt.Sprintf("the encoder draws no objects in images of less than %d pixels: a larger --size makes better use of it", minEncodedSide))
+	if d.longerSide() < d.minEncodedSide() {
+		d.notes = append(d.notes, fmt.Sprintf("the encoder draws no objects in such images of less than %d pixels: a larger --size makes better use of it", d.minEncodedSide()))
 	}
 	name, err := fromConfig(d.Encoder, d.Beside)
 	name = cmp.Or(d.EncoderName, name)

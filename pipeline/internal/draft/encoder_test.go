@@ -35,14 +35,15 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 		downloads            int
 		refused              bool
 	}{
-		{Options{}, folder, "", "with --hours 1,", 0, false},
+		{Options{Channels: "rgb"}, folder, "", "with --hours 1,", 0, false},
 		{Options{GPU: true, Size: 64}, folder, vit.Default, "88 MB", 1, false},
 		{Options{GPU: true, Size: 64}, "", "", "names its folder: no network", 1, false},
-		{Options{Hours: 9000, Size: 28}, folder, vit.Default, "28x28", 1, false},
+		{Options{Hours: 9000, Size: 28, Channels: "rgb"}, folder, vit.Default, "28x28", 1, false},
+		{Options{Hours: 9000, Size: 28}, folder, "", "28x28", 0, false},
 		{Options{Hours: 9000, Size: 48}, folder, vit.Default, "48x48", 1, false},
-		{Options{Hours: 9000}, folder, vit.Default, "88 MB", 1, false},
-		{Options{Hours: 9000}, "", "", "--encoder FOLDER", 1, true},
-		{Options{Hours: 9000, NoEncoder: true}, folder, "", "", 0, false},
+		{Options{Hours: 9000, Channels: "rgb"}, folder, vit.Default, "88 MB", 1, false},
+		{Options{Hours: 9000, Size: 48}, "", "", "--encoder FOLDER", 1, true},
+		{Options{Hours: 9000, Size: 48, NoEncoder: true}, folder, "", "", 0, false},
 		{Options{Encoder: folder}, "", folder, "2,000 images", 0, false},
 		{Options{Hours: 1e-6, Encoder: folder}, "", "", "too short for the encoder", 0, true},
 	} {
