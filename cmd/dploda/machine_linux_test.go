@@ -137,12 +137,12 @@ func TestMachinesJoinByInvitation(t *testing.T) {
 	}
 }
 
-// TestTrial follows what the README's trial prints.
+// TestTrial follows what the manual's trial prints.
 func TestTrial(t *testing.T) {
 	testtier.Need(t, "starts a cluster of its own")
 	t.Parallel()
 	out := t.TempDir()
-	args := append(strings.Fields(readmesCluster(t)[0][0])[1:], "testdata/tiny.yaml", "--workers", "2", "--out", out, "--address", ownLoopback(7410))
+	args := append(strings.Fields(manualsCluster(t)[0][0])[1:], "testdata/tiny.yaml", "--workers", "2", "--out", out, "--address", ownLoopback(7410))
 	p := start(t, args...)
 	says := func(text string) {
 		t.Helper()

@@ -22,7 +22,7 @@ score: {held_out: 0.3, epsilon: 1}
 workers: {count: 1, threads: 1}
 `
 
-// TestAdviceWorksOnMachines types what a cluster advises that was started as in the README.
+// TestAdviceWorksOnMachines types what a cluster advises that was started as in the manual.
 func TestAdviceWorksOnMachines(t *testing.T) {
 	testtier.Need(t, "starts a cluster of its own")
 	t.Parallel()

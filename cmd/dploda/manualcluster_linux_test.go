@@ -17,10 +17,10 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 )
 
-// readmesCluster returns the lines of the README's section, block by block, without comments.
-func readmesCluster(t *testing.T) (blocks [][]string) {
+// manualsCluster returns the lines of the manual's section, block by block, without comments.
+func manualsCluster(t *testing.T) (blocks [][]string) {
 	t.Helper()
-	_, text, _ := strings.Cut(string(read(t, "..", "..", "README.md")), "\n## Several machines\n")
+	_, text, _ := strings.Cut(string(read(t, "..", "..", "docs", "cluster.md")), "\n## Starting\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)\n```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, strings.Split(regexp.MustCompile(` +#.*`).ReplaceAllString(block[1], ""), "\n"))
@@ -95,12 +95,12 @@ func (p *process) expect(code int, texts ...string) string {
 	return said
 }
 
-// TestReadmesCluster types the README's lines into machines that have nothing but the program. The
+// TestManualsCluster types the manual's lines into machines that have nothing but the program. The
 // tokens are filled in, the job is smaller, and the test copies the images. The operator first
 // forgets a step, and the first machine dies during the job.
-func TestReadmesCluster(t *testing.T) {
+func TestManualsCluster(t *testing.T) {
 	needNamespaces(t)
-	blocks := readmesCluster(t)
+	blocks := manualsCluster(t)
 	m := newMachines(t, "m1", "m2", "m3", "m4", "m5")
 	terminal, shown, _ := pseudoTerminal(t)
 	s := &site{t: t, whole: t, names: []string{"m1", "m2", "m3", "m4", "m5"}, running: map[string]*process{}}
@@ -111,7 +111,7 @@ func TestReadmesCluster(t *testing.T) {
 	for name, line := range map[string]string{"m2": blocks[1][1], "m3": blocks[1][1], "m4": blocks[1][2]} {
 		typed[name] = regexp.MustCompile(strings.Replace(regexp.QuoteMeta(line), "…", `[\w-]+`, 1)).FindString(shown.String())
 		if typed[name] == "" {
-			t.Fatalf("the README's line %q was not printed:\n%s", line, shown)
+			t.Fatalf("the manual's line %q was not printed:\n%s", line, shown)
 		}
 		s.running[name] = m.shell(name, typed[name])
 	}
