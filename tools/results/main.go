@@ -21,7 +21,6 @@ var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"docs/direct.md":                        fill,
 	"docs/results/README.md":                fill,
 	"docs/results/paper.md":                 fill,
-	"docs/results/suite/gradients.svg":      drawGradients,
 	"docs/results/claims/mnist/steps.svg":   drawCurves,
 	"docs/results/claims/blood32/steps.svg": drawCurves,
 }

@@ -48,17 +48,17 @@ func TestFillFollowsPointers(t *testing.T) {
 	}
 }
 
-func TestTablesAreOfOneBuild(t *testing.T) {
+func TestTablesShowTheirRecords(t *testing.T) {
 	root := fstest.MapFS{
-		recordsFolder + "a.json": {Data: []byte(`{"build": "1", "title": "A", "synthetic": {"cnn": 1, "probe": 2, "distance": 3}, "without": {"guide": {"cnn": 4}}}`)},
-		recordsFolder + "b.json": {Data: []byte(`{"build": "2"}`)},
+		recordsFolder + "a.json":       {Data: []byte(`{"title": "A", "synthetic": {"cnn": 1, "probe": 2, "distance": 3}, "without": {"guide": {"cnn": 4}}}`)},
+		recordsFolder + "damaged.json": {Data: []byte("{")},
 	}
 	const comment = "<!-- suite parts: a -->\n\n"
 	want := comment + "| set | drawn with | cnn | probe | distance |\n|---|---|---|---|---|\n| A | all parts | 1.0 | 2.0 | 3 |\n|  | no guide | 4.0 | 0.0 | 0 |\n\ntext\n"
 	if got, err := fillTables(root, []byte(comment+"| old |\n\ntext\n")); err != nil || string(got) != want {
 		t.Errorf("got %q, %v", got, err)
 	}
-	for _, rows := range []string{"parts: a b", "parts: c", "other: a"} {
+	for _, rows := range []string{"parts: a damaged", "parts: c", "other: a"} {
 		if _, err := fillTables(root, []byte("<!-- suite "+rows+" -->\n\n")); err == nil {
 			t.Errorf("%s is accepted", rows)
 		}
@@ -74,24 +74,5 @@ func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
 	want := []charts.Point{{X: 140, Y: 50, Low: 50, High: 50}, {X: 280, Y: 75, Low: 75, High: 75}}
 	if err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
-	}
-}
-
-func TestThePlotOfGradientsHasTheRowsThatWereRun(t *testing.T) {
-	root := fstest.MapFS{recordsFolder + "faces-30k.json": {Data: []byte(
-		`{"real": {"distance": 1}, "synthetic": {"distance": 2}, "without": {"adapters": {"distance": 3}, "network": {"distance": 4}}}`)}}
-	want := map[string]float64{"real images": 1, "adapters": 2, "frozen base": 3, "no network": 4}
-	series, err := gradientSeries(root)
-	if err != nil || len(series) != len(want) {
-		t.Fatalf("got %v, %v", series, err)
-	}
-	for _, s := range series {
-		if y := want[s.Name]; !slices.Equal(s.Points, []charts.Point{{X: 30_000, Y: y, Low: y, High: y}}) {
-			t.Errorf("%s has %v, want a distance of %v", s.Name, s.Points, y)
-		}
-	}
-	root[recordsFolder+"faces-10k.json"] = &fstest.MapFile{Data: []byte("{")}
-	if _, err := gradientSeries(root); err == nil {
-		t.Error("a damaged record is accepted")
 	}
 }

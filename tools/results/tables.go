@@ -16,13 +16,28 @@ const recordsFolder = "docs/results/suite/"
 
 // A record is a row of tools/suite.py.
 type record struct {
-	Build, Title    string
+	Title           string
 	Units, Judged   int
 	Synthetic, Real figures
 	Reverse         float64
 	Without         map[string]figures
 	Seconds         float64 `json:"processor_seconds"`
+	Method          struct {
+		Image        [3]int
+		EncoderSteps int `json:"encoder_steps"`
+	}
 }
+
+// beside formats a figure of the synthetic images, and in brackets that of the real ones.
+func (r record) beside(format string, figure func(figures) float64) string {
+	return fmt.Sprintf(format+" ("+format+")", figure(r.Synthetic), figure(r.Real))
+}
+
+func (r record) side() int { return max(r.Method.Image[1], r.Method.Image[2]) }
+
+func cnn(f figures) float64      { return f.CNN }
+func probe(f figures) float64    { return f.Probe }
+func distance(f figures) float64 { return f.Distance }
 
 type figures struct {
 	CNN, Probe, Distance float64
@@ -41,13 +56,16 @@ type form struct {
 }
 
 var forms = map[string]form{
-	"short": {"set | CNN on synthetic images | on real ones | pre-trained network on synthetic images | on real ones", func(r record) []string {
-		return []string{fmt.Sprintf("%s | %.0f %% | %.0f %% | %.0f %% | %.0f %%", r.Title, r.Synthetic.CNN, r.Real.CNN, r.Synthetic.Probe, r.Real.Probe)}
+	"short": {"set | pixels | run | CNN from scratch | pre-trained network", func(r record) []string {
+		run := "default"
+		if r.Method.EncoderSteps > 0 {
+			run = "`--hours 1`"
+		}
+		return []string{fmt.Sprintf("%s | %d | %s | %s | %s", r.Title, r.side(), run, r.beside("%.0f", cnn), r.beside("%.0f", probe))}
 	}},
-	"full": {"set | units | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
-		s, real := r.Synthetic, r.Real
-		return []string{fmt.Sprintf("%s | %d | %d | %.1f (%.1f) | %.1f (%.1f) | %.0f (%.0f) | %.1f | %.0f",
-			r.Title, r.Units, r.Judged, s.CNN, real.CNN, s.Probe, real.Probe, s.Distance, real.Distance, r.Reverse, r.Seconds/60)}
+	"full": {"set | units | pixels | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
+		return []string{fmt.Sprintf("%s | %d | %d | %d | %s | %s | %s | %.1f | %.0f", r.Title, r.Units, r.side(), r.Judged,
+			r.beside("%.1f", cnn), r.beside("%.1f", probe), r.beside("%.0f", distance), r.Reverse, r.Seconds/60)}
 	}},
 	"labels": {"column | AUC | AUC within a class", func(r record) (rows []string) {
 		cell := func(synthetic, real float64) string {
@@ -74,7 +92,7 @@ var forms = map[string]form{
 
 var table = regexp.MustCompile(`<!-- suite (\w+): ([\w -]+) -->\n\n(?:\|.*\n)*`)
 
-// fillTables writes each table of a page anew. A table's records must be of one build.
+// fillTables writes each table of a page anew.
 func fillTables(root fs.FS, text []byte) ([]byte, error) {
 	var failed error
 	text = table.ReplaceAllFunc(text, func(old []byte) []byte {
@@ -86,13 +104,9 @@ func fillTables(root fs.FS, text []byte) ([]byte, error) {
 		}
 		comment, _, _ := bytes.Cut(old, []byte("\n"))
 		out := fmt.Appendf(nil, "%s\n\n| %s |\n|%s\n", comment, f.columns, strings.Repeat("---|", strings.Count(f.columns, "|")+1))
-		var build string
 		for _, name := range strings.Fields(parts[2]) {
 			r, err := readRecord(root, name)
-			if err == nil && build != "" && r.Build != build {
-				err = fmt.Errorf("%s is of another build than the row before it: run tools/suite.py", name)
-			}
-			build, failed = r.Build, errors.Join(failed, err)
+			failed = errors.Join(failed, err)
 			for _, row := range f.rows(r) {
 				out = fmt.Appendf(out, "| %s |\n", row)
 			}

@@ -15,7 +15,7 @@ import (
 
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
 const (
-	// These have been measured (docs/results). Hours buy at least minGradients, the fewest that are known to pay.
+	// These have been measured (docs/planning.md). Hours buy at least minGradients, the fewest that are known to pay.
 	fewestMeasured, measuredGradients = 5000, 30_000
 	minGradients                      = 10_000
 	layoutNoise, layoutSteps          = 2.5, 2
@@ -73,7 +73,7 @@ func fitRateToSteps(f *config.Finetune) {
 // aboutGradients tells the owner what is known of such settings.
 func aboutGradients(f config.Finetune) string {
 	gradients := gradientsOf(f)
-	note := fmt.Sprintf("the adapters learn the layout from %s gradients, which has improved faces but not textures (docs/results)", terminal.Grouped(gradients))
+	note := fmt.Sprintf("the adapters learn the layout from %s gradients, which has improved faces but not textures (docs/planning.md)", terminal.Grouped(gradients))
 	if gradients > minGradients {
 		note += fmt.Sprintf("; more than %s have given no further gain", terminal.Grouped(minGradients))
 	}
