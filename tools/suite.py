@@ -56,6 +56,7 @@ ROWS = {
     "histology": Row("histology", "histology"),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
     "steel": Row("steel", "defects of steel", 1440),
+    "faces48-default": Row("faces", "facial expressions", 1024, flags=("--size", "48")),
     "brain128": Row("brain", "brain MRI", 1024, flags=an_hour(128), picture="synthetic"),
     "blood128": Row("blood200", "blood cells", 1024, flags=an_hour(128), picture="both"),
     "histology128": Row("histology", "histology", 1024, flags=an_hour(128), picture="both"),
