@@ -20,6 +20,7 @@ import sys
 from typing import Any
 
 import judge
+import numpy as np
 import yaml
 from safetensors import safe_open
 from safetensors.torch import load_file, save_file
@@ -38,6 +39,7 @@ class Row:
     flags: tuple[str, ...] = ()
     patients: bool = False  # a file's name begins with its patient and _
     without: tuple[str, ...] = ()  # the parts that are left out in turn
+    repeats: int = 0  # further runs, which show the spread
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
 
 
@@ -51,11 +53,12 @@ WBCATT = (
 )
 ROWS = {
     "mnist": Row("mnist", "MNIST"),
+    "cifar10": Row("cifar10", "CIFAR-10"),
     "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
     "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
     "histology": Row("histology", "histology"),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
-    "steel": Row("steel", "defects of steel", 1440),
+    "steel": Row("steel", "defects of steel", 1440, repeats=2),
     "faces48-default": Row("faces", "facial expressions", 1024, flags=("--size", "48")),
     "brain128": Row("brain", "brain MRI", 1024, flags=an_hour(128), picture="synthetic"),
     "blood128": Row("blood200", "blood cells", 1024, flags=an_hour(128), picture="both"),
@@ -92,9 +95,11 @@ def method(folder: pathlib.Path) -> dict[str, Any]:
     """What init chose, and from what. A test holds it against today's init."""
     config = yaml.safe_load((folder / "run.yaml").read_text())
     data, guide = config["data"], config["guide"]
+    _, height, width, channels = np.load(folder / "run/share/samples.npz")["arr_0"].shape  # a config leaves out the usual shape
     return {
-        "image": config["image"], "nominal_size": data["nominal_size"], "classes": len(data["class_names"]), "epsilon": config["privacy"]["epsilon"],
-        "mixture_format": config["mixture"]["format"], "guide_format": guide["format"], "encoder_steps": guide.get("encoder_steps", 0),
+        "image": [channels, height, width], "nominal_size": data["nominal_size"], "classes": len(data["class_names"]),
+        "epsilon": config["privacy"]["epsilon"], "mixture_format": config["mixture"]["format"], "guide_format": guide["format"],
+        "encoder_steps": guide.get("encoder_steps", 0),
     }
 
 
@@ -122,12 +127,18 @@ def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Pat
     return folder / f"without-{part}"
 
 
-def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
-    row, spent = ROWS[name], folder / "processor-seconds"
-    settings = configure(program, row, data, folder)
+def run(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
+    """Runs a row in a folder, once. Returns what init was given, and the run's time."""
+    folder.mkdir(parents=True, exist_ok=True)
+    settings, spent = configure(program, row, data, folder), folder / "processor-seconds"
     if not spent.exists():
         spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES=str(row.images))))
-    chosen = method(folder)
+    return settings | {"processor_seconds": round(float(spent.read_text()))}
+
+
+def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
+    row = ROWS[name]
+    settings, chosen = run(program, row, data, folder), method(folder)
     side = max(chosen["image"][1:])
     drawn, classes = judge.synthetic(folder / "run/share", side)
     verdict = judge.Judge(data, classes, len(drawn[1]), side)
@@ -135,11 +146,14 @@ def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -
     if row.picture:
         judge.sheet([verdict.train, drawn] if row.picture == "both" else [drawn], max(side, 64)).save(RECORDS / f"{name}.jpg", quality=88)
     without = {part: verdict.figures(*judge.synthetic(sample_without(program, part, folder), side)[0])[0] for part in row.without}
+    repeats = []
+    for again in (folder / f"repeat-{i + 1}" for i in range(row.repeats)):
+        run(program, row, data, again)
+        repeats.append(verdict.figures(*judge.synthetic(again / "run/share", side)[0])[0])
     report = json.loads((folder / "run/share/report.json").read_text())
     return {
-        "title": row.title, **settings, "method": chosen, "judged": len(drawn[1]), **verdict(*drawn), "without": without,
-        "epsilon_spent": report["epsilon_spent"], "score": (report.get("score") or {}).get("accuracy"),
-        "processor_seconds": round(float(spent.read_text())), "device": report["device"],
+        "title": row.title, **settings, "method": chosen, "judged": len(drawn[1]), **verdict(*drawn), "without": without, "repeats": repeats,
+        "epsilon_spent": report["epsilon_spent"], "score": (report.get("score") or {}).get("accuracy"), "device": report["device"],
     }
 
 
@@ -158,7 +172,6 @@ def main() -> None:
     for name in args.rows:
         folder, record = args.out.resolve() / build / name, RECORDS / f"{name}.json"
         if not record.exists() or json.loads(record.read_text())["build"] != build:
-            folder.mkdir(parents=True, exist_ok=True)
             figures = measure(str(program), name, (args.data / ROWS[name].collection).resolve(), folder)
             record.write_text(json.dumps({"build": build, **figures}, indent=1, ensure_ascii=False) + "\n")
     if set(args.rows) == set(ROWS):

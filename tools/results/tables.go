@@ -21,16 +21,22 @@ type record struct {
 	Synthetic, Real figures
 	Reverse         float64
 	Without         map[string]figures
-	Seconds         float64 `json:"processor_seconds"`
+	Repeats         []figures // of further runs
+	Seconds         float64   `json:"processor_seconds"`
 	Method          struct {
 		Image        [3]int
 		EncoderSteps int `json:"encoder_steps"`
 	}
 }
 
-// beside formats a figure of the synthetic images, and in brackets that of the real ones.
+// beside formats a figure of the synthetic images, or its range over several runs, and in brackets that of the real ones.
 func (r record) beside(format string, figure func(figures) float64) string {
-	return fmt.Sprintf(format+" ("+format+")", figure(r.Synthetic), figure(r.Real))
+	low, high := figure(r.Synthetic), figure(r.Synthetic)
+	for _, f := range r.Repeats {
+		low, high = min(low, figure(f)), max(high, figure(f))
+	}
+	ends := slices.Compact([]string{fmt.Sprintf(format, low), fmt.Sprintf(format, high)})
+	return fmt.Sprintf("%s ("+format+")", strings.Join(ends, " to "), figure(r.Real))
 }
 
 func (r record) side() int { return max(r.Method.Image[1], r.Method.Image[2]) }
