@@ -1,13 +1,15 @@
+import unittest
+
 from dploda import LabelScore, Score
 from dploda.display import report_rows
 
 
-def test_labels_without_a_class_have_rows_and_no_accuracy() -> None:
-    labels = [{"name": "Mass", "verdict": "not carried", "auc": {"value": 0.51, "error": 0.02}}]
-    report = {"name": "chest", "epsilon_spent": None, "labels": labels}
-    assert Score.from_report(report) == Score(None, labels={"Mass": LabelScore("not carried", 0.51, 0.02)})
-    assert list(report_rows(report).items())[2:] == [("label Mass", "not carried; AUC 0.51 ± 0.02")]
+class TestLabelScores(unittest.TestCase):
+    def test_labels_without_a_class_have_rows_and_no_accuracy(self) -> None:
+        labels = [{"name": "Mass", "verdict": "not carried", "auc": {"value": 0.51, "error": 0.02}}]
+        report = {"name": "chest", "epsilon_spent": None, "labels": labels}
+        self.assertEqual(Score.from_report(report), Score(None, labels={"Mass": LabelScore("not carried", 0.51, 0.02)}))
+        self.assertEqual(list(report_rows(report).items())[2:], [("label Mass", "not carried; AUC 0.51 ± 0.02")])
 
-
-def test_labels_that_were_not_measured_are_no_score() -> None:
-    assert Score.from_report({"labels": [{"name": "Mass", "verdict": "not measured"}]}) is None
+    def test_labels_that_were_not_measured_are_no_score(self) -> None:
+        self.assertIsNone(Score.from_report({"labels": [{"name": "Mass", "verdict": "not measured"}]}))
