@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/attributes"
@@ -25,9 +24,6 @@ type record struct {
 	Synthetic struct{ AUC map[string]float64 } // with several labels
 }
 
-// outdated are the records that the manual marks as of guide format 3. Add none.
-var outdated = []string{"blood.json", "histology.json", "histology-epsilon1.json", "malaria-patients.json", "steel.json"}
-
 func TestTheManualsResultsAreOfTodaysFormats(t *testing.T) {
 	t.Parallel()
 	files, _ := filepath.Glob("../../../docs/results/suite/*.json")
@@ -45,9 +41,8 @@ func TestTheManualsResultsAreOfTodaysFormats(t *testing.T) {
 		if withGuide(run); m.EncoderSteps > 0 {
 			recommendTargets(s, run.Classes)
 		}
-		current := s.Mixture.Format == m.MixtureFormat && s.Guide.Format == m.GuideFormat
-		if current == slices.Contains(outdated, filepath.Base(file)) {
-			t.Errorf("%s has a mixture of format %d and a guide of %d, and init writes %d and %d: run tools/suite.py, and update the list of outdated ones",
+		if s.Mixture.Format != m.MixtureFormat || s.Guide.Format != m.GuideFormat {
+			t.Errorf("%s has a mixture of format %d and a guide of %d, and init writes %d and %d: run tools/suite.py",
 				filepath.Base(file), m.MixtureFormat, m.GuideFormat, s.Mixture.Format, s.Guide.Format)
 		}
 	}
