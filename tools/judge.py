@@ -141,9 +141,9 @@ def frechet(a: Tensor, b: Tensor) -> int:
     return round(float((a.mean(0) - b.mean(0)).square().sum() + A.square().sum() + B.square().sum() - 2 * torch.linalg.svdvals(A @ B.T).sum()))
 
 
-def synthetic(share: pathlib.Path, side: int) -> tuple[Labelled, list[str]]:
+def synthetic(share: pathlib.Path, side: int, most: int = 4000) -> tuple[Labelled, list[str]]:
     z = np.load(share / "samples.npz")
-    some = np.random.default_rng(0).permutation(len(z["arr_1"]))[:4000]
+    some = np.random.default_rng(0).permutation(len(z["arr_1"]))[:most]
     images = tensor((Image.fromarray(i.squeeze()) for i in z["arr_0"][some]), side)
     table = dict(zip(z["metadata_columns"].tolist(), z["metadata"][some].T, strict=True)) if "metadata" in z else {}
     return (images, torch.tensor(z["arr_1"][some]), table), [str(n) for n in z["class_names"]]

@@ -17,6 +17,7 @@ import resource
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
 from typing import Any
 
 import judge
@@ -41,12 +42,18 @@ class Row:
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     repeats: int = 0  # further runs, which show the spread
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
+    env: dict[str, str] = dataclasses.field(default_factory=dict)  # of the run
 
 
 def an_hour(size: int) -> tuple[str, ...]:
     return ("--size", str(size), "--hours", "1")
 
 
+def with_layouts(gradients: int) -> tuple[str, ...]:
+    return ("--gradients", str(gradients), "--encoder", "hf:facebook/dinov2-small")
+
+
+INT16 = {"DPLODA_DEVICE": "cpu-i16"}
 WBCATT = (
     "label", "cell_size", "cell_shape", "nucleus_shape", "nuclear_cytoplasmic_ratio", "chromatin_density",
     "cytoplasm_vacuole", "cytoplasm_texture", "cytoplasm_colour", "granule_type", "granule_colour", "granularity",
@@ -65,6 +72,11 @@ ROWS = {
     "histology128": Row("histology", "histology", 1024, flags=an_hour(128), picture="both"),
     "flowers128": Row("flowers", "flowers", 401, flags=(*an_hour(128), "--fill"), picture="synthetic"),
     "faces48": Row("faces", "facial expressions", 1024, flags=an_hour(48)),
+    "faces48-layouts": Row(
+        "faces10k", "facial expressions, 10,000 gradients", 336, flags=("--size", "48", *with_layouts(10_000)), without=("network",),
+        env=INT16 | {"DPLODA_SAMPLE_TUNE": "false"},  # its settings were chosen on the faces
+    ),
+    "eurosat-layouts": Row("eurosat10k", "EuroSAT, 5,000 gradients", 320, flags=with_layouts(5000), without=("network",), env=INT16),
     "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, flags=(*an_hour(128), *(f"--label={c}" for c in WBCATT))),
 }
 
@@ -116,7 +128,7 @@ def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Pat
         for name, tensor in tensors.items():
             tensor[:] = general["class_embedding.weight"][-1] if "class_embedding" in name else 0
     elif part == "network":
-        recipe["mixture"]["noise"] = 0
+        recipe["mixture"]["noise"] = recipe["sample"]["refine_noise"] = 0
     elif part == "guide":
         del recipe["files"]
     else:
@@ -132,12 +144,13 @@ def run(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> dic
     folder.mkdir(parents=True, exist_ok=True)
     settings, spent = configure(program, row, data, folder), folder / "processor-seconds"
     if not spent.exists():
-        spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES=str(row.images))))
+        spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES=str(row.images), **row.env)))
     return settings | {"processor_seconds": round(float(spent.read_text()))}
 
 
-def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
+def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
     row = ROWS[name]
+    data = collections / row.collection
     settings, chosen = run(program, row, data, folder), method(folder)
     side = max(chosen["image"][1:])
     drawn, classes = judge.synthetic(folder / "run/share", side)
@@ -157,26 +170,29 @@ def measure(program: str, name: str, data: pathlib.Path, folder: pathlib.Path) -
     }
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+Measure = Callable[[str, str, pathlib.Path, pathlib.Path], dict[str, Any]]
+
+
+def main(description: str, rows: list[str], measure: Measure, records: pathlib.Path) -> None:
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("data", type=pathlib.Path)
-    parser.add_argument("rows", nargs="*", default=list(ROWS), help=f"by default {' '.join(ROWS)}")
-    parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each build and row, with a sheet of its pictures")
+    parser.add_argument("rows", nargs="*", default=rows, help=f"by default {' '.join(rows)}")
+    parser.add_argument("--out", type=pathlib.Path, required=True, help="gets a folder for each build and row")
     parser.add_argument("--dploda", default="dploda", help="the program")
     args = parser.parse_intermixed_args()
-    if unknown := set(args.rows) - set(ROWS):
+    if unknown := set(args.rows) - set(rows):
         parser.error(f"there is no row {min(unknown)}")
     program = pathlib.Path(shutil.which(args.dploda) or sys.exit(f"{args.dploda} is not installed")).resolve()
     build = hashlib.sha256(program.read_bytes()).hexdigest()[:16]
-    RECORDS.mkdir(exist_ok=True)
+    records.mkdir(exist_ok=True)
     for name in args.rows:
-        folder, record = args.out.resolve() / build / name, RECORDS / f"{name}.json"
+        folder, record = args.out.resolve() / build / name, records / f"{name}.json"
         if not record.exists() or json.loads(record.read_text())["build"] != build:
-            figures = measure(str(program), name, (args.data / ROWS[name].collection).resolve(), folder)
+            figures = measure(str(program), name, args.data.resolve(), folder)
             record.write_text(json.dumps({"build": build, **figures}, indent=1, ensure_ascii=False) + "\n")
-    if set(args.rows) == set(ROWS):
+    if set(args.rows) == set(rows):
         subprocess.run(["go", "run", "./tools/results"], cwd=ROOT, check=True)
 
 
 if __name__ == "__main__":
-    main()
+    main(__doc__, list(ROWS), measure, RECORDS)
