@@ -135,7 +135,8 @@ def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Pat
         del recipe["mixture"]
         recipe["sample"]["steps"] = 3  # from pure noise
     save_file(tensors, model / "adapter.safetensors", metadata | {"dploda.sampling": json.dumps(recipe)})
-    call(program, folder, "sample", "--adapter", model / "adapter.safetensors", "--format", "npz", "--out", f"without-{part}")
+    base = yaml.safe_load((folder / "run.yaml").read_text())["base"]
+    call(program, folder, "sample", "--adapter", model / "adapter.safetensors", "--base", base, "--format", "npz", "--out", f"without-{part}")
     return folder / f"without-{part}"
 
 

@@ -83,3 +83,11 @@ func TestACurveHasOneCellsRunsByRisingSteps(t *testing.T) {
 		t.Errorf("got %v, %v, want %v", got, err, want)
 	}
 }
+
+func TestSizesRiseByNumberAndNotByText(t *testing.T) {
+	got, err := bySize(fstest.MapFS{"a.json": {Data: []byte(`{"from_scratch": {"10000": 0.75, "625": 0.5}}`)}}, "a.json")
+	want := []charts.Point{{X: 625, Y: 50, Low: 50, High: 50}, {X: 10000, Y: 75, Low: 75, High: 75}}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("got %v, %v, want %v", got, err, want)
+	}
+}
