@@ -78,13 +78,29 @@ func (t *training) tally(sums []float32) {
 	linalg.AddScaled(t.tallies, 1, sums)
 	steps := float32(int(t.step) + 1 - t.ends[effectStage])
 	answers, visits := steps*t.batch()/float32(t.validationEvery*t.classes), max(1, steps*float32(t.mechanism.SampleRate()))
+	variances := make([]float32, t.classes)
 	for k, share := range t.shares {
-		variance := float32(visits*answers*share*(1-share)) + float32(steps*t.sigma()*t.sigma())
-		t.known[k] = 0
-		if t.tallies[k] > knownDeviations*linalg.Sqrt(variance) {
-			t.known[k] = 1
+		variances[k] = float32(visits*answers*share*(1-share)) + float32(steps*t.sigma()*t.sigma())
+	}
+	copy(t.known, aboveChance(t.tallies, variances))
+}
+
+// aboveChance is 1 for each significant tally. The others are then tested as one, since noise may hide in each
+// what it cannot hide in their sum. Tallies have one degree of freedom less than their number: of two, each implies the other.
+func aboveChance(tallies, variances []float32) []float32 {
+	known, n := make([]float32, len(tallies)), float32(len(tallies))
+	var rest, restVariance float32
+	for k, tally := range tallies {
+		if tally > knownDeviations*linalg.Sqrt(variances[k]) {
+			known[k] = 1
+		} else {
+			rest, restVariance = rest+tally, restVariance+variances[k]
 		}
 	}
+	if rest*linalg.Sqrt(n-1) > knownDeviations*linalg.Sqrt(restVariance*n) {
+		linalg.Fill(known, 1)
+	}
+	return known
 }
 
 // skill is how many more answers were right than a guess's, in a whole batch of the finished descent. The first step has no weights yet.
