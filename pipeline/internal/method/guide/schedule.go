@@ -119,13 +119,10 @@ func (s *schedule) Encode() ([]byte, error) {
 		r.Steering = r.Steering.InFormat3()
 	}
 	if r.Encoder != nil && last.informative() {
-		r.models, r.Steering.Enlarge = append(r.models, last.model), warmupFor(first.skill(), last.skill())
+		r.models = append(r.models, last.model)
+		r.weighKinds(first.skill(), last.skill())
 	} else {
 		r.Encoder, r.Tokens = nil, nil
-	}
-	if r.Tokens != nil { // textures alone must not move a start far from its map
-		r.Steering.Prepare.Rate /= 2
-		r.Steering.Enlarge.Rate /= 2
 	}
 	return r.encode()
 }

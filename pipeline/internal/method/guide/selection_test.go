@@ -12,6 +12,8 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
 // Volumes begin with a black slice. By its hash, all units validate or none does.
@@ -91,5 +93,19 @@ func TestSkillsAreComparedOverWholeBatches(t *testing.T) {
 	thinned := &training{model: &model{Info: statistics.Info{Slow: true}}, tallies: []float32{25}, selection: selection{fraction: 0.25}}
 	if whole.skill() != thinned.skill() {
 		t.Errorf("equally good classifiers have the skills %v and %v", whole.skill(), thinned.skill())
+	}
+}
+
+func TestTexturesThatTrailTheEncoderSteerLess(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		tokens              *tokens.Settings
+		encoderSkill        float32
+		warmsUp, classifies bool
+	}{{new(tokens.Settings), 105, true, true}, {new(tokens.Settings), 130, false, false}, {nil, 130, false, true}} {
+		s := settings{Steering: textures.SteeringFor(0), Tokens: c.tokens}
+		if s.weighKinds(100, c.encoderSkill); s.Steering.Enlarge.Steps > 0 != c.warmsUp || s.Steering.Classifier > 0 != c.classifies {
+			t.Errorf("%+v steers by %+v", c, s.Steering)
+		}
 	}
 }

@@ -45,14 +45,23 @@ func (s settings) passes() []pass {
 // warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
 var warmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
-// warmupFor takes the skills of both classifiers. Where textures tell clearly less than the encoder, they would fix
-// the wrong outlines.
-func warmupFor(textures, encoder float32) statistics.Pass {
+// weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
+// clearly less would fix the wrong outlines, and their classifier would leave marks that a network learns in place of the objects.
+func (s *settings) weighKinds(textures, encoder float32) {
 	const clearly = 1.1
-	if encoder > clearly*textures {
-		return statistics.Pass{}
+	trails := encoder > clearly*textures
+	if s.Steering.Enlarge = warmup; trails {
+		s.Steering.Enlarge = statistics.Pass{}
 	}
-	return warmup
+	if s.Tokens == nil { // format 4 keeps its bytes
+		return
+	}
+	// Textures alone must not move a start far from its map.
+	s.Steering.Prepare.Rate /= 2
+	s.Steering.Enlarge.Rate /= 2
+	if trails {
+		s.Steering.Classifier = 0
+	}
 }
 
 // steering implements sampler.Steering.
