@@ -38,7 +38,8 @@ def cells() -> Iterator[tuple[str, Cell]]:
     curve = (625, FEW, 10_000)
     for name in SHAPES:
         yield f"{name}-real", Cell(name, "real", sizes=curve)
-    yield "cifar10-epsilon10-encoder", Cell("cifar10", "encoder", 10, curve[:2])
+    for epsilon in (10, 1):
+        yield f"cifar10-epsilon{epsilon}-encoder", Cell("cifar10", "encoder", epsilon, curve[:2])
     for collection, epsilon in itertools.product(("mnist", "mnist-tenth", "cifar10", "cifar10-tenth"), (10, 1)):
         stem = f"{collection}-epsilon{epsilon}"
         sizes = {"mnist-epsilon10": curve, "mnist-epsilon1": curve[2:], "cifar10-epsilon10": curve}.get(stem, (FEW,))
