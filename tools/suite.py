@@ -70,7 +70,7 @@ ROWS = {
     "brain128": Row("brain", "brain MRI", 1024, flags=an_hour(128), picture="synthetic"),
     "blood128": Row("blood200", "blood cells", 1024, flags=an_hour(128), picture="both"),
     "histology128": Row("histology", "histology", 1024, flags=an_hour(128), picture="both"),
-    "flowers128": Row("flowers", "flowers", 401, flags=(*an_hour(128), "--fill"), picture="synthetic"),
+    "flowers128": Row("flowers", "flowers", 1024, flags=(*an_hour(128), "--fill"), picture="synthetic"),
     "faces48": Row("faces", "facial expressions", 1024, flags=an_hour(48)),
     "faces48-layouts": Row(
         "faces10k", "facial expressions, 10,000 gradients", 336, flags=("--size", "48", *with_layouts(10_000)), without=("network",),
