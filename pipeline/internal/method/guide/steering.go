@@ -46,7 +46,7 @@ func (s settings) passes() []pass {
 var warmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
 // weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
-// clearly less would fix the wrong outlines, and their classifier would leave marks that a network learns in place of the objects.
+// clearly less would fix the wrong outlines, and their classifier would make the images teach less.
 func (s *settings) weighKinds(textures, encoder float32) {
 	const clearly = 1.1
 	trails := encoder > clearly*textures
