@@ -100,10 +100,16 @@ func TestTexturesThatTrailTheEncoderSteerLess(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		tokens              *tokens.Settings
+		side                int
 		encoderSkill        float32
 		warmsUp, classifies bool
-	}{{new(tokens.Settings), 105, true, true}, {new(tokens.Settings), 130, false, false}, {nil, 130, false, true}} {
-		s := settings{Steering: textures.SteeringFor(0), Tokens: c.tokens}
+	}{
+		{new(tokens.Settings), 32, 105, true, true},
+		{new(tokens.Settings), 32, 130, false, false},
+		{new(tokens.Settings), 128, 130, false, true},
+		{nil, 32, 130, false, true},
+	} {
+		s := settings{Image: [3]int{3, c.side, c.side}, Thumbnail: [2]int{32, 32}, Steering: textures.SteeringFor(0), Tokens: c.tokens}
 		if s.weighKinds(100, c.encoderSkill); s.Steering.Enlarge.Steps > 0 != c.warmsUp || s.Steering.Classifier > 0 != c.classifies {
 			t.Errorf("%+v steers by %+v", c, s.Steering)
 		}

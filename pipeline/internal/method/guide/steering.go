@@ -46,7 +46,7 @@ func (s settings) passes() []pass {
 var warmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
 // weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
-// clearly less would fix the wrong outlines, and their classifier would make the images teach less.
+// clearly less would fix the wrong outlines. Their classifier then makes small images teach less, though enlarged ones more.
 func (s *settings) weighKinds(textures, encoder float32) {
 	const clearly = 1.1
 	trails := encoder > clearly*textures
@@ -59,7 +59,7 @@ func (s *settings) weighKinds(textures, encoder float32) {
 	// Textures alone must not move a start far from its map.
 	s.Steering.Prepare.Rate /= 2
 	s.Steering.Enlarge.Rate /= 2
-	if trails {
+	if trails && !s.enlarges() {
 		s.Steering.Classifier = 0
 	}
 }
