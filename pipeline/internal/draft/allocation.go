@@ -12,16 +12,22 @@ type allocation struct {
 }
 
 // A cost is the hours of a chain: fixed, for each gradient, and for each image those of the network, of the
-// classifiers, and of steering (with an encoder, at minEncoderSteps).
-type cost struct{ fixed, gradient, network, evaluation, steering float64 }
+// classifiers, and of steering.
+type cost struct {
+	fixed, gradient, network, evaluation, steering float64
+	encoderSteps                                   int // at which steering was measured
+}
 
 func (c cost) hours(a allocation) float64 {
-	steering := c.steering * max(float64(a.encoderSteps)/minEncoderSteps, 1)
+	steering := c.steering
+	if c.encoderSteps > 0 {
+		steering *= float64(a.encoderSteps) / float64(c.encoderSteps)
+	}
 	return c.fixed + float64(a.gradients)*c.gradient + float64(a.images)*(c.network+c.evaluation+steering)
 }
 
 const (
-	minEncoderSteps, maxEncoderSteps = 16, 48
+	maxEncoderSteps = 48
 	// Fewer than minEncodedImages teach too little to be worth the encoder.
 	minEncodedImages = 1000
 )
@@ -29,7 +35,7 @@ const (
 // priorities are the allocations that growing hours pass through, from a tenth of the default one to the full chain.
 // bound keeps a number of images within the run's limits. Nothing falls from one to the next, except the
 // images where the encoder begins.
-func priorities(usual allocation, full chain, bound func(images int) int) []allocation {
+func priorities(usual allocation, full chain, minEncoderSteps int, bound func(images int) int) []allocation {
 	a := usual
 	order := []allocation{{images: bound(a.images / 10), gradients: a.gradients / 10}, a}
 	raise := func(value *int, to int) {

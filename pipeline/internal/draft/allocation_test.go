@@ -8,17 +8,17 @@ import (
 
 // twoCores are roughly the costs at 32 pixels.
 var twoCores = map[chain]cost{
-	{}:            {0.01, 1e-6, 4e-7, 1e-6, 1e-6},
-	{true, false}: {0.1, 1e-6, 4e-7, 1e-6, 6e-5},
-	{false, true}: {0.05, 4e-5, 9e-5, 1e-6, 1e-6},
-	{true, true}:  {0.2, 4e-5, 9e-5, 1e-6, 6e-5},
+	{}:            {0.01, 1e-6, 4e-7, 1e-6, 1e-6, 0},
+	{true, false}: {0.1, 1e-6, 4e-7, 1e-6, 6e-5, 16},
+	{false, true}: {0.05, 4e-5, 9e-5, 1e-6, 1e-6, 0},
+	{true, true}:  {0.2, 4e-5, 9e-5, 1e-6, 6e-5, 16},
 }
 
 func TestMoreHoursNeverBuyLess(t *testing.T) {
 	t.Parallel()
 	for full := range twoCores {
 		for _, most := range []int{1200, 5000, 80_000} {
-			order := priorities(allocation{images: min(20_000, most), gradients: 2304}, full, func(n int) int { return min(n, most) })
+			order := priorities(allocation{images: min(20_000, most), gradients: 2304}, full, 12, func(n int) int { return min(n, most) })
 			if a, ok := allocate(0.01, order, twoCores); ok {
 				t.Errorf("the fixed time alone buys %+v", a)
 			}
@@ -41,9 +41,20 @@ func TestMoreHoursNeverBuyLess(t *testing.T) {
 
 func TestTheEncoderComesBeforeALargeBase(t *testing.T) {
 	t.Parallel()
-	order := priorities(allocation{images: 20_000, gradients: 2304}, chain{true, true}, func(n int) int { return n })
+	order := priorities(allocation{images: 20_000, gradients: 2304}, chain{true, true}, 16, func(n int) int { return n })
 	if a, _ := allocate(1, order, twoCores); a.chain != (chain{encoder: true}) || a.images < 8000 {
 		t.Errorf("an hour buys %+v", a)
+	}
+}
+
+func TestFewerEncoderStepsBuyMoreImages(t *testing.T) {
+	t.Parallel()
+	costs := map[chain]cost{{encoder: true}: {steering: 1.0 / 2990, encoderSteps: 16}}
+	for steps, images := range map[int]int{16: 2900, 12: 3900} {
+		order := priorities(allocation{images: 20_000}, chain{encoder: true}, steps, func(n int) int { return n })
+		if a, _ := allocate(1, order, costs); a.encoderSteps != steps || a.images != images {
+			t.Errorf("from %d steps, an hour buys %+v", steps, a)
+		}
 	}
 }
 

@@ -29,6 +29,14 @@ func (d *draft) minEncodedSide() int {
 	return minEncodedSide
 }
 
+// minEncoderSteps are more for enlarged thumbnails, whose detail the steps must draw.
+func (d *draft) minEncoderSteps() int {
+	if d.thumbnail != nil {
+		return 16
+	}
+	return 12
+}
+
 // encodable reports that an encoder would improve the run's images, and that the owner has not declined one.
 func (d *draft) encodable() bool {
 	return d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()

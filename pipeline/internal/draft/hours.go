@@ -49,6 +49,7 @@ func (d *draft) measureCost(ctx context.Context, a allocation) (cost, error) {
 	return cost{
 		fixed: h.Total - h.Finetune - h.Sample - h.Evaluate, gradient: h.Finetune / float64(gradientsOf(d.settings.Finetune)),
 		network: (h.Sample - h.Steering()) / images, evaluation: h.Evaluate / images, steering: h.Steering() / images,
+		encoderSteps: a.encoderSteps,
 	}, nil
 }
 
@@ -57,7 +58,7 @@ func (d *draft) measureCost(ctx context.Context, a allocation) (cost, error) {
 func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_ *draft, err error) {
 	full := chain{d.Encoder != "" || d.Hub != nil && d.encodable(), layouts}
 	usual, costs := d.usual(), map[chain]cost{}
-	order := priorities(usual, full, d.boundImages)
+	order := priorities(usual, full, d.minEncoderSteps(), d.boundImages)
 	least := func(c chain) allocation {
 		return order[slices.IndexFunc(order, func(a allocation) bool { return a.chain == c })]
 	}
@@ -90,7 +91,7 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 	if layouts && d.estimateLayouts(c).hours(least(full)) <= d.Hours {
 		if large, err = d.onLargeBase(ctx, surveyed); err != nil {
 			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s, unless --base names another: %v", pretrained.Published, pretrained.General, err))
-			order = priorities(usual, chain{encoder: full.encoder}, d.boundImages)
+			order = priorities(usual, chain{encoder: full.encoder}, d.minEncoderSteps(), d.boundImages)
 		} else if costs[full], err = large.measureCost(ctx, least(full)); err != nil {
 			return nil, err
 		}
