@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker/fleet"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
@@ -37,6 +38,7 @@ type briefing struct {
 	job         []byte
 	admission   *natsfleet.Admission // nil for public images
 	samplingJob []byte               // for sampling-only workers; nil: they stand by
+	unfit       func(kind string, program wire.Program) string
 }
 
 // of returns the fleet of a job in a term in which this coordinator leads, after
@@ -118,7 +120,7 @@ func (f *fleets) open(term uint64, key jobKey, kinds []string, b briefing) (flee
 	}
 	opened, err := natsfleet.Open(natsfleet.Options{
 		OtherKinds: others, Lanes: func(kind string) int { lanes, _ := choice.Lanes(kind); return lanes },
-		Server: server, Run: key, Kinds: kinds, Job: b.job, Admission: b.admission, SamplingJob: b.samplingJob, Term: term, Direct: f.node.o.Link == LinkDirect,
+		Server: server, Run: key, Kinds: kinds, Job: b.job, Admission: b.admission, Unfit: b.unfit, SamplingJob: b.samplingJob, Term: term, Direct: f.node.o.Link == LinkDirect,
 		Refused: server.Refused, Logger: f.node.jobLog(jobs.ID(key)), Changed: f.node.countWorker,
 		Lost: func(worker, cause string) { f.node.roster.lose(worker, sentence(errors.New(cause)), time.Now()) },
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
@@ -74,6 +75,11 @@ func (r *jobReplica) KnowsUnitCoins() bool {
 		}
 	}
 	return !r.n.site.Lacks(unitCoins)
+}
+
+// KeepOut is called before Fleet, with why a worker must not join the job.
+func (r *jobReplica) KeepOut(why func(kind string, program wire.Program) string) {
+	r.briefing.unfit = why
 }
 
 // Fleet implements crew.Replica.

@@ -179,6 +179,9 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	if err != nil {
 		return nil, err
 	}
+	if err := checkScreened(j, spec); err != nil {
+		return nil, err
+	}
 	base := spec.Base
 	if w.FindBase != nil {
 		if base, err = w.FindBase(base); err != nil {

@@ -55,6 +55,7 @@ func (r *run) newCrew(ctx context.Context) (*crew.Crew, error) {
 		if err := errors.Join(r.requireProof(), r.shareSampling()); err != nil {
 			return nil, err
 		}
+		r.screenGPUs()
 		return crew.OfCluster(r.opts.Replica.Fleet(r.kinds(), content)), nil
 	}
 	w := r.Spec.Workers
@@ -100,7 +101,7 @@ func (r *run) job() ([]byte, error) {
 		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
 		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms, r.identity.UnitCoins), Trained: r.trained(),
-		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey), EncoderSettings: encoder,
+		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey), EncoderSettings: encoder, ScreensGPUs: true,
 	})
 }
 

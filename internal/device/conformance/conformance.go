@@ -66,14 +66,14 @@ func Float32Cases() []Float32Case {
 // Run checks a device that computes in float32.
 func Run(t *testing.T, dev device.Device) { RunWithin(t, dev, Float32) }
 
-// RunWithin checks a device. All promises but those of accuracy are the same.
+// RunWithin checks a device, and that its kind keeps its bits. All promises but those of accuracy are the same.
 func RunWithin(t *testing.T, dev device.Device, within Tolerances) {
 	t.Logf("device %s, %d lanes", dev.Kind(), dev.Lanes())
 	for _, c := range Cases() {
-		t.Run(c.Name, func(t *testing.T) { Check(t, dev, c, within) })
+		t.Run(c.Name, func(t *testing.T) { pinned(t, dev.Kind(), c.Name, func(t T) { Check(t, dev, c, within) }) })
 	}
 	for _, c := range Float32Cases() {
-		t.Run(c.Name, func(t *testing.T) { c.Check(t, dev, within) })
+		t.Run(c.Name, func(t *testing.T) { pinned(t, dev.Kind(), c.Name, func(t T) { c.Check(t, dev, within) }) })
 	}
 }
 
@@ -256,6 +256,7 @@ func (f *fixture) gradient(t T, s device.Stream, lane int) []float32 {
 	t.Helper()
 	dst := make([]float32, f.list.Trainable())
 	must(t, s.Gradient(lane, dst))
+	record(t, dst)
 	return dst
 }
 
@@ -545,6 +546,7 @@ func largest(v []float32) float64 {
 // largest of want and 1.
 func compare(t T, what string, got []float32, want []float64, tolerance float64) {
 	t.Helper()
+	record(t, got)
 	scale := 1.0
 	for _, w := range want {
 		scale = max(scale, math.Abs(w))

@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // adaptedNet has a frozen convolution that is wide enough for int16. It shares its transforms with an
@@ -24,6 +25,9 @@ func adaptedNet(n conformance.Net) device.Value {
 
 func TestInt16Conformance(t *testing.T) {
 	conformance.Check(t, processor{int16Kind}, conformance.Case{Name: "adapted", Build: adaptedNet}, conformance.BFloat16Products)
+	if testtier.Full(t) && kernel.HasInt16() {
+		conformance.RunWithin(t, processor{int16Kind}, conformance.BFloat16Products)
+	}
 }
 
 // TestInt16GoldenBits: the kind has its own bits on every level, and float32's where all is trained.

@@ -47,6 +47,8 @@ type Options struct {
 
 	// Admission, if given, keeps Job and all work from workers until they prove that they hold the images.
 	Admission *Admission
+	// Unfit, if given, is why a worker would compute other bits for Job than others of its kind; "" if it would not.
+	Unfit func(kind string, program wire.Program) string
 	// SamplingJob is what sampling-only workers get in place of Job. Without it they only stand by.
 	SamplingJob []byte
 

@@ -173,6 +173,11 @@ func (f *Fleet) hello(name, session string, signed *wire.Signed, header nats.Hea
 		f.keepOut(asking, cannotProve)
 		f.refuse(name, session, false, cannotProve)
 		return
+	case f.o.Unfit != nil && !peer.SamplingOnly && f.o.Unfit(h.Kind, program) != "":
+		why := f.o.Unfit(h.Kind, program)
+		f.keepOut(asking, why)
+		f.refuse(name, session, false, why)
+		return
 	case present != nil && (present.session != session || present.key != h.Key):
 		// It may be the successor of one whose death is noticed in a moment.
 		why := fmt.Sprintf("a worker named %s is already part of the run", name)
