@@ -13,6 +13,8 @@ type Guide struct {
 	Encoder string `yaml:"encoder,omitempty"`
 	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
+	// FastSteering lets processors steer with the encoder in 8-bit integers, which takes less than half of the time. The private phases are the same.
+	FastSteering bool `yaml:"fast_steering"`
 }
 
 // GuideFormat is the one that `dploda init` writes.
@@ -37,6 +39,7 @@ func (r *RunSpec) checkGuide(c *checker) {
 	c.within("guide.steps", g.Steps, MinGuideSteps, 1000)
 	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)
 	c.require("guide.encoder_steps", g.Encoder != "" || g.EncoderSteps == 0, "has no effect without guide.encoder")
+	c.require("guide.fast_steering", g.Encoder != "" || !g.FastSteering, "has no effect without guide.encoder")
 }
 
 func (r *RunSpec) checkThumbnail(c *checker) {

@@ -33,6 +33,8 @@ type Dense struct {
 	W, Bias      ParamID
 	Tokens       int
 	Transposed   bool
+	// Int8 allows a device to round both factors to 8 bits. Processors of all kinds do, and to the same bits.
+	Int8 bool
 }
 
 // LayerNorm sets Y, and Stats (2·Tokens numbers) for its backward op.
@@ -94,6 +96,15 @@ func (b *Builder) Patches(x Value, size, skip int) Value {
 // Dense multiplies every token of x by the frozen w [out, in], and adds the frozen bias [out] and
 // the sequence addend, which may be [NoParam] and [NoValue].
 func (b *Builder) Dense(x Value, w, bias ParamID, addend Value) Value {
+	return b.dense(x, w, bias, addend, false)
+}
+
+// Int8Dense is Dense where errors of a few percent do not matter, in its result and in its gradient.
+func (b *Builder) Int8Dense(x Value, w, bias ParamID, addend Value) Value {
+	return b.dense(x, w, bias, addend, true)
+}
+
+func (b *Builder) dense(x Value, w, bias ParamID, addend Value, inInt8 bool) Value {
 	d := b.dims(w, 2)
 	b.checkVector("bias", bias, d[0])
 	b.checkFrozen(w, bias)
@@ -103,7 +114,7 @@ func (b *Builder) Dense(x Value, w, bias ParamID, addend Value) Value {
 	if addend != NoValue {
 		b.checkSame("add", y, addend)
 	}
-	return b.record(y, &Dense{Y: y, X: x, Addend: addend, W: w, Bias: bias, Tokens: tokens})
+	return b.record(y, &Dense{Y: y, X: x, Addend: addend, W: w, Bias: bias, Tokens: tokens, Int8: inInt8})
 }
 
 // LayerNorm gives every token of x mean 0 and variance 1 (Ba et al. 2016, arXiv 1607.06450). It has
@@ -222,7 +233,7 @@ func (o *Dense) params() []ParamID { return nil }
 func (o *Dense) backward(r *reverse) {
 	dy := r.gradient(o.Y)
 	if dx, add := r.contribute(o.X); dx != NoValue {
-		back := &Dense{Y: dx, X: dy, Addend: NoValue, W: o.W, Bias: NoParam, Tokens: o.Tokens, Transposed: true}
+		back := &Dense{Y: dx, X: dy, Addend: NoValue, W: o.W, Bias: NoParam, Tokens: o.Tokens, Transposed: true, Int8: o.Int8}
 		if add {
 			back.Addend = dx
 		}

@@ -9,7 +9,9 @@ import (
 
 // A Network is a model in one op list.
 type Network struct {
-	Damping Damping // of the following calls of Features
+	// These hold for the following calls of Features.
+	Damping Damping
+	Int8    bool // the blocks' linear layers are [device.Builder.Int8Dense]
 
 	model  *Model
 	b      *device.Builder
@@ -111,9 +113,13 @@ func (n *Network) norm(x device.Value) device.Value {
 // block appends block i to x, whose norm is there already.
 func (n *Network) block(i int, x, normed device.Value) device.Value {
 	m, b, w := n.model, n.b, n.model.blocks[i]
+	multiply := b.Dense
+	if n.Int8 {
+		multiply = b.Int8Dense
+	}
 	dense := func(name string, l linear, x, addend device.Value) device.Value {
 		name = fmt.Sprintf("%d.%s", i, name)
-		return b.Dense(x, n.param(name+".weight", l.w, l.out(), l.in()), n.param(name+".bias", l.bias, l.out()), addend)
+		return multiply(x, n.param(name+".weight", l.w, l.out(), l.in()), n.param(name+".bias", l.bias, l.out()), addend)
 	}
 	attended := b.SelfAttention(dense("qkv", w.qkv, normed, device.NoValue), m.Width, m.config.Heads)
 	x = dense("projection", w.projection, b.ScaleGradient(attended, 1-n.Damping.Attention), x)

@@ -42,10 +42,16 @@ type pass struct {
 	pixels, features int
 }
 
+// withInt8 marks a device for which newPass asks for products in 8 bits.
+type withInt8 struct{ device.Device }
+
+func (d withInt8) Kind() string { return d.Device.Kind() + "+int8" }
+
 func newPass(t testing.TB, dev device.Device, m *vit.Model, shape device.Shape, layers []int) pass {
 	t.Helper()
 	b := device.NewBuilder()
 	net, image := m.On(b), b.Input("image", shape)
+	_, net.Int8 = dev.(withInt8)
 	features := must(net.Features(image, layers))(t)
 	b.Output("features", features)
 	loss := b.MSE(features, b.Input("target", b.Shape(features)), b.Input("weight", device.Shape{C: 1, H: 1, W: 1}))
@@ -85,6 +91,7 @@ type tolerance struct{ features, gradient float64 }
 var (
 	inFloat32 = tolerance{2e-5, 2e-4}
 	inInt16   = tolerance{2e-3, 2e-2}
+	inInt8    = tolerance{0.1, 0.5}
 )
 
 // compareWithGolden compares with the file that tools/golden_vit.py has left in a model's folder.
@@ -118,6 +125,7 @@ const int16Kind = "cpu-i16-1"
 
 func compareOnProcessor(t *testing.T, folder string) {
 	compareWithGolden(t, cpu.New(), folder, inFloat32)
+	compareWithGolden(t, withInt8{cpu.New()}, folder, inInt8)
 	if slices.Contains(cpu.Kinds(), int16Kind) {
 		compareWithGolden(t, must(cpu.OfKind(int16Kind))(t), folder, inInt16)
 	}
@@ -159,11 +167,15 @@ func wave(n int, frequency float64) []float32 {
 func TestSameBits(t *testing.T) {
 	m, shape := must(vit.Load(vittest.Write(t, 1)))(t), device.Shape{C: 3, H: 28, W: 70}
 	defer func(level string) { check(t, kernel.Use(level)) }(kernel.Level())
+	devices := []device.Device{withInt8{cpu.New()}}
 	for _, kind := range cpu.Kinds() {
-		dev := must(cpu.OfKind(kind))(t)
+		devices = append(devices, must(cpu.OfKind(kind))(t))
+	}
+	for _, dev := range devices {
 		var first []float32
+		kind := dev.Kind()
 		for i, level := range slices.Backward(kernel.Levels()) {
-			if kind != cpu.New().Kind() && kind != int16Kind && level != kernel.Levels()[len(kernel.Levels())-1] {
+			if !strings.HasPrefix(kind, cpu.New().Kind()) && kind != int16Kind && level != kernel.Levels()[len(kernel.Levels())-1] {
 				continue
 			}
 			check(t, kernel.Use(level))

@@ -36,6 +36,7 @@ func rewrite(l *device.OpList, a arithmetic) *rewriting {
 		r.findParts()
 		r.keepScores()
 	}
+	r.joinTokenwise()
 	return r
 }
 

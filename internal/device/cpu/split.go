@@ -13,7 +13,7 @@ const leastShare = 1536
 func (c *compiler) splittable(op device.Op) bool {
 	direct := c.rewrites && c.bf16 == nil
 	switch o := op.(type) {
-	case *tiledConvolution, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward:
+	case *tiledConvolution, *tokenwise, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward:
 		return true
 	case *device.GroupNormBackward:
 		return c.list.Mode != device.Summed

@@ -23,6 +23,8 @@ func (c *compiler) tokenStep(op device.Op) step {
 		}
 	case *device.Dense:
 		return c.dense(o)
+	case *tokenwise:
+		return c.tokenwise(o)
 	case *device.LayerNorm:
 		y, x, stats := c.layout(o.Y), c.layout(o.X), c.layout(o.Stats)
 		n := kernel.LayerNorm{Tokens: o.Tokens, Width: x.C / o.Tokens, Eps: o.Eps}

@@ -18,7 +18,8 @@ type packing struct {
 	pairs             bool             // see [kernel.PackPairs]
 	tiled             kernel.TiledConv // with a Tiling, the parameter is a part of its weights
 	part              kernel.TiledPart
-	dense             kernel.Dense // unless zero, the parameter is its weights
+	dense             kernel.Dense     // unless zero, the parameter is its weights
+	int8              kernel.Int8Dense // likewise
 }
 
 func (p *packing) len() int {
@@ -105,6 +106,8 @@ func (w *weightStore) pack(p device.ParamID, values []float32) {
 			u.tiled.Pack(dst, values, u.part)
 		case u.dense.In > 0:
 			u.dense.Pack(dst, values, u.transposed)
+		case u.int8.In > 0:
+			u.int8.Pack(dst, values, u.transposed)
 		case u.winograd:
 			kernel.PackWinograd(dst, values, u.cout, u.cin, u.transposed, u.flipped)
 		case u.pairs:

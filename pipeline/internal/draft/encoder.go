@@ -89,7 +89,7 @@ func (d *draft) downloadEncoder() error {
 func (d *draft) addEncoder(steps int) {
 	s := &d.settings
 	s.Guide.Encoder, s.EncoderFolder = d.encoder.name, d.encoder.folder
-	s.Guide.Steps, s.Guide.EncoderSteps = s.Guide.Steps*3/2, steps
+	s.Guide.Steps, s.Guide.EncoderSteps, s.Guide.FastSteering = s.Guide.Steps*3/2, steps, true
 	recommendTargets(s, d.found.Classes)
 	d.notes = append(d.notes, fmt.Sprintf("the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
 		d.encoder.description, terminal.Grouped(s.Sample.Images), steps))

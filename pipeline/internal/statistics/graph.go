@@ -15,8 +15,10 @@ type Graph struct {
 	*device.Builder
 	Image   device.Value
 	Encoder *vit.Model // the run's, or nil
-	set     []func(device.Executable) error
-	err     error
+	// Steers says that the list moves synthetic images. Others may see private ones, and keep the device's arithmetic.
+	Steers bool
+	set    []func(device.Executable) error
+	err    error
 }
 
 // NewGraph is for images of a shape.

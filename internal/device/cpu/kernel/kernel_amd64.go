@@ -432,6 +432,27 @@ func int16Added8x3AVX512(a *summedArgs)
 func toInt16AVX512(a *toInt16Args)
 
 //go:noescape
+func int8Pairs1AVX512(a *int8Args)
+
+//go:noescape
+func int8Dots1AVX512(a *int8Args)
+
+//go:noescape
+func int8Pairs2AVX512(a *int8Args)
+
+//go:noescape
+func int8Dots2AVX512(a *int8Args)
+
+//go:noescape
+func int8Pairs3AVX512(a *int8Args)
+
+//go:noescape
+func int8Dots3AVX512(a *int8Args)
+
+//go:noescape
+func toInt8AVX512(a *toInt8Args)
+
+//go:noescape
 func combineAVX512(a *flatArgs)
 
 //go:noescape
@@ -844,6 +865,32 @@ func int16AddedAVX512(rows, cols int, a *summedArgs) {
 	}
 }
 
+func int8PairsAVX512(rows, cols int, a *int8Args) {
+	switch [2]int{rows, cols} {
+	case [2]int{8, 1}:
+		int8Pairs1AVX512(a)
+	case [2]int{8, 2}:
+		int8Pairs2AVX512(a)
+	case [2]int{8, 3}:
+		int8Pairs3AVX512(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func int8DotsAVX512(rows, cols int, a *int8Args) {
+	switch [2]int{rows, cols} {
+	case [2]int{8, 1}:
+		int8Dots1AVX512(a)
+	case [2]int{8, 2}:
+		int8Dots2AVX512(a)
+	case [2]int{8, 3}:
+		int8Dots3AVX512(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
 func flatAVX512(op flatOp, a *flatArgs) {
 	switch op {
 	case opCombine:
@@ -1188,6 +1235,18 @@ func int16Product6x1AVX2(a *summedArgs)
 func toInt16AVX2(a *toInt16Args)
 
 //go:noescape
+func int8Pairs1AVX2(a *int8Args)
+
+//go:noescape
+func int8Pairs2AVX2(a *int8Args)
+
+//go:noescape
+func int8Pairs3AVX2(a *int8Args)
+
+//go:noescape
+func toInt8AVX2(a *toInt8Args)
+
+//go:noescape
 func combineAVX2(a *flatArgs)
 
 //go:noescape
@@ -1511,6 +1570,19 @@ func int16ProductAVX2(rows, cols int, a *summedArgs) {
 		int16Product5x1AVX2(a)
 	case [2]int{6, 1}:
 		int16Product6x1AVX2(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func int8PairsAVX2(rows, cols int, a *int8Args) {
+	switch [2]int{rows, cols} {
+	case [2]int{8, 1}:
+		int8Pairs1AVX2(a)
+	case [2]int{8, 2}:
+		int8Pairs2AVX2(a)
+	case [2]int{8, 3}:
+		int8Pairs3AVX2(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}

@@ -324,6 +324,27 @@ func transposeNEON(a *transposeArgs)
 func winogradGradientNEON(a *winogradGradientArgs)
 
 //go:noescape
+func int8Dots1NEON(a *int8Args)
+
+//go:noescape
+func int8Pairs1NEON(a *int8Args)
+
+//go:noescape
+func int8Dots2NEON(a *int8Args)
+
+//go:noescape
+func int8Pairs2NEON(a *int8Args)
+
+//go:noescape
+func int8Dots3NEON(a *int8Args)
+
+//go:noescape
+func int8Pairs3NEON(a *int8Args)
+
+//go:noescape
+func toInt8NEON(a *toInt8Args)
+
+//go:noescape
 func combineNEON(a *flatArgs)
 
 //go:noescape
@@ -645,6 +666,32 @@ func summedNEON(rows, cols int, a *summedArgs) {
 		summed4x1NEON(a)
 	case [2]int{5, 1}:
 		summed5x1NEON(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func int8DotsNEON(rows, cols int, a *int8Args) {
+	switch [2]int{rows, cols} {
+	case [2]int{8, 1}:
+		int8Dots1NEON(a)
+	case [2]int{8, 2}:
+		int8Dots2NEON(a)
+	case [2]int{8, 3}:
+		int8Dots3NEON(a)
+	default:
+		panic("kernel: no assembly for this operation")
+	}
+}
+
+func int8PairsNEON(rows, cols int, a *int8Args) {
+	switch [2]int{rows, cols} {
+	case [2]int{8, 1}:
+		int8Pairs1NEON(a)
+	case [2]int{8, 2}:
+		int8Pairs2NEON(a)
+	case [2]int{8, 3}:
+		int8Pairs3NEON(a)
 	default:
 		panic("kernel: no assembly for this operation")
 	}

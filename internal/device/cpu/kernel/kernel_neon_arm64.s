@@ -24115,6 +24115,4511 @@ next:
 	BNE next
 	RET
 
+// func int8Dots1NEON(a *int8Args)
+TEXT ·int8Dots1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD int8Args_w(R0), R1
+	MOVD int8Args_y(R0), R2
+	MOVD int8Args_addend(R0), R3
+	MOVD int8Args_bias(R0), R4
+	MOVD int8Args_tiles(R0), R5
+	MOVD int8Args_xToken(R0), R6
+	MOVD int8Args_yToken(R0), R7
+
+tile:
+	MOVD R2, R10
+	MOVD int8Args_x(R0), R11
+	MOVD $1, R16
+
+token:
+	FMOVQ 0(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun0
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 0(R12), (F20, F21)
+	FLDPQ 32(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 64(R12), (F20, F21)
+	FLDPQ 96(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 128(R12), (F20, F21)
+	FLDPQ 160(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 192(R12), (F20, F21)
+	FLDPQ 224(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun0:
+	FSTPQ (F0, F1), 0(R10)
+	FSTPQ (F2, F3), 32(R10)
+	FSTPQ (F4, F5), 64(R10)
+	FSTPQ (F6, F7), 96(R10)
+	FSTPQ (F8, F9), 128(R10)
+	FSTPQ (F10, F11), 160(R10)
+	FSTPQ (F12, F13), 192(R10)
+	FSTPQ (F14, F15), 224(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain0:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run0:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 0(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 32(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 64(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 96(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run0
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 64(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 0(R10), (F20, F21)
+	FLDPQ 32(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 0(R10)
+	FSTPQ (F22, F23), 32(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 64(R10), (F20, F21)
+	FLDPQ 96(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 64(R10)
+	FSTPQ (F22, F23), 96(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 128(R10), (F20, F21)
+	FLDPQ 160(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 128(R10)
+	FSTPQ (F22, F23), 160(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 192(R10), (F20, F21)
+	FLDPQ 224(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 192(R10)
+	FSTPQ (F22, F23), 224(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain0
+	FMOVQ 16(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun4
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 256(R12), (F20, F21)
+	FLDPQ 288(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 320(R12), (F20, F21)
+	FLDPQ 352(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 384(R12), (F20, F21)
+	FLDPQ 416(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 448(R12), (F20, F21)
+	FLDPQ 480(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun4:
+	FSTPQ (F0, F1), 256(R10)
+	FSTPQ (F2, F3), 288(R10)
+	FSTPQ (F4, F5), 320(R10)
+	FSTPQ (F6, F7), 352(R10)
+	FSTPQ (F8, F9), 384(R10)
+	FSTPQ (F10, F11), 416(R10)
+	FSTPQ (F12, F13), 448(R10)
+	FSTPQ (F14, F15), 480(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain4:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run4:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 16(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 48(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 80(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 112(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 80(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 256(R10), (F20, F21)
+	FLDPQ 288(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 256(R10)
+	FSTPQ (F22, F23), 288(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 320(R10), (F20, F21)
+	FLDPQ 352(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 320(R10)
+	FSTPQ (F22, F23), 352(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 384(R10), (F20, F21)
+	FLDPQ 416(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 384(R10)
+	FSTPQ (F22, F23), 416(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 448(R10), (F20, F21)
+	FLDPQ 480(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 448(R10)
+	FSTPQ (F22, F23), 480(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain4
+	ADD R7, R10
+	ADD R6, R11
+	SUBS $1, R16, R16
+	BNE token
+	MOVD R12, R1
+	ADD $512, R2
+	CBZ R3, added
+	ADD $512, R3
+
+added:
+	ADD $32, R4
+	SUBS $1, R5, R5
+	BNE tile
+	RET
+
+// func int8Pairs1NEON(a *int8Args)
+TEXT ·int8Pairs1NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD int8Args_w(R0), R1
+	MOVD int8Args_y(R0), R2
+	MOVD int8Args_addend(R0), R3
+	MOVD int8Args_bias(R0), R4
+	MOVD int8Args_tiles(R0), R5
+	MOVD int8Args_xToken(R0), R6
+	MOVD int8Args_yToken(R0), R7
+
+tile:
+	MOVD R2, R10
+	MOVD int8Args_x(R0), R11
+	MOVD $1, R16
+
+token:
+	FMOVQ 0(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun0
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 0(R12), (F20, F21)
+	FLDPQ 32(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 64(R12), (F20, F21)
+	FLDPQ 96(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 128(R12), (F20, F21)
+	FLDPQ 160(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 192(R12), (F20, F21)
+	FLDPQ 224(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun0:
+	FSTPQ (F0, F1), 0(R10)
+	FSTPQ (F2, F3), 32(R10)
+	FSTPQ (F4, F5), 64(R10)
+	FSTPQ (F6, F7), 96(R10)
+	FSTPQ (F8, F9), 128(R10)
+	FSTPQ (F10, F11), 160(R10)
+	FSTPQ (F12, F13), 192(R10)
+	FSTPQ (F14, F15), 224(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain0:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run0:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 0(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 32(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 64(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 96(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run0
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 64(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 0(R10), (F20, F21)
+	FLDPQ 32(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 0(R10)
+	FSTPQ (F22, F23), 32(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 64(R10), (F20, F21)
+	FLDPQ 96(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 64(R10)
+	FSTPQ (F22, F23), 96(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 128(R10), (F20, F21)
+	FLDPQ 160(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 128(R10)
+	FSTPQ (F22, F23), 160(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 192(R10), (F20, F21)
+	FLDPQ 224(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 192(R10)
+	FSTPQ (F22, F23), 224(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain0
+	FMOVQ 16(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun4
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 256(R12), (F20, F21)
+	FLDPQ 288(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 320(R12), (F20, F21)
+	FLDPQ 352(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 384(R12), (F20, F21)
+	FLDPQ 416(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 448(R12), (F20, F21)
+	FLDPQ 480(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun4:
+	FSTPQ (F0, F1), 256(R10)
+	FSTPQ (F2, F3), 288(R10)
+	FSTPQ (F4, F5), 320(R10)
+	FSTPQ (F6, F7), 352(R10)
+	FSTPQ (F8, F9), 384(R10)
+	FSTPQ (F10, F11), 416(R10)
+	FSTPQ (F12, F13), 448(R10)
+	FSTPQ (F14, F15), 480(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain4:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run4:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 16(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 48(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 80(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 112(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 80(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 256(R10), (F20, F21)
+	FLDPQ 288(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 256(R10)
+	FSTPQ (F22, F23), 288(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 320(R10), (F20, F21)
+	FLDPQ 352(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 320(R10)
+	FSTPQ (F22, F23), 352(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 384(R10), (F20, F21)
+	FLDPQ 416(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 384(R10)
+	FSTPQ (F22, F23), 416(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 448(R10), (F20, F21)
+	FLDPQ 480(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 448(R10)
+	FSTPQ (F22, F23), 480(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain4
+	ADD R7, R10
+	ADD R6, R11
+	SUBS $1, R16, R16
+	BNE token
+	MOVD R12, R1
+	ADD $512, R2
+	CBZ R3, added
+	ADD $512, R3
+
+added:
+	ADD $32, R4
+	SUBS $1, R5, R5
+	BNE tile
+	RET
+
+// func int8Dots2NEON(a *int8Args)
+TEXT ·int8Dots2NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD int8Args_w(R0), R1
+	MOVD int8Args_y(R0), R2
+	MOVD int8Args_addend(R0), R3
+	MOVD int8Args_bias(R0), R4
+	MOVD int8Args_tiles(R0), R5
+	MOVD int8Args_xToken(R0), R6
+	MOVD int8Args_yToken(R0), R7
+
+tile:
+	MOVD R2, R10
+	MOVD int8Args_x(R0), R11
+	MOVD $2, R16
+
+token:
+	FMOVQ 0(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun0
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 0(R12), (F20, F21)
+	FLDPQ 32(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 64(R12), (F20, F21)
+	FLDPQ 96(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 128(R12), (F20, F21)
+	FLDPQ 160(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 192(R12), (F20, F21)
+	FLDPQ 224(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun0:
+	FSTPQ (F0, F1), 0(R10)
+	FSTPQ (F2, F3), 32(R10)
+	FSTPQ (F4, F5), 64(R10)
+	FSTPQ (F6, F7), 96(R10)
+	FSTPQ (F8, F9), 128(R10)
+	FSTPQ (F10, F11), 160(R10)
+	FSTPQ (F12, F13), 192(R10)
+	FSTPQ (F14, F15), 224(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain0:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run0:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 0(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 32(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 64(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 96(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run0
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 64(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 0(R10), (F20, F21)
+	FLDPQ 32(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 0(R10)
+	FSTPQ (F22, F23), 32(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 64(R10), (F20, F21)
+	FLDPQ 96(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 64(R10)
+	FSTPQ (F22, F23), 96(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 128(R10), (F20, F21)
+	FLDPQ 160(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 128(R10)
+	FSTPQ (F22, F23), 160(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 192(R10), (F20, F21)
+	FLDPQ 224(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 192(R10)
+	FSTPQ (F22, F23), 224(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain0
+	FMOVQ 16(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun4
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 256(R12), (F20, F21)
+	FLDPQ 288(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 320(R12), (F20, F21)
+	FLDPQ 352(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 384(R12), (F20, F21)
+	FLDPQ 416(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 448(R12), (F20, F21)
+	FLDPQ 480(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun4:
+	FSTPQ (F0, F1), 256(R10)
+	FSTPQ (F2, F3), 288(R10)
+	FSTPQ (F4, F5), 320(R10)
+	FSTPQ (F6, F7), 352(R10)
+	FSTPQ (F8, F9), 384(R10)
+	FSTPQ (F10, F11), 416(R10)
+	FSTPQ (F12, F13), 448(R10)
+	FSTPQ (F14, F15), 480(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain4:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run4:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 16(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 48(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 80(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 112(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 80(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 256(R10), (F20, F21)
+	FLDPQ 288(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 256(R10)
+	FSTPQ (F22, F23), 288(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 320(R10), (F20, F21)
+	FLDPQ 352(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 320(R10)
+	FSTPQ (F22, F23), 352(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 384(R10), (F20, F21)
+	FLDPQ 416(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 384(R10)
+	FSTPQ (F22, F23), 416(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 448(R10), (F20, F21)
+	FLDPQ 480(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 448(R10)
+	FSTPQ (F22, F23), 480(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain4
+	ADD R7, R10
+	ADD R6, R11
+	SUBS $1, R16, R16
+	BNE token
+	MOVD R12, R1
+	ADD $512, R2
+	CBZ R3, added
+	ADD $512, R3
+
+added:
+	ADD $32, R4
+	SUBS $1, R5, R5
+	BNE tile
+	RET
+
+// func int8Pairs2NEON(a *int8Args)
+TEXT ·int8Pairs2NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD int8Args_w(R0), R1
+	MOVD int8Args_y(R0), R2
+	MOVD int8Args_addend(R0), R3
+	MOVD int8Args_bias(R0), R4
+	MOVD int8Args_tiles(R0), R5
+	MOVD int8Args_xToken(R0), R6
+	MOVD int8Args_yToken(R0), R7
+
+tile:
+	MOVD R2, R10
+	MOVD int8Args_x(R0), R11
+	MOVD $2, R16
+
+token:
+	FMOVQ 0(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun0
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 0(R12), (F20, F21)
+	FLDPQ 32(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 64(R12), (F20, F21)
+	FLDPQ 96(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 128(R12), (F20, F21)
+	FLDPQ 160(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 192(R12), (F20, F21)
+	FLDPQ 224(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun0:
+	FSTPQ (F0, F1), 0(R10)
+	FSTPQ (F2, F3), 32(R10)
+	FSTPQ (F4, F5), 64(R10)
+	FSTPQ (F6, F7), 96(R10)
+	FSTPQ (F8, F9), 128(R10)
+	FSTPQ (F10, F11), 160(R10)
+	FSTPQ (F12, F13), 192(R10)
+	FSTPQ (F14, F15), 224(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain0:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run0:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 0(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 32(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 64(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 96(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run0
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 64(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 0(R10), (F20, F21)
+	FLDPQ 32(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 0(R10)
+	FSTPQ (F22, F23), 32(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 64(R10), (F20, F21)
+	FLDPQ 96(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 64(R10)
+	FSTPQ (F22, F23), 96(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 128(R10), (F20, F21)
+	FLDPQ 160(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 128(R10)
+	FSTPQ (F22, F23), 160(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 192(R10), (F20, F21)
+	FLDPQ 224(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 192(R10)
+	FSTPQ (F22, F23), 224(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain0
+	FMOVQ 16(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun4
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 256(R12), (F20, F21)
+	FLDPQ 288(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 320(R12), (F20, F21)
+	FLDPQ 352(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 384(R12), (F20, F21)
+	FLDPQ 416(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 448(R12), (F20, F21)
+	FLDPQ 480(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun4:
+	FSTPQ (F0, F1), 256(R10)
+	FSTPQ (F2, F3), 288(R10)
+	FSTPQ (F4, F5), 320(R10)
+	FSTPQ (F6, F7), 352(R10)
+	FSTPQ (F8, F9), 384(R10)
+	FSTPQ (F10, F11), 416(R10)
+	FSTPQ (F12, F13), 448(R10)
+	FSTPQ (F14, F15), 480(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain4:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run4:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 16(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 48(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 80(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 112(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 80(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 256(R10), (F20, F21)
+	FLDPQ 288(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 256(R10)
+	FSTPQ (F22, F23), 288(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 320(R10), (F20, F21)
+	FLDPQ 352(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 320(R10)
+	FSTPQ (F22, F23), 352(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 384(R10), (F20, F21)
+	FLDPQ 416(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 384(R10)
+	FSTPQ (F22, F23), 416(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 448(R10), (F20, F21)
+	FLDPQ 480(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 448(R10)
+	FSTPQ (F22, F23), 480(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain4
+	ADD R7, R10
+	ADD R6, R11
+	SUBS $1, R16, R16
+	BNE token
+	MOVD R12, R1
+	ADD $512, R2
+	CBZ R3, added
+	ADD $512, R3
+
+added:
+	ADD $32, R4
+	SUBS $1, R5, R5
+	BNE tile
+	RET
+
+// func int8Dots3NEON(a *int8Args)
+TEXT ·int8Dots3NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD int8Args_w(R0), R1
+	MOVD int8Args_y(R0), R2
+	MOVD int8Args_addend(R0), R3
+	MOVD int8Args_bias(R0), R4
+	MOVD int8Args_tiles(R0), R5
+	MOVD int8Args_xToken(R0), R6
+	MOVD int8Args_yToken(R0), R7
+
+tile:
+	MOVD R2, R10
+	MOVD int8Args_x(R0), R11
+	MOVD $3, R16
+
+token:
+	FMOVQ 0(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun0
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 0(R12), (F20, F21)
+	FLDPQ 32(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 64(R12), (F20, F21)
+	FLDPQ 96(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 128(R12), (F20, F21)
+	FLDPQ 160(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 192(R12), (F20, F21)
+	FLDPQ 224(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun0:
+	FSTPQ (F0, F1), 0(R10)
+	FSTPQ (F2, F3), 32(R10)
+	FSTPQ (F4, F5), 64(R10)
+	FSTPQ (F6, F7), 96(R10)
+	FSTPQ (F8, F9), 128(R10)
+	FSTPQ (F10, F11), 160(R10)
+	FSTPQ (F12, F13), 192(R10)
+	FSTPQ (F14, F15), 224(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain0:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run0:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 0(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 32(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 64(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 96(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run0
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 64(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 0(R10), (F20, F21)
+	FLDPQ 32(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 0(R10)
+	FSTPQ (F22, F23), 32(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 64(R10), (F20, F21)
+	FLDPQ 96(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 64(R10)
+	FSTPQ (F22, F23), 96(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 128(R10), (F20, F21)
+	FLDPQ 160(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 128(R10)
+	FSTPQ (F22, F23), 160(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 192(R10), (F20, F21)
+	FLDPQ 224(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 192(R10)
+	FSTPQ (F22, F23), 224(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain0
+	FMOVQ 16(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun4
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 256(R12), (F20, F21)
+	FLDPQ 288(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 320(R12), (F20, F21)
+	FLDPQ 352(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 384(R12), (F20, F21)
+	FLDPQ 416(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 448(R12), (F20, F21)
+	FLDPQ 480(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun4:
+	FSTPQ (F0, F1), 256(R10)
+	FSTPQ (F2, F3), 288(R10)
+	FSTPQ (F4, F5), 320(R10)
+	FSTPQ (F6, F7), 352(R10)
+	FSTPQ (F8, F9), 384(R10)
+	FSTPQ (F10, F11), 416(R10)
+	FSTPQ (F12, F13), 448(R10)
+	FSTPQ (F14, F15), 480(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain4:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run4:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 16(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 48(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 80(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 112(R12), F28
+	WORD $0x4f9ce200 // sdot v0.4s, v16.16b, v28.4b[0]
+	WORD $0x4f9ce221 // sdot v1.4s, v17.16b, v28.4b[0]
+	WORD $0x4f9ce242 // sdot v2.4s, v18.16b, v28.4b[0]
+	WORD $0x4f9ce263 // sdot v3.4s, v19.16b, v28.4b[0]
+	WORD $0x4fbce204 // sdot v4.4s, v16.16b, v28.4b[1]
+	WORD $0x4fbce225 // sdot v5.4s, v17.16b, v28.4b[1]
+	WORD $0x4fbce246 // sdot v6.4s, v18.16b, v28.4b[1]
+	WORD $0x4fbce267 // sdot v7.4s, v19.16b, v28.4b[1]
+	WORD $0x4f9cea08 // sdot v8.4s, v16.16b, v28.4b[2]
+	WORD $0x4f9cea29 // sdot v9.4s, v17.16b, v28.4b[2]
+	WORD $0x4f9cea4a // sdot v10.4s, v18.16b, v28.4b[2]
+	WORD $0x4f9cea6b // sdot v11.4s, v19.16b, v28.4b[2]
+	WORD $0x4fbcea0c // sdot v12.4s, v16.16b, v28.4b[3]
+	WORD $0x4fbcea2d // sdot v13.4s, v17.16b, v28.4b[3]
+	WORD $0x4fbcea4e // sdot v14.4s, v18.16b, v28.4b[3]
+	WORD $0x4fbcea6f // sdot v15.4s, v19.16b, v28.4b[3]
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 80(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 256(R10), (F20, F21)
+	FLDPQ 288(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 256(R10)
+	FSTPQ (F22, F23), 288(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 320(R10), (F20, F21)
+	FLDPQ 352(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 320(R10)
+	FSTPQ (F22, F23), 352(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 384(R10), (F20, F21)
+	FLDPQ 416(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 384(R10)
+	FSTPQ (F22, F23), 416(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 448(R10), (F20, F21)
+	FLDPQ 480(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 448(R10)
+	FSTPQ (F22, F23), 480(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain4
+	ADD R7, R10
+	ADD R6, R11
+	SUBS $1, R16, R16
+	BNE token
+	MOVD R12, R1
+	ADD $512, R2
+	CBZ R3, added
+	ADD $512, R3
+
+added:
+	ADD $32, R4
+	SUBS $1, R5, R5
+	BNE tile
+	RET
+
+// func int8Pairs3NEON(a *int8Args)
+TEXT ·int8Pairs3NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD int8Args_w(R0), R1
+	MOVD int8Args_y(R0), R2
+	MOVD int8Args_addend(R0), R3
+	MOVD int8Args_bias(R0), R4
+	MOVD int8Args_tiles(R0), R5
+	MOVD int8Args_xToken(R0), R6
+	MOVD int8Args_yToken(R0), R7
+
+tile:
+	MOVD R2, R10
+	MOVD int8Args_x(R0), R11
+	MOVD $3, R16
+
+token:
+	FMOVQ 0(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun0
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 0(R12), (F20, F21)
+	FLDPQ 32(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 64(R12), (F20, F21)
+	FLDPQ 96(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 128(R12), (F20, F21)
+	FLDPQ 160(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 192(R12), (F20, F21)
+	FLDPQ 224(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun0:
+	FSTPQ (F0, F1), 0(R10)
+	FSTPQ (F2, F3), 32(R10)
+	FSTPQ (F4, F5), 64(R10)
+	FSTPQ (F6, F7), 96(R10)
+	FSTPQ (F8, F9), 128(R10)
+	FSTPQ (F10, F11), 160(R10)
+	FSTPQ (F12, F13), 192(R10)
+	FSTPQ (F14, F15), 224(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain0:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run0:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 0(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 32(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 64(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 96(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run0
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 64(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 0(R10), (F20, F21)
+	FLDPQ 32(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 0(R10)
+	FSTPQ (F22, F23), 32(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 64(R10), (F20, F21)
+	FLDPQ 96(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 64(R10)
+	FSTPQ (F22, F23), 96(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 128(R10), (F20, F21)
+	FLDPQ 160(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 128(R10)
+	FSTPQ (F22, F23), 160(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 192(R10), (F20, F21)
+	FLDPQ 224(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 192(R10)
+	FSTPQ (F22, F23), 224(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain0
+	FMOVQ 16(R4), F28
+	VDUP V28.S[0], V29.S4
+	VMOV V29.B16, V0.B16
+	VMOV V29.B16, V1.B16
+	VMOV V29.B16, V2.B16
+	VMOV V29.B16, V3.B16
+	VDUP V28.S[1], V29.S4
+	VMOV V29.B16, V4.B16
+	VMOV V29.B16, V5.B16
+	VMOV V29.B16, V6.B16
+	VMOV V29.B16, V7.B16
+	VDUP V28.S[2], V29.S4
+	VMOV V29.B16, V8.B16
+	VMOV V29.B16, V9.B16
+	VMOV V29.B16, V10.B16
+	VMOV V29.B16, V11.B16
+	VDUP V28.S[3], V29.S4
+	VMOV V29.B16, V12.B16
+	VMOV V29.B16, V13.B16
+	VMOV V29.B16, V14.B16
+	VMOV V29.B16, V15.B16
+	CBZ R3, begun4
+	SUB R2, R10, R12
+	ADD R3, R12
+	FLDPQ 256(R12), (F20, F21)
+	FLDPQ 288(R12), (F22, F23)
+	WORD $0x4e34d400 // fadd v0.4s, v0.4s, v20.4s
+	WORD $0x4e35d421 // fadd v1.4s, v1.4s, v21.4s
+	WORD $0x4e36d442 // fadd v2.4s, v2.4s, v22.4s
+	WORD $0x4e37d463 // fadd v3.4s, v3.4s, v23.4s
+	FLDPQ 320(R12), (F20, F21)
+	FLDPQ 352(R12), (F22, F23)
+	WORD $0x4e34d484 // fadd v4.4s, v4.4s, v20.4s
+	WORD $0x4e35d4a5 // fadd v5.4s, v5.4s, v21.4s
+	WORD $0x4e36d4c6 // fadd v6.4s, v6.4s, v22.4s
+	WORD $0x4e37d4e7 // fadd v7.4s, v7.4s, v23.4s
+	FLDPQ 384(R12), (F20, F21)
+	FLDPQ 416(R12), (F22, F23)
+	WORD $0x4e34d508 // fadd v8.4s, v8.4s, v20.4s
+	WORD $0x4e35d529 // fadd v9.4s, v9.4s, v21.4s
+	WORD $0x4e36d54a // fadd v10.4s, v10.4s, v22.4s
+	WORD $0x4e37d56b // fadd v11.4s, v11.4s, v23.4s
+	FLDPQ 448(R12), (F20, F21)
+	FLDPQ 480(R12), (F22, F23)
+	WORD $0x4e34d58c // fadd v12.4s, v12.4s, v20.4s
+	WORD $0x4e35d5ad // fadd v13.4s, v13.4s, v21.4s
+	WORD $0x4e36d5ce // fadd v14.4s, v14.4s, v22.4s
+	WORD $0x4e37d5ef // fadd v15.4s, v15.4s, v23.4s
+
+begun4:
+	FSTPQ (F0, F1), 256(R10)
+	FSTPQ (F2, F3), 288(R10)
+	FSTPQ (F4, F5), 320(R10)
+	FSTPQ (F6, F7), 352(R10)
+	FSTPQ (F8, F9), 384(R10)
+	FSTPQ (F10, F11), 416(R10)
+	FSTPQ (F12, F13), 448(R10)
+	FSTPQ (F14, F15), 480(R10)
+	MOVD R1, R12
+	MOVD R11, R13
+	MOVD int8Args_chains(R0), R14
+
+chain4:
+	VEOR V0.B16, V0.B16, V0.B16
+	VEOR V1.B16, V1.B16, V1.B16
+	VEOR V2.B16, V2.B16, V2.B16
+	VEOR V3.B16, V3.B16, V3.B16
+	VEOR V4.B16, V4.B16, V4.B16
+	VEOR V5.B16, V5.B16, V5.B16
+	VEOR V6.B16, V6.B16, V6.B16
+	VEOR V7.B16, V7.B16, V7.B16
+	VEOR V8.B16, V8.B16, V8.B16
+	VEOR V9.B16, V9.B16, V9.B16
+	VEOR V10.B16, V10.B16, V10.B16
+	VEOR V11.B16, V11.B16, V11.B16
+	VEOR V12.B16, V12.B16, V12.B16
+	VEOR V13.B16, V13.B16, V13.B16
+	VEOR V14.B16, V14.B16, V14.B16
+	VEOR V15.B16, V15.B16, V15.B16
+	MOVD R12, R17
+	ADD $96, R12
+	MOVD int8Args_runs(R0), R15
+
+run4:
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 16(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 64(R13), (F16, F17)
+	FLDPQ 96(R13), (F18, F19)
+	FMOVQ 48(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 128(R13), (F16, F17)
+	FLDPQ 160(R13), (F18, F19)
+	FMOVQ 80(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	FLDPQ 192(R13), (F16, F17)
+	FLDPQ 224(R13), (F18, F19)
+	FMOVQ 112(R12), F28
+	VDUP V28.S[0], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a80 // sadalp v0.4s, v20.8h
+	WORD $0x4e606aa1 // sadalp v1.4s, v21.8h
+	WORD $0x4e606ac2 // sadalp v2.4s, v22.8h
+	WORD $0x4e606ae3 // sadalp v3.4s, v23.8h
+	VDUP V28.S[1], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a84 // sadalp v4.4s, v20.8h
+	WORD $0x4e606aa5 // sadalp v5.4s, v21.8h
+	WORD $0x4e606ac6 // sadalp v6.4s, v22.8h
+	WORD $0x4e606ae7 // sadalp v7.4s, v23.8h
+	VDUP V28.S[2], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a88 // sadalp v8.4s, v20.8h
+	WORD $0x4e606aa9 // sadalp v9.4s, v21.8h
+	WORD $0x4e606aca // sadalp v10.4s, v22.8h
+	WORD $0x4e606aeb // sadalp v11.4s, v23.8h
+	VDUP V28.S[3], V29.S4
+	WORD $0x0e3dc214 // smull v20.8h, v16.8b, v29.8b
+	WORD $0x0e3dc235 // smull v21.8h, v17.8b, v29.8b
+	WORD $0x0e3dc256 // smull v22.8h, v18.8b, v29.8b
+	WORD $0x0e3dc277 // smull v23.8h, v19.8b, v29.8b
+	WORD $0x4e3dc218 // smull2 v24.8h, v16.16b, v29.16b
+	WORD $0x4e3dc239 // smull2 v25.8h, v17.16b, v29.16b
+	WORD $0x4e3dc25a // smull2 v26.8h, v18.16b, v29.16b
+	WORD $0x4e3dc27b // smull2 v27.8h, v19.16b, v29.16b
+	WORD $0x4e78be94 // addp v20.8h, v20.8h, v24.8h
+	WORD $0x4e79beb5 // addp v21.8h, v21.8h, v25.8h
+	WORD $0x4e7abed6 // addp v22.8h, v22.8h, v26.8h
+	WORD $0x4e7bbef7 // addp v23.8h, v23.8h, v27.8h
+	WORD $0x4e606a8c // sadalp v12.4s, v20.8h
+	WORD $0x4e606aad // sadalp v13.4s, v21.8h
+	WORD $0x4e606ace // sadalp v14.4s, v22.8h
+	WORD $0x4e606aef // sadalp v15.4s, v23.8h
+	ADD $128, R12
+	ADD $256, R13
+	SUBS $1, R15, R15
+	BNE run4
+	FLDPQ 0(R13), (F16, F17)
+	FLDPQ 32(R13), (F18, F19)
+	FMOVQ 80(R17), F28
+	VDUP V28.S[0], V29.S4
+	FLDPQ 256(R10), (F20, F21)
+	FLDPQ 288(R10), (F22, F23)
+	WORD $0x4e21d800 // scvtf v0.4s, v0.4s
+	WORD $0x4e21d821 // scvtf v1.4s, v1.4s
+	WORD $0x4e21d842 // scvtf v2.4s, v2.4s
+	WORD $0x4e21d863 // scvtf v3.4s, v3.4s
+	WORD $0x6e3ddc00 // fmul v0.4s, v0.4s, v29.4s
+	WORD $0x6e3ddc21 // fmul v1.4s, v1.4s, v29.4s
+	WORD $0x6e3ddc42 // fmul v2.4s, v2.4s, v29.4s
+	WORD $0x6e3ddc63 // fmul v3.4s, v3.4s, v29.4s
+	VFMLA V16.S4, V0.S4, V20.S4
+	VFMLA V17.S4, V1.S4, V21.S4
+	VFMLA V18.S4, V2.S4, V22.S4
+	VFMLA V19.S4, V3.S4, V23.S4
+	FSTPQ (F20, F21), 256(R10)
+	FSTPQ (F22, F23), 288(R10)
+	VDUP V28.S[1], V29.S4
+	FLDPQ 320(R10), (F20, F21)
+	FLDPQ 352(R10), (F22, F23)
+	WORD $0x4e21d884 // scvtf v4.4s, v4.4s
+	WORD $0x4e21d8a5 // scvtf v5.4s, v5.4s
+	WORD $0x4e21d8c6 // scvtf v6.4s, v6.4s
+	WORD $0x4e21d8e7 // scvtf v7.4s, v7.4s
+	WORD $0x6e3ddc84 // fmul v4.4s, v4.4s, v29.4s
+	WORD $0x6e3ddca5 // fmul v5.4s, v5.4s, v29.4s
+	WORD $0x6e3ddcc6 // fmul v6.4s, v6.4s, v29.4s
+	WORD $0x6e3ddce7 // fmul v7.4s, v7.4s, v29.4s
+	VFMLA V16.S4, V4.S4, V20.S4
+	VFMLA V17.S4, V5.S4, V21.S4
+	VFMLA V18.S4, V6.S4, V22.S4
+	VFMLA V19.S4, V7.S4, V23.S4
+	FSTPQ (F20, F21), 320(R10)
+	FSTPQ (F22, F23), 352(R10)
+	VDUP V28.S[2], V29.S4
+	FLDPQ 384(R10), (F20, F21)
+	FLDPQ 416(R10), (F22, F23)
+	WORD $0x4e21d908 // scvtf v8.4s, v8.4s
+	WORD $0x4e21d929 // scvtf v9.4s, v9.4s
+	WORD $0x4e21d94a // scvtf v10.4s, v10.4s
+	WORD $0x4e21d96b // scvtf v11.4s, v11.4s
+	WORD $0x6e3ddd08 // fmul v8.4s, v8.4s, v29.4s
+	WORD $0x6e3ddd29 // fmul v9.4s, v9.4s, v29.4s
+	WORD $0x6e3ddd4a // fmul v10.4s, v10.4s, v29.4s
+	WORD $0x6e3ddd6b // fmul v11.4s, v11.4s, v29.4s
+	VFMLA V16.S4, V8.S4, V20.S4
+	VFMLA V17.S4, V9.S4, V21.S4
+	VFMLA V18.S4, V10.S4, V22.S4
+	VFMLA V19.S4, V11.S4, V23.S4
+	FSTPQ (F20, F21), 384(R10)
+	FSTPQ (F22, F23), 416(R10)
+	VDUP V28.S[3], V29.S4
+	FLDPQ 448(R10), (F20, F21)
+	FLDPQ 480(R10), (F22, F23)
+	WORD $0x4e21d98c // scvtf v12.4s, v12.4s
+	WORD $0x4e21d9ad // scvtf v13.4s, v13.4s
+	WORD $0x4e21d9ce // scvtf v14.4s, v14.4s
+	WORD $0x4e21d9ef // scvtf v15.4s, v15.4s
+	WORD $0x6e3ddd8c // fmul v12.4s, v12.4s, v29.4s
+	WORD $0x6e3dddad // fmul v13.4s, v13.4s, v29.4s
+	WORD $0x6e3dddce // fmul v14.4s, v14.4s, v29.4s
+	WORD $0x6e3dddef // fmul v15.4s, v15.4s, v29.4s
+	VFMLA V16.S4, V12.S4, V20.S4
+	VFMLA V17.S4, V13.S4, V21.S4
+	VFMLA V18.S4, V14.S4, V22.S4
+	VFMLA V19.S4, V15.S4, V23.S4
+	FSTPQ (F20, F21), 448(R10)
+	FSTPQ (F22, F23), 480(R10)
+	ADD $64, R13
+	SUBS $1, R14, R14
+	BNE chain4
+	ADD R7, R10
+	ADD R6, R11
+	SUBS $1, R16, R16
+	BNE token
+	MOVD R12, R1
+	ADD $512, R2
+	CBZ R3, added
+	ADD $512, R3
+
+added:
+	ADD $32, R4
+	SUBS $1, R5, R5
+	BNE tile
+	RET
+
+// func toInt8NEON(a *toInt8Args)
+TEXT ·toInt8NEON(SB), NOSPLIT, $0-8
+	MOVD a+0(FP), R0
+	MOVD toInt8Args_x(R0), R1
+	MOVD toInt8Args_gains(R0), R2
+	MOVD toInt8Args_dst(R0), R3
+	MOVD toInt8Args_chains(R0), R4
+	MOVD $0x0d800000, R26 // 7.888609e-31
+	VDUP R26, V21.S4
+	MOVD $0x42fe0000, R26 // 127
+	VDUP R26, V22.S4
+	MOVD $0x00000000, R26 // 0
+	VDUP R26, V23.S4
+	MOVD $0x4b400000, R26 // 1.2582912e+07
+	VDUP R26, V24.S4
+
+chain:
+	VMOV V21.B16, V0.B16
+	VMOV V21.B16, V1.B16
+	VMOV V21.B16, V2.B16
+	VMOV V21.B16, V3.B16
+	VMOV V21.B16, V4.B16
+	VMOV V21.B16, V5.B16
+	VMOV V21.B16, V6.B16
+	VMOV V21.B16, V7.B16
+	VMOV V21.B16, V8.B16
+	VMOV V21.B16, V9.B16
+	VMOV V21.B16, V10.B16
+	VMOV V21.B16, V11.B16
+	VMOV V21.B16, V12.B16
+	VMOV V21.B16, V13.B16
+	VMOV V21.B16, V14.B16
+	VMOV V21.B16, V15.B16
+	MOVD R1, R5
+	MOVD R2, R6
+	MOVD toInt8Args_quads(R0), R7
+
+norm:
+	FLDPQ 0(R5), (F16, F17)
+	FLDPQ 32(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VFMLA V16.S4, V16.S4, V0.S4
+	VFMLA V17.S4, V17.S4, V1.S4
+	VFMLA V18.S4, V18.S4, V2.S4
+	VFMLA V19.S4, V19.S4, V3.S4
+	FLDPQ 64(R5), (F16, F17)
+	FLDPQ 96(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VFMLA V16.S4, V16.S4, V4.S4
+	VFMLA V17.S4, V17.S4, V5.S4
+	VFMLA V18.S4, V18.S4, V6.S4
+	VFMLA V19.S4, V19.S4, V7.S4
+	FLDPQ 128(R5), (F16, F17)
+	FLDPQ 160(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VFMLA V16.S4, V16.S4, V8.S4
+	VFMLA V17.S4, V17.S4, V9.S4
+	VFMLA V18.S4, V18.S4, V10.S4
+	VFMLA V19.S4, V19.S4, V11.S4
+	FLDPQ 192(R5), (F16, F17)
+	FLDPQ 224(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VFMLA V16.S4, V16.S4, V12.S4
+	VFMLA V17.S4, V17.S4, V13.S4
+	VFMLA V18.S4, V18.S4, V14.S4
+	VFMLA V19.S4, V19.S4, V15.S4
+	ADD $256, R5
+	SUBS $1, R7, R7
+	BNE norm
+	WORD $0x4e24d400 // fadd v0.4s, v0.4s, v4.4s
+	WORD $0x4e25d421 // fadd v1.4s, v1.4s, v5.4s
+	WORD $0x4e26d442 // fadd v2.4s, v2.4s, v6.4s
+	WORD $0x4e27d463 // fadd v3.4s, v3.4s, v7.4s
+	WORD $0x4e2cd508 // fadd v8.4s, v8.4s, v12.4s
+	WORD $0x4e2dd529 // fadd v9.4s, v9.4s, v13.4s
+	WORD $0x4e2ed54a // fadd v10.4s, v10.4s, v14.4s
+	WORD $0x4e2fd56b // fadd v11.4s, v11.4s, v15.4s
+	WORD $0x4e28d410 // fadd v16.4s, v0.4s, v8.4s
+	WORD $0x4e29d431 // fadd v17.4s, v1.4s, v9.4s
+	WORD $0x4e2ad452 // fadd v18.4s, v2.4s, v10.4s
+	WORD $0x4e2bd473 // fadd v19.4s, v3.4s, v11.4s
+	WORD $0x4e28f400 // fmax v0.4s, v0.4s, v8.4s
+	WORD $0x4e29f421 // fmax v1.4s, v1.4s, v9.4s
+	WORD $0x4e2af442 // fmax v2.4s, v2.4s, v10.4s
+	WORD $0x4e2bf463 // fmax v3.4s, v3.4s, v11.4s
+	WORD $0x6ea1f800 // fsqrt v0.4s, v0.4s
+	WORD $0x6ea1f821 // fsqrt v1.4s, v1.4s
+	WORD $0x6ea1f842 // fsqrt v2.4s, v2.4s
+	WORD $0x6ea1f863 // fsqrt v3.4s, v3.4s
+	VFMLA V23.S4, V16.S4, V0.S4
+	VFMLA V23.S4, V17.S4, V1.S4
+	VFMLA V23.S4, V18.S4, V2.S4
+	VFMLA V23.S4, V19.S4, V3.S4
+	WORD $0x6e20fec4 // fdiv v4.4s, v22.4s, v0.4s
+	WORD $0x6e21fec5 // fdiv v5.4s, v22.4s, v1.4s
+	WORD $0x6e22fec6 // fdiv v6.4s, v22.4s, v2.4s
+	WORD $0x6e23fec7 // fdiv v7.4s, v22.4s, v3.4s
+	WORD $0x6e36fc00 // fdiv v0.4s, v0.4s, v22.4s
+	WORD $0x6e36fc21 // fdiv v1.4s, v1.4s, v22.4s
+	WORD $0x6e36fc42 // fdiv v2.4s, v2.4s, v22.4s
+	WORD $0x6e36fc63 // fdiv v3.4s, v3.4s, v22.4s
+	MOVD R1, R5
+	MOVD R2, R6
+	MOVD toInt8Args_quads(R0), R7
+
+round:
+	FLDPQ 0(R5), (F16, F17)
+	FLDPQ 32(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VMOV V24.B16, V8.B16
+	VMOV V24.B16, V9.B16
+	VMOV V24.B16, V10.B16
+	VMOV V24.B16, V11.B16
+	VFMLA V4.S4, V16.S4, V8.S4
+	VFMLA V5.S4, V17.S4, V9.S4
+	VFMLA V6.S4, V18.S4, V10.S4
+	VFMLA V7.S4, V19.S4, V11.S4
+	FLDPQ 64(R5), (F16, F17)
+	FLDPQ 96(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VMOV V24.B16, V12.B16
+	VMOV V24.B16, V13.B16
+	VMOV V24.B16, V14.B16
+	VMOV V24.B16, V15.B16
+	VFMLA V4.S4, V16.S4, V12.S4
+	VFMLA V5.S4, V17.S4, V13.S4
+	VFMLA V6.S4, V18.S4, V14.S4
+	VFMLA V7.S4, V19.S4, V15.S4
+	VSLI $8, V12.S4, V8.S4
+	VSLI $8, V13.S4, V9.S4
+	VSLI $8, V14.S4, V10.S4
+	VSLI $8, V15.S4, V11.S4
+	FLDPQ 128(R5), (F16, F17)
+	FLDPQ 160(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VMOV V24.B16, V12.B16
+	VMOV V24.B16, V13.B16
+	VMOV V24.B16, V14.B16
+	VMOV V24.B16, V15.B16
+	VFMLA V4.S4, V16.S4, V12.S4
+	VFMLA V5.S4, V17.S4, V13.S4
+	VFMLA V6.S4, V18.S4, V14.S4
+	VFMLA V7.S4, V19.S4, V15.S4
+	VSLI $16, V12.S4, V8.S4
+	VSLI $16, V13.S4, V9.S4
+	VSLI $16, V14.S4, V10.S4
+	VSLI $16, V15.S4, V11.S4
+	FLDPQ 192(R5), (F16, F17)
+	FLDPQ 224(R5), (F18, F19)
+	VLD1R.P 4(R6), [V20.S4]
+	WORD $0x6e34de10 // fmul v16.4s, v16.4s, v20.4s
+	WORD $0x6e34de31 // fmul v17.4s, v17.4s, v20.4s
+	WORD $0x6e34de52 // fmul v18.4s, v18.4s, v20.4s
+	WORD $0x6e34de73 // fmul v19.4s, v19.4s, v20.4s
+	VMOV V24.B16, V12.B16
+	VMOV V24.B16, V13.B16
+	VMOV V24.B16, V14.B16
+	VMOV V24.B16, V15.B16
+	VFMLA V4.S4, V16.S4, V12.S4
+	VFMLA V5.S4, V17.S4, V13.S4
+	VFMLA V6.S4, V18.S4, V14.S4
+	VFMLA V7.S4, V19.S4, V15.S4
+	VSLI $24, V12.S4, V8.S4
+	VSLI $24, V13.S4, V9.S4
+	VSLI $24, V14.S4, V10.S4
+	VSLI $24, V15.S4, V11.S4
+	FSTPQ (F8, F9), 0(R3)
+	FSTPQ (F10, F11), 32(R3)
+	ADD $64, R3
+	ADD $256, R5
+	SUBS $1, R7, R7
+	BNE round
+	FSTPQ (F0, F1), 0(R3)
+	FSTPQ (F2, F3), 32(R3)
+	ADD $64, R3
+	MOVD R5, R1
+	MOVD R6, R2
+	SUBS $1, R4, R4
+	BNE chain
+	RET
+
 // func combineNEON(a *flatArgs)
 TEXT ·combineNEON(SB), NOSPLIT, $0-8
 	MOVD a+0(FP), R0

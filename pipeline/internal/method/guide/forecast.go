@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
@@ -32,7 +33,12 @@ func (p *guide) cost() (f phase.Forecast) {
 			entry += 4 * t.dim
 		}
 		f.CacheBytes, deviceBytes = max(f.CacheBytes, p.run.CacheSize(entry)), deviceBytes+cost.DeviceBytes
-		f.Work = append(f.Work, phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.timeStatistics(t.kind)})
+		work := phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.timeStatistics(t.kind)}
+		if t.Slow && p.settings.Encoder.Int8 { // steering has a rate of its own
+			f.Work = append(f.Work, phase.Work{Name: work.Name, Images: work.Images, Step: work.Step})
+			work = phase.Work{Name: work.Name + " in 8 bits", PerSample: work.PerSample, Step: p.timeStatistics(asInSteering{t.kind})}
+		}
+		f.Work = append(f.Work, work)
 	}
 	f.CacheBytes += deviceBytes
 	return f
@@ -68,7 +74,15 @@ func (p *guide) passes(t *training, cost statistics.Cost) float64 {
 	return float64(batch*float64(t.ends[deviationStage])*t.fraction) + cached + float64(visits*(1-cached/nominal+cost.Cached))
 }
 
-func (p *guide) timeStatistics(k statistics.Kind) func(context.Context, *phase.Worker) (*bench.Step, error) {
+// asInSteering is a network in the arithmetic of steering.
+type asInSteering struct{ statistics.Network }
+
+func (n asInSteering) Record(g *statistics.Graph) device.Value {
+	g.Steers = true
+	return n.Network.Record(g)
+}
+
+func (p *guide) timeStatistics(k statistics.Network) func(context.Context, *phase.Worker) (*bench.Step, error) {
 	return func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
 		e, err := statistics.NewExtractor(k, p.settings.image(), p.run.Encoder, w.Device, 1)
 		if err != nil {

@@ -69,6 +69,7 @@ func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 	}
 	if r.Encoder != nil {
 		s.Encoder = pooled.NewSettings(r.Encoder, s.image())
+		s.Encoder.Int8 = r.Spec.Guide != nil && r.Spec.Guide.FastSteering
 		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
 			s.Encoder.Pass = pooled.PassOf(g.EncoderSteps)
 		}

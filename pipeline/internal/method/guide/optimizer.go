@@ -39,6 +39,7 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	o, g, number := &optimizer{settings: r.settings, pass: p}, statistics.NewGraph(p.shape, gen.Encoder), device.Shape{C: 1, H: 1, W: 1}
 	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
 	decay := p.Momentum
+	g.Steers = true
 	for _, m := range r.models {
 		if !p.takes(m) {
 			continue

@@ -30,6 +30,7 @@ type Settings struct {
 	Temperature float32          `json:"temperature"`
 	Smoothing   device.Smoothing `json:"smoothing"`
 	Damping     vit.Damping      `json:"damping"`
+	Int8        bool             `json:"int8,omitempty"` // processors steer with products in 8 bits
 }
 
 // maxView is the side of a square with the most pixels that the encoder sees. Its time is linear in them.

@@ -30,6 +30,7 @@ func (t *arm64) emit() {
 		t.transform(k)
 	}
 	t.summed()
+	t.int8s()
 	t.flats()
 	t.gradients()
 	t.peaks()

@@ -17,6 +17,7 @@ func TestWords(t *testing.T) {
 		"fcvtl": 0x0e617841, "fcvtl2": 0x4e617841, "fcvtn": 0x0e616841, "xtn": 0x0ea12841,
 		"xtn2": 0x4ea12841, "smull": 0x0ea3c041, "faddp": 0x7e30d841, "not": 0x6e205841,
 		"bic": 0x4e631c41, "ldr": 0x3ce36841, "str": 0x3ca36841, "facgt": 0x6ea3ec41, "fcvtns": 0x4e21a841,
+		"smullB": 0x0e23c041, "smull2B": 0x4e23c041, "addpH": 0x4e63bc41, "sadalpH": 0x4e606841, "scvtf": 0x4e21d841,
 	}
 	for name, i := range instructions {
 		if i.bits == 0 {

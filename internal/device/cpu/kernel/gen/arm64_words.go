@@ -61,6 +61,13 @@ var instructions = map[string]instruction{
 	"faddp":  {"faddp s%d, v%d.2s", 0x7e30d800},
 	"not":    {"mvn v%d.16b, v%d.16b", 0x6e205800},
 
+	// on bytes, or on integers of 16 and 32 bits
+	"smullB":  {"smull v%d.8h, v%d.8b, v%d.8b", 0x0e20c000},
+	"smull2B": {"smull2 v%d.8h, v%d.16b, v%d.16b", 0x4e20c000},
+	"addpH":   {"addp v%d.8h, v%d.8h, v%d.8h", 0x4e60bc00},
+	"sadalpH": {"sadalp v%d.4s, v%d.8h", 0x4e606800},
+	"scvtf":   {"scvtf v%d.4s, v%d.4s", 0x4e21d800},
+
 	"ldr": {"ldr q%d, [x%d, x%d]", 0x3ce06800},
 	"str": {"str q%d, [x%d, x%d]", 0x3ca06800},
 }

@@ -74,6 +74,7 @@ func (t *target) emit() {
 	}
 	t.summed()
 	t.int16s()
+	t.int8s()
 	t.flats()
 	t.addRows()
 	if t == avx512 {
