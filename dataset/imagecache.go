@@ -131,7 +131,7 @@ func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
 }
 
 func (c *imageCache) decode(l *layout.Listing, f datadir.File) []decoded {
-	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.source.reading != readNow, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
+	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.source.reading >= readLegacy, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
 	if err != nil {
 		return []decoded{{err: err}}
 	}

@@ -15,13 +15,15 @@ type sliceFile struct {
 	number, z              int
 }
 
-func (s sliceFile) bytes() []byte {
+func (s sliceFile) bytes() []byte { return s.described("") }
+
+func (s sliceFile) described(description string) []byte {
 	b := append(make([]byte, 128), "DICM\x02\x00\x10\x00UI\x12\x001.2.840.10008.1.2\x00"...)
 	for _, e := range []struct {
 		tag   uint32
 		value string
 	}{
-		{0x0008_0018, fmt.Sprint(s.series, ".", s.z)}, {0x0009_0001, strings.Repeat("x", 20_000*(s.z%2))}, {0x0010_0020, s.patient},
+		{0x0008_0018, fmt.Sprint(s.series, ".", s.z)}, {0x0008_0060, "MR"}, {0x0008_103e, description}, {0x0009_0001, strings.Repeat("x", 20_000*(s.z%2))}, {0x0010_0020, s.patient},
 		{0x0020_000d, s.study}, {0x0020_000e, s.series}, {0x0020_0013, fmt.Sprint(s.number)}, {0x0020_0032, fmt.Sprint(`0\0\`, s.z)}, {0x0020_0037, `1\0\0\0\1\0`},
 		{0x0028_0002, "\x01\x00"}, {0x0028_0004, "MONOCHROME2 "}, {0x0028_0010, "\x01\x00"}, {0x0028_0011, "\x02\x00"}, {0x0028_0100, "\x08\x00"},
 		{0x7fe0_0010, string([]byte{255, byte(s.z)})},
@@ -138,5 +140,20 @@ func TestASeriesIsKnownByOtherSlices(t *testing.T) {
 	}
 	if paths, err := o.PathsLike(key, func(tag [16]byte) bool { return tag == charged }); err != nil || !slices.Equal(paths, []string{"a/0.dcm"}) {
 		t.Error(paths, err)
+	}
+}
+
+// A stopped run goes on with the scouts that release 264224c kept.
+func TestScoutsByTheirDescriptions(t *testing.T) {
+	files := map[string][]byte{}
+	for i, description := range []string{"T2 ax", "Skeletal Survey", "Bloc", "SURVEY", "WIP Survey", "WIP_SURVEY_MST", "WIP loc"} {
+		files[fmt.Sprint("a/", i, ".dcm")] = sliceFile{patient: "p", series: fmt.Sprint(i)}.described(description)
+	}
+	o, err := Source{Kind: KindFolder, Folder: tree(t, files), Layout: Layout{SkipDICOM: []string{"localizer"}}}.Open(Train)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := fmt.Sprint(o.Names, o.Earlier().Len(), o.Earlier().Earlier() == nil), "[a/0.dcm a/1.dcm a/2.dcm] 6 true"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -53,7 +53,8 @@ type reading int
 
 const (
 	readNow    reading = iota
-	readLegacy         // as by 43d9c5f: without DICOM series, and with codec.Input.Legacy
+	readScouts         // as by 264224c: with codec.Tags.EarlierKind
+	readLegacy         // as by 43d9c5f: also without DICOM series, and with codec.Input.Legacy
 	readFirst          // as by cb31c6a: also with codec.Image.Earlier
 )
 
@@ -272,9 +273,14 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	defer l.Close()
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
-	dicom := dicomFiles(l)
+	dicom, scouts := dicomFiles(l), false
+	for i, f := range dicom {
+		if scouts = scouts || f.EarlierKind != "" && len(s.Layout.SkipDICOM) > 0; s.reading != readNow {
+			dicom[i].Kind = cmp.Or(f.EarlierKind, f.Kind)
+		}
+	}
 	o.doubts = append(o.doubts, aboutSkipped(dicom, s.Layout.SkipDICOM)...)
-	if o.dicom, o.skipped = skipKinds(l, dicom, s.Layout.SkipDICOM); s.reading == readNow {
+	if o.dicom, o.skipped = skipKinds(l, dicom, s.Layout.SkipDICOM); s.reading < readLegacy {
 		o.series = seriesOf(o.dicom)
 		o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
 	}
@@ -312,7 +318,9 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	k.store(&b)
 	then := s
-	if legacy && s.reading == readNow {
+	if scouts && s.reading == readNow {
+		then.reading = readScouts
+	} else if legacy && s.reading < readLegacy {
 		then.reading = readLegacy
 	} else if revised {
 		then.reading = readFirst
@@ -507,7 +515,7 @@ func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) 
 		return err
 	}
 	defer file.Close()
-	in, err := codec.Input{File: file, Legacy: s.reading != readNow}.WithHeader(l.FS, path)
+	in, err := codec.Input{File: file, Legacy: s.reading >= readLegacy}.WithHeader(l.FS, path)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The kinds of files in an exported study. Configs name them, so what each covers must not change.
+// The kinds of files in an exported study. Configs name them, so a file that changes its kind keeps Tags.EarlierKind.
 const (
 	Acquired         = "acquired"
 	SecondaryCapture = "secondary_capture"
@@ -24,7 +24,16 @@ var (
 	screenDescription = regexp.MustCompile(`(?i)dose[-_ ]?(report|info|record|summary)|patient protocol|screen[-_ ]?(save|shot)`)
 	// ImageType defines LOCALIZER for CT (PS3.3, section C.8.2.1.1.1). In MR only the description tells.
 	localizerDescription = regexp.MustCompile(`(?i)locali[sz]er|scout|topogram|scanogram|surview|^survey|3[-_ ]?pl(ane)?[-_ ]?loc`)
+	// Scanners put WIP or a coil before the name of a protocol. Radiologists call some examinations surveys, too.
+	furtherLocalizers = regexp.MustCompile(`(?i)(^|[^a-z])(survey|locator|scano|smartbrain)([^a-z]|$)|^(wip[-_ ]*)?loc[-_ \d]*$`)
+	examination       = regexp.MustCompile(`(?i)skelet|bone|osseous|myelom|metasta|trauma`)
 )
+
+// laterLocalizer reports a scout that releases up to 264224c took for an acquired image.
+func (f *dicomFile) laterLocalizer() bool {
+	modality, description := dicomText(f.facts[dicomModality]), []byte(dicomText(f.facts[dicomDescription]))
+	return (modality == "CT" || modality == "MR") && furtherLocalizers.Match(description) && !examination.Match(description)
+}
 
 func (f *dicomFile) kind() string {
 	class := strings.TrimPrefix(dicomText(f.facts[dicomClassUID]), "1.2.840.10008.5.1.4.1.1.") // PS3.6, annex A

@@ -14,10 +14,12 @@ type Tags struct {
 	Frames                           int // 0: it holds no image
 	Number                           int // InstanceNumber
 	// Normal is that of the image's plane, and Depth the image's position along it; zero if unknown.
-	Normal   [3]float64
-	Depth    float64
-	Kind     string // one of Kinds
-	BurnedIn bool   // BurnedInAnnotation
+	Normal [3]float64
+	Depth  float64
+	Kind   string // one of Kinds
+	// EarlierKind is Kind as releases up to 264224c had it, where that differs.
+	EarlierKind string
+	BurnedIn    bool // BurnedInAnnotation
 }
 
 // tagsHead is as much of a file as usually holds its Tags.
@@ -48,6 +50,9 @@ func ReadTags(file io.Reader) (Tags, error) {
 	text := func(tag uint32) string { return strings.Trim(string(f.facts[tag]), " \x00") }
 	t := Tags{Patient: text(dicomPatientID), Study: text(dicomStudyUID), Series: text(dicomSeriesUID), Instance: text(dicomInstanceUID)}
 	t.Kind, t.BurnedIn = f.kind(), f.burnedIn()
+	if (t.Kind == Acquired || t.Kind == SecondaryCapture) && f.laterLocalizer() {
+		t.Kind, t.EarlierKind = Localizer, t.Kind
+	}
 	t.Number, _ = strconv.Atoi(text(dicomNumber))
 	if frames, _ := strconv.Atoi(dicomText(f.facts[dicomFrames])); f.has(dicomRows) {
 		t.Frames = max(frames, 1)
