@@ -228,6 +228,8 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 		columns = a.Shape[1]
 	}
 	switch {
+	case len(a.Shape) > 2 && min(a.Shape[1], a.Shape[2]) > 1:
+		return nil, nil, fmt.Errorf("has the shape %v, as masks or boxes have, which are not read; labels are one whole number or word for each image", a.Shape)
 	case len(a.Shape) > 2 || columns < 1 || columns > maxClasses:
 		return nil, nil, fmt.Errorf("has the shape %v; labels are one whole number or word for each image", a.Shape)
 	case a.Fortran && columns > 1:
@@ -241,7 +243,7 @@ func (a *npy) classes() (labels []uint16, names []string, err error) {
 			v := a.Number(values)
 			switch {
 			case v != math.Trunc(v):
-				return errors.New("has labels that are no whole numbers")
+				return errors.New("has labels that are no whole numbers; measurements need a few ranges, as numpy.digitize or bins= of fit in Python give them")
 			case !(v >= 0 && v < maxClasses):
 				return fmt.Errorf("has labels that are negative or more than %d", maxClasses-1)
 			case columns == 1:

@@ -19,6 +19,8 @@ type Labels struct {
 	Columns []string
 	// Declared is what need not be guessed of some. An entry without a name is for all.
 	Declared attributes.Columns
+	// Skipped are the columns that a * does not stand for, with * for anything.
+	Skipped []string
 }
 
 // AttributesOf returns the function that gives each image's labels beside its class; nil if there are none.

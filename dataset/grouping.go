@@ -121,16 +121,17 @@ func (g Grouping) named(r roster) (*Units, error) {
 
 // roster is what there is to know of a data set's images without their pixels.
 type roster struct {
-	n       int
-	names   []string // their paths, CLASS/FILE; nil for images that have numbers only
-	leftOut []string // the paths of files that were left out
-	unsure  bool     // some may still be left out
-	source  *Source  // of an image folder
-	arrays  *Source  // of the other kinds
-	series  []series // of DICOM files, also those that are not read
-	split   Split
-	root    string   // the folder at which names begin
-	trained []string // the paths of the training images, where a unit file serves held-out ones
+	n         int
+	names     []string // their paths, CLASS/FILE; nil for images that have numbers only
+	leftOut   []string // the paths of files that were left out
+	unsure    bool     // some may still be left out
+	source    *Source  // of an image folder
+	arrays    *Source  // of the other kinds
+	series    []series // of DICOM files, also those that are not read
+	split     Split
+	root      string   // the folder at which names begin
+	trained   []string // the paths of the training images, where a unit file serves held-out ones
+	testTable bool     // the unit file has held-out images alone
 }
 
 // files is the roster with each volume once.

@@ -15,6 +15,8 @@ type Layout struct {
 	Split Splits `json:"split,omitzero"`
 	// Table gives the images their classes.
 	Table Table `json:"table,omitzero"`
+	// Join are further tables, whose columns or rows are added to those of Table.
+	Join []Join `json:"join,omitempty"`
 	// Paths is what the images' paths are like within DIR or DIR/train, such as
 	// CLASS/*/*: * is anything within a name, ** with folders, too.
 	Paths string `json:"paths,omitempty"`
@@ -53,11 +55,29 @@ type Table struct {
 	NoHeader  bool   `json:"no_header,omitempty"`
 	Separator string `json:"separator,omitempty"`
 	// Match says whether a row with other folders than an image's names it all the same (name) or
-	// not (path); "": it does unless the row's folder has images. See also MatchExact.
+	// not (path); "": it does unless the row's folder has images. With number, leading zeros do not count either. See also MatchExact.
 	Match string `json:"match,omitempty"`
 	// Folder, in the place of Match, makes each row name a folder: 1 stands for those that the images lie in,
 	// 2 for the ones above these, and so on.
 	Folder int `json:"folder,omitempty"`
+	// Version 2 reads a workbook's numbers unrounded, and labels as docs/labels.md says. Without it, cells are
+	// read as by release 264224c. A survey proposes the latest.
+	Version int `json:"version,omitempty"`
+}
+
+// Join is a further table within the data folder. A survey needs only its File.
+type Join struct {
+	File string `json:"file"`
+	// Key are its columns that say which rows of the tables before it a row belongs to, and To their names in
+	// these tables, if they differ. Without any, its rows are appended.
+	Key []string `json:"key,omitempty"`
+	To  []string `json:"to,omitempty"`
+	// ByName compares paths by the file's name alone, without its ending.
+	ByName bool `json:"by_name,omitempty"`
+	// The rest is as in Table, but that without a header the columns after the first are called after the file.
+	Sheet     string `json:"sheet,omitempty"`
+	NoHeader  bool   `json:"no_header,omitempty"`
+	Separator string `json:"separator,omitempty"`
 }
 
 // Splits say which images of a folder are trained on, and which are held out.
@@ -74,11 +94,19 @@ type Splits struct {
 func (y Layout) Lines() []string { return y.internal().Lines() }
 
 func (y Layout) internal() layout.Layout {
-	return layout.Layout{Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
+	var joins []layout.Join
+	for _, j := range y.Join {
+		joins = append(joins, layout.Join(j))
+	}
+	return layout.Layout{Join: joins, Archives: y.Archives, Split: layout.Split(y.Split), Table: layout.Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: codec.Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
 }
 
 func exported(y layout.Layout) Layout {
-	return Layout{Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
+	var joins []Join
+	for _, j := range y.Join {
+		joins = append(joins, Join(j))
+	}
+	return Layout{Join: joins, Archives: y.Archives, Split: Splits(y.Split), Table: Table(y.Table), Paths: y.Paths, Ignore: y.Ignore, FollowLinks: y.FollowLinks, Slices: Slices(y.Slices), SkipDICOM: y.SkipDICOM, Manifest: y.Manifest}
 }
 
 func (s Source) layout() layout.Layout {

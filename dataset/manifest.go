@@ -15,12 +15,12 @@ import (
 const MatchExact = layout.Exact
 
 // NeedsManifest reports whether reading a folder takes more than exact paths: rows that MatchExact
-// would not match, a unit file of its own, or archives whose paths depend on what lies beside them.
+// would not match, joined tables, a unit file of its own, or archives whose paths depend on what lies beside them.
 func (s Source) NeedsManifest(g Grouping) bool {
 	if s.Kind != KindFolder {
 		return false
 	}
-	if s.Layout.Table.Folder > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
+	if s.Layout.Table.Folder > 0 || len(s.Layout.Join) > 0 || g.File != "" && g.spec(roster{source: &s}).File == "" {
 		return true
 	}
 	t, err := layout.Open(s.layout(), s.Folder)

@@ -186,7 +186,7 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	}
 	if len(known.Labels.Columns) > 0 {
 		known.Table.Label = known.Labels.Columns[0]
-	} else if known.Labels.Declared != nil {
+	} else if known.Labels.Declared != nil || known.Labels.Skipped != nil {
 		return nil, errors.New("name the columns of the labels with --label, since something is declared of them")
 	}
 	if known.Table != (Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
@@ -200,10 +200,27 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 		return surveyFolder(dir, known)
 	}
 	found, err := surveyArrays(kind, dir, known.Classes, known.Each)
+	if flags := known.forFiles(); err == nil && flags != nil {
+		found.Questions = append(found.Questions, fmt.Sprintf("the images lie in arrays (kind %s), so that %s cannot apply: give such flags only for image files", kind, layout.Joined(flags)))
+	}
 	if err == nil && !known.Grouped {
 		found.Remarks = append(found.Remarks, Source{Kind: kind, Folder: dir}.aboutUnitArrays()...)
 	}
 	return found, err
+}
+
+// forFiles are the flags for what is known, of those that only image files take.
+func (k Known) forFiles() (flags []string) {
+	for flag, given := range map[string]bool{
+		"--test": k.Split.Test != nil, "--test-table": k.Split.TestTables != nil, "--ignore": k.Ignore != nil, "--skip-dicom": k.SkipDICOM != nil,
+		"--slices": k.Slices.Count != 0, "--slice-middle": k.Slices.Middle != 0, "--slice-plane": k.Slices.Plane != "",
+	} {
+		if given {
+			flags = append(flags, flag)
+		}
+	}
+	slices.Sort(flags)
+	return flags
 }
 
 // recognise is the kind of a data folder, by the names of what is in it, and the folder
@@ -236,7 +253,7 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 	}
 	switch len(found) {
 	case 0:
-		if inner := t.Inner(); inner != "" {
+		if inner := t.Inner(); inner != "" && !t.Holds(".", func(at string, _ fs.DirEntry) bool { return datadir.IsTable(at) }) {
 			return recognise(t.At(inner), followLinks)
 		}
 		if (is("*.npz") || is("*.npy")) && !t.Holds(".", t.IsFolder) {
@@ -260,7 +277,10 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 		return surveyFolder(dir+string(os.PathSeparator)+p.Within, known)
 	}
 	if (len(known.Labels.Columns) > 1 || known.Labels.Declared != nil) && p.Layout.Table.File == "" {
-		return nil, fmt.Errorf("the labels need a table in %s that names the images: say with --table which, and leave out --paths", dir)
+		return nil, fmt.Errorf("the labels need a table in %s that names the images: say with --table which", dir)
+	}
+	if known.Slices.Count == 0 && known.Slices != (Slices{}) {
+		p.Questions = append(p.Questions, "--slice-middle and --slice-plane choose among the slices of volumes: say with --slices how many are read")
 	}
 	classes := known.Classes
 	if classes == nil {
@@ -295,6 +315,9 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	}
 	test, err := layout.List(p.Layout, dir, layout.Test, classes)
 	if errors.Is(err, layout.ErrNoHeldOut) {
+		if known.Split.Test != nil || known.Split.TestTables != nil {
+			s.found.Remarks = append(s.found.Remarks, "--test or --test-table names no image that has a label, so there are no test images")
+		}
 		return s.done(), nil
 	}
 	if err != nil && len(p.Classes) == 1 && known.Split.Train == "" && p.Layout.Table.File == "" { // as for anomaly detection

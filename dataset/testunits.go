@@ -20,6 +20,9 @@ func (g Grouping) testTables(r roster) (files []string, _ error) {
 	defer l.Close()
 	for _, file := range l.TablesBeside(spec.File) {
 		rows, _, err := layout.OpenTestTable(l.Dir, file, spec)
+		if err == nil {
+			rows, err = r.source.layout().JoinTo(l.Dir, rows, true)
+		}
 		if err != nil {
 			return nil, errChanged
 		}
@@ -41,7 +44,7 @@ func (g Grouping) readTestTables(r roster, files []string) (*Units, error) {
 		some, source := r, *r.source
 		source.Layout.Table.File, g.File = file, filepath.Join(source.Folder, file)
 		if some.source, some.unsure = &source, true; i < len(files) {
-			some.trained = nil
+			some.trained, some.testTable = nil, true
 		}
 		u, err := g.read(some)
 		if err != nil {

@@ -100,6 +100,9 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 		return fmt.Errorf("%s:%d: %s", g.File, line, problem)
 	}
 	rows, err := table.Read(content, spec.Format(g.File))
+	if err == nil && spec.File != "" && len(r.source.Layout.Join) > 0 {
+		rows, err = r.source.join(rows, r.testTable)
+	}
 	var malformed *table.Error
 	switch {
 	case errors.As(err, &malformed) && malformed.Line > r.n: // see below
@@ -160,6 +163,16 @@ func (g Grouping) parse(content io.Reader, r roster) (*Units, error) {
 		}
 	}
 	return u, nil
+}
+
+// join adds the further tables to the table of labels, or to one of test images.
+func (s Source) join(rows *table.Table, test bool) (*table.Table, error) {
+	t, err := layout.Open(s.layout(), s.Folder)
+	if err != nil {
+		return nil, errChanged
+	}
+	defer t.Close()
+	return s.layout().JoinTo(t, rows, test)
 }
 
 // ownUnit names a unit of one image. A path may be too long for that.
@@ -223,7 +236,13 @@ func byName(t *table.Table, unit int, r roster, spec layout.Table) (claims iter.
 	m := layout.NewMatcher(slices.Concat(r.names, r.trained), r.leftOut)
 	column, rival := t.Column(spec.Image), -1
 	if spec.Image == "" {
-		if column, rival = layout.ImageColumn(t, m, unit); column < 0 {
+		column, rival = layout.ImageColumn(t, m, unit)
+		if r.source != nil && r.source.Layout.Table.Version >= table.Version {
+			if i := layout.NumberColumn(t, m, column, unit); i >= 0 {
+				column, rival, spec.Match = i, -1, layout.ByNumber
+			}
+		}
+		if column < 0 {
 			column = t.Column("image")
 		}
 	}

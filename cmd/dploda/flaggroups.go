@@ -16,7 +16,7 @@ var flagGroups = map[string][]flagGroup{
 	"dploda init": {
 		{"Usual flags", "nominal-size epsilon size hours out"},
 		{"The unit of privacy, if a person or object has several images", "unit*"},
-		{"Labels", "table image label* bins values separator empty uncertain other sheet paths class*"},
+		{"Labels", "table image label* skip-label bins values separator empty uncertain other missing decimal sheet paths class*"},
 		{"Files to read", "train test test-table ignore skip-dicom archives follow-links slices slice-*"},
 		{"Pixels", "channels window background resize fill crop-margins"},
 		{"Models", "encoder base gradients method"},

@@ -54,6 +54,12 @@ it writes only that config's manifest again, and keeps the earlier one for stopp
 			if flags.Changed("nominal-size") && o.Nominal < 1 {
 				return terminal.Usage(fmt.Errorf("--nominal-size must be at least 1, not %d", o.Nominal))
 			}
+			if o.UnitFolder < 0 {
+				return terminal.Usage(fmt.Errorf("--unit-folder must be at least 1, not %d", o.UnitFolder))
+			}
+			for _, note := range overriddenFlags(o) {
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: "+note)
+			}
 			if folder := filepath.Dir(out); !isFolder(folder) { // before all images are read
 				return terminal.Usage(fmt.Errorf("there is no folder %s for the config; make it, or choose another place with --out", folder))
 			}
@@ -124,6 +130,7 @@ it writes only that config's manifest again, and keeps the earlier one for stopp
 	flags.StringVar(&o.ScoreOn, "score-on", "", "declare which private images the score reads: test, the folder's test images, or held-out (default: test, if there are enough)")
 	flags.StringVar(&o.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, grouping, masks, scouts (data.skip_checks)")
 	flags.BoolVar(&force, "force", false, "write over an existing config")
+	watchRepeats(cmd)
 	return cmd
 }
 

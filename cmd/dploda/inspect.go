@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
@@ -92,6 +93,7 @@ split. A run's config may then stand in the place of DIR.`,
 	cmd.Flags().StringVar(&units.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
 	cmd.Flags().StringVar(&units.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	layoutFlags(cmd.Flags(), &known)
+	watchRepeats(cmd)
 	return cmd
 }
 
@@ -118,7 +120,14 @@ func listConfig(cmd *cobra.Command, f output, file string) (err error) {
 
 // layoutFlags take what the owner knows of how a folder of images is read.
 func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
-	flags.StringVar(&y.Table.File, "table", "", "a table in the folder that gives the images their classes (data.table)")
+	flags.Func("table", "a `TABLE` in the folder that gives the images their labels; several are joined (data.table, data.join)", func(file string) error {
+		if y.Table.File == "" {
+			y.Table.File = file
+		} else if file != y.Table.File {
+			y.Join = append(y.Join, dataset.Join{File: file})
+		}
+		return nil
+	})
 	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images")
 	labelFlags(flags, &y.Labels)
 	flags.StringVar(&y.Table.Sheet, "sheet", "", "the sheet to read, if --table is a workbook")

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/csv"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,6 +16,7 @@ import (
 // labelFlags take the columns of labels, and what the owner declares of them.
 func labelFlags(flags *pflag.FlagSet, l *dataset.Labels) {
 	flags.StringArrayVar(&l.Columns, "label", nil, "a `COLUMN` of --table that holds a label, with * for anything; may be repeated (data.table.label, data.attributes)")
+	flags.StringArrayVar(&l.Skipped, "skip-label", nil, "a `COLUMN` that the * of --label does not stand for, with * for anything; may be repeated")
 	declare := func(name, usage string, set func(c *dataset.LabelColumn, value string) error) {
 		flags.Func(name, usage, func(text string) error {
 			column, value, named := strings.Cut(text, "=")
@@ -43,18 +45,39 @@ func labelFlags(flags *pflag.FlagSet, l *dataset.Labels) {
 		return nil
 	})
 	declare("values", "declare a label's public values as `COLUMN=A,B` (default: all that are found)", func(c *dataset.LabelColumn, text string) error {
-		r := csv.NewReader(strings.NewReader(text))
-		r.TrimLeadingSpace = true
-		values, err := r.Read()
-		c.Values = append(c.Values, values...)
-		return err
+		return appendValues(&c.Values, text)
 	})
-	declare("separator", "declare that a label's cells are lists, as `COLUMN=SIGN` (default: read off the cells)",
-		func(c *dataset.LabelColumn, sign string) error { c.Separator = sign; return nil })
+	declare("separator", "declare that a label's cells are lists, as `COLUMN=SIGN`, or with none that they are not (default: read off the cells)",
+		func(c *dataset.LabelColumn, sign string) error { return setOnce(&c.Separator, sign) })
 	declare("empty", "what a label's empty cells mean, as `[COLUMN=]VALUE`, such as no (default unknown)",
-		func(c *dataset.LabelColumn, value string) error { c.Empty = value; return nil })
+		func(c *dataset.LabelColumn, value string) error { return setOnce(&c.Empty, value) })
 	declare("uncertain", "what -1 means in a column of 0 and 1, as `[COLUMN=]VALUE`, such as yes (default unknown)",
-		func(c *dataset.LabelColumn, value string) error { c.Uncertain = value; return nil })
+		func(c *dataset.LabelColumn, value string) error { return setOnce(&c.Uncertain, value) })
 	declare("other", "what a label's undeclared values mean, as `[COLUMN=]VALUE` (default: unknown with --values, else they are refused)",
-		func(c *dataset.LabelColumn, value string) error { c.Other = value; return nil })
+		func(c *dataset.LabelColumn, value string) error { return setOnce(&c.Other, value) })
+	declare("missing", "cells that count as empty, as `[COLUMN=]A,B`, such as age=-1",
+		func(c *dataset.LabelColumn, text string) error { return appendValues(&c.Missing, text) })
+	declare("decimal", "the decimal sign of binned numbers, as `[COLUMN=]SIGN`: a point or a comma (default: read off the cells)",
+		func(c *dataset.LabelColumn, sign string) error {
+			if sign != "." && sign != "," {
+				return errors.New("the sign must be . or ,")
+			}
+			return setOnce(&c.Decimal, sign)
+		})
+}
+
+func appendValues(values *[]string, text string) error {
+	r := csv.NewReader(strings.NewReader(text))
+	r.TrimLeadingSpace = true
+	more, err := r.Read()
+	*values = append(*values, more...)
+	return err
+}
+
+func setOnce(key *string, value string) error {
+	if *key != "" && *key != "unknown" && *key != value { // Python declares the default first
+		return fmt.Errorf("%q was given before: give one of them", *key)
+	}
+	*key = value
+	return nil
 }

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 	"sync"
-	"unicode/utf8"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -91,9 +89,14 @@ func classNames(file *parquet.File) map[string][]string {
 	_ = json.Unmarshal([]byte(text), &meta) // without it there are numbers
 	all := map[string][]string{}
 	for column, feature := range meta.Info.Features {
-		var class struct{ Names []string }
+		var class struct {
+			Names   []string
+			Feature struct{ Names []string } // of a list
+		}
 		if err := json.Unmarshal(feature, &class); err == nil && class.Names != nil {
 			all[column] = class.Names
+		} else if class.Feature.Names != nil {
+			all[column] = class.Feature.Names
 		}
 	}
 	return all
@@ -115,7 +118,7 @@ func (p *parquetFile) imageColumn() (found parquet.LeafColumn, err error) {
 		}
 	}
 	if len(all) == 0 {
-		return found, fmt.Errorf("has no column of image files: its columns are %s", strings.Join(p.columns(), ", "))
+		return found, fmt.Errorf("%w: its columns are %s", readers.ErrNoImages, strings.Join(p.columns(), ", "))
 	}
 	return all[0], nil
 }
@@ -211,106 +214,4 @@ func (p *parquetFile) Close() error {
 	}
 	defer func() { p.pages = nil }()
 	return p.pages.Close()
-}
-
-// Facts gives numbers of classes by their names.
-func (p *parquetFile) Facts(yield func(row int64, facts map[string]any) error) (err error) {
-	defer parquetFailed(&err)
-	var columns []parquet.LeafColumn
-	for _, at := range p.file.Schema().Columns() {
-		if c, ok := p.file.Schema().Lookup(at...); ok && len(at) == 1 && c.MaxRepetitionLevel == 0 && c.ColumnIndex != p.images.ColumnIndex {
-			columns = append(columns, c)
-		}
-	}
-	row := int64(0)
-	for _, group := range p.file.RowGroups() {
-		chunks := group.ColumnChunks()
-		values := make([]*parquetValues, len(columns))
-		for i, c := range columns {
-			values[i] = &parquetValues{pages: chunks[c.ColumnIndex].Pages()}
-			defer values[i].pages.Close()
-		}
-		for range group.NumRows() {
-			facts := map[string]any{}
-			for i, c := range columns {
-				v, err := values[i].next()
-				if err != nil {
-					return fmt.Errorf("its column %s cannot be read: %w", c.Path[0], err)
-				}
-				if fact := plainFact(v, p.names[c.Path[0]]); fact != nil {
-					facts[c.Path[0]] = fact
-				}
-			}
-			if err := yield(row, facts); err != nil {
-				return err
-			}
-			row++
-		}
-	}
-	return nil
-}
-
-// maxText is how many bytes a text may have that tells of an image.
-const maxText = 1 << 12
-
-// plainFact is a value as a table can hold it, or nil.
-func plainFact(v parquet.Value, names []string) any {
-	switch v.Kind() {
-	case parquet.Boolean:
-		return v.Boolean()
-	case parquet.Int32, parquet.Int64:
-		n := v.Int64()
-		if v.Kind() == parquet.Int32 {
-			n = int64(v.Int32())
-		}
-		if names == nil {
-			return n
-		}
-		if n >= 0 && n < int64(len(names)) {
-			return names[n]
-		}
-	case parquet.Float, parquet.Double:
-		x := v.Double()
-		if v.Kind() == parquet.Float {
-			x = float64(v.Float())
-		}
-		if !math.IsNaN(x) && !math.IsInf(x, 0) { // which no table can hold
-			return x
-		}
-	case parquet.ByteArray:
-		if text := v.ByteArray(); len(text) <= maxText && utf8.Valid(text) {
-			return string(text)
-		}
-	}
-	return nil
-}
-
-// parquetValues are those of a column, one after another.
-type parquetValues struct {
-	pages  parquet.Pages
-	values parquet.ValueReader
-	buffer []parquet.Value
-}
-
-func (p *parquetValues) next() (parquet.Value, error) {
-	for len(p.buffer) == 0 {
-		if p.values == nil {
-			page, err := p.pages.ReadPage()
-			if err != nil {
-				return parquet.Value{}, err
-			}
-			p.values = page.Values()
-		}
-		p.buffer = make([]parquet.Value, 1024)
-		n, err := p.values.ReadValues(p.buffer)
-		p.buffer = p.buffer[:n]
-		if err == io.EOF {
-			p.values = nil
-		} else if err != nil {
-			return parquet.Value{}, err
-		}
-	}
-	v := p.buffer[0]
-	p.buffer = p.buffer[1:]
-	return v, nil
 }

@@ -27,6 +27,11 @@ type Column struct {
 	Empty     string `yaml:"empty,omitempty" json:"empty,omitempty"`
 	Uncertain string `yaml:"uncertain,omitempty" json:"uncertain,omitempty"`
 	Other     string `yaml:"other,omitempty" json:"other,omitempty"`
+	// Missing are cells that count as empty, such as -1 among ages.
+	Missing []string `yaml:"missing,omitempty" json:"missing,omitempty"`
+	// Decimal and Symbol say how the numbers of a Binned column are written: with "." or ",", and beside what, such as %.
+	Decimal string `yaml:"decimal,omitempty" json:"decimal,omitempty"`
+	Symbol  string `yaml:"symbol,omitempty" json:"symbol,omitempty"`
 }
 
 // UnknownWord is how owners write Unknown.
@@ -130,6 +135,10 @@ func (c Column) problem() string {
 		return fmt.Sprintf("has the value %q twice", value)
 	case list != (c.Separator != "") || !list && c.None != "":
 		return "needs a separator if it is a list, and takes neither separator nor none otherwise"
+	case !slices.Contains([]string{"", ".", ","}, c.Decimal):
+		return fmt.Sprintf(`must have "." or "," as its decimal sign, not %q`, c.Decimal)
+	case !binned && c.Decimal+c.Symbol != "":
+		return "takes a decimal sign or a symbol only if it is binned"
 	case list && slices.ContainsFunc(c.Values, func(item string) bool { return strings.Contains(item, c.Separator) }):
 		return "has its separator within a value"
 	}

@@ -6,6 +6,9 @@ func (d *Data) checkAttributes(c *checker) {
 	}
 	c.require("data.attributes", d.Table.File != "", "names columns of data.table, which is not given")
 	c.require("data.class_names", d.Table.Label != "" || len(d.ClassNames) == 1, "must hold one name, since data.attributes without data.table.label puts all images into one class")
+	for _, a := range d.Attributes {
+		c.require("data.attributes", d.Table.Version == 2 || len(a.Missing) == 0 && a.Decimal+a.Symbol == "", "takes missing, decimal and symbol only with data.table.version: 2")
+	}
 	err := d.Attributes.Check(d.Table.Label)
 	c.require("data.attributes", err == nil, "cannot be used: %v", err)
 }

@@ -46,7 +46,7 @@ type Data struct {
 	// ClassNames lists the names of the labels 0, 1 and so on. The list is published, and is required for private images.
 	ClassNames []string `yaml:"class_names,omitempty"`
 	// Attributes lists the further columns of Table that label the images. Each has the keys column and kind (category, binary,
-	// list or binned), values or bins, for a list separator and none, and optionally empty, uncertain and other. The list is published.
+	// list or binned), values or bins, for a list separator and none, and optionally empty, uncertain, other and missing, and for bins decimal and symbol. The list is published.
 	Attributes attributes.Columns `yaml:"attributes,omitempty"`
 
 	// Archives says how archives in the folder are read: each as a folder of its name (folders), or unpacked in place
@@ -54,6 +54,9 @@ type Data struct {
 	Archives string `yaml:"archives,omitempty"`
 	Split    Split  `yaml:"split,omitempty"` // which images are trained on; without it, guessed from the names of folders
 	Table    Table  `yaml:"table,omitempty"`
+	// Join lists further tables, whose columns are added to Table. Each has the keys file and key (the columns that it is joined by), and
+	// optionally to (their names in the tables before it), by_name, sheet, no_header and separator. Without key, its rows are appended.
+	Join []Join `yaml:"join,omitempty"`
 	// Paths is the pattern of the images' paths, with CLASS in the place of the class, such as CLASS/*/*.
 	Paths string `yaml:"paths,omitempty"`
 	// Ignore lists names of files and folders that are not read, with * as a wildcard.
@@ -134,11 +137,14 @@ type Table struct {
 	// Separator is the character between the columns of a table without a header. By default it is a comma.
 	Separator string `yaml:"separator,omitempty"`
 	// Match says whether a row matches an image only by its whole path within the data folder (exact), by any spelling
-	// whose folders agree (path), or by its file name alone (name).
+	// whose folders agree (path), by its file name alone (name), or also without leading zeros (number).
 	Match string `yaml:"match,omitempty"`
 	// Folder says that each row names a folder, and labels all images in it: 1 means an image's own folder, 2 the one
 	// above it, and so on.
 	Folder int `yaml:"folder,omitempty"`
+	// Version says how cells are read. 2, which init writes, has all that docs/labels.md describes. Without it they are read
+	// as by release 264224c.
+	Version int `yaml:"version,omitempty"`
 }
 
 // Split says which images of a folder are trained on, and which are held out (dataset.Splits).
@@ -276,6 +282,7 @@ func (d *Data) check(c *checker) {
 		c.require("data.colour", !d.Colour, large)
 	}
 	d.checkLayout(c)
+	d.checkJoins(c)
 	d.checkAttributes(c)
 	d.checkSkipped(c)
 	if !d.Drawn() {
@@ -348,10 +355,10 @@ func (d *Data) checkLayout(c *checker) {
 		c.oneOf("data.archives", d.Archives, "folders", "merge")
 	}
 	if d.Table.Match != "" {
-		c.oneOf("data.table.match", d.Table.Match, "exact", "path", "name")
+		c.oneOf("data.table.match", d.Table.Match, "exact", "path", "name", "number")
 	}
 	if s := d.Table.Separator; s != "" {
-		c.require("data.table.separator", d.Table.NoHeader && len(s) == 1 && strings.Contains(",;|\t ", s), `is for a table with no_header: true, and one of ",", ";", "|", "\t" and " "`)
+		c.require("data.table.separator", d.Table.NoHeader && isSeparator(s), `is for a table with no_header: true, and one of ",", ";", "|", "\t" and " "`)
 	}
 	if d.UnitTag != "" {
 		c.require("data.unit_tag", files, "is for DICOM files of kind folder")
@@ -373,6 +380,7 @@ func (d *Data) checkLayout(c *checker) {
 		c.oneOf("data.unit_fallback", d.UnitFallback, UnitFallbackImage)
 		c.require("data.unit_fallback", d.Units != "" || d.UnitColumn != "", "needs data.units or data.unit_column")
 	}
+	c.within("data.table.version", d.Table.Version, 0, 2)
 	c.within("data.table.folder", d.Table.Folder, 0, 100)
 	c.require("data.table.folder", d.Table.Folder == 0 || d.Table.Match == "", "takes the place of data.table.match: give one of them")
 	c.require("data.skip_dicom", files || len(d.SkipDICOM) == 0, "is for kind folder, not %s", d.Kind)

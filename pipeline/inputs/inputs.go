@@ -77,10 +77,14 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 
 // Source is how a config reads the files in a folder.
 func Source(d config.Data, folder string) dataset.Source {
+	var joins []dataset.Join
+	for _, j := range d.Join {
+		joins = append(joins, dataset.Join(j))
+	}
 	return dataset.Source{
 		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames, Attributes: d.Attributes,
 		Layout: dataset.Layout{
-			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
+			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Join: joins, Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
 			Slices: dataset.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder),
 		},
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,

@@ -55,7 +55,7 @@ const RecordTable = "samples.jsonl"
 func openArchive(file string) (fs.FS, error) {
 	folder, name := filepath.Split(file)
 	a := newFS()
-	if err := a.mount(os.DirFS(filepath.Clean(folder)), []string{name}); err != nil {
+	if err := a.mount(os.DirFS(filepath.Clean(folder)), []string{name}, nil); err != nil {
 		a.Close()
 		return nil, fmt.Errorf("%s%w", folder, err)
 	}
@@ -129,12 +129,14 @@ func topFiles(t datadir.Dir) (archives, others []string, err error) {
 }
 
 func mountFiles(files fs.FS, archives, others []string) (_ *FS, err error) {
-	a := newFS()
+	a, tables := newFS(), plainTables(files, archives)
+	archives = slices.DeleteFunc(archives, func(name string) bool { return slices.Contains(tables, name) })
+	others = append(others, slices.DeleteFunc(slices.Clone(tables), func(name string) bool { return ofShard(name, archives) })...)
 	for _, name := range others {
 		err = errors.Join(err, a.add(name, &Entry{open: func() (io.ReadCloser, error) { return files.Open(name) }}))
 	}
 	if err == nil {
-		err = a.mount(files, archives)
+		err = a.mount(files, archives, tables)
 	}
 	if err != nil {
 		a.Close()
@@ -152,7 +154,7 @@ func (a FS) innermost() FS {
 }
 
 // mount adds the contents of packed files, each in its place.
-func (a FS) mount(files fs.FS, names []string) error {
+func (a FS) mount(files fs.FS, names, tables []string) error {
 	sets := map[string][]string{} // parts of one collection
 	for _, name := range names {
 		set := SetOf(name)
@@ -165,7 +167,7 @@ func (a FS) mount(files fs.FS, names []string) error {
 		}
 		var all []contentsAt
 		for _, name := range parts {
-			c, err := a.unpack(files, name)
+			c, err := a.unpack(files, name, tables)
 			if err != nil {
 				return err
 			}
@@ -197,11 +199,14 @@ func (a FS) mount(files fs.FS, names []string) error {
 	return nil
 }
 
-// unpack opens an archive, which is closed with a.
-func (a FS) unpack(files fs.FS, name string) (*contents, error) {
+// unpack opens an archive, which is closed with a. One of the tables may be its own.
+func (a FS) unpack(files fs.FS, name string, tables []string) (*contents, error) {
 	c, err := unpackFile(files, name)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", name, err)
+	}
+	if own := tableOf(name, tables); own != "" {
+		c.addTable(files, own)
 	}
 	a.opened = append(a.opened, c.opened)
 	maps.Copy(a.ClassNames, c.classNames)

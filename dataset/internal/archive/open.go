@@ -75,7 +75,8 @@ func List(dir string, o Options) (names []string) {
 			return nil
 		}
 	}
-	return names
+	tables := plainTables(files, names)
+	return slices.DeleteFunc(names, func(name string) bool { return slices.Contains(tables, name) })
 }
 
 func rawFiles(t datadir.Dir, only string) ([]datadir.File, error) {
@@ -95,13 +96,24 @@ func mountAll(t datadir.Dir, only, mode string) (fs.FS, error) {
 			return err
 		}
 		var records []contentsAt
+		var archives []string
 		for _, f := range all {
+			if IsArchive(f.Path) {
+				archives = append(archives, f.Path)
+			}
+		}
+		tables := plainTables(t.FS, archives)
+		for _, f := range all {
+			isTable := slices.Contains(tables, f.Path)
+			if isTable && ofShard(f.Path, archives) {
+				continue
+			}
 			c, at := &contents{files: []*Entry{{name: f.Path, open: func() (io.ReadCloser, error) { return t.Open(f.Path) }}}}, "."
 			if f.Unusable != "" {
 				c.files[0].mode = fs.ModeIrregular
 			}
-			if IsArchive(f.Path) || only != "" {
-				if c, err = a.unpack(t.FS, f.Path); err != nil {
+			if IsArchive(f.Path) && !isTable || only != "" {
+				if c, err = a.unpack(t.FS, f.Path, tables); err != nil {
 					return err
 				}
 				if at = Stem(f.Path); mode == Merge {

@@ -23,33 +23,68 @@ var cases = []struct {
 	{attributes.Column{Kind: attributes.Items, Values: []string{"a", "b"}, Separator: ",", Empty: "no", Other: "unknown"}, rows{"['c', 'b']": {0, 1}, "[]": {0, 0}, "": {0, 0}}},
 }
 
+// Version 2 reads these, too.
+var later = []struct {
+	column      attributes.Column
+	want, first rows
+}{
+	{attributes.Column{Kind: attributes.Binned, Bins: []float64{0.7, 40, 60}, Missing: []string{"-1"}},
+		rows{">89": {3}, "≥ 60": {3}, "90+": {3}, "90 or older": {3}, "<0.7": {0}, "<=0.7": nil, ">50": nil, "40–49": {2}, "30-50": nil, "-1.0": {-1}, "-2": {0}, "0,143": {0}, "1 250": {3}, "0.699999988079071": {1}, "5 mm": nil},
+		rows{">89": nil, "0,143": nil, "0.699999988079071": {0}}},
+	{attributes.Column{Kind: attributes.Binned, Bins: []float64{2, 1000}, Decimal: ",", Symbol: "€"}, rows{"1,250": {0}, "1.250": {2}, "1.250,50 €": {2}, "€3": {1}, "3 $": nil}, nil},
+	{attributes.Column{Kind: attributes.Binned, Bins: []float64{2, 50}, Decimal: ".", Symbol: "%"}, rows{"1,250": {2}, "1.250": {0}, "12,34,567": {2}, "45 %": {1}, ">99%": {2}}, nil},
+	{attributes.Column{Kind: attributes.Category, Values: []string{"ER+", "ER-", "Aa", "AA", "cold weld"}}, rows{"er-": {1}, "AA": {3}, "aa": nil, "Cold_Weld": {4}, "cold\nweld": {4}}, rows{"er-": nil}},
+	{attributes.Column{Kind: attributes.Items, Values: []string{"Mass", "pleural effusion"}, Separator: ",", None: "No Finding", Other: "unknown"},
+		rows{"mass": {1, 0}, "no finding": {0, 0}, "('Mass',)": {1, 0}, "()": {0, 0}, "['Mass' 'pleural effusion']": {1, 1}, `{Mass,"pleural effusion"}`: {1, 1}, `c("Mass", "x")`: {1, 0},
+			"array(['Mass'], dtype=object)": {1, 0}, "[np.str_('Mass')]": {1, 0}, "pleural effusion\r\nMass": {1, 1}, `["\u004dass"]`: {1, 0}, "['x, Mass']": {0, 0}},
+		rows{"mass": {0, 0}, "('Mass',)": {0, 0}, "['x, Mass']": {1, 0}}},
+}
+
 func TestParse(t *testing.T) {
-	for _, c := range cases {
-		for cell, want := range c.want {
-			if got := NewParser(c.column).Parse(cell); !slices.Equal(got, want) {
-				t.Errorf("%q in %+v is %v, want %v", cell, c.column, got, want)
+	check := func(c attributes.Column, version int, want rows) {
+		for cell, want := range want {
+			if got := NewParser(c, version).Parse(cell); !slices.Equal(got, want) {
+				t.Errorf("%q in %+v is %v in version %d, want %v", cell, c, got, version, want)
 			}
 		}
+	}
+	for _, c := range cases {
+		check(c.column, 0, c.want)
+		check(c.column, 2, c.want)
+	}
+	for _, c := range later {
+		check(c.column, 0, c.first)
+		check(c.column, 2, c.want)
 	}
 }
 
 // A row fits its schema, and depends on no cell before it.
 func FuzzParse(f *testing.F) {
-	for _, c := range cases {
-		for cell := range c.want {
+	var columns []attributes.Column
+	add := func(c attributes.Column, seeds rows) {
+		columns = append(columns, c)
+		for cell := range seeds {
 			f.Add(cell, "a|b")
 		}
 	}
+	for _, c := range cases {
+		add(c.column, c.want)
+	}
+	for _, c := range later {
+		add(c.column, c.want)
+	}
 	f.Fuzz(func(t *testing.T, cell, before string) {
-		for _, c := range cases {
-			p, schema := NewParser(c.column), attributes.Columns{c.column}.Schema()
-			p.Parse(before)
-			row := p.Parse(cell)
-			fits := slices.EqualFunc(row, schema, func(level int16, a attributes.Attribute) bool {
-				return level >= attributes.Unknown && int(level) < len(a.Values)
-			})
-			if !fits && (row != nil || c.column.Other != "") || !slices.Equal(row, NewParser(c.column).Parse(cell)) {
-				t.Errorf("%+v gives %v", c.column, row)
+		for _, c := range columns {
+			for _, version := range []int{0, 2} {
+				p, schema := NewParser(c, version), attributes.Columns{c}.Schema()
+				p.Parse(before)
+				row := p.Parse(cell)
+				fits := slices.EqualFunc(row, schema, func(level int16, a attributes.Attribute) bool {
+					return level >= attributes.Unknown && int(level) < len(a.Values)
+				})
+				if !fits && (row != nil || c.Other != "") || !slices.Equal(row, NewParser(c, version).Parse(cell)) {
+					t.Errorf("%+v gives %v", c, row)
+				}
 			}
 		}
 	})

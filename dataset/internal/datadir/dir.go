@@ -231,7 +231,7 @@ type File struct {
 }
 
 // IsTable says whether a file is called like nothing but a table.
-func IsTable(at string) bool { return tableName.MatchString(at) }
+func IsTable(at string) bool { return tableName.MatchString(strings.TrimSuffix(at, ".gz")) }
 
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|tab|jsonl|xlsx)$`)
 
@@ -244,7 +244,7 @@ func (t Dir) Inner() string {
 	only := ""
 	if t.Holds(".", func(at string, e fs.DirEntry) bool {
 		if !t.IsFolder(at, e) {
-			return MayBePlainImage(at) || IsTable(at) || Container.MatchString(at)
+			return MayBePlainImage(at) || tableName.MatchString(at) || Container.MatchString(at)
 		}
 		another := only != ""
 		only = at
@@ -253,7 +253,7 @@ func (t Dir) Inner() string {
 		return ""
 	}
 	if !t.Holds(only, func(at string, e fs.DirEntry) bool {
-		return t.IsFolder(at, e) || IsTable(at) || Container.MatchString(at)
+		return t.IsFolder(at, e) || tableName.MatchString(at) || Container.MatchString(at)
 	}) {
 		return "" // the only class
 	}

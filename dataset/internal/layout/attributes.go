@@ -23,10 +23,10 @@ type attributeColumn struct {
 type attributeColumns []attributeColumn
 
 // findAttributes also returns the names of the columns that the table lacks.
-func findAttributes(t *table.Table, declared attributes.Columns) (all attributeColumns, missing []string) {
+func findAttributes(t *table.Table, declared attributes.Columns, version int) (all attributeColumns, missing []string) {
 	for _, c := range declared {
 		place := t.Column(c.Name)
-		if all = append(all, attributeColumn{cells.NewParser(c), place}); place < 0 {
+		if all = append(all, attributeColumn{cells.NewParser(c, version), place}); place < 0 {
 			missing = append(missing, c.Name)
 		}
 	}
@@ -47,6 +47,33 @@ func (all attributeColumns) parse(texts []string) (row attributes.Row, wrong str
 		row = append(row, part...)
 	}
 	return row, ""
+}
+
+// uniteItems gives all rows that name an image alike the items of each, as a table with a row for each box or finding needs.
+func uniteItems(names []string, verdicts []verdict, schema attributes.Schema) {
+	if !slices.ContainsFunc(schema, func(a attributes.Attribute) bool { return a.List != nil }) {
+		return
+	}
+	rows := map[string][]attributes.Row{}
+	for i, v := range verdicts {
+		if v.attributes != nil {
+			rows[names[i]] = append(rows[names[i]], v.attributes)
+		}
+	}
+	for _, same := range rows {
+		for j, a := range schema {
+			if a.List == nil || len(same) == 1 {
+				continue
+			}
+			level := int16(attributes.Unknown)
+			for _, row := range same {
+				level = max(level, row[j])
+			}
+			for _, row := range same {
+				row[j] = level
+			}
+		}
+	}
 }
 
 // merge joins what two tables know of one image, and reports whether they agree.
@@ -118,6 +145,14 @@ func describe(c attributes.Column) string {
 		if text = fmt.Sprintf("any of %s, separated by %q", all(c.Values), c.Separator); c.None != "" {
 			text += fmt.Sprintf(", or %q", c.None)
 		}
+	case attributes.Binned:
+		if c.Symbol != "" {
+			text += ", in " + c.Symbol
+		}
+		if c.Decimal != "" {
+			text += fmt.Sprintf("; 1%s250 is 1.25, and 1%s250 is 1250", c.Decimal, strings.Trim(".,", c.Decimal))
+		}
 	}
-	return fmt.Sprintf("the label %q is %s; an empty cell means %s", c.Name, text, cmp.Or(c.Empty, attributes.UnknownWord))
+	empty := strings.Join(append([]string{"an empty cell"}, Quoted(c.Missing)...), " or ")
+	return fmt.Sprintf("the label %q is %s; %s means %s", c.Name, text, empty, cmp.Or(c.Empty, attributes.UnknownWord))
 }

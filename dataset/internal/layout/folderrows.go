@@ -50,10 +50,8 @@ var prefixedNumber = regexp.MustCompile(`^[A-Za-z][1-9]\d{2,}$`)
 
 // folderName drops a number's leading zeros, as spreadsheets do.
 func folderName(text string) string {
-	return leadingZeros.ReplaceAllString(folded(table.ClassName(spellings(text)[0])), "$1")
+	return table.WithoutZeros(folded(table.ClassName(spellings(text)[0])))
 }
-
-var leadingZeros = regexp.MustCompile(`^0+(\d+)$`)
 
 // Find returns the folders that a cell names.
 func (f Folders) Find(cell string) []string { return f.byTail[folderName(cell)] }

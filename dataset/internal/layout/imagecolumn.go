@@ -15,6 +15,34 @@ func ImageColumn(t *table.Table, m *Matcher, except int) (column, rival int) {
 	return imageColumn(t, m, except, true)
 }
 
+// NumberColumn finds the column that names the images only ByNumber, or more of them than otherwise; -1 if none
+// does. It takes the column that is known, or else one that surely does not count the rows.
+func NumberColumn(t *table.Table, m *Matcher, known, except int) int {
+	if !m.HasZeros() {
+		return -1
+	}
+	numbers := m.ByNumber()
+	column, rival := ImageColumn(t, numbers, except)
+	if known >= 0 && !table.Counter.MatchString(t.Columns[known]) {
+		column = known
+	} else if column < 0 || rival >= 0 || table.Counter.MatchString(t.Columns[column]) && column != known {
+		return -1
+	}
+	rows, plain, named := 0, map[int]bool{}, map[int]bool{}
+	for row, err := range t.Rows {
+		if err != nil {
+			break // who reads the rows reports it
+		}
+		rows++
+		plain[m.Find(row.Cells[column])], named[numbers.Find(row.Cells[column])] = true, true
+	}
+	delete(plain, None)
+	if delete(named, None); len(named) <= len(plain) || 2*len(named) <= min(rows, len(m.images)) {
+		return -1
+	}
+	return column
+}
+
 // OnlyImageColumn reports whether ImageColumn would find a column without a rival even if it did
 // not pass over columns that name few of the images.
 func OnlyImageColumn(t *table.Table, m *Matcher, except, column int) bool {
@@ -31,7 +59,7 @@ func imageColumn(t *table.Table, m *Matcher, except int, byMajority bool) (colum
 	all := make([]candidate, len(t.Columns))
 	for i, name := range t.Columns {
 		all[i] = candidate{column: i, rank: 1, seen: map[int]bool{}}
-		if counterName.MatchString(name) {
+		if table.Counter.MatchString(name) {
 			all[i].rank = 0
 		} else if imageName.MatchString(name) {
 			all[i].rank = 2
@@ -88,7 +116,4 @@ func imageColumn(t *table.Table, m *Matcher, except int, byMajority bool) (colum
 	return best.column, -1
 }
 
-var (
-	imageName   = regexp.MustCompile(`(?i)image|img|file|path|photo|picture|scan`)
-	counterName = regexp.MustCompile(`(?i)^(|unnamed.*|\.\.\.\d|x|#|(level_0|index|idx|row|row_?(id|num|number)|n|no|nr|num|number)\.?)$`)
-)
+var imageName = regexp.MustCompile(`(?i)image|img|file|path|photo|picture|scan`)

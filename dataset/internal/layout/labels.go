@@ -43,7 +43,7 @@ func listTable(t datadir.Dir, y Layout, part Part, names []string) (*Listing, er
 		return !(part == Test && heldOut(dir) || (part == Train || byRow) && trains(dir))
 	})
 	r := &labelReader{
-		Listing: &Listing{Dir: t, Images: images, conflict: conflict}, part: part, spec: y.Table, split: split, names: names, declared: y.Attributes,
+		Listing: &Listing{Dir: t, Images: images, conflict: conflict}, part: part, spec: y.Table, split: split, names: names, declared: y.Attributes, joins: y.Join,
 		matcher: NewMatcher(Paths(images), nil), texts: make([]string, len(images)), heldOut: make([]bool, len(images)),
 	}
 	if part == Test && len(split.Test) > 0 && len(split.TestTables) > 0 {
@@ -94,6 +94,7 @@ type labelReader struct {
 	split    Split
 	names    []string
 	declared attributes.Columns
+	joins    []Join
 	matcher  *Matcher
 	texts    []string // each image's class
 	heldOut  []bool
@@ -240,6 +241,9 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 	} else {
 		rows, err = OpenTable(r.Dir, spec.Format(file))
 	}
+	if err == nil {
+		rows, err = Layout{Table: spec, Join: r.joins}.JoinTo(r.Dir, rows, test || file != slashed(spec.File))
+	}
 	if err != nil {
 		return nil, nil, nil, err
 	}
@@ -273,6 +277,9 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 			v.heldOut = slices.ContainsFunc(r.split.TestValues, func(test string) bool { return strings.EqualFold(test, value) })
 		}
 		cells, verdicts = append(cells, row.Cells[columns.image]), append(verdicts, v)
+	}
+	if spec.Version >= table.Version {
+		uniteItems(cells, verdicts, r.declared.Schema())
 	}
 	return cells, verdicts, quoted, nil
 }
@@ -348,7 +355,7 @@ func (r *labelReader) columns(y Table, t *table.Table, test bool) (c labelColumn
 	}
 	c = labelColumns{image: find("data.table.image", y.Image), label: -1}
 	var missing []string
-	c.attributes, missing = findAttributes(t, r.declared)
+	c.attributes, missing = findAttributes(t, r.declared, y.Version)
 	if missing != nil && (!test || y.Label == "" && len(missing) == len(r.declared)) {
 		find("data.attributes", missing[0])
 	}

@@ -20,6 +20,7 @@ type Layout struct {
 	Archives    string
 	Split       Split
 	Table       Table
+	Join        []Join
 	Paths       string
 	Ignore      []string
 	FollowLinks bool
@@ -35,12 +36,12 @@ type Table struct {
 	Sheet              string
 	NoHeader           bool
 	Separator, Match   string
-	Folder             int
+	Folder, Version    int
 }
 
 // Format is how a file of the table's kind is parsed.
 func (t Table) Format(file string) table.Format {
-	return table.Format{Name: file, Sheet: t.Sheet, NoHeader: t.NoHeader, Separator: t.Separator}
+	return table.Format{Name: file, Sheet: t.Sheet, NoHeader: t.NoHeader, Separator: t.Separator, Version: t.Version}
 }
 
 // Lines say in words how a folder is read; none: a folder for each class.
@@ -68,6 +69,12 @@ func (y Layout) Lines() (all []string) {
 		say("a column for each class in %s, which names the images in %q", file, y.Table.Image)
 	case y.Paths != "":
 		say("paths like %q", y.Paths)
+	}
+	for _, j := range y.Join {
+		all = append(all, j.describe())
+	}
+	if y.Table.Match == ByNumber {
+		say("names of images without their leading zeros")
 	}
 	for _, c := range y.Attributes {
 		all = append(all, describe(c))

@@ -11,6 +11,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/dploda/dploda/dataset/internal/table"
 )
 
 // The values of data.table.match. Without one, ByName holds for the rows whose last folder has no image.
@@ -18,6 +20,8 @@ const (
 	Exact  = "exact" // a row is an image's path within the data folder
 	ByPath = "path"  // a row with other folders than an image's does not name it
 	ByName = "name"  // it does
+	// ByNumber is ByName, and leading zeros do not count in a name of digits.
+	ByNumber = "number"
 )
 
 // Matcher finds the images that the rows of a table name. Programs write a path with folders above
@@ -32,6 +36,8 @@ type Matcher struct {
 	ofTail  []int32          // the image with a tail, or Ambiguous
 	folders map[string]bool  // by folderKey
 	heldOut map[string]bool  // cache of throughHeldOut
+	omitted []string
+	numbers bool // it matches ByNumber
 }
 
 // What is not the index of an image.
@@ -55,8 +61,23 @@ const (
 )
 
 // NewMatcher indexes the paths of images, and of files that were left out.
-func NewMatcher(images, omitted []string) *Matcher {
-	m := &Matcher{images: images, exact: make(map[string]int32, len(images)), tails: map[string]int32{}, folders: map[string]bool{}, heldOut: map[string]bool{}}
+func NewMatcher(images, omitted []string) *Matcher { return newMatcher(images, omitted, false) }
+
+// ByNumber is the matcher for which leading zeros do not count.
+func (m *Matcher) ByNumber() *Matcher {
+	if m.numbers {
+		return m
+	}
+	return newMatcher(m.images, m.omitted, true)
+}
+
+// HasZeros reports whether ByNumber could make a difference.
+func (m *Matcher) HasZeros() bool {
+	return slices.ContainsFunc(m.images, func(at string) bool { return unpadded(loose(at)) != loose(at) })
+}
+
+func newMatcher(images, omitted []string, numbers bool) *Matcher {
+	m := &Matcher{images: images, omitted: omitted, numbers: numbers, exact: make(map[string]int32, len(images)), tails: map[string]int32{}, folders: map[string]bool{}, heldOut: map[string]bool{}}
 	for _, at := range omitted {
 		m.exact[norm.NFC.String(at)], m.folders[folderKey(at)] = None, true
 	}
@@ -65,7 +86,7 @@ func NewMatcher(images, omitted []string) *Matcher {
 			m.exact[norm.NFC.String(at)] = int32(i)
 		}
 		m.folders[folderKey(at)] = true
-		for tail := range tailsOf(loose(at)) {
+		for tail := range tailsOf(m.loose(at)) {
 			if id, ok := m.tails[tail]; ok {
 				m.ofTail[id] = Ambiguous
 			} else {
@@ -80,6 +101,18 @@ func NewMatcher(images, omitted []string) *Matcher {
 func (m *Matcher) Images() []string { return m.images }
 
 func loose(at string) string { return Stem(folded(at)) }
+
+func (m *Matcher) loose(at string) string {
+	if m.numbers {
+		return unpadded(loose(at))
+	}
+	return loose(at)
+}
+
+func unpadded(at string) string {
+	folder, name := path.Split(at)
+	return folder + table.WithoutZeros(table.ClassName(name))
+}
 
 func folded(text string) string { return strings.ToLower(norm.NFC.String(text)) }
 
@@ -101,7 +134,7 @@ func (m *Matcher) imageKeys(keys []key, image int) []key {
 		keys = append(keys, key{exactWhole, id}, key{exactEnd, id})
 	}
 	var id int32
-	for tail := range tailsOf(loose(m.images[image])) {
+	for tail := range tailsOf(m.loose(m.images[image])) {
 		id = m.tails[tail]
 		keys = append(keys, key{tailWhole, id}, key{tailEnd, id})
 	}
@@ -119,7 +152,7 @@ func (m *Matcher) rowKeys(keys []key, cell, rule string) []key {
 	}
 	for _, text := range spellings(cell) {
 		keys = m.endKeys(keys, m.exact, text, exactWhole)
-		text = loose(text)
+		text = m.loose(text)
 		keys = m.endKeys(keys, m.tails, text, tailWhole)
 		folder, name := path.Split(text)
 		if id, ok := m.tails[name]; ok && folder != "" && rule != ByPath && !m.throughHeldOut(folder) {
@@ -189,6 +222,9 @@ func (m *Matcher) best(keys []key) int {
 // each stray row, which no image took, with the one that it fits best. It returns the folders
 // whose images have kept a row from an image of the same name.
 func (m *Matcher) Match(cells []string, rule string, take func(row int, images []int, stray bool)) (blockers []string) {
+	if rule == ByNumber {
+		m = m.ByNumber()
+	}
 	const unnamed, untaken = 0, 1 // else an image + 2
 	stride := int32(max(len(m.images), len(m.ofTail)))
 	takers, more := make([]int32, kinds*int(stride)), map[key][]int{}

@@ -22,13 +22,16 @@ var Parquet func(r io.ReaderAt, size, most int64, images bool) (Images, error)
 // ErrTooLarge says that a file unpacks to more than it may.
 var ErrTooLarge = errors.New("holds far more than a file of its size can well hold")
 
+// ErrNoImages says that a Parquet file is a mere table.
+var ErrNoImages = errors.New("has no column of image files")
+
 // Images are rows with an image file each. Their methods are safe for concurrent use.
 type Images interface {
 	Rows() int64
 	// Image is the file in a row.
 	Image(row int64) ([]byte, error)
-	// Facts yields what else stands in each row, by the names of the columns: truths, numbers
-	// and words.
+	// Facts yields what else stands in each row, by the names of the columns: truths, numbers,
+	// words, and lists of these.
 	Facts(yield func(row int64, facts map[string]any) error) error
 	// ClassNames are the names of the labels 0, 1, ... of the columns that have such.
 	ClassNames() map[string][]string

@@ -39,17 +39,22 @@ func (p *Proposal) askAboutCOCO(t datadir.Dir, files []string) bool {
 
 var (
 	boxColumn        = regexp.MustCompile(`^(b|bounding)box|^boxes$|^regionshapeattributes$`)
-	coordinateColumn = regexp.MustCompile(`^(box|roi)?([xy](min|max|[12]|c|center|centre|tl|br)?|(min|max|c|center|centre)[xy]|left|top|right|bottom|w|h|width|height)$`)
+	coordinateColumn = regexp.MustCompile(`^(b?box|roi)?([xy](min|max|[12]|c|center|centre|tl|br)?|(min|max|c|center|centre)[xy]|left|top|right|bottom|w|h|width|height)$`)
 )
+
+// hasBoxes judges a table by the names of its columns.
+func hasBoxes(columns []string) bool {
+	coordinates := slices.DeleteFunc(slices.Clone(columns), func(name string) bool { return !coordinateColumn.MatchString(plain(name)) })
+	return len(coordinates) >= 4 || slices.ContainsFunc(columns, func(name string) bool { return boxColumn.MatchString(plain(name)) })
+}
 
 // mentionBoxes asks about a table whose rows are boxes. Once the owner has named the column of the
 // classes, it only remarks on it.
 func (f *tableFacts) mentionBoxes(p *Proposal, labelGiven bool) {
-	coordinates := slices.DeleteFunc(f.names(), func(name string) bool { return !coordinateColumn.MatchString(plain(name)) })
-	if len(coordinates) < 4 && !slices.ContainsFunc(f.names(), func(name string) bool { return boxColumn.MatchString(plain(name)) }) {
+	if !hasBoxes(f.names()) {
 		return
 	}
-	remark := fmt.Sprintf("the rows of %s describe boxes, but the whole image gets the class of its box. %s", f.spec.File, cropBoxes)
+	remark := fmt.Sprintf("the rows of %s describe boxes, but the whole image gets the labels of its boxes. %s", f.spec.File, cropBoxes)
 	if label := p.Layout.Table.Label; labelGiven || label == "" {
 		p.Remarks = append(p.Remarks, remark)
 	} else {

@@ -20,6 +20,7 @@ type tableFacts struct {
 	image, rival int
 	rows         int
 	source       *table.Table
+	joins        []layout.Join
 }
 
 // columnFacts are the values of a column, up to mostValues different ones.
@@ -57,21 +58,30 @@ func countValues(rows *table.Table) (*tableFacts, error) {
 func (f *tableFacts) splitColumn(label string) (column int, values []string) {
 	for i, c := range f.columns {
 		name := plain(c.name)
+		if f.isCelebAPartition(c) {
+			return i, []string{"1", "2"}
+		}
 		var held, others []string
 		for _, value := range slices.Sorted(maps.Keys(c.values)) {
 			yes, known := layout.OneHot(value)
 			if flag := splitFlag.FindStringSubmatch(name); heldOutValue.MatchString(value) || flag != nil && known && yes != strings.HasPrefix(flag[1], "train") {
-				held = append(held, value)
+				held = append(held, strings.ToLower(value)) // they are published, and matched in any case
 			} else {
 				others = append(others, value)
 			}
 		}
 		called := splitName.MatchString(name) || splitFlag.MatchString(name) || slices.ContainsFunc(others, layout.TrainFolder.MatchString)
 		if called && held != nil && others != nil && i != f.image && !strings.EqualFold(c.name, label) && !labelName.MatchString(name) {
-			return i, held
+			return i, slices.Compact(slices.Sorted(slices.Values(held)))
 		}
 	}
 	return -1, nil
+}
+
+// isCelebAPartition knows the column of list_eval_partition, in which 1 stands for validation and 2 for tests.
+func (f *tableFacts) isCelebAPartition(c columnFacts) bool {
+	return strings.HasSuffix(plain(c.name), "partition") && c.values["0"] > 0 &&
+		slices.ContainsFunc(f.joins, func(j layout.Join) bool { return strings.Contains(j.File, "list_eval_partition") })
 }
 
 var (
@@ -89,7 +99,7 @@ func (f *tableFacts) names() (all []string) {
 
 var (
 	labelName  = regexp.MustCompile(`^(true|image|img|main|final)?(labels?|class|classes|classname|classlabel|classid|category|categories|target|diagnosis|diagnoses|diagnosisname|dx|species|breed|pathology|finding|findinglabels?|outcome|disease|condition|grade|severity|y|groundtruth|truth|lesiontype|tumou?rtype|defecttype|defect|quality|verdict)$`)
-	personCell = regexp.MustCompile(`^(patient|subject|person|participant|client|customer|donor|owner|individual|animal|case|mrn|pid)(s|id|no|nr|nummer|number|name|code|key)*$`)
+	personCell = regexp.MustCompile(`^(patient|subject|person|participant|client|customer|donor|owner|individual|animal|case|mrn|pid|identity(celeba)?)(s|id|no|nr|nummer|number|name|code|key)*$`)
 	otherCell  = regexp.MustCompile(`^(split|set|subset|fold|usage|partition|age.*|sex|gender|date.*|year|site|.*path|.*file.*|width|height|view|device|camera|.*type)$`)
 )
 

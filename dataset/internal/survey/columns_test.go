@@ -58,7 +58,7 @@ func TestTablesOfLabels(t *testing.T) {
 		{"two columns of numbers", testfiles.Numbered(4, "#.jpg"), map[string]string{"l.csv": rows("id,case,label", "0,3,a", "1,2,b", "2,1,b", "3,0,b")},
 			`classes in the column "label" of "l.csv", which names the images in "id"; a 1; b 3; asks for --image`},
 		{"rows for tests", testfiles.Numbered(4, "#.jpg"), map[string]string{"l.csv": rows("image,label,is_valid", "0,a,False", "1,b,False", "2,a,True", "3,b,False")},
-			`classes in the column "label" of "l.csv", which names the images in "image"; held-out images marked "True" in the column "is_valid"; a 1; b 2`},
+			`classes in the column "label" of "l.csv", which names the images in "image"; held-out images marked "true" in the column "is_valid"; a 1; b 2`},
 		{"lists for each part", testfiles.Numbered(4, "images/a #.jpg"), map[string]string{
 			"lists/train.txt": rows("images/a 0.jpg 0", "images/a 1.jpg 1", "images/a 2.jpg 1", "x.jpg 0"), "lists/val.txt": rows("images/a 3.jpg 0"),
 		}, `classes in the column "2" of "lists/train.txt" (no header), which names the images in "1"; held-out images named by "lists/val.txt"; 0 1; 1 2`},

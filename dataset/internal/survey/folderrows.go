@@ -38,7 +38,7 @@ func (s tableSurvey) findFolderRows(f *tableFacts, m *layout.Matcher) {
 				continue
 			}
 			if len(names) > most {
-				f.image, f.rival, f.spec.Folder, most = column, -1, level, len(names)
+				f.image, f.rival, f.spec.Folder, f.spec.Match, most = column, -1, level, s.known.Table.Match, len(names)
 			} else if len(names) == most && level == f.spec.Folder {
 				f.rival = column
 			}

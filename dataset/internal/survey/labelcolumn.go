@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/cells"
+	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/table"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -17,9 +18,15 @@ import (
 // labelColumn completes what the owner has declared of a column from its cells.
 type labelColumn struct {
 	attributes.Column
-	declared bool
-	images   map[string][]int // by their clean cells
-	guesses  []Guess
+	declared  bool
+	named     bool             // by the owner, and not by a pattern or a guess
+	starred   bool             // by a pattern
+	grouped   bool             // the owner has declared units
+	single    bool             // its cells are declared to be no lists
+	images    map[string][]int // by their clean cells
+	differing []int            // the images whose rows have different values
+	yes       string           // the only word in a column whose empty cells mean no
+	guesses   []Guess
 }
 
 // with are the images whose cells pass a test.
@@ -33,48 +40,93 @@ func (c *labelColumn) with(test func(cell string) bool) (images []int) {
 }
 
 func (c *labelColumn) unknown(cell string) bool {
-	return cells.Empty(cell) || cells.Uncertain(cell, c.Kind) && !(cell == "-1" && c.signed())
+	return cells.Empty(cell) || cells.Missing(cell, c.Column) || cells.Uncertain(cell, c.Kind) && !(cell == "-1" && c.signed())
 }
 
 // signed reports that -1 means no.
 func (c *labelColumn) signed() bool {
-	return c.Uncertain == "" && c.images["-1"] != nil && c.images["0"] == nil
+	return c.hasMinusOne() && c.with(isNo) == nil
 }
+
+// hasMinusOne reports a -1 of which the owner has said nothing.
+func (c *labelColumn) hasMinusOne() bool {
+	return c.Uncertain == "" && c.images["-1"] != nil && !cells.Missing("-1", c.Column)
+}
+
+func isNo(word string) bool { return truth(word) == 0 }
 
 func (c *labelColumn) known() []string {
 	return slices.DeleteFunc(slices.SortedFunc(maps.Keys(c.images), table.CompareNatural), c.unknown)
 }
 
 func (c *labelColumn) flag(name, value string) string {
-	return "--" + name + " " + terminal.Quote(c.Name+"="+value)
+	flag := "--" + name + " " + terminal.Quote(c.Name+"="+value)
+	if !c.named && !c.starred {
+		return "--label " + terminal.Quote(c.Name) + " " + flag
+	}
+	return flag
+}
+
+// leaveOut is that remedy.
+func (c *labelColumn) leaveOut() string {
+	if c.starred {
+		return "leave it out with --skip-label " + terminal.Quote(c.Name)
+	}
+	return "leave it out"
+}
+
+// orList is the further remedy for values that may be lists.
+func (c *labelColumn) orList(values []string) string {
+	for _, separator := range []string{"|", ";", ",", "/"} {
+		if c.Kind == attributes.Category && !c.single && 4*len(slices.DeleteFunc(slices.Clone(values), func(value string) bool { return !strings.Contains(value, separator) })) > len(values) {
+			return "; if the cells are lists, say " + c.flag("separator", separator)
+		}
+	}
+	return ""
 }
 
 // publish notes that some images put something into the config.
-func (c *labelColumn) publish(what string, images []int) {
-	remedy := "name the values that anybody may know with " + c.flag("values", "A,B") + ", which leaves the others out"
+func (c *labelColumn) publish(what string, images []int, more string) {
+	remedy := "name the values that anybody may know with " + c.flag("values", "A,B") + ", which leaves the others out" + more
 	c.guesses = append(c.guesses, Guess{Column: c.Name, What: what, Remedy: remedy, Images: images})
 }
 
 // truth is 0 for no, 1 for yes, and negative for other words.
 func truth(word string) int16 { return attributes.Column{Kind: attributes.Binary}.Level(word) }
 
+// mark is what people put into a column for yes, leaving the other cells empty.
+var mark = regexp.MustCompile(`(?i)^[x×✓✔✗☑☒*•]$`)
+
 // guessKind also applies what the owner has declared of all columns. Yes and no hold for the columns that have these.
-func (c *labelColumn) guessKind(all attributes.Column) {
+func (c *labelColumn) guessKind(every attributes.Column) error {
+	if c.Missing == nil {
+		c.Missing = every.Missing
+	}
 	known := c.known()
-	separator := separatorOf(known)
+	if c.Bins == nil {
+		if err := c.guessSeparator(known); err != nil {
+			return err
+		}
+	}
+	if c.Separator == "" {
+		c.flatten()
+		known = c.known()
+	}
 	switch v := c.Values; {
 	case c.Bins != nil:
-		c.Kind = attributes.Binned
+		c.Kind, c.Decimal = attributes.Binned, cmp.Or(c.Decimal, every.Decimal)
 	case c.Separator != "":
 		c.Kind = attributes.Items
-	case separator != "" && !strings.Contains(strings.Join(v, ""), separator):
-		c.Kind, c.Separator = attributes.Items, separator
-		c.publishSeparator(known)
 	case len(v) == 2 && truth(v[0]) == 1 && (truth(v[1]) == 0 || v[1] == "-1"):
 		c.Kind, c.Values = attributes.Binary, []string{v[1], v[0]}
 	case len(v) == 2 && truth(v[1]) == 1 && (truth(v[0]) == 0 || v[0] == "-1"),
-		v == nil && !slices.ContainsFunc(known, func(cell string) bool { return truth(cell) < 0 && cell != "-1" }):
+		v == nil && all(known, func(cell string) bool { return truth(cell) >= 0 || cell == "-1" }):
 		c.Kind = attributes.Binary
+	case len(v) == 1 && isNo(cmp.Or(c.Empty, every.Empty)):
+		c.Kind, c.Values = attributes.Binary, []string{"no", v[0]}
+	case v == nil && all(known, func(cell string) bool { return cells.Fold(cell) == cells.Fold(known[0]) }) && c.images[""] != nil &&
+		(mark.MatchString(known[0]) || isNo(cmp.Or(c.Empty, every.Empty))):
+		c.Kind, c.Empty, c.yes = attributes.Binary, cmp.Or(c.Empty, every.Empty, "no"), strings.ToLower(known[0])
 	default:
 		c.Kind = attributes.Category
 	}
@@ -83,22 +135,18 @@ func (c *labelColumn) guessKind(all attributes.Column) {
 			*own = cmp.Or(*own, meaning)
 		}
 	}
-	inherit(&c.Empty, all.Empty)
-	inherit(&c.Uncertain, all.Uncertain)
-	inherit(&c.Other, all.Other)
+	inherit(&c.Empty, every.Empty)
+	inherit(&c.Uncertain, every.Uncertain)
+	inherit(&c.Other, every.Other)
+	return nil
 }
 
-// publishSeparator notes the cells that make the column a list: those with several items, and any that it cannot do without.
-func (c *labelColumn) publishSeparator(known []string) {
-	g := Guess{Column: c.Name, What: "cells that make it a list", Remedy: "correct these cells, or say " + c.flag("separator", c.Separator),
-		Images: c.with(func(cell string) bool { return strings.Contains(cell, c.Separator) })}
-	c.guesses = append(c.guesses, g)
-	if len(known) > attributes.MaxIndicators { // it is no category either way
-		return
-	}
-	for i, cell := range known {
-		if g.Images = c.images[cell]; separatorOf(slices.Concat(known[:i], known[i+1:])) != c.Separator {
-			c.guesses = append(c.guesses, g)
+// flatten takes the line breaks out of cells that are no lists.
+func (c *labelColumn) flatten() {
+	for _, cell := range slices.Collect(maps.Keys(c.images)) {
+		if line := cells.OneLine(cell); line != cell {
+			c.images[line] = append(c.images[line], c.images[cell]...)
+			delete(c.images, cell)
 		}
 	}
 }
@@ -110,11 +158,14 @@ func (c *labelColumn) isClass(named, only bool) bool {
 	}
 	g := Guess{Column: c.Name, What: "empty or uncertain cells", Images: c.with(c.unknown),
 		Remedy: "say " + c.flag("empty", attributes.UnknownWord) + " to keep these images, or name each value with --class NAME to leave them out"}
-	if only && c.Empty+c.Uncertain == "" { // -1 and unknown may well be classes
+	if only && c.Empty+c.Uncertain == "" && c.Missing == nil { // -1 and unknown may well be classes
 		if !named {
 			return true
 		}
 		g.Ignored, g.Images = strayCells, c.with(func(cell string) bool { return cells.Empty(cell) && !strings.EqualFold(cell, attributes.UnknownWord) })
+	}
+	if c.Empty != "" && len(g.Images) > 0 { // the owner has said what they mean, but not that this label has some
+		g.Remedy = "name the column, as in " + c.flag("empty", c.Empty)
 	}
 	c.guesses = append(c.guesses, g)
 	return len(g.Images) <= g.Ignored
@@ -125,8 +176,8 @@ var noItem = regexp.MustCompile(`(?i)^(none|no[-_ ]?findings?)$`)
 // longName is the length in bytes above which a name is likely free text.
 const longName = 40
 
-// guessValues refuses those that look like measurements, identifiers or free text.
-func (c *labelColumn) guessValues() error {
+// byValue are the images with each value, or with each item of a list.
+func (c *labelColumn) byValue() map[string][]int {
 	images := map[string][]int{}
 	for _, cell := range c.known() {
 		values := []string{cell}
@@ -137,53 +188,100 @@ func (c *labelColumn) guessValues() error {
 			images[value] = append(images[value], c.images[cell]...)
 		}
 	}
+	return images
+}
+
+// checkPublic refuses a column whose values, which are not declared, seem to name people or places.
+func (c *labelColumn) checkPublic() error {
+	if c.Values != nil || c.Kind != attributes.Category && c.Kind != attributes.Items {
+		return nil
+	}
+	values := slices.Collect(maps.Keys(c.byValue()))
+	if identifies(c.Name, values, c.named) {
+		return fmt.Errorf("the values of labels are published, and the column %q seems to hold names of people, addresses or dates: %s, or name the values that anybody may know with %s",
+			c.Name, c.leaveOut(), c.flag("values", "A,B"))
+	}
+	if n := len(values); c.starred && c.Kind == attributes.Category && n > mostLevels && n <= attributes.MaxIndicators && countNumbers(values) <= mostLevels && !labelName.MatchString(plain(c.Name)) {
+		return fmt.Errorf("the values of labels are published, and the column %q has %d different ones, which may be names: %s, or add --label %s if anybody may know them",
+			c.Name, n, c.leaveOut(), terminal.Quote(c.Name))
+	}
+	return nil
+}
+
+// guessValues refuses those that look like measurements, identifiers or free text. separator is that between the table's columns.
+func (c *labelColumn) guessValues(separator string) error {
+	images := c.byValue()
 	declared, values := c.Values != nil, slices.Clone(c.Values)
 	if !declared {
 		values = slices.SortedFunc(maps.Keys(images), table.CompareNatural)
 	}
-	numbers := slices.DeleteFunc(slices.Clone(values), func(value string) bool { _, ok := cells.Number(value); return !ok })
-	switch {
+	if filled := c.with(func(cell string) bool { return cell != "" }); c.starred && filled != nil && c.Kind == attributes.Binary {
+		c.guesses = append(c.guesses, Guess{Column: c.Name, What: "cells that are not empty", Remedy: c.leaveOut() + ", or add --label " + terminal.Quote(c.Name), Images: filled})
+	}
+	switch numbers := countNumbers(values); {
 	case declared:
 		c.Other = cmp.Or(c.Other, attributes.UnknownWord) // whether or not there are others
 	case c.Kind == attributes.Binned:
-		return nil
+		return c.guessNotation(separator)
 	case c.Kind == attributes.Binary:
 		return c.guessSpelling()
-	case c.Kind == attributes.Category && len(numbers) > mostLevels && !isUnitColumn(c.Name):
-		return fmt.Errorf("the column %q has %d different numbers: declare the edges of a few bins, as in %s", c.Name, len(numbers), c.flag("bins", "40,60"))
+	case c.Kind == attributes.Category && numbers > mostLevels && !isUnitColumn(c.Name):
+		return fmt.Errorf("the column %q has %d different numbers: declare the edges of a few bins, as in %s, or %s", c.Name, numbers, c.flag("bins", "40,60"), c.leaveOut())
 	case isUnitColumn(c.Name), len(values) > attributes.MaxIndicators, ArePeople(values, FewOfAPerson*len(values)),
-		slices.ContainsFunc(values, func(value string) bool { return len(value) > longName }):
-		return fmt.Errorf("the values of labels are published, and the column %q seems to hold identifiers or free text: leave it out, give it to --unit-column if it names people, or name the values that anybody may know with %s",
-			c.Name, c.flag("values", "A,B"))
+		slices.ContainsFunc(values, func(value string) bool { return len(value) > longName || imageEnding.MatchString(value) }):
+		remedy := c.leaveOut()
+		if !c.grouped {
+			remedy += ", give it to --unit-column if it names people"
+		}
+		return fmt.Errorf("the values of labels are published, and the column %q seems to hold identifiers or free text: %s, or name the values that anybody may know with %s%s",
+			c.Name, remedy, c.flag("values", "A,B"), c.orList(values))
 	default:
+		more := c.orList(values)
+		if c.Kind == attributes.Category && numbers > 2 && 2*numbers > len(values) {
+			more = "; if they are measurements, say " + c.flag("bins", "40,60")
+		}
 		for _, value := range values {
-			c.publish(fmt.Sprintf("%q", value), images[value])
+			c.publish(fmt.Sprintf("%q", value), images[value], more)
 		}
 	}
 	if i := slices.IndexFunc(values, noItem.MatchString); i >= 0 && c.Kind == attributes.Items {
 		c.None = values[i]
-		values = slices.Delete(values, i, i+1)
+		values = slices.DeleteFunc(values, func(value string) bool { return cells.Fold(value) == cells.Fold(c.None) })
 	}
 	for _, meaning := range []string{c.Empty, c.Uncertain, c.Other} {
 		if c.Kind == attributes.Category && meaning != "" && meaning != attributes.UnknownWord && !slices.Contains(values, meaning) {
 			values = append(values, meaning)
 		}
 	}
-	c.Values = values
+	if c.Values = values; c.Kind == attributes.Category && len(values) == 1 {
+		more := ""
+		if c.images[""] != nil && !isNo(c.Empty) {
+			more = " or, if its empty cells mean no, say " + c.flag("empty", "no")
+		}
+		return fmt.Errorf("the column %q has one value, so it tells no images apart: %s%s", c.Name, c.leaveOut(), more)
+	}
 	return nil
 }
 
 // guessSpelling declares both no and yes, so that the config does not tell whether a rare finding occurs.
+// Of several spellings it takes the first in a fixed order, so that one cell can only raise a question.
 func (c *labelColumn) guessSpelling() error {
-	if c.Values = []string{"0", "1"}; c.images["-1"] != nil && c.Uncertain == "" {
-		remedy := fmt.Sprintf("say --uncertain unknown if -1 is uncertain, or %s if it means no", c.flag("values", "-1,1"))
-		if c.signed() {
-			if c.Values[0] = "-1"; c.with(cells.Empty) != nil {
-				return fmt.Errorf("the column %q has -1 and empty cells, but no 0: %s", c.Name, remedy)
-			}
-		}
-		c.guesses = append(c.guesses, Guess{Column: c.Name, What: c.Values[0], Remedy: remedy, Images: c.images[c.Values[0]]})
+	if c.yes != "" {
+		c.Values = []string{"no", c.yes}
+		c.guesses = append(c.guesses, Guess{Column: c.Name, What: fmt.Sprintf("%q", c.yes), Remedy: "say " + c.flag("values", c.yes) + " " + c.flag("empty", "no") + " if anybody may know that",
+			Images: c.with(func(cell string) bool { return !c.unknown(cell) })})
 		return nil
+	}
+	if c.Values = []string{"0", "1"}; c.hasMinusOne() {
+		remedy := fmt.Sprintf("say --uncertain unknown if -1 is uncertain, or %s if it means no", c.flag("values", "-1,1"))
+		if !c.signed() {
+			c.guesses = append(c.guesses, Guess{Column: c.Name, What: "0", Remedy: remedy, Images: c.with(isNo)})
+		} else if c.with(cells.Empty) != nil {
+			return fmt.Errorf("the column %q has -1 and empty cells, but no 0: %s", c.Name, remedy)
+		} else {
+			c.Values[0], c.guesses = "-1", append(c.guesses, Guess{Column: c.Name, What: "-1", Remedy: remedy, Images: c.images["-1"]})
+			return nil
+		}
 	}
 	title := func(word string) string { return strings.ToUpper(word[:1]) + word[1:] }
 	for _, pair := range attributes.Spellings[1:] {
@@ -191,7 +289,7 @@ func (c *labelColumn) guessSpelling() error {
 			no, yes := spell(pair[0]), spell(pair[1])
 			if images := slices.Concat(c.images[no], c.images[yes]); len(images) > 0 {
 				c.Values = []string{no, yes}
-				c.publish(fmt.Sprintf("%q or %q", no, yes), images)
+				c.publish(fmt.Sprintf("%q or %q", no, yes), images, "")
 				return nil
 			}
 		}
@@ -199,12 +297,30 @@ func (c *labelColumn) guessSpelling() error {
 	return nil
 }
 
-func (c *labelColumn) remarks() (all []string) {
+func (c *labelColumn) remarks() (remarks []string) {
 	if c.Kind == attributes.Items && c.None+c.Empty == "" && c.images[""] != nil {
-		all = append(all, fmt.Sprintf("the empty cells of %q are read as unknown: say %s if they mean that no item applies", c.Name, c.flag("empty", "no")))
+		remarks = append(remarks, fmt.Sprintf("the empty cells of %q are read as unknown: say %s if they mean that no item applies", c.Name, c.flag("empty", "no")))
 	}
 	if c.Kind != attributes.Binary {
-		all = append(all, alike("value", "values", c.Values)...)
+		remarks = append(remarks, alike("value", "values", c.Values)...)
 	}
-	return all
+	strict := c.Column
+	strict.Other = ""
+	parser, images := cells.NewParser(strict, table.Version), c.byValue()
+	var others []string
+	for _, value := range slices.SortedFunc(maps.Keys(images), table.CompareNatural) {
+		if parser.Parse(value) == nil {
+			others = append(others, fmt.Sprintf("%q (%s)", value, terminal.Count(len(images[value]), "image")))
+		}
+	}
+	switch list := layout.Joined(others); {
+	case others == nil:
+	case c.Other == "":
+		remarks = append(remarks, fmt.Sprintf("the column %q has cells that fit no single bin, %s: correct them, move an edge, or say %s", c.Name, list, c.flag("other", attributes.UnknownWord)))
+	case c.Kind == attributes.Items:
+		remarks = append(remarks, fmt.Sprintf("the column %q has undeclared items, which are left out: %s", c.Name, list))
+	default:
+		remarks = append(remarks, fmt.Sprintf("the column %q has undeclared values, which are read as %s: %s", c.Name, c.Other, list))
+	}
+	return remarks
 }

@@ -48,13 +48,21 @@ func (p *Proposal) judgeNumbers(classes []string) {
 			numbers++
 		}
 	}
-	if spec := p.Layout.Table; spec.Label != "" && numbers > mostLevels && (fractions || measureName.MatchString(plain(spec.Label))) {
-		p.OfClasses = fmt.Sprintf("the column %q of %s has %d different numbers, which look like measurements and not classes: declare the edges of a few ranges, as in --label %s --bins %s; if they are classes, name each with --class",
-			spec.Label, spec.File, numbers, terminal.Quote(spec.Label), terminal.Quote(spec.Label+"=40,60"))
+	spec := p.Layout.Table
+	measured, remedy := measureName.MatchString(plain(spec.Label)), "--bins "+terminal.Quote(spec.Label+"=40,60")
+	if p.given.Labels.Columns == nil {
+		remedy = "--label " + terminal.Quote(spec.Label) + " " + remedy
+	}
+	if measured && numbers > 2 && numbers <= mostLevels && !p.given.Classes {
+		p.Remarks = append(p.Remarks, fmt.Sprintf("each number in the column %q is a class of its own: %s joins them into ranges", spec.Label, remedy))
+	}
+	if spec.Label != "" && numbers > mostLevels && (fractions || measured) {
+		p.OfClasses = fmt.Sprintf("the column %q of %s has %d different numbers, which look like measurements and not classes: declare the edges of a few ranges, as in %s; if they are classes, name each with --class",
+			spec.Label, spec.File, numbers, remedy)
 	}
 }
 
 // mostLevels is how many doses or grades a study may plausibly have.
 const mostLevels = 12
 
-var measureName = regexp.MustCompile(`^(bone|patient)?age|weight|height|length|size|area|volume|diameter|count$|price|score|percent|years|months|days`)
+var measureName = regexp.MustCompile(`^(bone|patient|anchor|gestational)?age|^alter$|^bmi$|depth|thickness|weight|height|length|size|area|volume|diameter|count$|price|score|percent|years|months|days`)

@@ -72,14 +72,16 @@ func (g Grouping) peopleInTables(y layout.Layout, dir string, l *layout.Listing)
 		paths[i] = path.Join(l.Root, paths[i])
 	}
 	tables := slices.DeleteFunc(tablesOf(t.ReadableFiles()), func(file string) bool {
-		return file == y.Table.File || !datadir.IsTable(file) && !slices.Contains([]string{".json", ".parquet"}, path.Ext(file))
+		return y.Reads(file) || !datadir.IsTable(file) && !slices.Contains([]string{".json", ".parquet"}, path.Ext(file))
 	})
 	specs := []layout.Table{y.Table}
 	for _, file := range tables[:min(len(tables), maxTables)] {
 		specs = append(specs, layout.Table{File: file})
 	}
 	for _, spec := range specs {
-		rows, err := layout.OpenTable(t, spec.Format(spec.File))
+		y.Table = spec
+		rows, err := y.OpenLabels(t)
+		y.Join = nil // they belong to the first
 		if err != nil {
 			continue
 		}

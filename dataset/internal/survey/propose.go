@@ -2,6 +2,7 @@
 package survey
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -33,6 +34,7 @@ type Proposal struct {
 
 	given      Given
 	lacksLabel bool // its table has no column of the name given
+	isText     bool // its table is no workbook
 }
 
 // Given is what the owner has said beside the layout.
@@ -114,6 +116,9 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 	if err != nil {
 		return nil, err
 	}
+	if known.Paths != "" && known.Table != (layout.Table{}) {
+		return nil, errors.New("--paths takes the classes from the images' paths, and --table, --label, --image and --sheet are for a table: leave out one or the other")
+	}
 	masks, doubtful := masksOf(all)
 	if p.declareNNUNet(all); p.Layout.Paths != "" {
 		masks = sparingClasses(masks, t, p.Layout)
@@ -139,6 +144,10 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 		}
 	}
 	p.nameUnused(t, unignored(t, all), known)
+	if masks = append(masks, slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) })...); len(masks) > 0 {
+		p.Remarks = append(p.Remarks, fmt.Sprintf("the masks in %s are set aside: the synthetic images will come without masks", layout.Joined(layout.Quoted(masks))))
+	}
+	p.Remarks = append(p.Remarks, withoutEffect(t, known)...)
 	return p, nil
 }
 
@@ -180,6 +189,9 @@ func proposeClasses(t datadir.Dir, p *Proposal, all []datadir.File) error {
 	}
 	if found, err := proposeTable(t, p, all, tables); found || err != nil {
 		return err
+	}
+	if p.Layout.Table != (layout.Table{}) {
+		return fmt.Errorf("--label, --image and --sheet are for a table that names the images, and %s has none: put one there, or leave them out if the folders are the classes", t.Where)
 	}
 	if split.Train != "." {
 		p.Layout.Split = split
@@ -297,17 +309,27 @@ func (p *Proposal) checkFolders(s shape) {
 		return
 	}
 	p.Layout.Paths = "*/*"
-	p.ask("%d folders may be people and no classes, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say --paths '*/*' --unit-folder 1 (data.paths, data.unit_folder): all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0])
+	remedy := "--paths '*/*' --unit-folder 1 (data.paths, data.unit_folder)"
+	if p.given.UnitFolder == 1 {
+		remedy = "--paths '*/*' (data.paths)"
+	}
+	p.ask("%d folders may be people and no classes, such as %q: the names of classes are published, and those of people must not be. If each is a person or an object of its own, say %s: all images are of one class then, and those of a folder belong together. If each is a class, say --paths 'CLASS/*'", len(names), names[0], remedy)
 }
 
 // AlikeClasses tells of classes that are likely one.
 func AlikeClasses(names []string) []string { return alike("class", "classes", names) }
 
+// Such signs set ER+ apart from ER-, and <5 from >5.
+var (
+	meaningfulSign = regexp.MustCompile(`[-−+±<>≤≥]`)
+	innerHyphen    = regexp.MustCompile(`([\pL\d]) ?- ?([\pL\d])`)
+)
+
 func alike(singular, plural string, names []string) (remarks []string) {
 	known := map[string]string{}
 	for _, name := range names {
-		key := table.Fold(name)
-		if other, ok := known[key]; ok && key != "" {
+		key := table.Fold(name) + strings.Join(meaningfulSign.FindAllString(innerHyphen.ReplaceAllString(name, "$1$2"), -1), "")
+		if other, ok := known[key]; ok && table.Fold(name) != "" {
 			remarks = append(remarks, fmt.Sprintf("the %s %q and %q differ in capitals, spaces or signs only: if they are the same %s, give them one name", plural, other, name, singular))
 		}
 		known[key] = name
@@ -471,14 +493,17 @@ func nested(t datadir.Dir, p *Proposal, s shape) error {
 	default:
 		p.Layout.Paths = "CLASS/**"
 	}
-	if s.deepest > 2 {
-		units = "" // folders of people lie at several heights
+	if s.deepest > 2 || units == fmt.Sprint(" --unit-folder ", p.given.UnitFolder) {
+		units = "" // folders of people lie at several heights, or it is given
 	}
-	another := ""
+	another, ofUnits := "", ""
+	if p.given.UnitFolder == 0 {
+		ofUnits = ". If folders are people or objects, whose images belong together, --unit-folder (data.unit_folder) says so: 1 for those that the images lie in, 2 for the ones above"
+	}
 	if p.given.UnitFolder == 0 || !outerUnits && !secondUnits {
 		another = fmt.Sprintf("; another way is '%s'", other(p.Layout.Paths))
 	}
-	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths). If folders are people or objects, whose images belong together, --unit-folder (data.unit_folder) says so: 1 for those that the images lie in, 2 for the ones above", path.Dir(s.images[0]), p.Layout.Paths, units, another)
+	p.ask("folders within folders, such as %s: say which are the classes, whose names are published, likely with --paths '%s'%s%s (data.paths)%s", path.Dir(s.images[0]), p.Layout.Paths, units, another, ofUnits)
 	return nil
 }
 

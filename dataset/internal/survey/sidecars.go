@@ -70,6 +70,12 @@ func masksOf(all []datadir.File) (patterns, doubtful []string) {
 	return slices.Sorted(maps.Keys(found)), doubtful
 }
 
+// namesMasks reports whether a pattern of data.ignore is called after masks.
+func namesMasks(pattern string) bool {
+	name := strings.Trim(pattern, "*")
+	return onlyMasks.MatchString(name) || maskFile.MatchString("a"+layout.Stem(name))
+}
+
 // tellingFolder is the name of a file's folder, or of one further up that holds only masks, as in Masks/CLASS.
 func tellingFolder(file string) string {
 	for dir := path.Dir(file); dir != "." && !imagesFolder.MatchString(path.Base(dir)); dir = path.Dir(dir) {

@@ -33,7 +33,7 @@ func tablesOf(all []datadir.File) (tables []string) {
 	return tables
 }
 
-var maybeTable = regexp.MustCompile(`(?i)\.(json|txt|lst|parquet|xls|ods|xml)$`)
+var maybeTable = regexp.MustCompile(`(?i)\.(json|txt|lst|parquet|xls|ods|xml)(\.gz)?$`)
 
 // maxTables is how many tables are tried.
 const maxTables = 100
@@ -53,10 +53,15 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	s := tableSurvey{Dir: t, known: p.Layout, tables: tables[:min(len(tables), maxTables)]}
 	s.images = slices.DeleteFunc(slices.Clone(all), func(f datadir.File) bool { return !datadir.MayBeImage(f.Path) })
 	s.hasTrain = slices.ContainsFunc(s.folderNames(), layout.TrainFolder.MatchString)
+	if s.known.Table.Version = table.Version; len(s.known.Join) > 0 {
+		if err := s.arrangeTables(p); err != nil {
+			return false, fmt.Errorf("%s: %w", t.Where, err)
+		}
+	}
 	tables = slices.DeleteFunc(slices.Clone(s.tables), func(file string) bool {
 		return slices.Contains(p.Layout.Split.TestTables, file) || noLabelTable.MatchString(path.Base(file)) || slices.ContainsFunc(strings.Split(path.Dir(file), "/"), s.heldOut)
 	})
-	if given := p.Layout.Table.File; given != "" {
+	if given := s.known.Table.File; given != "" {
 		tables = []string{path.Clean(strings.ReplaceAll(given, `\`, "/"))}
 	}
 	var sensible []*Proposal
@@ -65,7 +70,7 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 		one, note := s.try(file)
 		if one != nil {
 			sensible = append(sensible, one)
-		} else if datadir.IsTable(file) || p.Layout.Table.File != "" {
+		} else if datadir.IsTable(file) || p.Layout.Table != (layout.Table{}) && !datadir.IsBoilerplate(file) {
 			notes = append(notes, note)
 		}
 	}
@@ -84,7 +89,7 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 			return true, nil
 		}
 		if notes != nil {
-			return false, fmt.Errorf("%s has no folder for each class, and no table that gives the images classes: %s; say with --table and --label (data.table) where the classes stand", t.Where, strings.Join(notes, "; "))
+			return false, fmt.Errorf("%s has no folder for each class, and no table that gives the images classes: %s%s", t.Where, strings.Join(notes, "; "), s.adviceOnTables())
 		}
 		return false, nil
 	case 1:
@@ -98,6 +103,9 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	one := sensible[0]
 	p.Layout.Table, p.Layout.Split, p.Classes = one.Layout.Table, one.Layout.Split, one.Classes
 	p.Questions, p.Remarks = append(p.Questions, one.Questions...), append(p.Remarks, one.Remarks...)
+	if sheet := s.known.Table.Sheet; sheet != "" && one.isText {
+		p.ask("--sheet is for a workbook, which %s is not: leave it out", p.Layout.Table.File)
+	}
 	s.findTestTables(p)
 	s.askAboutFolders(p)
 	if err := s.proposeLabels(p); err != nil {
@@ -105,6 +113,19 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	}
 	s.settle(p)
 	return true, nil
+}
+
+// adviceOnTables names the flags that the owner has not given yet.
+func (s tableSurvey) adviceOnTables() string {
+	switch given := s.known.Table; {
+	case given.File == "" && given.Label == "":
+		return "; say with --table and --label (data.table) where the classes stand"
+	case given.File == "":
+		return "; say with --table (data.table.file) where the labels stand"
+	case given.Label == "":
+		return "; say with --label (data.table.label) where the classes stand"
+	}
+	return ""
 }
 
 // noLabelTable are tables that competitions put beside the one with the labels.
@@ -157,6 +178,9 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 		}
 		var sensible []string
 		for _, facts := range sheets {
+			if facts, err = s.join(facts); err != nil {
+				return nil, fmt.Sprintf("%s: %v", file, err)
+			}
 			if one := facts.propose(s.known.Table); one == nil {
 				note = fmt.Sprintf("%s has no column of classes among %s", file, strings.Join(facts.names(), ", "))
 				if slices.ContainsFunc(facts.names(), func(name string) bool {
@@ -165,6 +189,7 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 					note += " (measurements need a few ranges, as in --label age --bins age=40,60)"
 				}
 			} else {
+				one.isText = facts.source.Sheets == nil
 				facts.mentionBoxes(one, s.known.Table.Label != "")
 				p, sensible = cmp.Or(p, one), append(sensible, facts.spec.Sheet)
 			}
@@ -226,7 +251,11 @@ func (s tableSurvey) readSheet(spec layout.Table, m *layout.Matcher) (*tableFact
 	if f.image, f.rival = rows.Column(spec.Image), -1; spec.Image == "" || f.image < 0 {
 		f.image, f.rival = layout.ImageColumn(rows, m, -1)
 	}
-	f.spec = spec
+	if f.spec = spec; spec.Match == "" {
+		if i := layout.NumberColumn(rows, m, f.image, -1); i >= 0 && (spec.Image == "" || i == f.image) {
+			f.image, f.rival, f.spec.Match, m = i, -1, layout.ByNumber, m.ByNumber()
+		}
+	}
 	if s.findFolderRows(f, m); f.image < 0 {
 		return f, nil
 	}
@@ -246,7 +275,11 @@ var imageEnding = regexp.MustCompile(`(?i)\.(png|jpe?g|tiff?|bmp|webp|gif|dcm|p[
 // training folder, or label those in a held-out one.
 func (s tableSurvey) findTestTables(p *Proposal) {
 	split := &p.Layout.Split
-	find := layout.NewMatcher(layout.Paths(s.images), nil).Find
+	m := layout.NewMatcher(layout.Paths(s.images), nil)
+	if p.Layout.Table.Match == layout.ByNumber {
+		m = m.ByNumber()
+	}
+	find := m.Find
 	if level := p.Layout.Table.Folder; level > 0 {
 		folders := layout.NewFolders(layout.Paths(s.images), level)
 		find = func(cell string) int {
@@ -257,7 +290,7 @@ func (s tableSurvey) findTestTables(p *Proposal) {
 		}
 	}
 	for _, file := range s.tables {
-		if file == p.Layout.Table.File || !isTestTable(file) || s.known.Split.TestTables != nil {
+		if p.Layout.Reads(file) || !isTestTable(file) || s.known.Split.TestTables != nil {
 			continue
 		}
 		rows, column, err := layout.OpenTestTable(s.Dir, file, p.Layout.Table)
@@ -312,7 +345,7 @@ func (s tableSurvey) askAboutFolders(p *Proposal) {
 func (s tableSurvey) bestListing(y layout.Layout, classes []string) (best *layout.Listing, match string, _ error) {
 	most := -1
 	rules := []string{layout.ByPath, layout.ByName}
-	if rule := s.known.Table.Match; rule != "" || y.Table.Folder > 0 {
+	if rule := y.Table.Match; rule != "" || y.Table.Folder > 0 {
 		rules = []string{rule}
 	}
 	for _, y.Table.Match = range rules {

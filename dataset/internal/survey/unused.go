@@ -3,6 +3,7 @@ package survey
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"maps"
 	"path"
 	"regexp"
@@ -28,7 +29,7 @@ func unusedOf(y layout.Layout, all []datadir.File) unusedFiles {
 	for _, f := range all {
 		dir := path.Dir(f.Path)
 		switch image := datadir.MayBeImage(f.Path); {
-		case archive.IsArchive(f.Path) && f.Path != y.Table.File && !strings.EqualFold(path.Ext(f.Path), ".parquet"), !image && archive.RemedyFor(f.Path) != "":
+		case archive.IsArchive(f.Path) && !y.Reads(f.Path) && !strings.EqualFold(path.Ext(f.Path), ".parquet"), !image && archive.RemedyFor(f.Path) != "":
 			u.archives = append(u.archives, f.Path)
 		case !image || s.HeldOut(dir):
 		case dir == "." && train != ".", dir == train && y.Table.File == "" && y.Paths == "":
@@ -41,7 +42,7 @@ func unusedOf(y layout.Layout, all []datadir.File) unusedFiles {
 		}
 	}
 	for _, file := range tablesOf(all) {
-		read := file == y.Table.File || slices.Contains(s.TestTables, file) || s.HeldOut(path.Dir(file))
+		read := y.Reads(file) || slices.Contains(s.TestTables, file) || s.HeldOut(path.Dir(file))
 		if !read && !datadir.IsBoilerplate(file) {
 			u.tables = append(u.tables, file)
 		}
@@ -100,6 +101,28 @@ func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.La
 	}
 }
 
+// withoutEffect names what the owner has said of files that are not there.
+func withoutEffect(t datadir.Dir, known layout.Layout) (remarks []string) {
+	if mounted, ok := t.FS.(archive.FS); ok { // it does not hold what is ignored
+		if known.Archives != "" && len(mounted.Archives) == 0 {
+			return []string{"--archives has no effect, since there is no archive"}
+		}
+		return nil
+	}
+	if len(known.Ignore) == 0 {
+		return nil
+	}
+	t.Ignore = nil
+	all := t.ReadableFiles()
+	for _, pattern := range known.Ignore {
+		t.Ignore = []string{pattern}
+		if _, err := fs.Stat(t, pattern); err != nil && !slices.ContainsFunc(all, func(f datadir.File) bool { return slices.ContainsFunc(strings.Split(f.Path, "/"), t.Ignores) }) {
+			remarks = append(remarks, fmt.Sprintf("--ignore %s has no effect, since no file or folder is called so", terminal.Quote(pattern)))
+		}
+	}
+	return remarks
+}
+
 // Unused tells the owner of a run which images it does not read, and of rows that it reads though
 // their table holds them out.
 func Unused(y layout.Layout, dir string) (remarks []string) {
@@ -119,8 +142,9 @@ func Unused(y layout.Layout, dir string) (remarks []string) {
 	if len(y.Split.Test) > 0 {
 		return append(remarks, "held out, and not trained on: the images in "+layout.Joined(layout.Quoted(y.Split.Test)))
 	}
-	if rows, err := layout.OpenTable(t, y.Table.Format(y.Table.File)); err == nil {
+	if rows, err := y.OpenLabels(t); err == nil {
 		if facts, err := countValues(rows); err == nil {
+			facts.joins = y.Join
 			if column, values := facts.splitColumn(y.Table.Label); values != nil {
 				remarks = append(remarks, fmt.Sprintf("images are trained on that %s marks %s in its column %q: hold them out with data.split.test_column and test_values",
 					y.Table.File, layout.Joined(layout.Quoted(values)), facts.columns[column].name))

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/readers"
 )
@@ -31,7 +33,7 @@ func parseExcel(content []byte, f Format) (*Table, error) {
 				yield(Row{}, &Error{line, NotExcel})
 				return
 			}
-			if slices.ContainsFunc(cells.Shown, isValue) && !yield(sheetRow(line, cells), nil) {
+			if slices.ContainsFunc(cells.Shown, isValue) && !yield(sheetRow(line, cells, f.Version), nil) {
 				return
 			}
 		}
@@ -46,7 +48,7 @@ func parseExcel(content []byte, f Format) (*Table, error) {
 }
 
 // sheetRow has the cells as they are displayed, but for numbers that the display rounds.
-func sheetRow(line int, c readers.Cells) Row {
+func sheetRow(line int, c readers.Cells, version int) Row {
 	for i := range min(len(c.Shown), len(c.Raw)) {
 		x, err := strconv.ParseFloat(c.Raw[i], 64)
 		if err != nil || c.Shown[i] == c.Raw[i] {
@@ -59,12 +61,37 @@ func sheetRow(line int, c readers.Cells) Row {
 		c.Raw[i] = strconv.FormatFloat(x, format, -1, 64)
 		if Rounded(c.Shown[i]) {
 			c.Shown[i] = c.Raw[i]
+		} else if version >= Version {
+			c.Shown[i] = exactly(c.Shown[i], x)
 		}
 	}
 	return Row{line, c.Shown, c.Raw}
 }
 
-// parseParquet reads the columns of plain values.
+// displayed is one number amid text, unlike a date or a time.
+var displayed = regexp.MustCompile(`^(\D*?)(\d[\d,]*(?:\.\d*)?|\.\d+)(E[-+]\d+|(?: +\d+)?/\d+)?(\D*)$`)
+
+// exactly is a cell as it is displayed, unless that rounds, groups or scales its number, or hides its sign.
+func exactly(shown string, x float64) string {
+	m := displayed.FindStringSubmatch(strings.TrimSpace(shown))
+	if m == nil || month.MatchString(shown) || strings.Contains(m[3], "/") && x > 1000 {
+		return shown
+	}
+	symbol := ""
+	if strings.Contains(m[4], "%") {
+		x, symbol = 100*x, "%"
+	}
+	x, _ = strconv.ParseFloat(strconv.FormatFloat(x, 'e', 14, 64), 64) // the 15 digits that Excel keeps
+	y, err := strconv.ParseFloat(m[2], 64)
+	if year := err == nil && y >= 1900 && x > 2*y; year || err == nil && m[3] == "" && y == math.Abs(x) && (x >= 0 || strings.Contains(m[1], "-")) {
+		return shown
+	}
+	return strconv.FormatFloat(x, 'f', -1, 64) + symbol
+}
+
+var month = regexp.MustCompile(`(?i)jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|\d ?[ap]m`)
+
+// parseParquet reads the columns of plain values, and of lists of such.
 func parseParquet(content []byte) (*Table, error) {
 	if readers.Parquet == nil {
 		return nil, &Error{0, noReader}

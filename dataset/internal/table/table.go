@@ -4,6 +4,7 @@ package table
 import (
 	"bytes"
 	"cmp"
+	"compress/gzip"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
@@ -56,7 +57,11 @@ type Format struct {
 	// Separator parts the columns of a text without a header; "" is a comma. A space parts a
 	// line once, before its last word, since paths may hold spaces.
 	Separator string
+	Version   int // data.table.version
 }
+
+// Version is the latest way to read cells. Before it, a workbook's numbers were rounded as they are displayed.
+const Version = 2
 
 // Error is what is wrong with a table. It holds no text of the file, which may name
 // people.
@@ -81,9 +86,11 @@ const (
 	NotText         = `it is not text in UTF-8: save it as "CSV UTF-8" in the spreadsheet, or with the encoding UTF-8 in an editor`
 	OldExcel        = "it is a workbook of Excel 2003 or earlier: save it as .xlsx or as CSV UTF-8"
 	NoSheet         = "it has no such sheet (data.table.sheet)"
+	notGzip         = "it is a damaged gzip file"
+	compressed      = "it is compressed with bzip2, xz or zstd: unpack it, or pack it with gzip"
 	NotParquet      = "it is a damaged Parquet file"
 	noReader        = "it is a workbook or Parquet, which this program was built without (package dataset/formats): save it as CSV UTF-8"
-	NotExcel        = "it is an archive or a damaged workbook: save the table as .xlsx or as CSV UTF-8"
+	NotExcel        = "it is an archive or a damaged workbook: unpack it, or save the table as .xlsx or as CSV UTF-8"
 	BadQuotes       = "a quotation mark stands where none can: a value with one in it stands between quotation marks, and its own are doubled"
 	ExtraFields     = "the line has more values than the first line has names; a value with a separator in it stands between quotation marks"
 	NoRows          = `it is JSON without rows, such as [{"file_name": "1.png", "label": "cat"}] or {"1.png": "cat"}`
@@ -94,6 +101,10 @@ const (
 // Read reads a whole file, whose rows are then parsed one by one.
 func Read(file io.Reader, f Format) (*Table, error) {
 	content, err := io.ReadAll(io.LimitReader(file, MaxBytes+1))
+	if err == nil && bytes.HasPrefix(content, []byte("\x1f\x8b")) {
+		content, err = gunzip(content)
+		f.Name = strings.TrimSuffix(strings.ToLower(f.Name), ".gz")
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -101,6 +112,8 @@ func Read(file io.Reader, f Format) (*Table, error) {
 		return nil, &Error{0, TooLong}
 	case bytes.HasPrefix(content, []byte("PK\x03\x04")):
 		return parseExcel(content, f)
+	case slices.ContainsFunc([]string{"BZh91AY&SY", "\xfd7zXZ", "\x28\xb5\x2f\xfd"}, func(magic string) bool { return bytes.HasPrefix(content, []byte(magic)) }):
+		return nil, &Error{0, compressed}
 	case bytes.HasPrefix(content, []byte("\xd0\xcf\x11\xe0")):
 		return nil, &Error{0, OldExcel}
 	case bytes.HasPrefix(content, []byte("PAR1")) && bytes.HasSuffix(content, []byte("PAR1")):
@@ -123,6 +136,17 @@ func Read(file io.Reader, f Format) (*Table, error) {
 		return parseList(text), nil
 	}
 	return parseCSV(text, f)
+}
+
+func gunzip(packed []byte) (content []byte, _ error) {
+	z, err := gzip.NewReader(bytes.NewReader(packed))
+	if err == nil {
+		content, err = io.ReadAll(io.LimitReader(z, MaxBytes+1))
+	}
+	if err != nil {
+		return nil, &Error{0, notGzip}
+	}
+	return content, nil
 }
 
 // utf8Text takes the mark before a text away and knows UTF-16, too, which spreadsheets

@@ -48,7 +48,7 @@ func (d *draft) readOff() string {
 		name    string
 		written bool
 	}{
-		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"attributes", d.found.Attributes != nil}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
+		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"join", y.Join != nil}, {"attributes", d.found.Attributes != nil}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
 	} {
 		if k.written {
 			keys = append(keys, k.name)

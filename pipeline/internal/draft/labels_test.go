@@ -35,10 +35,10 @@ func withLabels(columns ...string) Options {
 // Whatever one patient's cell holds, the labels are declared alike, or the owner is asked.
 func TestOnePatientDecidesNoLabel(t *testing.T) {
 	dir, label := labelledFolder(t)
-	for _, usual := range [][2]string{{"0", "1"}, {"-1", "1"}, {"1", ""}, {"blue", "light blue"}, {"red", "red|blue"}} {
+	for _, usual := range [][2]string{{"0", "1"}, {"-1", "1"}, {"1", ""}, {"blue", "light blue"}, {"red", "red|blue"}, {"No", "Yes"}, {"x", ""}, {"['a']", "[]"}} {
 		for _, columns := range [][]string{{"x"}, {"dx", "x"}} {
 			declare := func(odd string) (string, error) {
-				label("x", func(p int) string { return map[bool]string{true: odd, false: usual[p%2]}[p == 0] })
+				label("x", func(p int) string { return map[bool]string{true: `"` + odd + `"`, false: usual[p%2]}[p == 0] })
 				d, err := survey(dir, withLabels(columns...))
 				if err != nil {
 					return "", err
@@ -47,7 +47,7 @@ func TestOnePatientDecidesNoLabel(t *testing.T) {
 			}
 			want, err := declare(usual[0])
 			must(t, err)
-			for _, odd := range []string{"", "0", "-1", "Yes", "light", "blue", "0|1", "No Finding"} {
+			for _, odd := range []string{"", "0", "-1", "Yes", "light", "blue", "0|1", "No Finding", "no", "YES", "X", "Blue", "('a', 'b')", "red\tblue"} {
 				if got, err := declare(odd); err == nil && got != want {
 					t.Errorf("%q among %q turns %s into %s", odd, usual, want, got)
 				}

@@ -179,7 +179,7 @@ func (d *draft) aboutSizes(box, canvas [2]int) (notes []string) {
 	}
 	side, onPixels := max(canvas[0], canvas[1]), d.base.Autoencoder == nil
 	sharper := "crop them to what matters"
-	if size := d.fittingSize(usualSize); size > side && d.enlarges() && d.Hours == 0 {
+	if size := d.fittingSize(usualSize); size > side && d.enlarges() && d.Hours == 0 && d.Resize == [2]int{} {
 		sharper += fmt.Sprintf(", or give --size %d, which takes a few times as long", size)
 	}
 	note(func(from, to [2]int) bool { return max(from[0], from[1]) > 2*max(to[0], to[1]) }, "lose much detail", sharper)

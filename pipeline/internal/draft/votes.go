@@ -2,6 +2,7 @@ package draft
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
@@ -63,8 +64,12 @@ func (d *draft) askOfClasses() string {
 		return ""
 	}
 	if d.unitsAreClasses() {
-		return fmt.Sprintf("most classes, such as %q, hold a single unit, so their names would publish who the units are. Take the classes from another folder or column, "+
-			"for example with --paths 'CLASS/*/*' --unit-folder 1. If anybody may know the names, declare each with --class NAME, or all with --skip-checks %s", d.found.Classes[0], config.CheckUnitNames)
+		example := ", for example with --paths 'CLASS/*/*' --unit-folder 1"
+		if d.found.Table.File != "" || d.Known.Paths == "CLASS/*/*" {
+			example = ""
+		}
+		return fmt.Sprintf("most classes, such as %q, hold a single unit, so their names would publish who the units are. Take the classes from another folder or column%s. "+
+			"If anybody may know the names, declare each with --class NAME, or all with --skip-checks %s", d.found.Classes[0], example, config.CheckUnitNames)
 	}
 	few := d.few()
 	if d.found.Words { // typed labels are more likely to be about one person than folders are
@@ -82,6 +87,12 @@ func (d *draft) askOfClasses() string {
 	if len(odd) > maxListed {
 		odd = append(odd[:maxListed], fmt.Sprintf("and %d more", len(odd)-maxListed))
 	}
+	bins := ""
+	if numbers := slices.DeleteFunc(slices.Clone(d.found.Classes), notNumeric); d.found.Table.Label != "" && len(numbers) > 2 && 2*len(numbers) > len(d.found.Classes) {
+		bins = ". If they are measurements, such as ages, declare the edges of a few ranges with --bins " + terminal.Quote(d.found.Table.Label+"=40,60")
+	}
 	return fmt.Sprintf("the names of classes are published, and these are rare or long, so they may tell of one person: %s. Name each class that anybody may know with --class NAME. "+
-		"Relabel the images of the others or move them away; where a table or data.paths labels them, data.unusable: leave_out skips them", strings.Join(odd, ", "))
+		"Relabel the images of the others or move them away; where a table or data.paths labels them, data.unusable: leave_out skips them%s", strings.Join(odd, ", "), bins)
 }
+
+func notNumeric(name string) bool { return strings.IndexAny(name, "-0123456789") != 0 }

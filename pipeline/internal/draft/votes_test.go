@@ -86,7 +86,7 @@ func TestUnitsAreNoClasses(t *testing.T) {
 	o := Options{Epsilon: 8, Nominal: unsampled, Known: new(dataset.Known)}
 	refuses(t, dir, o, "likely with --paths 'CLASS/*/*' --unit-folder 1")
 	o.UnitFolder = 1
-	refuses(t, dir, o, "likely with --paths 'CLASS/*/*' --unit-folder 1 (data.paths)")
+	refuses(t, dir, o, "likely with --paths 'CLASS/*/*' (data.paths)")
 	refuses(t, filepath.Join(dir, "ill"), o, "may be people and no classes")
 	o.Known.Paths = "*/CLASS/*"
 	refuses(t, dir, o, "their names would publish who the units are")

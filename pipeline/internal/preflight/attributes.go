@@ -50,7 +50,8 @@ func (d Data) absentValues() (warnings []string) {
 			}
 		}
 		remedy := "correct its entry in data.attributes, or leave it out"
-		if a.Kind == attributes.Binary && d.values[j][0] == 0 {
+		if a.Kind == attributes.Binary && d.values[j][0] == 0 &&
+			slices.ContainsFunc(d.Config.Attributes, func(c attributes.Column) bool { return c.Name == a.Name && c.Level(c.Empty) != 0 }) {
 			remedy = "if its empty cells mean no, declare that (--empty no)"
 		}
 		if absent != nil {
