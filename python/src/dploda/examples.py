@@ -29,10 +29,10 @@ RANDOM = ("an item of the data set differs when it is read twice, so an interrup
 class Examples:
     """The images, classes and groups of arrays, a DataFrame, or a torch or Hugging Face data set.
 
-    The constructor reads every item once, and images() a second time.
+    The constructor reads every item once, and images() a second time. earlier is that of label_table.of.
     """
 
-    def __init__(self, data: Any, labels: Any, groups: Any, image_column: str | None, class_names: Sequence[Any]) -> None:
+    def __init__(self, data: Any, labels: Any, groups: Any, image_column: str | None, class_names: Sequence[Any], earlier: bool = False) -> None:
         if isinstance(data, Mapping) or not (hasattr(data, "__len__") and hasattr(data, "__getitem__")):
             raise TypeError(f'a {type(data).__name__} is no sequence of images: pass one split, as data["train"], or a loader\'s .dataset')
         if len(data) == 0:
@@ -59,13 +59,14 @@ class Examples:
             given = [scalar(list(row)) for row in zip(*(label_table.named(columns[name], data, name) for name in label_columns), strict=True)]
         else:
             given = per_image(labels, "labels", data, paths)
-        self.table = label_table.of(given, label_columns or label_table.names_of(labels), classes, self.units())
+        self.table = label_table.of(given, label_columns or label_table.names_of(labels), classes, self.units(), earlier)
         self.classes: list[int] = []
         self.labels_are_names, origins = True, [Origin()] * len(self)
         if self.table is None:
             if len(label_columns) > 1:
                 raise ValueError("these columns are one-hot: pass them as a DataFrame, or leave class_names out")
             given = columns[label_column] if label_column else per_image(classes.from_one_hot_frame(labels), "labels", data, paths)
+            given = [list(label) if isinstance(label, tuple) else label for label in given]
             origins = Origins(own_column, not all(isinstance(label, str) for label in given)).of(data, columns.get(own_column or ""))
             self.classes = classes.indices(given, classes.named_by(labels, given) or origins, separate=label_column is None)
             self.labels_are_names = classes.are_names(given) and len(getattr(labels, "columns", ())) < 2

@@ -1,9 +1,10 @@
 """Retells what the program says of private images without file names, values or counts.
 
-Only the sentences in this file are ever returned, so an unknown message cannot leak.
+Only the sentences in this file are ever returned, with names that the caller gave, so an unknown message cannot leak.
 """
 
 import re
+from collections.abc import Sequence
 
 from dploda.people import COUNT_PEOPLE, IN_NAMES, LESS_THAN_EPSILON
 
@@ -13,6 +14,63 @@ ABOUT_PEOPLE = {
     "several images have the same value": f"a column of a table seems to name people with several images each: {LESS_THAN_EPSILON}. "
                                           f"Pass it as unit_column=, with units= for a second table, {COUNT_PEOPLE}",
     "the array .* is not used": f"an array seems to say whose each image is: {LESS_THAN_EPSILON}. Pass it as unit_array=, {COUNT_PEOPLE}",
+}
+
+DAMAGED = "there are files that are damaged, or no images in a format that is read: remove them, or pass data__unusable=\"leave_out\""
+UNUSABLE = re.compile("files? cannot be used|no image that can be|such files")  # for any reason
+
+# Why a row makes its image unusable. The file is sound then.
+OF_ROWS = {
+    "attributes does not cover|fit no single bin": "a cell is no declared value, or fits no single bin, as >89 beside an edge above 89: correct it, move the edge, or pass other=\"unknown\"",
+    "has no class in the table": "some images have no row in the table, or no class there: give them one, or pass data__unusable=\"leave_out\"",
+    "has two classes in the table|two rows disagree|held out by one row": "two rows of the table disagree about an image: keep one of them",
+    "has a class in the (table|manifest) that|is of no class that": "an image has a class that is not in class_names: declare it, or pass data__unusable=\"leave_out\"",
+    "is of several classes|in the columns of the classes|hold 1 for several classes": "the columns are not one-hot: for several labels an image, pass class_names=None and label=\"*\"",
+    "is called like another image": "a row of the table fits several images: put the folders in front of the names",
+}
+
+OF_LABELS = {
+    "would publish that the column.*--values": "a label has a value that only a few units have, and values are published: name the public ones with values={COLUMN: [...]}",
+    "has empty or uncertain cells": "the first label is unknown for only a few units, which the run would publish: pass empty={COLUMN: \"unknown\"}, or drop those images",
+    "that make it a list": "only a few units make a label a list: correct their cells, or pass separator={COLUMN: SIGN}, with \"none\" if it is no list",
+    "cells that are not empty": "a label is known for only a few units, which its name would publish: leave it out",
+    "would publish that the column.*write bare numbers": "only a few units have a symbol beside a label's numbers: write bare numbers",
+    "identifiers or free text|most values of a label": "a label seems to hold identifiers or free text, which would be published: leave it out, or pass values={COLUMN: [...]}",
+    "names of people, addresses|which may be names": "a label seems to hold names of people, addresses or dates, which would be published: leave it out, or pass values={COLUMN: [...]}",
+    "different numbers|they are measurements|is a class of its own": "a label holds many numbers: pass the edges of a few bins, as bins={COLUMN: [40, 60]}. Coordinates of boxes are no labels",
+    "if the cells are lists": "if a label's cells are lists, pass separator={COLUMN: SIGN}",
+    "numbers with decimal commas, or lists": "a label may hold numbers with decimal commas, or lists: pass bins={COLUMN: [...]} for numbers, or separator={COLUMN: \",\"} for lists",
+    "names of several words": "a label may hold names of several words, or lists: pass separator={COLUMN: \"none\"} for names, or separator={COLUMN: \" \"} for lists",
+    "if 1,250 is": "a label's commas or points may be decimal signs, or mark thousands: pass decimal={COLUMN: \",\"} or \".\"",
+    "marks a missing value": "a label has a number such as -1 or 999 that may mark a missing value: pass missing={COLUMN: [-1]}, or missing={COLUMN: \"NA\"} if it is a measurement",
+    "percentages beside bare": "a label has percentages beside bare fractions: write all of them one way",
+    "edges are in percent": "a label holds percentages, so its edges are in percent too: write 50 for a half",
+    "multi-hot vectors": "a label holds multi-hot vectors as text, or of different lengths: give each place a column",
+    "nested lists or objects|vectors of numbers|as masks or boxes have": "a label holds vectors of numbers, as masks and boxes do, which are not read: leave it out",
+    "have several rows, which differ": "many images have several rows, which differ: pass separator={COLUMN: \"|\"} if each row is one finding, or else keep one row for each image",
+    "if -1 is uncertain": "a label's -1 may mean no or uncertain: pass uncertain=\"unknown\", or values={COLUMN: [-1, 1]}",
+    "columns can be labels|counting each item|values in all": "at most 64 labels with 256 values in all are possible, counting each item of a list: leave some out",
+    "as its label|tells no images apart": "a label has a value without images, or only one value: leave it out or, if its empty cells mean no, pass empty=\"no\"",
+    "has undeclared (items|values)": "a label has values that values= does not name: they count as unknown or, in a list, are left out",
+    "the empty cells of .* are read as unknown": "the empty cells of a list are read as unknown: pass empty={COLUMN: \"no\"} if they mean that no item applies",
+    "differ in capitals, spaces or signs only|differ only in capitals: spell": "two values or names differ only in capitals, spaces or signs: if they mean the same, spell them alike",
+    "names two labels": "two labels, or items of lists, have the same name: rename one",
+    "something is declared of": "a keyword such as bins= names a column that is no label; labels without a name are called \"label\", or \"label_0\" and so on",
+    "takes no other declaration": "the first label is the class, since class_names is given, and takes no keyword such as bins=: leave one of them out",
+    "needs bins if it is binned|needs a separator if|decimal sign or a symbol only": "a label takes either bins= and decimal=, or values= and separator=",
+    "ascending edges": "the edges in bins= must be finite and ascending",
+    "for its empty, uncertain or other cells|so its empty, uncertain": "empty=, uncertain= and other= take \"unknown\" or one of the label's values; for a list, \"unknown\" or \"no\"",
+    "has the value .* twice|control characters|separator within a value": "a label's values must differ, and hold neither control characters nor the separator",
+    "these are rare or long": "some classes are rare or have long names, and names are published: declare those that anybody may know in class_names",
+    "as programs write a missing label": "some labels are missing: pass empty={COLUMN: \"unknown\"} to keep those images, or drop them",
+    "describe boxes|COCO annotations": "the table describes boxes, which are not read: whole images get their labels, and no boxes will come out",
+    "cannot be joined|in its column of the same name": "the tables cannot be joined: give them a key column of the same name, whose other columns of one name agree",
+    "whose cells in its columns count as empty": "a joined table has no row for some images, whose labels in it count as empty",
+    "names no images that are there|none of .* names images": "the table names none of the images: check table= and image=",
+    "are for a table": "label=, image= and sheet= need a table that names the images, and exclude paths=",
+    "it is (not text in UTF-8|compressed|a damaged|an archive or|a workbook of Excel)|a quotation mark stands|more values than the first line":
+        "the table cannot be read: save it as CSV in UTF-8, with a name for each column",
+    "will come without masks": "the masks are set aside: the synthetic images will come without masks",
 }
 
 SENTENCES = {
@@ -37,13 +95,6 @@ SENTENCES = {
     "has no image[,:] so": "a class has no image: correct the labels, or take it out of class_names",
     "fewer than (five|5) ": "a class has fewer than five units, and a finished run proves that it is not empty: join it with another class, or leave it out",
     "the smallest class.*WARNING": "the smallest class has too few units for this ε, and the noise will hide most of what sets it apart",
-    "would publish that the column.*--values": "a label has a value that only a few units have, and values are published: name the public ones with values={COLUMN: [...]}",
-    "has empty or uncertain cells": "the first label is unknown for only a few units, which the run would publish: pass empty={COLUMN: \"unknown\"}, or drop those images",
-    "identifiers or free text|most values of a label": "a label seems to hold identifiers or free text, which would be published: leave it out, or pass values={COLUMN: [...]}",
-    "different numbers": "a label holds many numbers: pass the edges of a few bins, as bins={\"age\": [40, 60]}",
-    "if -1 is uncertain": "a label's -1 may mean no or uncertain: pass uncertain=\"unknown\", or values={COLUMN: [-1, 1]}",
-    "columns can be labels|counting each item|values in all": "at most 64 labels with 256 values in all are possible, counting each item of a list: leave some out",
-    "as its label|tells no images apart": "a label has a value without images, or only one value: leave it out or, if its empty cells mean no, pass empty=\"no\"",
     "hold a single unit": "most classes hold a single unit, so their names would publish who the units are: take classes and groups from different columns",
     "may be people|called like persons": "the classes seem to be people, and their names would be published: say with paths= which folders are the classes",
     "are blank as the run": "the images, or those of a class, are blank as the run would see them: check their range of values, window= and background=",
@@ -53,8 +104,7 @@ SENTENCES = {
     "will be (padded|stretched)": "the images will be padded or stretched to one shape: resize= declares another",
     "colours are lost": "the base is for grey images, so colours are lost",
     "Beyond \\d+ a run is slow": "the size is too large for the base, so the run will be slow and its images poor",
-    "files? cannot be used|no image that can be|is truncated|is damaged|such files|no images of a known kind":
-        "there are files that are damaged, or no images in a format that is read: remove them, or pass data__unusable=\"leave_out\"",
+    "is truncated|is damaged|no images of a known kind": DAMAGED,
     "bits a channel|need a window": "images with more than 8 bits a channel need a window: pass window=, such as \"0..4095\" or \"0.5%..99.5%\"",
     "look like Hounsfield": "the values look like Hounsfield units, and get a window for soft tissue: window=\"-1350..150\" is for lungs, \"-450..1050\" for bone",
     "whether the images are CT": "a few units would decide whether the images are CT: pass window=, such as \"-160..240\" for soft tissue",
@@ -90,19 +140,45 @@ FLAG = re.compile(r"--(archives|background|base|channels|crop-margins|empty|fill
                   r"skip-checks|slice-middle|slice-plane|table|test|train|unit-array|unit-column|unit-folder|unit-pattern|unit-tag|units|window)\b")
 
 
-def retell(lines: list[str], has_units: bool = False) -> list[str]:
-    """has_units leaves out the advice to declare some."""
-    table = ABOUT_PEOPLE | SENTENCES
+NO_EFFECT = re.compile(r"^ *(--[a-z-]+) .*has no effect|so that (--.*) cannot apply|(--sheet) is for a workbook|(--test or --test-table) names no|(--slice-middle and --slice-plane) choose")
+# Advice that a keyword would follow by being there. Those of labels are given for each column.
+PLAIN_ADVICE = re.compile(r"(?i)(:|\.|, or) pass (?!that|it|a |the )([^{]*)$")
+
+
+def keyword(flag: str) -> str:
+    return flag.removeprefix("--").replace("-", "_") + "="
+
+
+def retell(lines: list[str], has_units: bool = False, words: Sequence[str] = ()) -> list[str]:
+    """has_units leaves out the advice to declare some. words are the command's arguments, which no advice repeats."""
+    given = {keyword(word.partition("=")[0]) for word in words if word.startswith("--")}
+    columns = [word.removeprefix("--label=") for word in words if word.startswith("--label=")]
+    of_rows = any(re.search(pattern, line) for pattern in OF_ROWS for line in lines)
     told = []
     for line in lines:
-        found = [sentence for pattern, sentence in table.items() if re.search(pattern, line)]
-        if not found and (flags := dict.fromkeys(FLAG.findall(line))):
-            found = ["dploda advises " + " or ".join(flag.replace("-", "_") + "=" for flag in flags) + " for these images"]
-        told += [sentence for sentence in found if not (has_units and sentence in ABOUT_PEOPLE.values())]
+        found = [sentence for pattern, sentence in (OF_ROWS | OF_LABELS).items() if re.search(pattern, line)]
+        if column := next((name for name in columns if re.search(f'(column|label|cells of) "{re.escape(name)}"', line)), None):
+            found = [f"{column!r}: {sentence.replace('COLUMN', repr(column))}" for sentence in found]
+        if ignored := NO_EFFECT.search(line):
+            found = [" and ".join(keyword(flag) for flag in re.findall(r"--[a-z-]+", ignored[ignored.lastindex or 0])) + " has no effect on these images and labels"]
+        if not found or not column:
+            found += [sentence for pattern, sentence in (ABOUT_PEOPLE | SENTENCES).items() if re.search(pattern, line)]
+        if UNUSABLE.search(line) and not of_rows:
+            found.append(DAMAGED)
+        if not found and (new := [name for name in map(keyword, dict.fromkeys(FLAG.findall(line))) if name not in given]):
+            found = [f"dploda advises {' or '.join(new)} for these images"]
+        told += [without_given(sentence, given) for sentence in found if not (has_units and sentence in ABOUT_PEOPLE.values())]
     return list(dict.fromkeys(told))
 
 
-def of_init(output: str, has_units: bool) -> list[str]:
+def without_given(sentence: str, given: set[str]) -> str:
+    advice = PLAIN_ADVICE.search(sentence)
+    if not advice or not (names := re.findall(r"\b\w+=", advice[2])) or not set(names) <= given:
+        return sentence
+    return sentence[:advice.start()] + ("" if advice[1] == ", or" else f", in spite of {' and '.join(dict.fromkeys(names))}")
+
+
+def of_init(output: str, has_units: bool, words: Sequence[str] = ()) -> list[str]:
     """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
     lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
-    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the )", line)], has_units)
+    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the )", line)], has_units, words)

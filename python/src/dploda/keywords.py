@@ -12,9 +12,9 @@ DECLARED = {"epsilon": "privacy.epsilon", "delta": "privacy.delta", "nominal_siz
 KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
         "table": "data.table.file", "image": "data.table.image", "label": "data.table.label", "sheet": "data.table.sheet",
         "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane"}
-FOR_FOLDERS = ("table", "image", "label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
-OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other")  # they also take a dict by column
-REPEATED = (*OF_LABELS, "label", "test_table", "class", "test", "ignore", "classes")
+FOR_FOLDERS = ("table", "image", "label", "skip_label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
+OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other", "missing", "decimal")  # they also take a dict by column
+REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "classes")
 JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
 ABSENT = object()
@@ -58,6 +58,16 @@ def join(own: dict[str, Any], options: Mapping[str, Any]) -> dict[str, Any]:
         elif value is not None or name not in own:
             joined[name] = value
     return joined
+
+
+def for_staged_labels(options: dict[str, Any], columns: list[str]) -> dict[str, Any]:
+    """columns are those of several labels, or none for classes. A single one need not be named in bins=."""
+    if not columns and (given := [name for name in OF_LABELS if options.get(name) is not None]):
+        raise TypeError(f"{given[0]}= is for labels other than classes, and these labels are classes: leave it out, or pass class_names=None")
+    edges = options.get("bins")
+    if len(columns) == 1 and isinstance(edges, list) and all(isinstance(edge, int | float) for edge in edges):
+        return options | {"bins": [f"{columns[0]}={','.join(map(str, edges))}"]}
+    return options
 
 
 def refuse_conflicts(declared: Config, domain: str, keys: Config, options: Mapping[str, Any]) -> None:

@@ -1,14 +1,18 @@
 """Turns several labels an image into the cells of a table. The program decides what the cells mean."""
 
+import numbers
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from dploda.classes import Classes, is_one_hot
 from dploda.origins import Origin
+from dploda.pairing import scalar
 
 FEW_UNITS = 4
+HOT_CELLS = {"0", "1", "-1", "", "False", "True"}
 BARELY_MULTI_HOT = ("nearly every image has exactly one class, and a run with several labels would publish that a few do not: "
                     "correct those rows, or leave class_names out and pass labels= as a DataFrame")
+NO_MASKS = "dploda reads neither, and none will come out. Pass for each image a class or a few labels, such as whether its mask is empty"
 
 
 class LabelTable(NamedTuple):
@@ -27,8 +31,14 @@ def names_of(labels: Any) -> list[Any]:
     return [labels.name or "label"] if labels.ndim == 1 else [] if type(labels.columns).__name__ == "RangeIndex" else list(labels.columns)
 
 
-def of(rows: list[Any], names: list[Any], classes: Classes, units: Sequence[Any]) -> LabelTable | None:
-    """The table of each image's labels, whose columns may have names. None if each image has just a class."""
+def of(rows: list[Any], names: list[Any], classes: Classes, units: Sequence[Any], earlier: bool = False) -> LabelTable | None:
+    """The table of each image's labels, whose columns may have names. None if each image has just a class.
+
+    earlier gives the table of release 264224c, for a run that began with it.
+    """
+    if not earlier:
+        rows = [list(row) if isinstance(row, tuple) else row for row in rows]
+        refuse_regions(rows if len(names) < 2 else [value for row in rows for value in row], unnamed=len(names) < 2)
     if len(names) < 2:
         if all(isinstance(row, list) and len(row) == len(rows[0]) and all(isinstance(value, int | float) for value in row) for row in rows):
             names = []
@@ -49,12 +59,45 @@ def of(rows: list[Any], names: list[Any], classes: Classes, units: Sequence[Any]
     values = dict(zip(names, map(list, zip(*rows, strict=True)), strict=True))
     if has_classes := bool(classes.names) and not hot:
         values[names[0]] = [classes.names[i] for i in classes.indices(values[names[0]], [Origin()] * len(rows), separate=True)]
+    if not earlier:
+        values = spread_vectors(values)
+        if any(isinstance(item, str) and "|" in item for column in values.values() for value in column if is_list(value) for item in value):
+            raise ValueError("an item of a list holds |, which separates the items: replace it")
     columns = {name: [cell(value) for value in column] for name, column in values.items()}
-    if hot and not all(set(column) <= {"0", "1", "-1", "", "False", "True"} for column in columns.values()):
+    if hot and not all(set(column) <= HOT_CELLS for column in columns.values()):
         raise ValueError("each image needs exactly one class, or a multi-hot row: 0, 1, or NaN where a label is unknown")
     lists = [f"{name}=|" for name, column in values.items() if any(map(is_list, column))]
     # Declared, the first of several findings is no class, whether or not it has gaps.
-    return LabelTable(columns, has_classes, {"label": names, "separator": lists or None, "empty": ["unknown"] if hot else None})
+    return LabelTable(columns, has_classes, {"label": list(columns), "separator": lists or None, "empty": ["unknown"] if hot else None})
+
+
+def refuse_regions(values: list[Any], unnamed: bool) -> None:
+    """Masks and boxes would be read as lists of digits."""
+    for value in values:
+        if isinstance(value, Mapping) or hasattr(value, "getexif") or (is_list(value) and any(is_list(item) or isinstance(item, Mapping) for item in value)):
+            raise ValueError(f"the labels are images, nested lists or dicts, as segmentation masks and boxes are: {NO_MASKS}")
+    if unnamed and all(is_vector(row) and len(row) == 4 and row[0] < row[2] > 1 and row[1] < row[3] > 1 for row in values):
+        raise ValueError(f"the labels look like the corners of boxes. Of boxes and masks, {NO_MASKS}. Four labels an image take a DataFrame with named columns")
+
+
+def is_vector(value: Any) -> bool:
+    return is_list(value) and not isinstance(value, set | frozenset) and all(isinstance(scalar(item), numbers.Real) for item in value)
+
+
+def spread_vectors(columns: dict[str, list[Any]]) -> dict[str, list[Any]]:
+    """Gives each place of a column of multi-hot vectors a column of its own: NAME_0, NAME_1 and so on."""
+    spread: dict[str, list[Any]] = {}
+    for name, column in columns.items():
+        known = [value for value in column if is_list(value) or cell(value)]
+        hot = all(is_vector(value) and {cell(scalar(item)) for item in value} <= HOT_CELLS for value in known)
+        length = min(lengths) if hot and len(lengths := set(map(len, known))) == 1 else 0
+        if length < 2:
+            spread[name] = column
+        for i in range(length) if length > 1 else ():
+            if f"{name}_{i}" in columns:
+                raise ValueError("a column of multi-hot vectors becomes the columns NAME_0, NAME_1 and so on, and one of these names is taken: rename it")
+            spread[f"{name}_{i}"] = [scalar(value[i]) if is_list(value) else None for value in column]
+    return spread
 
 
 def is_list(value: Any) -> bool:

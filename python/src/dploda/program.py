@@ -51,6 +51,7 @@ class ErrorOutput:
     """Passes on the program's standard error, except for what tells of private images."""
 
     def __init__(self, words: list[str], echo: Callable[[str], object], show_private: bool) -> None:
+        self.words = words
         self.echo = echo
         self.show_private = show_private
         # These commands describe private images, and do not mark the errors that do so.
@@ -78,7 +79,7 @@ class ErrorOutput:
         end, private = "".join(self.last).strip(), self.withheld if self.in_private_error else []
         if (saved := SAVED_CAUSE.search(end)) and os.path.isfile(saved[1]):
             private = Path(saved[1]).read_text(encoding="utf-8", errors="replace").rpartition(PRIVATE_MARK)[2].splitlines()
-        return "\n".join([*findings.retell(private), end])
+        return "\n".join([*findings.retell(private, words=self.words), end])
 
 
 def execute(args: Sequence[StrPath | float], echo: Callable[[str], object], show_private: bool = False, **environment: str) -> str:

@@ -112,11 +112,13 @@ class Synthesizer:
             raise ValueError("images are never sent to a cluster: store them in a folder that its machines have too, and pass that folder")
         workspace = self._workspace
         with workspace.open():
-            data = self._stage(images, labels, groups, image_column, options)
+            begun = self._begun()
+            earlier = begun and "version" not in workspace.stored_config()["data"].get("table", {"version": None})
+            data = self._stage(images, labels, groups, image_column, options, earlier)
             request = self._settings() | {"options": data.options, "cluster": self._on_cluster}
             if self._on_cluster:  # elsewhere the program compares the images
                 request["data"] = staging.digest(data.folder, contents=True)
-            spec = self._resume(data, request) if self._begun() else self._begin(data, request)
+            spec = self._resume(data, request) if begun else self._begin(data, request)
             self._spec = spec
             config.write(workspace.config, spec)
             folder = data.folder / workspace.recorded().get("within", "")
@@ -259,14 +261,16 @@ class Synthesizer:
         named = options.get("encoder") if key is keywords.ABSENT else key or "none"
         return local_folder(named) or named
 
-    def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any]) -> Input:
+    def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any], earlier: bool = False) -> Input:
         options = keywords.as_flags(options, reserved=("name", "state", "force"))
         if isinstance(images, str | os.PathLike):
             if labels is not None or groups is not None or image_column is not None:
                 raise TypeError("a folder takes its labels and groups from options, such as table=, image=, label=, unit_column= or unit_folder=")
             return Input(Path(images).expanduser().resolve(strict=True), options)
         keywords.refuse_for_folders(self._keys, options, has_groups=groups is not None)
-        examples, folder = Examples(images, labels, groups, image_column, self.class_names), self._workspace.input
+        examples, folder = Examples(images, labels, groups, image_column, self.class_names, earlier), self._workspace.input
+        if not earlier:
+            options = keywords.for_staged_labels(options, list(examples.table.columns) if examples.table else [])
         window = options.get("window") or keywords.lookup(self._keys, "data.transform.window")
         own, remarks = staging.stage(examples, self._declared["class"], folder, window if isinstance(window, str) else None)
         return Input(folder, keywords.join(own, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes)
@@ -294,14 +298,14 @@ class Synthesizer:
         keywords.refuse_unknown(self._keys, json.loads(draft.with_name(".dploda-run.schema.json").read_bytes()))
         drafted = config.read(draft)
         if not self.class_names and "attributes" not in drafted["data"]:
-            raise TypeError("the images have one label, so Synthesizer(...) needs class_names=")
+            raise TypeError("the images have one label, so Synthesizer(...) needs class_names=; if it is a measurement, such as an age, pass bins=[40, 60] instead")
         spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
         if encoder := drafted.get("guide", {}).get("encoder"):  # with its whole path, or pinned
             spec["guide"]["encoder"] = encoder
         elif "guide" not in drafted and self._keys.get("guide") == {"encoder": None}:
             del spec["guide"]
         has_units = any(key.startswith("unit") for key in spec.get("data", {}))
-        return spec, data.remarks + findings.of_init(found, has_units)
+        return spec, data.remarks + findings.of_init(found, has_units, args + ["--data--unusable="] * ("unusable" in spec.get("data", {})))
 
     def _tell(self, remarks: list[str], draft_name: str) -> None:
         found = self._workspace.folder / f"{draft_name}.private.txt"
