@@ -269,7 +269,7 @@ func (c *labelColumn) guessSpelling() error {
 	if c.yes != "" {
 		c.Values = []string{"no", c.yes}
 		c.guesses = append(c.guesses, Guess{Column: c.Name, What: fmt.Sprintf("%q", c.yes), Remedy: "say " + c.flag("values", c.yes) + " " + c.flag("empty", "no") + " if anybody may know that",
-			Images: c.with(func(cell string) bool { return !c.unknown(cell) })})
+			Images: c.with(func(cell string) bool { return strings.ToLower(cell) == c.yes })})
 		return nil
 	}
 	if c.Values = []string{"0", "1"}; c.hasMinusOne() {

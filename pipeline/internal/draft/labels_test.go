@@ -56,6 +56,16 @@ func TestOnePatientDecidesNoLabel(t *testing.T) {
 	}
 }
 
+func TestOnePatientSpellsNoMark(t *testing.T) {
+	dir, label := labelledFolder(t)
+	label("x", func(p int) string {
+		return map[bool]string{true: "left lung", false: []string{"left_lung", ""}[p%2]}[p == 0]
+	})
+	o := withLabels("dx", "x")
+	o.Known.Labels.Declared = []dataset.LabelColumn{{Empty: "no"}}
+	refuses(t, dir, o, `"left lung" (1 unit)`)
+}
+
 func TestLabelsThatCannotBePublished(t *testing.T) {
 	dir, label := labelledFolder(t)
 	label("age,ward", func(p int) string { return fmt.Sprint(30+p, ",", []string{"east", "west", "prison"}[p/9]) })
