@@ -7,6 +7,9 @@ type Settings struct {
 	Channels   int      `json:"channels"`
 	Height     int      `json:"height"`
 	Width      int      `json:"width"`
+	// ClassLabel and Labels are of a run with several labels: the name of the classes' column, and the other columns.
+	ClassLabel string  `json:"class_label,omitempty"`
+	Labels     []Label `json:"labels,omitempty"`
 	// The others are keys of data.transform.
 	Window      string `json:"window,omitempty"`
 	Background  string `json:"background,omitempty"`
@@ -15,14 +18,27 @@ type Settings struct {
 	CropMargins string `json:"crop_margins,omitempty"`
 }
 
+// A Label is a column of the owner's table, as the synthetic images' table repeats it.
+type Label struct {
+	Name   string   `json:"name"`
+	Kind   string   `json:"kind"`
+	Values []string `json:"values"` // or a list's items, or the bins
+	// Separator and None are of a list: what stands between its items, and the cell without any.
+	Separator string `json:"separator,omitempty"`
+	None      string `json:"none,omitempty"`
+}
+
 // settingsText is a section of PRIVACY.md. In its code block, no name can be taken for markup.
-const settingsText = `{{with .Settings}}## Declared public, and outside ε
+const settingsText = `{{define "names"}}{{range $i, $name := .}}{{if $i}}, {{end}}{{printf "%q" $name}}{{end}}{{end -}}
+{{with .Settings}}## Declared public, and outside ε
 
 The owner of the images declared these settings public, like the nominal number of units. They may
-have been chosen by looking at the images. They have no noise, and **ε does not cover what they reveal**.
+have been chosen by looking at the images and their labels. They have no noise, and **ε does not cover what they reveal**.
 
-    classes:    {{range $i, $name := .ClassNames}}{{if $i}}, {{end}}{{printf "%q" $name}}{{end}}
-    colour:     {{if eq .Channels 1}}grey{{else}}RGB{{end}}
+    classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
+{{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
+{{- with .Separator}}, separated by {{printf "%q" .}}{{end}}{{with .None}}, or {{printf "%q" .}}{{end}}
+{{end}}    colour:     {{if eq .Channels 1}}grey{{else}}RGB{{end}}
     size:       {{.Height}}x{{.Width}} (height x width)
 {{with .Window}}    window:     {{.}}
 {{end}}{{with .Background}}    background: {{.}}

@@ -167,7 +167,7 @@ var (
 		secretDestroyed,
 		"covers the spending that this ledger recorded; not other ledgers, copies or uses of the same images",
 		"does not cover look-alikes: the ledger recognises images by equal pixels alone, so a scaled, cropped or re-encoded copy, or another image of the same person, can be given a second budget",
-		"does not cover the settings, such as classes, colour, size and window, which the owner declared public",
+		"does not cover the settings, such as classes, labels, colour, size and window, which the owner declared public",
 		"compares data sets by their manifests, the owner's private list of each file's exact path, class, unit and split ('dploda inspect data --list'): neighbours differ by the lines of one unit, and their other files are equal; it does not cover how the list was made from tables and archives",
 		"does not cover the fact that the images passed the input checks: unless the owner overruled these, no class is empty and the nominal size is roughly right",
 		"does not cover timing: who watched the machines work saw how long steps took",

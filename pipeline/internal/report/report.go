@@ -146,11 +146,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 	if a := r.Base.Autoencoder; a != nil {
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
-	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
-	s.Settings = &privacy.Settings{
-		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2],
-		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
-	}
+	s.Settings = r.declaredPublic()
 	if !r.EarlierUnits {
 		s.UnitRule = r.Spec.Data.UnitRule()
 	}
@@ -183,6 +179,22 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		return nil, err
 	}
 	return s, r.Folder.WriteFile(filepath.Join("share", "PRIVACY.md"), content)
+}
+
+func (r *Run) declaredPublic() *privacy.Settings {
+	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
+	s := &privacy.Settings{
+		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2],
+		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
+	}
+	for _, c := range r.Spec.Data.Attributes {
+		l := privacy.Label{Name: c.Name, Kind: string(c.Kind), Values: c.Values, Separator: c.Separator, None: c.None}
+		if len(c.Bins) > 0 {
+			l.Values = c.Levels()
+		}
+		s.ClassLabel, s.Labels = r.Spec.Data.Table.Label, append(s.Labels, l)
+	}
+	return s
 }
 
 // AddTimes adds the wall times and rates that may be shared.
