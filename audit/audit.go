@@ -25,8 +25,8 @@ type Options struct {
 	Parts string // some of "ABC"
 	// Attacks are what part C attacks.
 	Attacks []Attack
-	// WholeRun, unless nil, is attacked from end to end in part C.
-	WholeRun WholeRun
+	// WholeRun and GroupedRun, unless nil, are attacked from end to end in part C. The latter's canaries are groups of images.
+	WholeRun, GroupedRun WholeRun
 	// Training, Teacher, Clusters, Direct and Score, unless nil, are further Attacks of these names.
 	Training, Teacher, Clusters, Direct, Score func(images, steps int) (Training, error)
 	// Process is a command that runs ServeWorker, with stay if it gets --stay.
@@ -166,8 +166,10 @@ func (o Options) partC() (tests []test) {
 	for _, t := range o.oneRuns() {
 		tests = append(tests, t)
 	}
-	if o.WholeRun != nil {
-		tests = append(tests, o.WholeRun)
+	for _, w := range []wholeRunTest{{"default run's share/", o.WholeRun}, {"grouped run's share/", o.GroupedRun}} {
+		if w.attack != nil {
+			tests = append(tests, w)
+		}
 	}
 	return tests
 }

@@ -9,15 +9,20 @@ type WholeRun func(ctx context.Context, present []bool, epsilon, delta float64, 
 // wholeRunEpsilon is small enough for a few hundred guesses to refute it.
 const wholeRunEpsilon = 2
 
-func (w WholeRun) run(ctx context.Context) ([]Row, error) {
-	o := oneRun{name: "default run's share/", images: 400, guesses: 240, delta: 1e-6, alarm: oneRunAlarm}
+type wholeRunTest struct {
+	name   string
+	attack WholeRun
+}
+
+func (w wholeRunTest) run(ctx context.Context) ([]Row, error) {
+	o := oneRun{name: w.name, images: 400, guesses: 240, delta: 1e-6, alarm: oneRunAlarm}
 	var right []int
 	for _, noise := range []bool{true, false} {
 		present, err := flipCoins(o.images)
 		if err != nil {
 			return nil, err
 		}
-		scores, err := w(ctx, present, wholeRunEpsilon, o.delta, noise)
+		scores, err := w.attack(ctx, present, wholeRunEpsilon, o.delta, noise)
 		if err != nil {
 			return nil, err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/canaries"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -24,6 +25,7 @@ type mode struct {
 	name       string
 	latent     bool
 	pixel      func(image, x, y int) int // nil: the audit's images
+	collection *canaries.Collection      // in the place of pixel
 	components int                       // of a mixture
 	legacy     bool                      // a score and a guide as earlier releases compute them
 	enlarged   bool                      // with thumbnails and little noise, for the methods that know thumbnails
@@ -77,6 +79,11 @@ func rotatedStripes(image, x, y int) int {
 
 // images are the mode's, in the run's shape.
 func (m mode) images(t *testing.T, r *phase.Run) dataset.Dataset {
+	if m.collection != nil {
+		images, err := m.collection.Images(specimenImages / m.collection.UnitSize())
+		must(t, err)
+		return images
+	}
 	if m.pixel == nil {
 		images, err := auditedImages(r, specimenImages)
 		must(t, err)
@@ -124,15 +131,16 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 	return s
 }
 
-// eachMode runs a subtest for every registered method, as the audit has it and in every mode.
+// eachMode runs a subtest for what init writes, and for every registered method, as the audit has it and in every mode.
 func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 	full := testtier.Full(t)
+	eachInit(t, test)
 	eachMethod(t, func(t *testing.T, s *specimen) {
 		t.Run("audit", func(t *testing.T) { test(t, s) })
 		for _, v := range s.method.Variants {
 			t.Run(v.Attack.Name, func(t *testing.T) { test(t, newSpecimen(t, v)) })
 		}
-		if !full && s.name != "format3" {
+		if !full {
 			return
 		}
 		for _, m := range modes {
@@ -143,6 +151,7 @@ func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 
 // The mixture chooses its registration from the released sums, so the images must lead it there.
 func TestModesChooseTheMixturesRegistration(t *testing.T) {
+	testtier.Need(t, "is about the modes of format 3")
 	t.Parallel()
 	for _, m := range []mode{posed, rotated} {
 		for _, grouped := range []bool{false, true} {

@@ -22,22 +22,24 @@ import (
 )
 
 // privatePackages compute contributions. The devices have a conformance suite of their own.
-var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/labelprobe", "./internal/phase", "./internal/phase/clipped", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/labelprobe", "./internal/phase/...", "../internal/attributes", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+
+// libraries are all other packages of this module that the private ones may call. They know no phase, and have tests of their own.
+var libraries = []string{"dataset", "dp", "internal/config", "internal/device", "internal/format", "internal/numeric", "internal/process", "internal/safetensors", "internal/vit", "model"}
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
-	"newCoder: ranks[i], weights[i] = chromaRank*ranks[i], chromaWeight*weights[i]": "depends on the shape alone",
-	"divideSteps: parts[i] = steps * kinds[i].About().Share / total":                "depends on the config alone",
-	"divideSteps: parts[0] -= parts[i]":                                             "depends on the config alone",
-	"accumulate: clear(sum)":                                                        "wipes after an error",
-	"Start: a.KeepClasses(p.run.Base.Base)":                                         "copies public weights",
-	"contribute: t.scale[lane] = 0":                                                 "zeroes an example whose loss is not a number",
-	"Accumulate: clear(sum)":                                                        "wipes after an error",
-	"Record: p = p.Thumbnails()":                                                    "only steering takes thumbnails",
-	"Compile: return nil, g.err":                                                    "passes an error on",
-	"Encode: return g.Image, nil":                                                   "follows an error",
-	"record: return features, features":                                             "follows an error",
-	"Record: return g.Image":                                                        "follows an error",
+	"accumulate: clear(sum)":                "wipes after an error",
+	"Start: a.KeepClasses(p.run.Base.Base)": "copies public weights",
+	"contribute: t.scale[lane] = 0":         "zeroes an example whose loss is not a number",
+	"Accumulate: clear(sum)":                "wipes after an error",
+	"Record: p = p.Thumbnails()":            "only steering takes thumbnails",
+	"Record: g.Steers = true":               "only a forecast times steering",
+	"Record: return n.Network.Record(g)":    "only a forecast times steering",
+	"Compile: return nil, g.err":            "passes an error on",
+	"Encode: return g.Image, nil":           "follows an error",
+	"record: return features, features":     "follows an error",
+	"Record: return g.Image":                "follows an error",
 	"Encode: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
 	"addClipped: return":                            "drops a vector that is not a number",
 	"State: panic(err) // a field of another type":  "depends on types alone",
@@ -64,7 +66,7 @@ func TestConformanceReachesAllPrivateCode(t *testing.T) {
 		}
 	}
 	code, excused := loadCode(t), map[string]bool{}
-	for _, f := range code.reachableFromTasks() {
+	for _, f := range code.reachableFromTasks(t) {
 		for n := range ast.Preorder(f.Body) {
 			for _, s := range statementsOf(n) {
 				at := code.files.Position(s.Pos())
@@ -116,6 +118,7 @@ func goCommand(t *testing.T, args ...string) []byte {
 
 // privateCode is privatePackages, type-checked. Files are named as in a coverage profile.
 type privateCode struct {
+	packages  []string
 	files     *token.FileSet
 	lines     map[string][]string
 	info      types.Info
@@ -139,6 +142,7 @@ func loadCode(t *testing.T) *privateCode {
 		if exports[p.ImportPath] = p.Export; p.DepOnly {
 			continue
 		}
+		c.packages = append(c.packages, p.ImportPath)
 		var files []*ast.File
 		var declarations []ast.Decl
 		for _, base := range p.GoFiles {
@@ -159,7 +163,7 @@ func loadCode(t *testing.T) *privateCode {
 }
 
 // reachableFromTasks are the methods Task and Accumulate, those of a statistics.Network, and the functions that these name, transitively.
-func (c *privateCode) reachableFromTasks() (found []*ast.FuncDecl) {
+func (c *privateCode) reachableFromTasks(t *testing.T) (found []*ast.FuncDecl) {
 	for _, f := range c.functions {
 		if slices.Contains([]string{"Task", "Accumulate", "Record", "Augment"}, f.Name.Name) {
 			found = append(found, f)
@@ -171,11 +175,18 @@ func (c *privateCode) reachableFromTasks() (found []*ast.FuncDecl) {
 			if used, ok := c.info.Uses[name].(*types.Func); ok {
 				if f := c.functions[used.Origin().FullName()]; f != nil && !slices.Contains(found, f) {
 					found = append(found, f)
+				} else if used.Pkg() != nil && !c.accountsFor(used.Pkg().Path()) {
+					t.Errorf("%s calls %s, whose package is in neither privatePackages nor libraries", found[i].Name, used.FullName())
 				}
 			}
 		}
 	}
 	return found
+}
+
+func (c *privateCode) accountsFor(importPath string) bool {
+	own, ok := strings.CutPrefix(importPath+"/", "github.com/dploda/dploda/")
+	return !ok || slices.Contains(c.packages, importPath) || slices.ContainsFunc(libraries, func(l string) bool { return strings.HasPrefix(own, l+"/") })
 }
 
 // returnsError reports whether a statement passes on an error or makes a new one.

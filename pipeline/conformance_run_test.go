@@ -172,15 +172,20 @@ func TestPhasesLeaveOnlyWhatWasReleased(t *testing.T) {
 // snapshots copies the run folder, as a kill would leave it, whenever a phase has come a step further.
 type snapshots struct {
 	watch.Quiet
-	t      *testing.T
-	folder string
-	of     []plan.Mechanism
-	taken  map[string]map[string][]byte
+	t       *testing.T
+	folder  string
+	of      []plan.Mechanism
+	halfway bool // one for each mechanism
+	taken   map[string]map[string][]byte
 }
 
 func (s snapshots) Progress(p watch.Progress) {
 	at := fmt.Sprintf("%s after %d steps", p.Stage, p.Done)
-	if s.taken[at] == nil && slices.ContainsFunc(s.of, func(m plan.Mechanism) bool { return m.Phase == p.Stage }) {
+	if s.halfway {
+		at = p.Stage
+	}
+	due := func(m plan.Mechanism) bool { return m.Phase == p.Stage && (!s.halfway || p.Done >= m.Steps/2) }
+	if s.taken[at] == nil && slices.ContainsFunc(s.of, due) {
 		s.taken[at] = filesUnder(s.t, s.folder)
 	}
 }
@@ -202,31 +207,36 @@ func TestPhasesResumeAfterAKillAtEveryStep(t *testing.T) {
 			must(t, os.WriteFile(filepath.Join(o.Data, "test.csv"), slices.Concat(lines[:10]...), 0o600))
 			must(t, os.WriteFile(filepath.Join(o.Data, images.MetadataCSV), slices.Concat(slices.Delete(lines, 1, 10)...), 0o600))
 		}
-		finish := func(obs watch.Observer) map[string][]byte {
-			report, err := Run(t.Context(), spec, o, obs)
-			must(t, err)
-			files := filesUnder(t, filepath.Join(o.Out, "share"))
-			delete(files, results.PageFile)
-			report.History, report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, nil, 0, 0
-			files["report.json"], err = report.JSON()
-			must(t, errors.Join(err, os.RemoveAll(o.Out)))
-			return files
-		}
-		killed := snapshots{t: t, folder: o.Out, of: own.Mechanisms, taken: map[string]map[string][]byte{}}
-		want := finish(killed)
-		if len(killed.taken) < 2 {
-			t.Fatalf("only %d steps were seen", len(killed.taken))
-		}
-		for at, files := range killed.taken {
-			for name, content := range files {
-				path := filepath.Join(o.Out, name)
-				must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
-			}
-			if names := differing(want, finish(nil)); len(names) > 0 {
-				t.Errorf("killed in %s, the run ends with other %v", at, names)
-			}
-		}
+		resumeAfterKills(t, spec, o, own.Mechanisms, false)
 	})
+}
+
+// resumeAfterKills kills a run after every step of some mechanisms, or halfway through each.
+func resumeAfterKills(t *testing.T, spec *config.RunSpec, o RunOptions, in []plan.Mechanism, halfway bool) {
+	finish := func(obs watch.Observer) map[string][]byte {
+		report, err := Run(t.Context(), spec, o, obs)
+		must(t, err)
+		files := filesUnder(t, filepath.Join(o.Out, "share"))
+		delete(files, results.PageFile)
+		report.History, report.Seconds, report.ImagesPerSecond, report.SamplesPerSec = nil, nil, 0, 0
+		files["report.json"], err = report.JSON()
+		must(t, errors.Join(err, os.RemoveAll(o.Out)))
+		return files
+	}
+	killed := snapshots{t: t, folder: o.Out, of: in, halfway: halfway, taken: map[string]map[string][]byte{}}
+	want := finish(killed)
+	if len(killed.taken) < max(2, len(in)) {
+		t.Fatalf("only %d steps were seen", len(killed.taken))
+	}
+	for at, files := range killed.taken {
+		for name, content := range files {
+			path := filepath.Join(o.Out, name)
+			must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600)))
+		}
+		if names := differing(want, finish(nil)); len(names) > 0 {
+			t.Errorf("killed in %s, the run ends with other %v", at, names)
+		}
+	}
 }
 
 // Crashes can use up a phase's charges before it has released anything.

@@ -93,7 +93,7 @@ func TestPhasesDrawANewSampleForEveryStep(t *testing.T) {
 	t.Parallel()
 	full := testtier.Full(t)
 	eachMethod(t, func(t *testing.T, s *specimen) {
-		if !full && s.name != "format3" {
+		if !full && s.name != "guide" {
 			return
 		}
 		units := slices.Repeat(s.populate(t, false), 6)

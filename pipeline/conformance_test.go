@@ -59,8 +59,14 @@ func eachMethod(t *testing.T, test func(*testing.T, *specimen)) {
 func newSpecimen(t *testing.T, method phase.Method) *specimen {
 	r, err := auditedRun(method, specimenImages, specimenSteps)
 	must(t, err)
+	s := specimenOf(t, r)
+	s.method = method
+	return s
+}
+
+func specimenOf(t *testing.T, r *phase.Run) *specimen {
 	last := r.Phases[len(r.Phases)-1]
-	s := &specimen{Run: r, method: method, name: packageOf(last)}
+	s := &specimen{Run: r, name: packageOf(last)}
 	for _, p := range r.Phases {
 		s.own = len(s.mechanisms)
 		for _, m := range p.About().Mechanisms {
@@ -178,10 +184,16 @@ func idsBelow(n int) (ids []uint32) {
 func (s *specimen) releases(t *testing.T, units population, dev device.Device) (all []release) {
 	tasks, learners := s.tasks(t, units, dev, 1), s.learners(t)
 	for i, m := range s.mechanisms {
+		spare := 0
+		if s.mode.collection != nil { // init's steps are for many units, and some read only a few of them
+			spare = m.Steps / 4
+		}
 		for step := range m.Steps {
 			r := release{Mechanism: m, index: i, step: step, parameters: learners[i].Parameters()}
 			if r.sum = r.of(t, tasks, idsBelow(len(units))...); !slices.ContainsFunc(r.sum, func(v int32) bool { return v != 0 }) {
-				t.Fatalf("%v: the sum is zero, and the test sees nothing", r)
+				if spare--; spare < 0 {
+					t.Fatalf("%v: the sum is zero, and the test sees nothing", r)
+				}
 			}
 			must(t, learners[i].Apply(uint64(step), r.sum))
 			all = append(all, r)

@@ -36,7 +36,7 @@ ring, workers, coins, noise) and judges what they release:
   C  one training of canary images, each there or not (Steinke, Nasr, Jagielski
      2023): the lower bound on ε must not exceed the claim, and must exceed it in
      a control without noise; the same for every stage of the other phases, and for
-     the share/ folder of a whole default run
+     the share/ folder of two whole runs
 
 It takes about five minutes on two cores, less with --quick, and needs no
 images and no state folder. The exit code is 1 if a row fails. What the parts
@@ -55,7 +55,7 @@ pass), false_alarms of (part, rate, seconds), pass.`,
 				return err
 			}
 			report, err := audit.Run(cmd.Context(), audit.Options{
-				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: pipeline.AttackShare, Process: auditProcess,
+				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: pipeline.AttackShare, GroupedRun: pipeline.AttackGroupedShare, Process: auditProcess,
 				Observe: func(p string) { fmt.Fprintln(cmd.ErrOrStderr(), "part "+p) },
 			})
 			if err != nil {

@@ -138,6 +138,7 @@ var layers = map[string][]string{
 	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "worker", "model", "dataset", "internal"},
 	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
+	"pipeline/internal/canaries":  {"pipeline/internal/draft", "dataset", "internal"},
 	"pipeline/internal/preflight": {"pipeline/internal/forecast", "pipeline/internal/runplan", "dp/plan", "dataset", "internal"},
 	"pipeline/internal/trial":     {},
 	"pipeline/internal/parts":     {"pipeline/internal/sampler", "pipeline/watch", "checkpoint", "dataset", "internal/format"},

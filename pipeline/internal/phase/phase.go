@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/diffusion"
@@ -40,7 +41,7 @@ type Method struct {
 	Audit  func(r *Run, steps int) error
 	Attack audit.Attack
 	// Membership, unless nil, is an attack on the Format's file. It scores candidates higher that the run is more likely to have read.
-	Membership func(ctx context.Context, file []byte, candidates dataset.Dataset, dev device.Device) ([]float64, error)
+	Membership func(ctx context.Context, file []byte, encoder *vit.Model, candidates dataset.Dataset, dev device.Device) ([]float64, error)
 	// Variants have the Audit and Attack of private code that the first instance does not reach.
 	Variants []Method
 }

@@ -65,33 +65,40 @@ func auditedTokens(r *phase.Run, steps int) error {
 	return nil
 }
 
-// membership writes each class's released mean as a combination of the candidates' features, by ridge regression.
+// membership writes each class's released means as a combination of the candidates' features, by ridge regression.
 // Without noise, only those that were summed get a weight.
-func membership(ctx context.Context, content []byte, candidates dataset.Dataset, dev device.Device) ([]float64, error) {
+func membership(ctx context.Context, content []byte, encoder *vit.Model, candidates dataset.Dataset, dev device.Device) ([]float64, error) {
 	const ridge = 0.01
 	r, err := decode(content)
 	if err != nil {
 		return nil, err
 	}
-	m := r.texture()
-	e, err := statistics.NewExtractor(m.kind, r.image(), nil, dev, 1)
-	if err != nil {
-		return nil, err
-	}
-	defer device.Close(e.Executable)
-	features, err := e.Extract(ctx, candidates.Len(), func(i int) statistics.Example { return statistics.ExampleOf(candidates.Image(i)) })
-	if err != nil {
-		return nil, err
+	features, means := make([][]float32, candidates.Len()), make([][]float32, r.Classes) // of all models, end to end
+	for _, m := range r.models {
+		e, err := statistics.NewExtractor(m.kind, r.image(), encoder, dev, 1)
+		if err != nil {
+			return nil, err
+		}
+		own, err := e.Extract(ctx, candidates.Len(), func(i int) statistics.Example { return statistics.ExampleOf(candidates.Image(i)) })
+		if device.Close(e.Executable); err != nil {
+			return nil, err
+		}
+		for i, f := range own {
+			linalg.Clamp(m.standardise(f, f), maxFeature)
+			features[i] = append(features[i], f...)
+		}
+		for class := range means {
+			means[class] = append(means[class], m.means[class*m.dim:][:m.dim]...)
+		}
 	}
 	scores, byClass := make([]float64, len(features)), map[int][]int{}
-	for i, f := range features {
-		linalg.Clamp(m.standardise(f, f), maxFeature)
+	for i := range features {
 		byClass[candidates.Label(i)] = append(byClass[candidates.Label(i)], i)
 	}
 	for class, members := range byClass {
 		gram, weights := mat.NewSymDense(len(members), nil), mat.NewVecDense(len(members), nil)
 		for row, i := range members {
-			weights.SetVec(row, float64(linalg.Inner(features[i], m.means[class*m.dim:])))
+			weights.SetVec(row, float64(linalg.Inner(features[i], means[class])))
 			for column, j := range members[:row+1] {
 				gram.SetSym(row, column, float64(linalg.Inner(features[i], features[j])))
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
@@ -68,6 +69,7 @@ func meanAndDeviation(x []float32) (mean, deviation float64) {
 }
 
 func TestSamplesHaveTheClassesModesTexturesAndColours(t *testing.T) {
+	testtier.Need(t, "judges the images of a frozen format")
 	t.Parallel()
 	const n, drawn = 3000, 400
 	file, err := fit(t, Choose(shape, 2, 2, n, 1), n, 1).Encode()
@@ -149,6 +151,7 @@ func TestACensoredGaussianKeepsMeanAndVariance(t *testing.T) {
 
 // Two-tone images with a varying share of white give a Gaussian of greys.
 func TestTwoTonesStayTwoTones(t *testing.T) {
+	testtier.Need(t, "judges the images of a frozen format")
 	t.Parallel()
 	greys := func(latent bool) (share float64) {
 		const n, drawn = 2000, 200

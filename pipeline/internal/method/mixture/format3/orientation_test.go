@@ -6,6 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
@@ -82,6 +83,7 @@ func crookedness(plane []float32) (share float64, axial float32) {
 }
 
 func TestBarsStayStraightAndKeepTheirAngles(t *testing.T) {
+	testtier.Need(t, "judges the images of a frozen format")
 	t.Parallel()
 	const drawn = 200 // the mean of cos 4θ has a deviation of 0.05 at most
 	for name, c := range map[string]struct {

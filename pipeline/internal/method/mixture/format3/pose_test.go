@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 )
@@ -97,6 +98,7 @@ func TestRegistrationUndoesAPoseAtAnyContrast(t *testing.T) {
 }
 
 func TestMovingObjectsKeepOneOutline(t *testing.T) {
+	testtier.Need(t, "judges the images of a frozen format")
 	t.Parallel()
 	const n, drawn = 500, 100
 	m := New(Choose(device.Shape{C: 1, H: ringHeight, W: ringWidth}, 1, 1, n, 0.2), 0)
