@@ -6,6 +6,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 	"github.com/dploda/dploda/internal/device/cpu/steering"
+	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
@@ -80,19 +81,48 @@ func (c *compiler) steering(op device.Op) step {
 	return c.descend(op.(*device.Step))
 }
 
+// keptPixels are the most whose channels are worth keeping for all lanes. More would leave the caches, and are computed again.
+const keptPixels = 32 * 32
+
+// keepsChannels reports that the list's only ops on a pyramid are the statistics of a small image and then, before it changes, their gradient.
+func (c *compiler) keepsChannels(p *texture.Pyramid) bool {
+	ops := c.list.Ops
+	forward := slices.DeleteFunc(opsOf[*device.Texture](ops), func(o *device.Texture) bool { return o.Pyramid != p })
+	backward := slices.DeleteFunc(opsOf[*device.TextureBackward](ops), func(o *device.TextureBackward) bool { return o.Pyramid != p })
+	if size := p.Levels[0].Size; size[0]*size[1] > keptPixels || len(forward) != 1 || len(backward) != 1 || forward[0].X != backward[0].X {
+		return false
+	}
+	between := ops[slices.Index(ops, device.Op(forward[0])):slices.Index(ops, device.Op(backward[0]))]
+	return !slices.ContainsFunc(between, func(op device.Op) bool { return writes(op, forward[0].X) })
+}
+
+// extractors are those of the lanes, and all the same unless they keep their channels.
+func extractors(s *stream, p *texture.Pyramid, keep bool) []*steering.Extractor {
+	return perStream(s, p, func() []*steering.Extractor {
+		all := slices.Repeat([]*steering.Extractor{steering.NewExtractor(p)}, lanes)
+		for lane := 1; lane < lanes && keep; lane++ {
+			all[lane] = all[0].Sibling()
+		}
+		return all
+	})
+}
+
 func (c *compiler) texture(o *device.Texture) step {
-	y, x, whitening := c.layout(o.Y), c.layout(o.X), c.raw(o.Whitening)
+	y, x, whitening, keep := c.layout(o.Y), c.layout(o.X), c.raw(o.Whitening), c.keepsChannels(o.Pyramid)
 	return eachLane(func(s *stream, lane int) {
-		e := perStream(s, o.Pyramid, func() *steering.Extractor { return steering.NewExtractor(o.Pyramid) })
-		y.update(s, lane, func(statistics []float32) { e.Statistics(statistics, x.read(s, lane), whitening.of(s)) })
+		e := extractors(s, o.Pyramid, keep)[lane].Describe(x.read(s, lane))
+		y.update(s, lane, func(statistics []float32) { e.Statistics(statistics, whitening.of(s)) })
 	})
 }
 
 func (c *compiler) textureBackward(o *device.TextureBackward) step {
-	dx, dy, x, whitening := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.raw(o.Whitening)
+	dx, dy, x, whitening, kept := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.raw(o.Whitening), c.keepsChannels(o.Pyramid)
 	return eachLane(func(s *stream, lane int) {
-		e := perStream(s, o.Pyramid, func() *steering.Extractor { return steering.NewExtractor(o.Pyramid) })
-		gradient := e.Gradient(x.read(s, lane), dy.read(s, lane), whitening.of(s))
+		e := extractors(s, o.Pyramid, kept)[lane]
+		if !kept {
+			e.Describe(x.read(s, lane))
+		}
+		gradient := e.Gradient(dy.read(s, lane), whitening.of(s))
 		if o.Accumulate {
 			kernel.AddScaled(gradient, 1, dx.read(s, lane))
 		}

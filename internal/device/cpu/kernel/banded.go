@@ -6,41 +6,46 @@ import "sync"
 // filter takes time in proportion to the pixels. Goroutines may share it.
 type Banded struct {
 	in, out     [2]int // height and width
-	left, right []band
+	left, right []*band
+	rows        rowTiles // of a plane
 	scratch     sync.Pool
 }
 
-// A band is 16 rows of L or R, without the squares of zeros at both ends.
+// A band is some rows of L or R, without the columns of zeros at both ends.
 type band struct {
-	from, runs int
-	weights    []float32 // [row][column] of L, [column][row] of R
+	row, rows, column, columns int
+	weights                    []float32 // [row][column] of L, [column][16] of R
 }
 
 func wholeLanes(n int) int { return (n + Lanes - 1) / Lanes * Lanes }
 
-// NewBanded takes L from axis 0 of weight, and R from axis 1.
-func NewBanded(in, out [2]int, weight func(axis, to, from int) float32) *Banded {
-	var bands [2][]band
-	for axis := range bands {
-		for first := 0; first < out[axis]; first += Lanes {
-			rows, low, high := min(Lanes, out[axis]-first), in[axis]-1, 0
-			for i := range rows * in[axis] {
-				if weight(axis, first+i%rows, i/rows) != 0 {
-					low, high = min(low, i/rows), i/rows
-				}
-			}
-			b := band{from: low / Lanes * Lanes, runs: max(high, low)/Lanes - low/Lanes + 1}
-			b.weights = make([]float32, b.runs*square)
-			for row := range rows {
-				for column := low - b.from; column <= high-b.from; column++ {
-					b.weights[choose(axis == 0, row*b.runs*Lanes+column, column*Lanes+row)] = weight(axis, first+row, b.from+column)
-				}
-			}
-			bands[axis] = append(bands[axis], b)
+func newBand(axis, row, rows, in int, weight func(axis, to, from int) float32) *band {
+	low, high := in-1, 0
+	for i := range rows * in {
+		if weight(axis, row+i%rows, i/rows) != 0 {
+			low, high = min(low, i/rows), i/rows
 		}
 	}
-	size := (wholeLanes(in[0])+out[0])*wholeLanes(out[1]) + in[0]*in[1] + Lanes
-	return &Banded{in, out, bands[0], bands[1], sync.Pool{New: func() any { return new(make([]float32, size)) }}}
+	b := &band{row: row, rows: rows, column: low, columns: max(high-low, 0) + 1}
+	b.weights = make([]float32, choose(axis == 0, rows, Lanes)*b.columns)
+	for r := range rows {
+		for c := range b.columns {
+			b.weights[choose(axis == 0, r*b.columns+c, c*Lanes+r)] = weight(axis, row+r, low+c)
+		}
+	}
+	return b
+}
+
+// NewBanded takes L from axis 0 of weight, and R from axis 1.
+func NewBanded(in, out [2]int, weight func(axis, to, from int) float32) *Banded {
+	b := &Banded{in: in, out: out, rows: cutRows(in[0])}
+	tile, _ := summedTile() // more rows would have more zeros
+	eachPart(out[0], tile, func(row, rows int) { b.left = append(b.left, newBand(0, row, rows, in[0], weight)) })
+	for row := 0; row < out[1]; row += Lanes {
+		b.right = append(b.right, newBand(1, row, min(Lanes, out[1]-row), in[1], weight))
+	}
+	b.scratch.New = func() any { return new(make([]float32, (in[0]+out[0])*wholeLanes(out[1]))) }
+	return b
 }
 
 // Apply maps one or more planes of finite numbers into dst, and returns the part that it wrote. dst may
@@ -48,28 +53,26 @@ func NewBanded(in, out [2]int, weight func(axis, to, from int) float32) *Banded 
 func (b *Banded) Apply(dst, planes []float32) []float32 {
 	scratch := b.scratch.Get().(*[]float32)
 	defer b.scratch.Put(scratch)
-	inArea, outArea, width, panel := b.in[0]*b.in[1], b.out[0]*b.out[1], wholeLanes(b.out[1]), wholeLanes(b.in[0])*Lanes
-	half, rest := cut(*scratch, len(b.right)*panel)
-	wide, padded := cut(rest, b.out[0]*width)
+	inArea, outArea, width, panel := b.in[0]*b.in[1], b.out[0]*b.out[1], wholeLanes(b.out[1]), b.in[0]*Lanes
+	half, wide := cut(*scratch, len(b.right)*panel)
 	dst = dst[:len(planes)/inArea*outArea]
+	_, groups := summedTile()
+	var a summedArgs
+	a.dstGroup, a.xRun, a.dyRun, a.dyGroup = 4*Lanes, 4*Lanes, 4*square, 4*panel
 	for i := range len(planes) / inArea {
 		x, y := planes[i*inArea:][:inArea], dst[i*outArea:]
-		if b.in[1]%Lanes != 0 { // the last row is read beyond its end
-			copy(padded, x)
-			x = padded
-		}
+		a.dstRow, a.xRow = 4*Lanes, 4*b.in[1]
 		for g, r := range b.right {
-			summedArgs{
-				dst: &half[g*panel], dstRow: 4 * Lanes, x: &x[r.from], xRow: 4 * b.in[1], xRun: 4 * Lanes,
-				dy: &r.weights[0], dyRun: 4 * square, runs: r.runs,
-			}.multiply(b.in[0], 1)
+			a.dst, a.x, a.dy, a.runs, a.tail = &half[g*panel], &x[r.column], &r.weights[0], r.columns/Lanes, r.columns%Lanes
+			a.multiplyCut(b.rows, 1, nil)
 		}
 		result := choose(width == b.out[1], y, wide)
-		for g, l := range b.left {
-			summedArgs{
-				dst: &result[g*Lanes*width], dstRow: 4 * width, dstGroup: 4 * Lanes, x: &l.weights[0], xRow: 4 * l.runs * Lanes, xRun: 4 * Lanes,
-				dy: &half[l.from*Lanes], dyRun: 4 * square, dyGroup: 4 * panel, runs: l.runs,
-			}.multiply(min(Lanes, b.out[0]-g*Lanes), len(b.right))
+		for _, l := range b.left {
+			a.x, a.xRow, a.dstRow, a.runs, a.tail, a.tiles = &l.weights[0], 4*l.columns, 4*width, l.columns/Lanes, l.columns%Lanes, 1
+			for g := 0; g < len(b.right); g += groups {
+				a.dst, a.dy = &result[l.row*width+g*Lanes], &half[g*panel+l.column*Lanes]
+				runSummed(l.rows, min(groups, len(b.right)-g), &a)
+			}
 		}
 		for row := 0; row < b.out[0] && width != b.out[1]; row++ {
 			copy(y[row*b.out[1]:][:b.out[1]], wide[row*width:])

@@ -45,15 +45,3 @@ func TestBandedAgainstFloat64(t *testing.T) {
 		}
 	}
 }
-
-func TestPackPointwiseIsPackConv(t *testing.T) {
-	for _, n := range []int{8, 48} {
-		w, want, got := make([]float32, n*n), make([]float32, n*n), make([]float32, n*n)
-		for i := range w {
-			w[i] = float32(i)
-		}
-		PackConv(want, w, n, n, []int32{0}, 1, true)
-		PackPointwise(got, w, n)
-		sameBits(t, fmt.Sprint(n), want, got)
-	}
-}

@@ -174,16 +174,6 @@ func packTaps(dst, w []float32, taps []int32, size, step int) {
 	}
 }
 
-// PackPointwise is PackConv, only faster, for one tap and transposed weights [n][n]. n is a multiple of 8.
-func PackPointwise(dst, w []float32, n int) {
-	for o := 0; o < n; o += 8 {
-		for i := range n {
-			tile := [8]float32(w[i*n+o:])
-			*(*[8]float32)(dst[o*n+8*i:]) = tile
-		}
-	}
-}
-
 // eachTile cuts n output channels into tiles of 8 and a remainder of 4, 2, 1.
 func eachTile(n int, f func(start, size int)) {
 	start := 0

@@ -11,34 +11,34 @@ import (
 // Combine sets dst[i] = a·x[i] + b·y[i], both products rounded; dst may be x or
 // y.
 func Combine(dst []float32, a float32, x []float32, b float32, y []float32) {
-	(&flat{op: opCombine, dst: dst, x: x, y: y, s: flatScalars{a, b}}).run()
+	opCombine.run(dst, x, y, a, b)
 }
 
 // AddScaled adds a·x[i], rounded, to dst[i].
 func AddScaled(dst []float32, a float32, x []float32) {
-	(&flat{op: opAddScaled, dst: dst, x: x, s: flatScalars{a}}).run()
+	opAddScaled.run(dst, x, x, a, 0)
 }
 
 // DivideDifference sets dst[i] = (x[i] - b·y[i])/a, every operation rounded; dst
 // may be x or y.
 func DivideDifference(dst, x []float32, b float32, y []float32, a float32) {
-	(&flat{op: opDivideDifference, dst: dst, x: x, y: y, s: flatScalars{b, a}}).run()
+	opDivideDifference.run(dst, x, y, b, a)
 }
 
 // Multiply sets dst[i] = x[i]·y[i]; dst may be x or y.
-func Multiply(dst, x, y []float32) { (&flat{op: opMultiply, dst: dst, x: x, y: y}).run() }
+func Multiply(dst, x, y []float32) { opMultiply.run(dst, x, y, 0, 0) }
 
 // AddMultiplied adds x[i]·y[i], rounded, to dst[i].
-func AddMultiplied(dst, x, y []float32) { (&flat{op: opAddMultiplied, dst: dst, x: x, y: y}).run() }
+func AddMultiplied(dst, x, y []float32) { opAddMultiplied.run(dst, x, y, 0, 0) }
 
 // MultiplySign sets dst[i] = x[i], negated where y[i] has its sign bit set; dst may be x or y.
 func MultiplySign(dst, x, y []float32) {
-	(&flat{op: opMultiplySign, dst: dst, x: x, y: y, s: flatScalars{math.Float32frombits(1 << 31)}}).run()
+	opMultiplySign.run(dst, x, y, math.Float32frombits(1<<31), 0)
 }
 
 // InverseSqrt sets dst[i] = a/√(x[i] + b), every operation rounded; dst may be x.
 func InverseSqrt(dst []float32, a float32, x []float32, b float32) {
-	(&flat{op: opInverseSqrt, dst: dst, x: x, s: flatScalars{a, b}}).run()
+	opInverseSqrt.run(dst, x, x, a, b)
 }
 
 // Clamp limits x to [-limit, limit], limit > 0, and reports whether every value
@@ -120,6 +120,18 @@ type flatArgs struct {
 
 // maxFlat bounds the floats of one kernel call.
 const maxFlat = 1 << 16
+
+// run calls the kernel at once where it can: on short vectors, a flat costs more than the arithmetic.
+func (op flatOp) run(dst, x, y []float32, s0, s1 float32) {
+	n := len(dst)
+	if active == portable || n == 0 || n%Lanes != 0 || n > maxFlat || len(x) != n || len(y) != n {
+		(&flat{op: op, dst: dst, x: x, y: y, s: flatScalars{s0, s1}}).run()
+		return
+	}
+	var a flatArgs
+	a.dst, a.x, a.y, a.n, a.s[0], a.s[1] = &dst[0], &x[0], &y[0], n/Lanes, s0, s1
+	runFlat(op, &a)
+}
 
 // run reports what flatArgs.found does.
 func (f *flat) run() bool {

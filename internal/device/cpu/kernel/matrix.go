@@ -50,6 +50,41 @@ func addPanelProduct(dst, a, panels []float32, m, k, n int) {
 	}.multiply(m, n/Lanes)
 }
 
+// MixRows sets rows of dst to those of w [n][n] times the n rows of x, but for the rows [skip[0], skip[1]). Each sum is one chain of fused
+// multiply-adds from 0. Rows are stride apart; n and their length are multiples of 16, and scratch has 32·n floats.
+func MixRows(dst, w, x, scratch []float32, n, length, stride int, skip [2]int) {
+	checkLen("dst", len(dst), (n-1)*stride+length)
+	checkLen("w", len(w), n*n)
+	checkLen("x", len(x), (n-1)*stride+length)
+	checkLen("scratch", len(scratch), 2*n*Lanes)
+	var tiles [2]rowTiles
+	for i, rows := range [2]int{skip[0], n - skip[1]} {
+		if rows > 0 {
+			tiles[i] = cutRows(rows)
+		}
+	}
+	const fetched = 8 * Lanes // of a row at once
+	var lines ahead
+	a := summedArgs{dstRow: 4 * stride, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyRun: 4 * square, dyGroup: 4 * n * Lanes}
+	for at := 0; at < length; at += 2 * Lanes {
+		if at%fetched == 0 && at+fetched < length {
+			lines.reset()
+			lines.add(View{Data: x[at+fetched:], Chan: stride}, n, 1)
+			lines.add(View{Data: dst[at+fetched:], Chan: stride}, n, 1)
+		}
+		groups := min(2, (length-at)/Lanes)
+		for g := range groups {
+			runPlane(opCopy, &planeArgs{dst: &scratch[g*n*Lanes], dRow: Lanes, x: &x[at+g*Lanes], xRow: stride, rows: n, cols: 1})
+		}
+		for i, row := range [2]int{0, skip[1]} {
+			if row < n {
+				a.dst, a.x, a.dy = &dst[row*stride+at], &w[row*n], &scratch[0]
+				a.multiplyCut(tiles[i], groups, &lines)
+			}
+		}
+	}
+}
+
 // GramScratchLen is the length of the scratch of [Gram].
 const GramScratchLen = 2 * summedPixels * square
 
@@ -59,9 +94,10 @@ func Gram(dst, x, scratch []float32, n, length, stride int) {
 	checkLen("dst", len(dst), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
 	checkLen("scratch", len(scratch), GramScratchLen)
+	_, most := summedTile()
 	eachPart(length/Lanes, summedPixels, func(first, runs int) {
-		for row := 0; row < n; row += 2 * Lanes {
-			x, groups := x[row*stride+first*Lanes:], min(2, (n-row)/Lanes)
+		for row := 0; row < n; row += most * Lanes {
+			x, groups := x[row*stride+first*Lanes:], min(most, (n-row)/Lanes)
 			for g := range groups {
 				transposeArgs{
 					dst: &scratch[g*runs*square], dstRow: 4 * Lanes, dstStep: 4 * square, n: runs,
@@ -75,7 +111,7 @@ func Gram(dst, x, scratch []float32, n, length, stride int) {
 			}.multiply(n-row, groups)
 		}
 	})
-	for row := 2 * Lanes; row < n; row += Lanes {
+	for row := most * Lanes; row < n; row += Lanes {
 		transposeArgs{
 			dst: &dst[row], dstRow: 4 * n, dstStep: 4 * Lanes * n, n: row / Lanes,
 			src: &dst[row*n], srcRow: 4 * n, srcStep: 4 * Lanes,

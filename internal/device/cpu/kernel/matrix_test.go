@@ -31,3 +31,29 @@ func TestGramAgainstFloat64(t *testing.T) {
 		}
 	}
 }
+
+func TestMixRowsIsAChainAndSkipsRows(t *testing.T) {
+	restore := active
+	t.Cleanup(func() { active = restore })
+	const n, length, stride = 32, 11 * Lanes, 13 * Lanes
+	x, w := flatVectors(n*stride, normal)[0], flatVectors(n*n, normal)[1]
+	for _, skip := range [][2]int{{0, 0}, {13, 20}, {29, n}} {
+		want := make([]float32, n*stride)
+		for i := range want {
+			row, at := i/stride, i%stride
+			for k := 0; k < n && at < length && (row < skip[0] || row >= skip[1]); k++ {
+				want[i] = fma32(w[row*n+k], x[k*stride+at], want[i])
+			}
+		}
+		for _, level := range Levels() {
+			use(t, level)
+			dst, check := fenced(n * stride)
+			scratch, checkScratch := fenced(2 * n * Lanes)
+			clear(dst)
+			MixRows(dst, w, x, scratch, n, length, stride, skip)
+			check(t)
+			checkScratch(t)
+			sameBits(t, level, want, dst)
+		}
+	}
+}

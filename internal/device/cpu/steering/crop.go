@@ -9,11 +9,30 @@ import (
 // A Cropper computes a [device.Crop] and its adjoint.
 type Cropper struct {
 	image, crop device.Shape
-	row         []float32 // of the image
+	// The crop's rows at the image's width and at its own. Transposed, they are resampled by whole vectors.
+	wide, narrow sheet
 }
 
+// A sheet is a matrix and its transpose, padded to whole vectors.
+type sheet struct {
+	height, width int
+	rows, columns []float32
+}
+
+func newSheet(height, width int) sheet {
+	height, width = vectors(height)*kernel.Lanes, vectors(width)*kernel.Lanes
+	return sheet{height, width, floats(height * width), floats(height * width)}
+}
+
+func (s *sheet) row(i, n int) []float32 { return s.rows[i*s.width:][:n] }
+func (s *sheet) column(i int) []float32 { return s.columns[i*s.height:][:s.height] }
+func (s *sheet) toColumns()             { kernel.Transpose(s.columns, s.rows, s.height, s.width) }
+func (s *sheet) toRows()                { kernel.Transpose(s.rows, s.columns, s.width, s.height) }
+
 // NewCropper takes the shapes of both.
-func NewCropper(image, crop device.Shape) *Cropper { return &Cropper{image, crop, floats(image.W)} }
+func NewCropper(image, crop device.Shape) *Cropper {
+	return &Cropper{image, crop, newSheet(crop.C*crop.H, image.W), newSheet(crop.C*crop.H, crop.W)}
+}
 
 // taps are the weights of consecutive pixels.
 type taps struct {
@@ -48,33 +67,44 @@ func (c *Cropper) rowOf(image []float32, channel, y int) []float32 {
 // Crop writes a box of the image.
 func (c *Cropper) Crop(crop, image, box []float32) {
 	rows, columns := c.taps(box)
-	for channel := range c.crop.C {
-		for y, vertical := range rows {
-			clear(c.row)
-			for i, w := range vertical.weights {
-				kernel.AddScaled(c.row, w, c.rowOf(image, channel, vertical.first+i))
-			}
-			for x, t := range columns {
-				crop[(channel*c.crop.H+y)*c.crop.W+x] = linalg.Dot(t.weights, c.row[t.first:])
-			}
+	clear(c.wide.rows)
+	for y := range c.crop.C * c.crop.H {
+		t := rows[y%c.crop.H]
+		for i, w := range t.weights {
+			kernel.AddScaled(c.wide.row(y, c.image.W), w, c.rowOf(image, y/c.crop.H, t.first+i))
 		}
+	}
+	c.wide.toColumns()
+	clear(c.narrow.columns)
+	for x, t := range columns {
+		for i, w := range t.weights {
+			kernel.AddScaled(c.narrow.column(x), w, c.wide.column(t.first+i))
+		}
+	}
+	c.narrow.toRows()
+	for y := range c.crop.C * c.crop.H {
+		copy(crop[y*c.crop.W:], c.narrow.row(y, c.crop.W))
 	}
 }
 
 // AddAdjoint adds to the gradient of an image what follows from its crop's.
 func (c *Cropper) AddAdjoint(dImage, dCrop, box []float32) {
 	rows, columns := c.taps(box)
-	for channel := range c.crop.C {
-		for y, vertical := range rows {
-			clear(c.row)
-			for x, t := range columns {
-				for i, w := range t.weights {
-					c.row[t.first+i] += float32(w * dCrop[(channel*c.crop.H+y)*c.crop.W+x])
-				}
-			}
-			for i, w := range vertical.weights {
-				kernel.AddScaled(c.rowOf(dImage, channel, vertical.first+i), w, c.row)
-			}
+	for y := range c.crop.C * c.crop.H {
+		copy(c.narrow.row(y, c.crop.W), dCrop[y*c.crop.W:])
+	}
+	c.narrow.toColumns()
+	clear(c.wide.columns)
+	for x, t := range columns {
+		for i, w := range t.weights {
+			kernel.AddScaled(c.wide.column(t.first+i), w, c.narrow.column(x))
+		}
+	}
+	c.wide.toRows()
+	for y := range c.crop.C * c.crop.H {
+		t := rows[y%c.crop.H]
+		for i, w := range t.weights {
+			kernel.AddScaled(c.rowOf(dImage, y/c.crop.H, t.first+i), w, c.wide.row(y, c.image.W))
 		}
 	}
 }

@@ -25,9 +25,18 @@ type Extractor struct {
 func NewExtractor(p *texture.Pyramid) *Extractor {
 	e := &Extractor{matrix: floats(texture.WhiteningSize), scratch: floats(max(2*texture.WhiteningSize, kernel.GramScratchLen))}
 	for i := range p.Levels {
-		e.layers = append(e.layers, newLevel(p, i).newLayer())
+		e.layers = append(e.layers, newLevel(p, i).newWorkspace().newLayer())
 	}
 	return e
+}
+
+// Sibling returns one that keeps the channels of another image, and shares all other memory.
+func (e *Extractor) Sibling() *Extractor {
+	s := &Extractor{matrix: e.matrix, scratch: e.scratch}
+	for _, a := range e.layers {
+		s.layers = append(s.layers, a.newLayer())
+	}
+	return s
 }
 
 // mapped yields the channels that have maps, each with its part of the statistics.
@@ -42,8 +51,8 @@ func (l *level) mapped(statistics []float32) iter.Seq2[int, []float32] {
 	}
 }
 
-// describe computes the channels of every level.
-func (e *Extractor) describe(image []float32) {
+// Describe computes and keeps the channels of an image from -1 to 1.
+func (e *Extractor) Describe(image []float32) *Extractor {
 	copy(e.layers[0].image, image)
 	for i, a := range e.layers {
 		if i > 0 {
@@ -55,18 +64,18 @@ func (e *Extractor) describe(image []float32) {
 			kernel.Combine(pooled, texture.InheritedGain, pooled, 0, pooled)
 		}
 	}
+	return e
 }
 
-// Statistics writes those of an image from -1 to 1.
-func (e *Extractor) Statistics(statistics, image, whitening []float32) {
-	e.describe(image)
+// Statistics writes those of the described image.
+func (e *Extractor) Statistics(statistics, whitening []float32) {
 	for i, a := range e.layers {
 		gram := e.matrix[:a.Channels*a.Channels]
 		kernel.Gram(gram, a.features, e.scratch, a.Channels, a.padded, a.stride)
 		kernel.Combine(gram, 1/float32(a.area), gram, 0, gram)
 		linalg.Congruence(gram, whitening[i*texture.WhiteningSize:], e.scratch, a.Channels)
 		linalg.Pack(statistics[a.At:], gram, a.Channels)
-		for j, at := range a.extremes() {
+		for j, at := range a.peaks {
 			statistics[a.PeaksAt()+j] = texture.PeakWeight * a.features[at]
 		}
 		for c, values := range a.mapped(statistics) {
@@ -90,16 +99,16 @@ func (e *Extractor) unpack(packed []float32, n int, scale float32) []float32 {
 	return m
 }
 
-// Gradient returns that of an image for that of its statistics. The next call overwrites it.
-func (e *Extractor) Gradient(image, d, whitening []float32) []float32 {
-	e.describe(image) // cheaper than keeping a cohort's channels outside the cache
+// Gradient returns that of the described image for that of its statistics. The next call overwrites it.
+func (e *Extractor) Gradient(d, whitening []float32) []float32 {
 	for i, a := range slices.Backward(e.layers) {
 		n := a.Channels
 		dGram, dPeaks := e.unpack(d[a.At:], n, math.Sqrt2/float32(a.area)), d[a.PeaksAt():]
 		linalg.Congruence(dGram, whitening[i*texture.WhiteningSize:], e.scratch, n)
-		kernel.PackPointwise(e.scratch, dGram, n)
-		kernel.Conv(a.gradient[a.margin:], a.features, e.scratch, nil, a.mix, false)
-		for j, at := range a.extremes() {
+		kernel.Transpose(e.scratch, dGram, n, n)
+		positions := [2]int{texture.PositionAt, min(n, texture.InheritedAt)} // have no gradient
+		kernel.MixRows(a.gradient[a.margin:], e.scratch, a.features, e.scratch[n*n:], n, a.padded, a.stride, positions)
+		for j, at := range a.peaks {
 			a.gradient[a.margin+at] += float32(texture.PeakWeight * dPeaks[j])
 		}
 		for c, values := range a.mapped(d) {

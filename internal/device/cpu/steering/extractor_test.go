@@ -38,12 +38,12 @@ func TestGradientAgainstFiniteDifferences(t *testing.T) {
 		for _, b := range p.Blocks {
 			weights := make([]float32, p.Dim)
 			copy(weights[b.From:b.To], normals(3, p.Dim, 1))
-			gradient, along := slices.Clone(e.Gradient(image, weights, whitening)), normals(4, len(image), 1/linalg.Sqrt(float32(len(image))))
+			gradient, along := slices.Clone(e.Describe(image).Gradient(weights, whitening)), normals(4, len(image), 1/linalg.Sqrt(float32(len(image))))
 			kernel.AddScaled(along, 1/linalg.Norm(gradient), gradient)
 			at := func(step float32) float32 {
 				moved := slices.Clone(image)
 				kernel.AddScaled(moved, step, along)
-				e.Statistics(statistics, moved, whitening)
+				e.Describe(moved).Statistics(statistics, whitening)
 				return linalg.Inner(weights, statistics)
 			}
 			got, want := linalg.Inner(gradient, along), []float32{(at(h) - at(-h)) / (2 * h)}
@@ -62,9 +62,9 @@ func TestAnExtractorKeepsNothingOfAnImage(t *testing.T) {
 	shape := device.Shape{C: 1, H: 7, W: 9}
 	p, e, whitening := randomlyWhitened(shape, [2]int{7, 9})
 	first, again := make([]float32, p.Dim), make([]float32, p.Dim)
-	e.Statistics(first, normals(1, shape.Len(), 0.4), whitening)
-	e.Gradient(normals(2, shape.Len(), 1), first, whitening)
-	if e.Statistics(again, normals(1, shape.Len(), 0.4), whitening); !slices.Equal(first, again) {
+	e.Describe(normals(1, shape.Len(), 0.4)).Statistics(first, whitening)
+	e.Describe(normals(2, shape.Len(), 1)).Gradient(first, whitening)
+	if e.Describe(normals(1, shape.Len(), 0.4)).Statistics(again, whitening); !slices.Equal(first, again) {
 		t.Error("the statistics have changed")
 	}
 }
@@ -75,8 +75,8 @@ func BenchmarkStep(b *testing.B) {
 			p, e, whitening := randomlyWhitened(device.Shape{C: 3, H: side, W: side}, [2]int{32, 32})
 			image, statistics := normals(1, 3*side*side, 0.4), make([]float32, p.Dim)
 			for b.Loop() {
-				e.Statistics(statistics, image, whitening)
-				e.Gradient(image, statistics, whitening)
+				e.Describe(image).Statistics(statistics, whitening)
+				e.Describe(image).Gradient(statistics, whitening)
 			}
 		})
 	}
@@ -91,7 +91,7 @@ func TestAMirroredImageHasReflectedStatistics(t *testing.T) {
 			copy(whitening[b.Level*texture.WhiteningSize:], linalg.Unpack(symmetric[b.From:b.To], b.Side))
 		}
 		image, original, mirrored := normals(2, shape.Len(), 0.4), make([]float32, p.Dim), make([]float32, p.Dim)
-		e.Statistics(original, image, whitening)
+		e.Describe(image).Statistics(original, whitening)
 		h, w := shape.H, shape.W
 		sources := []func(y, x int) int{func(y, x int) int { return y*w + w - 1 - x }, func(y, x int) int { return (h-1-y)*w + x }, func(y, x int) int { return x*w + y }}
 		for i, source := range sources[:n] {
@@ -99,7 +99,7 @@ func TestAMirroredImageHasReflectedStatistics(t *testing.T) {
 			for j := range reflected {
 				reflected[j] = image[j-j%(h*w)+source(j/w%h, j%w)]
 			}
-			e.Statistics(mirrored, reflected, whitening)
+			e.Describe(reflected).Statistics(mirrored, whitening)
 			near := func(a, b float32) bool { return linalg.Abs(a-b) < 1e-3 }
 			if !slices.EqualFunc(mirrored, s.Reflections[i].Apply(original), near) || slices.EqualFunc(mirrored, original, near) {
 				t.Errorf("%v: reflection %d is not that of the image", shape, i)

@@ -1,0 +1,165 @@
+package steering
+
+import (
+	"github.com/dploda/dploda/internal/device/cpu/kernel"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+)
+
+// A workspace is the memory that a level needs within one call.
+type workspace struct {
+	*level
+	dImage, sum []float32
+	planes      []float32 // unfolded, of the image or of its gradient
+	gradient    []float32 // of the features, and in the end of the responses
+}
+
+func (l *level) newWorkspace() workspace {
+	return workspace{l, floats(l.Len()), floats(l.area), floats(len(l.shifts) * l.unfolded), floats(l.margin + l.Channels*l.stride)}
+}
+
+// A layer describes one image at a level.
+type layer struct {
+	workspace
+	image, features []float32
+	responses       []float32              // of the tones
+	root, gain      []float32              // the contrast's root, and its inverse
+	peaks           [texture.PeakCount]int // their places in features
+}
+
+func (w workspace) newLayer() *layer {
+	a := &layer{
+		workspace: w, image: floats(w.Len()), features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride),
+		root: floats(w.area), gain: floats(w.area),
+	}
+	planes := texture.PositionPlanes(w.H, w.W)
+	for c := range min(w.Channels, texture.InheritedAt) - texture.PositionAt {
+		copy(a.feature(texture.PositionAt+c), planes[c*w.area:])
+	}
+	return a
+}
+
+func (a *layer) response(c int) []float32 { return a.responses[c*a.stride:][:a.area] }
+func (a *layer) feature(c int) []float32  { return a.features[c*a.stride:][:a.area] }
+func (a *layer) dFeature(c int) []float32 { return a.gradient[a.margin+c*a.stride:][:a.area] }
+
+func (a *layer) mean(x []float32) float32 { return linalg.Sum(x) / float32(a.area) }
+
+// add adds a value to all of a channel.
+func (a *layer) add(dst []float32, value float32) {
+	kernel.AddScaled(dst, 2*value, a.feature(texture.PositionAt)) // that channel is 1/2
+}
+
+// A strip has so few pixels that its channels stay in the second-level cache.
+const strip = 1024
+
+// forward computes the features of the layer's image, but for the inherited ones.
+func (a *layer) forward() {
+	planes, image := a.planes, a.image
+	for p, at := range a.shifts {
+		copy(planes[at:], image[p*a.C/len(a.shifts)*a.area:][:a.area])
+	}
+	for _, t := range a.border {
+		planes[t.at] = image[t.from]
+	}
+	kernel.Conv(a.features, planes, a.bands.weights, a.bands.biases, a.bands.conv, false)
+	kernel.Conv(a.responses, planes, a.tones.weights, a.tones.biases, a.tones.conv, false)
+	for c := 0; c < texture.Bands && a.area < a.padded; c++ {
+		clear(a.features[c*a.stride:][a.area:a.padded])
+	}
+	for from := 0; from < a.area; from += strip {
+		a.normalise(from, min(from+strip, a.area))
+	}
+	kernel.Combine(a.feature(texture.ContrastAt), 1, a.root, -texture.Flatness, a.gain)
+	for c := range texture.Tones {
+		if tone := a.response(c); c < a.C {
+			copy(a.feature(texture.ToneAt+c), tone)
+		} else {
+			kernel.MultiplySign(a.feature(texture.ToneAt+c), tone, tone)
+		}
+	}
+	var means [texture.Globals + texture.Anisotropies]float32
+	for c := range texture.Globals {
+		means[c] = a.mean(a.feature(texture.ContrastAt + c))
+	}
+	for c := range texture.Oriented {
+		i, sign := texture.Anisotropy(c)
+		means[texture.Globals+i] += float32(sign * a.mean(a.feature(texture.MagnitudeAt+c)))
+	}
+	for c, mean := range means {
+		clear(a.feature(texture.GlobalAt + c))
+		a.add(a.feature(texture.GlobalAt+c), mean)
+	}
+	for j, c := range texture.Peaked {
+		low, high := kernel.ArgMinMax(a.feature(c))
+		a.peaks[2*j], a.peaks[2*j+1] = c*a.stride+low, c*a.stride+high
+	}
+}
+
+// normalise turns some pixels of the bands' responses into signed features and magnitudes.
+func (a *layer) normalise(from, to int) {
+	sum, gain, root := a.sum[:to-from], a.gain[from:to], a.root[from:to]
+	clear(sum)
+	for c := range texture.Bands {
+		response := a.feature(texture.SignedAt + c)[from:to]
+		kernel.AddMultiplied(sum, response, response)
+	}
+	kernel.InverseSqrt(gain, linalg.Sqrt(texture.Bands), sum, texture.Bands*texture.MinContrast*texture.MinContrast)
+	kernel.InverseSqrt(root, 1, gain, 0)
+	kernel.Multiply(gain, gain, root)
+	for c := range texture.Bands {
+		signed := a.feature(texture.SignedAt + c)[from:to]
+		kernel.Multiply(signed, signed, gain)
+		kernel.MultiplySign(a.feature(texture.MagnitudeAt + c)[from:to], signed, signed)
+	}
+}
+
+// normaliseBackward turns the gradient of the signed features into that of their responses.
+func (a *layer) normaliseBackward(from, to int) {
+	// sum becomes the factor by which each signed feature adds to its response's gradient through the contrast.
+	sum, gain := a.sum[:to-from], a.gain[from:to]
+	kernel.Combine(sum, -1, a.root[from:to], -texture.Flatness, gain)
+	kernel.Multiply(sum, sum, a.dFeature(texture.ContrastAt)[from:to])
+	for c := range texture.Bands {
+		signed, d, dMagnitude := a.feature(texture.SignedAt + c)[from:to], a.dFeature(texture.SignedAt + c)[from:to], a.dFeature(texture.MagnitudeAt + c)[from:to]
+		kernel.MultiplySign(dMagnitude, dMagnitude, signed)
+		kernel.AddScaled(d, 1, dMagnitude)
+		kernel.AddMultiplied(sum, d, signed)
+		kernel.Multiply(d, d, gain)
+	}
+	for range 3 {
+		kernel.Multiply(sum, sum, gain)
+	}
+	kernel.Combine(sum, -0.5/texture.Bands, sum, 0, sum)
+	for c := range texture.Bands {
+		kernel.AddMultiplied(a.dFeature(texture.SignedAt + c)[from:to], sum, a.feature(texture.SignedAt + c)[from:to])
+	}
+}
+
+// backward adds to dImage the gradient that follows from the features'.
+func (a *layer) backward() {
+	for c := range texture.Globals {
+		a.add(a.dFeature(texture.ContrastAt+c), a.mean(a.dFeature(texture.GlobalAt+c)))
+	}
+	means := [texture.Anisotropies]float32{a.mean(a.dFeature(texture.AnisotropyAt)), a.mean(a.dFeature(texture.AnisotropyAt + 1))}
+	for c := range texture.Oriented {
+		i, sign := texture.Anisotropy(c)
+		a.add(a.dFeature(texture.MagnitudeAt+c), sign*means[i])
+	}
+	for from := 0; from < a.area; from += strip {
+		a.normaliseBackward(from, min(from+strip, a.area))
+	}
+	for c := a.C; c < texture.Tones; c++ {
+		kernel.MultiplySign(a.dFeature(texture.ToneAt+c), a.dFeature(texture.ToneAt+c), a.response(c))
+	}
+	planes, dImage := a.planes, a.dImage
+	kernel.Conv(planes, a.gradient, a.bands.backWeights, nil, a.bands.back, false)
+	kernel.Conv(planes, a.gradient[texture.ToneAt*a.stride:], a.tones.backWeights, nil, a.tones.back, true)
+	for _, t := range a.border {
+		dImage[t.from] += planes[t.at]
+		planes[t.at] = 0
+	}
+	for p, at := range a.shifts {
+		kernel.AddScaled(dImage[p*a.C/len(a.shifts)*a.area:][:a.area], 1, planes[at:][:a.area])
+	}
+}
