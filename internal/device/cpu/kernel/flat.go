@@ -41,6 +41,21 @@ func InverseSqrt(dst []float32, a float32, x []float32, b float32) {
 	opInverseSqrt.run(dst, x, x, a, b)
 }
 
+// MultiplyAbs multiplies dst[i] by x[i], and sets abs[i] to the result's magnitude.
+func MultiplyAbs(dst, abs, x []float32) {
+	opMultiplyAbs.run(dst, abs, x, math.Float32frombits(signBit), 0)
+}
+
+// AbsBackward adds to dx[i] what follows from dAbs[i] + b, the gradient of |x[i]|. It then adds dx[i]·x[i], rounded, to sum[i].
+func AbsBackward(dx, sum, dAbs []float32, b float32, x []float32) {
+	(&flat{op: opAbsBackward, dst: dx, x: sum, y: dAbs, z: x, s: flatScalars{math.Float32frombits(signBit), b}}).run()
+}
+
+// AddProducts sets dst[i] = dst[i]·x[i] + y[i]·z[i], both products rounded.
+func AddProducts(dst, x, y, z []float32) {
+	(&flat{op: opAddProducts, dst: dst, x: x, y: y, z: z}).run()
+}
+
 // Clamp limits x to [-limit, limit], limit > 0, and reports whether every value
 // was a number; NaN stays.
 func Clamp(x []float32, limit float32) bool {
@@ -94,6 +109,9 @@ const (
 	opAddMultiplied                  // d = d + x·y
 	opMultiplySign                   // d = x xor (y and s0)
 	opInverseSqrt                    // d = s0/√(x + s1)
+	opMultiplyAbs                    // d = d·y, and x = d and not s0
+	opAbsBackward                    // d += (y + s1) xor (z and s0), and x += d·z
+	opAddProducts                    // d = d·x + y·z
 	opClamp                          // d = min(max(d, s0), s1)
 	opMinMax                         // the 16 floats of d and of y become the least and the greatest of their lanes of x
 	opAddRounded                     // d, an integer, += round(s0·x) where |s0·x| < s1
@@ -168,7 +186,10 @@ func (f *flat) tail(whole int) bool {
 	}
 	runFlat(f.op, &a)
 	copy(f.dst[whole:], dst[:])
-	if f.op == opAdam || f.op == opAdamNoise {
+	switch f.op {
+	case opMultiplyAbs, opAbsBackward:
+		copy(f.x[whole:], x[:])
+	case opAdam, opAdamNoise:
 		copy(f.x[whole:], x[:])
 		copy(f.y[whole:], y[:])
 	}

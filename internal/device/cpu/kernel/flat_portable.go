@@ -36,6 +36,20 @@ func (f *flat) portable() bool {
 		for i := range dst {
 			dst[i] = s[0] / sqrt32(x[i]+s[1])
 		}
+	case opMultiplyAbs:
+		for i := range dst {
+			dst[i] *= y[i]
+			x[i] = abs32(dst[i])
+		}
+	case opAbsBackward:
+		for i, z := range f.z {
+			dst[i] += math.Float32frombits(math.Float32bits(y[i]+s[1]) ^ math.Float32bits(z)&signBit)
+			x[i] += float32(dst[i] * z)
+		}
+	case opAddProducts:
+		for i, z := range f.z {
+			dst[i] = float32(dst[i]*x[i]) + float32(y[i]*z)
+		}
 	case opClamp:
 		for i, v := range dst {
 			found = found || v != v

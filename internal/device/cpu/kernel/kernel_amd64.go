@@ -474,6 +474,15 @@ func multiplySignAVX512(a *flatArgs)
 func inverseSqrtAVX512(a *flatArgs)
 
 //go:noescape
+func multiplyAbsAVX512(a *flatArgs)
+
+//go:noescape
+func absBackwardAVX512(a *flatArgs)
+
+//go:noescape
+func addProductsAVX512(a *flatArgs)
+
+//go:noescape
 func clampAVX512(a *flatArgs)
 
 //go:noescape
@@ -907,6 +916,12 @@ func flatAVX512(op flatOp, a *flatArgs) {
 		multiplySignAVX512(a)
 	case opInverseSqrt:
 		inverseSqrtAVX512(a)
+	case opMultiplyAbs:
+		multiplyAbsAVX512(a)
+	case opAbsBackward:
+		absBackwardAVX512(a)
+	case opAddProducts:
+		addProductsAVX512(a)
 	case opClamp:
 		clampAVX512(a)
 	case opMinMax:
@@ -1268,6 +1283,15 @@ func multiplySignAVX2(a *flatArgs)
 func inverseSqrtAVX2(a *flatArgs)
 
 //go:noescape
+func multiplyAbsAVX2(a *flatArgs)
+
+//go:noescape
+func absBackwardAVX2(a *flatArgs)
+
+//go:noescape
+func addProductsAVX2(a *flatArgs)
+
+//go:noescape
 func clampAVX2(a *flatArgs)
 
 //go:noescape
@@ -1604,6 +1628,12 @@ func flatAVX2(op flatOp, a *flatArgs) {
 		multiplySignAVX2(a)
 	case opInverseSqrt:
 		inverseSqrtAVX2(a)
+	case opMultiplyAbs:
+		multiplyAbsAVX2(a)
+	case opAbsBackward:
+		absBackwardAVX2(a)
+	case opAddProducts:
+		addProductsAVX2(a)
 	case opClamp:
 		clampAVX2(a)
 	case opMinMax:

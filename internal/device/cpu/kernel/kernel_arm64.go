@@ -363,6 +363,15 @@ func addMultipliedNEON(a *flatArgs)
 func multiplySignNEON(a *flatArgs)
 
 //go:noescape
+func multiplyAbsNEON(a *flatArgs)
+
+//go:noescape
+func absBackwardNEON(a *flatArgs)
+
+//go:noescape
+func addProductsNEON(a *flatArgs)
+
+//go:noescape
 func inverseSqrtNEON(a *flatArgs)
 
 //go:noescape
@@ -711,6 +720,12 @@ func flatNEON(op flatOp, a *flatArgs) {
 		addMultipliedNEON(a)
 	case opMultiplySign:
 		multiplySignNEON(a)
+	case opMultiplyAbs:
+		multiplyAbsNEON(a)
+	case opAbsBackward:
+		absBackwardNEON(a)
+	case opAddProducts:
+		addProductsNEON(a)
 	case opInverseSqrt:
 		inverseSqrtNEON(a)
 	case opClamp:

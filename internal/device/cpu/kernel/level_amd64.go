@@ -175,7 +175,10 @@ func runPlane(op planeOp, a *planeArgs) {
 		planeAVX512(op, a)
 	case avx2:
 		planeAVX2(op, a)
-		if op != opCopyAround && op != opAddAround && op != opSiLUBase2 && op != opSiLUBase2Backward { // these take all lanes at once
+		switch op {
+		case opCopy, opAdd, opCopyAround, opAddAround, opSiLUBase2, opSiLUBase2Backward, opGELU, opGELUBackward,
+			opReLU, opReLUBackward, opMaxPool, opMaxPoolBackward: // these take all lanes at once
+		default:
 			second := *a
 			second.dst, second.x, second.y, second.v = upperHalf(a.dst), upperHalf(a.x), upperHalf(a.y), upperHalf(a.v)
 			planeAVX2(op, &second)

@@ -35,8 +35,8 @@ func AddProduct(dst, a, b, scratch []float32, m, k, n int) {
 func packPanels(panels, b []float32, k, n int) {
 	checkLen("b", len(b), k*n)
 	checkLen("scratch", len(panels), k*n)
-	for g := 0; g < n; g += Lanes {
-		walk(opCopy, Extent{1, k, 1}, View{Data: panels[g*k:], Row: Lanes}, View{Data: b[g:], Row: n}, View{}, nil)
+	if k > 0 {
+		copyPanels(panels, b, k, n, n/Lanes)
 	}
 }
 
@@ -48,6 +48,34 @@ func addPanelProduct(dst, a, panels []float32, m, k, n int) {
 		x: &a[0], xRow: 4 * k, xRun: 4 * Lanes, runs: k / Lanes,
 		dy: &panels[0], dyRun: 4 * square, dyGroup: 4 * k * Lanes,
 	}.multiply(m, n/Lanes)
+}
+
+// Congruence sets m to w·m·w, which are [n][n] for a multiple of 16, in the order of [AddProduct]. With upper, only
+// the diagonal and what lies above it are valid. scratch has twice the length of m.
+func Congruence(m, w, scratch []float32, n int, upper bool) {
+	checkLen("m", len(m), n*n)
+	checkLen("w", len(w), n*n)
+	checkLen("scratch", len(scratch), 2*n*n)
+	half, panels := cut(scratch, n*n)
+	_, most := summedTile()
+	a := summedArgs{dstRow: 4 * n, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyRun: 4 * square, dyGroup: 4 * n * Lanes}
+	product := func(dst, left, right []float32, upper bool) {
+		for at := 0; at < n; at += most * Lanes {
+			groups := min(most, (n-at)/Lanes)
+			copyPanels(panels, right[at:], n, n, groups)
+			a.dst, a.x, a.dy = &dst[at], &left[0], &panels[0]
+			a.multiplyCut(cutRows(choose(upper, at+groups*Lanes, n)), groups, nil)
+		}
+	}
+	product(half, w, m, false)
+	product(m, half, w, upper)
+}
+
+// copyPanels sets panels [groups][rows][16] to the first columns of x.
+func copyPanels(panels, x []float32, rows, stride, groups int) {
+	for g := range groups {
+		runPlane(opCopy, &planeArgs{dst: &panels[g*rows*Lanes], dRow: Lanes, x: &x[g*Lanes], xRow: stride, rows: rows, cols: 1})
+	}
 }
 
 // MixRows sets rows of dst to those of w [n][n] times the n rows of x, but for the rows [skip[0], skip[1]). Each sum is one chain of fused
@@ -73,9 +101,7 @@ func MixRows(dst, w, x, scratch []float32, n, length, stride int, skip [2]int) {
 			lines.add(View{Data: dst[at+fetched:], Chan: stride}, n, 1)
 		}
 		groups := min(2, (length-at)/Lanes)
-		for g := range groups {
-			runPlane(opCopy, &planeArgs{dst: &scratch[g*n*Lanes], dRow: Lanes, x: &x[at+g*Lanes], xRow: stride, rows: n, cols: 1})
-		}
+		copyPanels(scratch, x[at:], n, stride, groups)
 		for i, row := range [2]int{0, skip[1]} {
 			if row < n {
 				a.dst, a.x, a.dy = &dst[row*stride+at], &w[row*n], &scratch[0]

@@ -73,7 +73,7 @@ func (e *Extractor) Statistics(statistics, whitening []float32) {
 		gram := e.matrix[:a.Channels*a.Channels]
 		kernel.Gram(gram, a.features, e.scratch, a.Channels, a.padded, a.stride)
 		kernel.Combine(gram, 1/float32(a.area), gram, 0, gram)
-		linalg.Congruence(gram, whitening[i*texture.WhiteningSize:], e.scratch, a.Channels)
+		kernel.Congruence(gram, whitening[i*texture.WhiteningSize:], e.scratch, a.Channels, true)
 		linalg.Pack(statistics[a.At:], gram, a.Channels)
 		for j, at := range a.peaks {
 			statistics[a.PeaksAt()+j] = texture.PeakWeight * a.features[at]
@@ -104,7 +104,7 @@ func (e *Extractor) Gradient(d, whitening []float32) []float32 {
 	for i, a := range slices.Backward(e.layers) {
 		n := a.Channels
 		dGram, dPeaks := e.unpack(d[a.At:], n, math.Sqrt2/float32(a.area)), d[a.PeaksAt():]
-		linalg.Congruence(dGram, whitening[i*texture.WhiteningSize:], e.scratch, n)
+		kernel.Congruence(dGram, whitening[i*texture.WhiteningSize:], e.scratch, n, false)
 		kernel.Transpose(e.scratch, dGram, n, n)
 		positions := [2]int{texture.PositionAt, min(n, texture.InheritedAt)} // have no gradient
 		kernel.MixRows(a.gradient[a.margin:], e.scratch, a.features, e.scratch[n*n:], n, a.padded, a.stride, positions)

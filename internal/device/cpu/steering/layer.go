@@ -45,10 +45,8 @@ func (a *layer) dFeature(c int) []float32 { return a.gradient[a.margin+c*a.strid
 
 func (a *layer) mean(x []float32) float32 { return linalg.Sum(x) / float32(a.area) }
 
-// add adds a value to all of a channel.
-func (a *layer) add(dst []float32, value float32) {
-	kernel.AddScaled(dst, 2*value, a.feature(texture.PositionAt)) // that channel is 1/2
-}
+// halves is the channel that is 1/2 everywhere.
+func (a *layer) halves() []float32 { return a.feature(texture.PositionAt) }
 
 // A strip has so few pixels that its channels stay in the second-level cache.
 const strip = 1024
@@ -87,8 +85,7 @@ func (a *layer) forward() {
 		means[texture.Globals+i] += float32(sign * a.mean(a.feature(texture.MagnitudeAt+c)))
 	}
 	for c, mean := range means {
-		clear(a.feature(texture.GlobalAt + c))
-		a.add(a.feature(texture.GlobalAt+c), mean)
+		kernel.Combine(a.feature(texture.GlobalAt+c), 2*mean, a.halves(), 0, a.halves())
 	}
 	for j, c := range texture.Peaked {
 		low, high := kernel.ArgMinMax(a.feature(c))
@@ -108,46 +105,42 @@ func (a *layer) normalise(from, to int) {
 	kernel.InverseSqrt(root, 1, gain, 0)
 	kernel.Multiply(gain, gain, root)
 	for c := range texture.Bands {
-		signed := a.feature(texture.SignedAt + c)[from:to]
-		kernel.Multiply(signed, signed, gain)
-		kernel.MultiplySign(a.feature(texture.MagnitudeAt + c)[from:to], signed, signed)
+		kernel.MultiplyAbs(a.feature(texture.SignedAt + c)[from:to], a.feature(texture.MagnitudeAt + c)[from:to], gain)
 	}
 }
 
-// normaliseBackward turns the gradient of the signed features into that of their responses.
-func (a *layer) normaliseBackward(from, to int) {
+// normaliseBackward turns the gradient of the signed features into that of their responses. uniform adds to each magnitude's.
+func (a *layer) normaliseBackward(from, to int, uniform *[texture.Bands]float32) {
 	// sum becomes the factor by which each signed feature adds to its response's gradient through the contrast.
 	sum, gain := a.sum[:to-from], a.gain[from:to]
 	kernel.Combine(sum, -1, a.root[from:to], -texture.Flatness, gain)
 	kernel.Multiply(sum, sum, a.dFeature(texture.ContrastAt)[from:to])
 	for c := range texture.Bands {
 		signed, d, dMagnitude := a.feature(texture.SignedAt + c)[from:to], a.dFeature(texture.SignedAt + c)[from:to], a.dFeature(texture.MagnitudeAt + c)[from:to]
-		kernel.MultiplySign(dMagnitude, dMagnitude, signed)
-		kernel.AddScaled(d, 1, dMagnitude)
-		kernel.AddMultiplied(sum, d, signed)
-		kernel.Multiply(d, d, gain)
+		kernel.AbsBackward(d, sum, dMagnitude, uniform[c], signed)
 	}
 	for range 3 {
 		kernel.Multiply(sum, sum, gain)
 	}
 	kernel.Combine(sum, -0.5/texture.Bands, sum, 0, sum)
 	for c := range texture.Bands {
-		kernel.AddMultiplied(a.dFeature(texture.SignedAt + c)[from:to], sum, a.feature(texture.SignedAt + c)[from:to])
+		kernel.AddProducts(a.dFeature(texture.SignedAt + c)[from:to], gain, sum, a.feature(texture.SignedAt + c)[from:to])
 	}
 }
 
 // backward adds to dImage the gradient that follows from the features'.
 func (a *layer) backward() {
 	for c := range texture.Globals {
-		a.add(a.dFeature(texture.ContrastAt+c), a.mean(a.dFeature(texture.GlobalAt+c)))
+		kernel.AddScaled(a.dFeature(texture.ContrastAt+c), 2*a.mean(a.dFeature(texture.GlobalAt+c)), a.halves())
 	}
 	means := [texture.Anisotropies]float32{a.mean(a.dFeature(texture.AnisotropyAt)), a.mean(a.dFeature(texture.AnisotropyAt + 1))}
+	var uniform [texture.Bands]float32
 	for c := range texture.Oriented {
 		i, sign := texture.Anisotropy(c)
-		a.add(a.dFeature(texture.MagnitudeAt+c), sign*means[i])
+		uniform[c] = sign * means[i]
 	}
 	for from := 0; from < a.area; from += strip {
-		a.normaliseBackward(from, min(from+strip, a.area))
+		a.normaliseBackward(from, min(from+strip, a.area), &uniform)
 	}
 	for c := a.C; c < texture.Tones; c++ {
 		kernel.MultiplySign(a.dFeature(texture.ToneAt+c), a.dFeature(texture.ToneAt+c), a.response(c))

@@ -101,6 +101,48 @@ func (t *arm64) flats() {
 			g.put(a, dst, 0)
 		}, nil
 	}})
+	t.flat(neonFlat{"opMultiplyAbs", "multiplyAbs", 1, func(g *group, s []vec) (one, finish func()) {
+		a, b := g.wide(), g.wide()
+		return func() {
+			g.get(dst, 0, a)
+			g.get(y, 0, b)
+			g.do("fmul", a, a, b)
+			g.put(a, dst, 0)
+			g.do("and", b, a, s[0])
+			g.do("eor", a, a, b)
+			g.put(a, x, 0)
+		}, nil
+	}})
+	t.flat(neonFlat{"opAbsBackward", "absBackward", 2, func(g *group, s []vec) (one, finish func()) {
+		a, b, c := g.wide(), g.wide(), g.wide()
+		return func() {
+			g.get(y, 0, a)
+			g.get(z, 0, c)
+			g.do("fadd", a, a, s[1])
+			g.do("and", b, c, s[0])
+			g.do("eor", a, a, b)
+			g.get(dst, 0, b)
+			g.do("fadd", a, a, b)
+			g.put(a, dst, 0)
+			g.do("fmul", a, a, c)
+			g.get(x, 0, b)
+			g.do("fadd", a, a, b)
+			g.put(a, x, 0)
+		}, nil
+	}})
+	t.flat(neonFlat{"opAddProducts", "addProducts", 0, func(g *group, _ []vec) (one, finish func()) {
+		a, b, c := g.wide(), g.wide(), g.wide()
+		return func() {
+			g.get(dst, 0, a)
+			g.get(x, 0, b)
+			g.do("fmul", a, a, b)
+			g.get(y, 0, b)
+			g.get(z, 0, c)
+			g.do("fmul", b, b, c)
+			g.do("fadd", a, a, b)
+			g.put(a, dst, 0)
+		}, nil
+	}})
 	t.flat(neonFlat{"opInverseSqrt", "inverseSqrt", 2, func(g *group, s []vec) (one, finish func()) {
 		a := g.wide()
 		return func() {

@@ -25,7 +25,7 @@ func (t *target) geluPlanes() {
 	plane := func(op, name string, linear float32, finish func(x, n, tail, free string, off int)) {
 		factors := tailFactors(linear)
 		setup := func() { t.keepExp2(12, 1, append([]float32{signBit, geluLow, geluExponent}, factors[1:]...)...) }
-		t.plane(stream{op: op, name: name, unroll: 3, mixed: true, setup: setup, one: func(u, off int) {
+		t.plane(stream{op: op, name: name, unroll: 3, mixed: true, whole: true, setup: setup, one: func(u, off int) {
 			n, a, b, c := t.v(4*u), t.v(4*u+1), t.v(4*u+2), t.v(4*u+3)
 			t.p("VMOVUPS %d(R9)(AX*1), %s", off, a)
 			t.p("VORPS %s, %[2]s, %[2]s", t.unnamed(signBit), a)

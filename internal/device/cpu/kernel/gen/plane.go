@@ -20,6 +20,8 @@ type stream struct {
 	// mixed interleaves the copies, which then must not share registers: for
 	// long chains of operations.
 	mixed bool
+	// whole takes all lanes of a pixel in one call, so that half registers walk the memory once.
+	whole bool
 	// finish stores the sums of a reduction.
 	finish func()
 	// scaleDst and scaleX are 2 where that tensor has twice the height and width.
@@ -41,6 +43,13 @@ func (t *target) plane(s stream) {
 	t.p("MOVQ planeArgs_v(DI), DX")
 	if s.setup != nil {
 		s.setup()
+	}
+	if one := s.one; s.whole {
+		s.one = func(u, off int) {
+			for part := 0; part < 64; part += t.width {
+				one(u, off+part)
+			}
+		}
 	}
 	t.label("row")
 	t.p("MOVQ planeArgs_cols(DI), CX")
@@ -119,29 +128,27 @@ func (t *target) simplePlanes() {
 	vector := func() { t.p("VMOVUPS (DX), %s", t.v(v0)) }
 	zero := func() { t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(v0)) }
 
-	t.plane(stream{op: "opCopy", name: "copy", unroll: 4, one: func(u, off int) {
+	t.plane(stream{op: "opCopy", name: "copy", whole: true, unroll: 4, one: func(u, off int) {
 		load("R9", off, t.v(u))
 		store(t.v(u), off)
 	}})
 	// Stores past the caches are of all lanes at once, for half a line is slow.
 	around := func(u, off int, change func(u, off int)) {
-		for part := 0; part < 64; part += t.width {
-			load("R9", off+part, t.v(u))
-			change(u, off+part)
-			t.p("VMOVNTPS %s, %d(R8)(AX*1)", t.v(u), off+part)
-		}
+		load("R9", off, t.v(u))
+		change(u, off)
+		t.p("VMOVNTPS %s, %d(R8)(AX*1)", t.v(u), off)
 	}
 	fence := func() { t.p("SFENCE") } // a goroutine may go on on another processor
-	t.plane(stream{op: "opCopyAround", name: "copyAround", unroll: 4, one: func(u, off int) {
+	t.plane(stream{op: "opCopyAround", name: "copyAround", whole: true, unroll: 4, one: func(u, off int) {
 		around(u, off, func(int, int) {})
 	}, finish: fence})
-	t.plane(stream{op: "opAddAround", name: "addAround", unroll: 4, one: func(u, off int) {
+	t.plane(stream{op: "opAddAround", name: "addAround", whole: true, unroll: 4, one: func(u, off int) {
 		around(u, off, func(u, off int) { t.p("VADDPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(u)) })
 	}, finish: fence})
 	t.plane(stream{op: "opFill", name: "fill", unroll: 4, setup: vector, one: func(u, off int) {
 		store(t.v(v0), off)
 	}})
-	t.plane(stream{op: "opAdd", name: "add", unroll: 4, one: func(u, off int) {
+	t.plane(stream{op: "opAdd", name: "add", whole: true, unroll: 4, one: func(u, off int) {
 		load("R9", off, t.v(u))
 		t.p("VADDPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(u))
 		store(t.v(u), off)
@@ -159,7 +166,7 @@ func (t *target) simplePlanes() {
 		t.p("VADDPS %d(R9)(AX*1), %s, %s", off, t.v(v0), t.v(u))
 		store(t.v(u), off)
 	}})
-	t.plane(stream{op: "opReLU", name: "relu", unroll: 4, setup: zero, one: func(u, off int) {
+	t.plane(stream{op: "opReLU", name: "relu", whole: true, unroll: 4, setup: zero, one: func(u, off int) {
 		t.p("VMAXPS %d(R9)(AX*1), %s, %s", off, t.v(v0), t.v(u))
 		store(t.v(u), off)
 	}})
@@ -173,7 +180,7 @@ func (t *target) simplePlanes() {
 		t.p("VCMPPS $0x1e, %[1]s, %[2]s, %[2]s", t.v(v0), t.v(u))
 		t.p("VANDPS %d(R10)(AX*1), %[2]s, %[2]s", off, t.v(u))
 	}
-	t.plane(stream{op: "opReLUBackward", name: "reluBackward", unroll: 4, setup: zero, one: func(u, off int) {
+	t.plane(stream{op: "opReLUBackward", name: "reluBackward", whole: true, unroll: 4, setup: zero, one: func(u, off int) {
 		gate(u, off)
 		store(t.v(u), off)
 	}})
@@ -431,19 +438,20 @@ func (t *target) reductions() {
 // quads are the ops between a plane and one of twice its height and width. SI
 // addresses the second row of the larger plane.
 func (t *target) quads() {
-	upper := func(p string) []string {
-		return []string{"(" + p + ")(AX*2)", "64(" + p + ")(AX*2)", "(SI)(AX*2)", "64(SI)(AX*2)"}
+	upper := func(p string, off int) []string {
+		at := func(row string, off int) string { return fmt.Sprintf("%d(%s)(AX*2)", off, row) }
+		return []string{at(p, off), at(p, off+64), at("SI", off), at("SI", off+64)}
 	}
 	t.plane(stream{op: "opUpsample", name: "upsample", unroll: 1, scaleDst: 2, one: func(u, off int) {
 		t.p("LEAQ (R8)(R11*1), SI")
 		t.p("VMOVUPS (R9)(AX*1), %s", t.v(0))
-		for _, d := range upper("R8") {
+		for _, d := range upper("R8", off) {
 			t.p("VMOVUPS %s, %s", t.v(0), d)
 		}
 	}})
 	gather := func() {
 		t.p("LEAQ (R9)(R12*1), SI")
-		q := upper("R9")
+		q := upper("R9", 0)
 		t.p("VMOVUPS %s, %s", q[0], t.v(0))
 		t.p("VADDPS %s, %[2]s, %[2]s", q[1], t.v(0))
 		t.p("VMOVUPS %s, %s", q[2], t.v(1))
@@ -460,18 +468,18 @@ func (t *target) quads() {
 		t.p("VMOVUPS %s, (R8)(AX*1)", t.v(0))
 	}})
 	// maximum leaves the four pixels in registers 0 to 3, their maximum in 4.
-	maximum := func() {
+	maximum := func(off int) {
 		t.p("LEAQ (R9)(R12*1), SI")
-		for i, q := range upper("R9") {
+		for i, q := range upper("R9", off) {
 			t.p("VMOVUPS %s, %s", q, t.v(i))
 		}
 		t.p("VMAXPS %s, %s, %s", t.v(1), t.v(0), t.v(4))
 		t.p("VMAXPS %s, %[2]s, %[2]s", t.v(2), t.v(4))
 		t.p("VMAXPS %s, %[2]s, %[2]s", t.v(3), t.v(4))
 	}
-	t.plane(stream{op: "opMaxPool", name: "maxPool", unroll: 1, scaleX: 2, one: func(u, off int) {
-		maximum()
-		t.p("VMOVUPS %s, (R8)(AX*1)", t.v(4))
+	t.plane(stream{op: "opMaxPool", name: "maxPool", whole: true, unroll: 1, scaleX: 2, one: func(u, off int) {
+		maximum(off)
+		t.p("VMOVUPS %s, %d(R8)(AX*1)", t.v(4), off)
 	}})
 	// nine calls each with the address of every pixel of a window, which pointer walks.
 	nine := func(plane, stride, pointer string, each func(i int, at string)) {
@@ -510,12 +518,12 @@ func (t *target) quads() {
 			t.addAtFirstMaximum(0, at)
 		})
 	}})
-	t.plane(stream{op: "opMaxPoolBackward", name: "maxPoolBackward", unroll: 1, scaleX: 2, scaleDst: 2, one: func(u, off int) {
-		maximum()
+	t.plane(stream{op: "opMaxPoolBackward", name: "maxPoolBackward", whole: true, unroll: 1, scaleX: 2, scaleDst: 2, one: func(u, off int) {
+		maximum(off)
 		t.p("LEAQ (R8)(R11*1), SI")
-		t.p("VMOVUPS (R10)(AX*1), %s", t.v(5))
+		t.p("VMOVUPS %d(R10)(AX*1), %s", off, t.v(5))
 		t.noMaximumYet()
-		for i, at := range upper("R8") {
+		for i, at := range upper("R8", off) {
 			t.addAtFirstMaximum(i, at)
 		}
 	}})
