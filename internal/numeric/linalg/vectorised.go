@@ -96,10 +96,4 @@ func JamesStein(estimate, prior []float32, sigma float32) {
 }
 
 // Congruence replaces a matrix m of side n, a multiple of 16, by w m w. scratch has room for two matrices.
-func Congruence(m, w, scratch []float32, n int) {
-	half, scratch := scratch[:n*n], scratch[n*n:]
-	clear(half)
-	kernel.AddProduct(half, w, m, scratch, n, n, n)
-	clear(m)
-	kernel.AddProduct(m, half, w, scratch, n, n, n)
-}
+func Congruence(m, w, scratch []float32, n int) { kernel.Congruence(m, w, scratch, n, false) }
