@@ -131,6 +131,9 @@ func TestFlatFormulas(t *testing.T) {
 		func(d, x, y, z float64) float64 { return d + x*z },
 		func(d, x, y, z float64) float64 { return x * math.Copysign(1, z) },
 		func(d, x, y, z float64) float64 { return 0.3 / math.Sqrt(y+0.01) },
+		func(d, x, y, z float64) float64 { return d * z },
+		func(d, x, y, z float64) float64 { return d + (y-0.3)*math.Copysign(1, z) },
+		func(d, x, y, z float64) float64 { return d*x + y*z },
 		func(d, x, y, z float64) float64 { return min(max(d, -1), 1) },
 		adam(0), adam(0.2),
 	}
