@@ -82,6 +82,7 @@ var fields = map[string]map[string]string{
 		"Fingerprint []byte":          sealed,
 		"Mechanisms []plan.Mechanism": "in the statement",
 		"Contributions int":           "a number of the program's version",
+		"ScreensGPUs bool":            "a property of the program's version",
 		"Kind string":                 "the device; a worker fills it in for itself",
 	},
 	// What any certified worker is told before it has proved that it holds the images.
