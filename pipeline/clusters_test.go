@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
@@ -94,6 +95,7 @@ func (o inTheClusters) Progress(p watch.Progress) {
 
 // A class of a few images gets no picture, and the others' are the same after a stop.
 func TestClustersGoOnWithOtherWorkers(t *testing.T) {
+	testtier.Need(t, "whole runs of a superseded method")
 	t.Parallel()
 	spec, opts := distilling(t)
 	spec.Evaluate.Classifiers = nil

@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/worker"
@@ -250,11 +251,15 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 // integers of one that took every step alone.
 func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	t.Parallel()
+	full := testtier.Full(t)
 	eachMode(t, func(t *testing.T, s *specimen) {
 		units, dev := s.populate(t, true), cpu.New()
 		ids := idsBelow(len(units))
 		slices.Reverse(ids)
 		for _, r := range s.ownReleases(t, units, dev) {
+			if s.mode.collection != nil && r.step%7 != 0 && !full { // init takes a hundred steps
+				continue
+			}
 			one, two := s.tasks(t, units, dev, 1), s.tasks(t, units, dev, 3)
 			if !slices.Equal(r.sum, plus(plus(r.of(t, one, ids[:2]...), r.of(t, two, ids[2:]...)), r.of(t, one))) {
 				t.Errorf("%v: other workers have another sum", r)

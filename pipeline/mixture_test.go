@@ -11,6 +11,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
@@ -36,6 +37,7 @@ func fromMixture(t *testing.T, noise float64) (*config.RunSpec, RunOptions) {
 // The base is untrained, so all that the images know of their classes is the mixture's. The noise is
 // real, and a class has over 100 times its deviation.
 func TestImagesStartFromAMixtureThatIsCharged(t *testing.T) {
+	testtier.Need(t, "whole runs of a superseded method")
 	t.Parallel()
 	for _, noise := range []float64{0, 1} {
 		spec, opts := fromMixture(t, noise)

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/tags"
+	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inspect"
@@ -76,6 +77,7 @@ func fileOf(t *testing.T, path ...string) []byte {
 // The rule hands out public images that are like the private ones, with their credit, and no
 // others. Either way the teacher is the same, and 'sample' gives the run's own file.
 func TestATeacherChoosesPublicImagesIfAlike(t *testing.T) {
+	testtier.Need(t, "whole runs of a superseded method")
 	t.Parallel()
 	var teachers [][]byte
 	for public, credit := range map[*dataset.Memory]*results.PublicImages{
@@ -146,6 +148,7 @@ func (o inTheTeacher) Progress(p watch.Progress) {
 }
 
 func TestATeacherGoesOnWithOtherWorkers(t *testing.T) {
+	testtier.Need(t, "whole runs of a superseded method")
 	t.Parallel()
 	spec, opts := taught(t, barred(t, 45, 4))
 	spec.Evaluate.Classifiers = nil
