@@ -36,6 +36,11 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	if err := c.standApart(); err != nil {
 		return err
 	}
+	if p.admit.Parallel() {
+		if err := c.site.Need(ParallelPhase); err != nil {
+			return err
+		}
+	}
 	if c.opt.Keep != nil {
 		if err := c.opt.Keep(); err != nil {
 			return err
@@ -54,6 +59,9 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	}
 	return c.proposeAs("admit", p.admit)
 }
+
+// ParallelPhase is what a ledger holds that has a plan.Mechanism with Parallel; see Site.Need.
+const ParallelPhase = "a phase that is composed in parallel"
 
 // BothModes is what a ledger holds that has runs with real noise and runs in test mode; see
 // Site.Need. The first release carries no run of such a one out.

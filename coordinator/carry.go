@@ -349,6 +349,14 @@ func (mig *migration) copyFile(from, to string) error {
 func (mig *migration) found(id raft.ServerID) error {
 	partial := filepath.Join(mig.to, partialFolder)
 	entries := slices.Clone(mig.events)
+	if slices.ContainsFunc(mig.view.Runs, func(r ledger.RunView) bool { return r.Admit.Parallel() }) {
+		// An earlier release that joined would skip the run, and forget what it spent.
+		need, err := jobs.Encode(jobs.Need{What: ParallelPhase, Version: mig.cluster.Port.RaftLayer().Self().Version})
+		if err != nil {
+			return err
+		}
+		entries = slices.Insert(entries, 0, need)
+	}
 	for _, a := range mig.agreed {
 		raw, err := jobs.Encode(a)
 		if err != nil {

@@ -15,8 +15,8 @@ import (
 )
 
 // epsilon returns the ε at δ of a composition that was fixed in advance.
-func epsilon(events []account.Event, delta float64, a ledger.Adjacency) (float64, error) {
-	g, err := account.Epsilon(events, delta, AccountantsAdjacency(a))
+func epsilon(c Cases, delta float64, a ledger.Adjacency) (float64, error) {
+	g, err := c.Epsilon(delta, AccountantsAdjacency(a))
 	return g.Epsilon, err
 }
 
@@ -111,18 +111,19 @@ func declared(a ledger.Admit, view ledger.View, d ledger.DomainView) (float64, e
 	if d.Charged || a.TestMode {
 		return math.Inf(1), nil
 	}
-	e, err := epsilon(append(grantedIn(view, a.Domain), Granted(a.Phases)...), d.Budget.Delta(), d.Register.Adjacency)
+	e, err := epsilon(grantedIn(view, a.Domain).and(GrantedCases(a.Phases)), d.Budget.Delta(), d.Register.Adjacency)
 	return e * 1e6, err
 }
 
 // grantedIn returns what the runs of a domain that were not closed may be charged at most.
-func grantedIn(view ledger.View, domain string) (events []account.Event) {
+func grantedIn(view ledger.View, domain string) Cases {
+	all := Cases{nil}
 	for _, r := range view.Runs {
 		if r.Admit.Domain == domain && !r.Closed {
-			events = append(events, Granted(r.Admit.Phases)...)
+			all = all.and(GrantedCases(r.Admit.Phases))
 		}
 	}
-	return events
+	return all
 }
 
 // Suits refuses a domain for a run whose noise is for another adjacency, and one whose δ
@@ -277,7 +278,7 @@ func Spend(view ledger.View, d ledger.DomainView) (Spending, error) {
 	s := Spending{Granted: math.NaN(), Spent: math.NaN(), Closed: d.Charged && d.Declared > d.Limit}
 	s.UsedShare, s.SpentShare = part(d.Used, d.Limit), part(d.Spent, d.Limit)
 	var granted uint64
-	var spent, most []account.Event
+	spent, most := Cases{nil}, Cases{nil}
 	overdrawn := false
 	for _, r := range view.Runs {
 		if r.Admit.Domain != d.Register.Domain {
@@ -288,12 +289,12 @@ func Spend(view ledger.View, d ledger.DomainView) (Spending, error) {
 			return s, nil
 		}
 		granted = r.Admit.Declared // of all runs so far
-		spent = append(spent, Spent(r)...)
+		spent = spent.and(SpentCases(r))
 		overdrawn = overdrawn || Overdrawn(r)
 		if r.Closed {
-			most = append(most, Spent(r)...)
+			most = most.and(SpentCases(r))
 		} else {
-			most = append(most, GrantedTo(r)...)
+			most = most.and(CasesGrantedTo(r))
 		}
 	}
 	s.Granted = ledger.Budget{EpsilonMicro: granted}.Epsilon()

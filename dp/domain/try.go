@@ -47,9 +47,28 @@ func TryAdmit(trial *ledger.Machine, a ledger.Admit) (ledger.Admit, error) {
 const PhaseScore = "score"
 
 // fitting is the largest privacy.epsilon, in hundredths, with which the domain has room for a
-// run that it has refused; 0 if there is none. A smaller ε is more noise in the last phase
-// but a score.
+// run that it has refused; 0 if there is none.
 func fitting(view ledger.View, d ledger.DomainView, a ledger.Admit) float64 {
+	parts := map[bool]ledger.Admit{} // by Parallel
+	for i, m := range a.Phases {
+		part := parts[m.Parallel]
+		parts[m.Parallel] = ledger.Admit{Budget: a.Budget, Phases: append(part.Phases, m), Costs: append(part.Costs, a.Costs[i])}
+	}
+	least, cases := math.Inf(1), Cases{nil}
+	if !d.Charged {
+		cases = grantedIn(view, a.Domain)
+	}
+	for _, part := range parts {
+		for _, others := range cases {
+			least = min(least, fittingBeside(others, d, part))
+		}
+	}
+	return least
+}
+
+// fittingBeside is fitting of phases in sequence, beside what other runs have declared. A smaller ε is
+// more noise in the last phase but a score.
+func fittingBeside(others []account.Event, d ledger.DomainView, a ledger.Admit) float64 {
 	last := len(a.Phases) - 1
 	if last > 0 && a.Phases[last].Phase == PhaseScore { // the order of phases changes no ε
 		a.Phases, a.Costs = slices.Clone(a.Phases), slices.Clone(a.Costs)
@@ -57,7 +76,7 @@ func fitting(view ledger.View, d ledger.DomainView, a ledger.Admit) float64 {
 		slices.Reverse(a.Costs[last-1:])
 	}
 	before, m, adjacency := Granted(a.Phases[:last]), a.Phases[last], AccountantsAdjacency(d.Register.Adjacency)
-	event, others := account.Event{SampleRate: m.SampleRate(), Steps: m.Charges()}, grantedIn(view, a.Domain)
+	event := account.Event{SampleRate: m.SampleRate(), Steps: m.Charges()}
 	if d.Charged {
 		left := float64(d.Limit) - float64(d.Used)
 		for i, p := range a.Phases[:last] {
@@ -80,12 +99,12 @@ func fitting(view ledger.View, d ledger.DomainView, a ledger.Admit) float64 {
 			return d.Budget.Epsilon() // not a hundredth less, for Calibrate's tolerance
 		}
 	}
-	own, err := epsilon(append(before, event), a.Budget.Delta(), d.Register.Adjacency)
+	own, err := epsilon(Cases{append(before, event)}, a.Budget.Delta(), d.Register.Adjacency)
 	if err != nil {
 		return 0
 	}
 	own = math.Floor(own*100) / 100
-	if least, err := epsilon(before, a.Budget.Delta(), d.Register.Adjacency); err != nil || own <= least {
+	if least, err := epsilon(Cases{before}, a.Budget.Delta(), d.Register.Adjacency); err != nil || own <= least {
 		return 0
 	}
 	return own

@@ -190,6 +190,8 @@ func (m *Machine) admit(a Admit) error {
 			remedy = "say whose each image is with data.units, or "
 		}
 		return fmt.Errorf("the run protects one %s, data domain %q one %s: %scharge it to a domain that was registered with --unit %[1]s", a.Unit, a.Domain, d.register.Unit, remedy)
+	case a.Parallel() && d.register.Adjacency != AddRemove:
+		return fmt.Errorf("data domain %q has the adjacency %s, under which no phase is composed in parallel", a.Domain, d.register.Adjacency)
 	case d.register.Public && a.Version != (VersionID{}):
 		return fmt.Errorf("data domain %q is of public images, of which no versions are kept", a.Domain)
 	case d.register.Public && len(d.runs) > 0:
@@ -258,9 +260,7 @@ func (d *domain) used() (total uint64) {
 // spent is what the domain's runs were charged.
 func (d *domain) spent() (total uint64) {
 	for _, r := range d.runs {
-		for i, p := range r.phases {
-			total = sum(total, product(r.admit.Costs[i], p.charges))
-		}
+		total = sum(total, r.cost(func(i int) int { return r.phases[i].charges }))
 	}
 	return total
 }
@@ -275,24 +275,32 @@ func (d *domain) beginCharging() {
 
 // used counts the charges made where no more can follow, else those reserved,
 // and those that a Restore counted beyond.
-func (r *run) used() (total uint64) {
-	for i, p := range r.phases {
-		charges := r.admit.Phases[i].Charges()
+func (r *run) used() uint64 {
+	return r.cost(func(i int) int {
+		p := r.phases[i]
 		if r.closed || p.done {
-			charges = p.charges
+			return p.charges
 		}
-		charges = max(charges, p.charges)
-		total = sum(total, product(r.admit.Costs[i], charges))
-	}
-	return total
+		return max(r.admit.Phases[i].Charges(), p.charges)
+	})
 }
 
 // reserved is what the run may cost at most.
-func (r *run) reserved() (total uint64) {
+func (r *run) reserved() uint64 {
+	return r.cost(func(i int) int { return r.admit.Phases[i].Charges() })
+}
+
+// cost is the most that so many charges of each phase cost one unit.
+func (r *run) cost(charges func(phase int) int) uint64 {
+	var training, parallel uint64
 	for i, m := range r.admit.Phases {
-		total = sum(total, product(r.admit.Costs[i], m.Charges()))
+		if own := product(r.admit.Costs[i], charges(i)); m.Parallel {
+			parallel = sum(parallel, own)
+		} else {
+			training = sum(training, own)
+		}
 	}
-	return total
+	return max(training, parallel)
 }
 
 // sum is a + b, or the greatest number, which is above every limit, where that

@@ -21,6 +21,7 @@ package ledger
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/dploda/dploda/dp/plan"
@@ -82,6 +83,11 @@ type Admit struct {
 	// charges that this run and the domain's others may make, if the domain was
 	// never charged; else 0.
 	Declared uint64
+}
+
+// Parallel reports whether a phase is composed in parallel with the others.
+func (e Admit) Parallel() bool {
+	return slices.ContainsFunc(e.Phases, func(m plan.Mechanism) bool { return m.Parallel })
 }
 
 // Plan fixes one step: its sample is a function of the run's secret and these

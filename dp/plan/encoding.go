@@ -11,7 +11,13 @@ import (
 // encodingMagic opens every encoded Mechanism; its number is the version.
 const encodingMagic = "dploda mechanism 2\n"
 
-const encodingFixed = 1 + 11*8 // the everyone byte and eleven 64-bit words
+const encodingFixed = 1 + 11*8 // the flags and eleven 64-bit words
+
+// The flags. Releases up to 264224c know only the first, and refuse a ledger that has another.
+const (
+	flagEveryone = 1 << iota
+	flagParallel
+)
 
 // MarshalBinary returns the canonical encoding: one Mechanism has one encoding
 // and Digest is its hash. Fields follow the magic in the order of the struct,
@@ -27,11 +33,14 @@ func (m Mechanism) appendBinary(b []byte) []byte {
 	b = append(b, encodingMagic...)
 	b = append(b, byte(len(m.Phase)))
 	b = append(b, m.Phase...)
-	everyone := byte(0)
+	flags := byte(0)
 	if m.Everyone {
-		everyone = 1
+		flags |= flagEveryone
 	}
-	b = append(b, everyone)
+	if m.Parallel {
+		flags |= flagParallel
+	}
+	b = append(b, flags)
 	for _, word := range []uint64{
 		m.QThreshold, uint64(m.Dim), uint64(m.Delta), uint64(m.SigmaInt),
 		math.Float64bits(m.ClipNorm), uint64(m.Steps), uint64(m.Reserve), math.Float64bits(m.Divisor),
@@ -55,10 +64,10 @@ func (m *Mechanism) UnmarshalBinary(b []byte) error {
 	n := int(rest[0])
 	d := Mechanism{Phase: string(rest[1 : 1+n])}
 	rest = rest[1+n:]
-	if rest[0] > 1 {
+	if rest[0] > flagEveryone|flagParallel {
 		return fmt.Errorf("an encoded mechanism holds a flag of value %d", rest[0])
 	}
-	d.Everyone = rest[0] == 1
+	d.Everyone, d.Parallel = rest[0]&flagEveryone != 0, rest[0]&flagParallel != 0
 	word := func(i int) uint64 { return binary.BigEndian.Uint64(rest[1+8*i:]) }
 	d.QThreshold, d.Dim, d.Delta, d.SigmaInt = word(0), int(word(1)), int64(word(2)), int64(word(3))
 	d.ClipNorm, d.Steps, d.Reserve = math.Float64frombits(word(4)), int(word(5)), int(word(6))

@@ -57,6 +57,9 @@ type Mechanism struct {
 	// ClipDelta is the most that an example adds to the clip indicator, or takes
 	// from it, in grid units. 0: there is no such coordinate.
 	ClipDelta int64
+	// Parallel declares that the phase reads only examples which the run's phases without this mark never read, and
+	// that each example's part follows from itself alone. The run then costs the dearer of its two parts.
+	Parallel bool `json:",omitempty"`
 }
 
 const (
