@@ -81,6 +81,33 @@ func (m mannWhitney) significant(lower, equal, higher float64) bool {
 // above is Fieller's test that the AUC exceeds a value.
 func (m mannWhitney) above(auc float64) bool { return m.significant(-auc, 0.5-auc, 1-auc) }
 
+// aboveChance is the rank-sum test. Its variance is that under the null hypothesis, where both outcomes have the same
+// scores. So it needs far fewer units than an estimate of the AUC does.
+func (m mannWhitney) aboveChance() bool {
+	var variance float64
+	for _, s := range m.strata {
+		var pooled []float64
+		var units, ties float64
+		for i := range s.scores {
+			pooled = append(pooled, max(s.counts[positive][i].units+s.counts[negative][i].units, 0))
+			units += pooled[i]
+		}
+		for _, n := range pooled {
+			ties += math.Pow(n/max(units, 1), 3)
+		}
+		pairs := max(total(s.counts[positive]).units, 0) * max(total(s.counts[negative]).units, 0)
+		variance += m.repeats * s.weight() * s.weight() * pairs * (units + 1) * (1 - ties) / 12
+	}
+	sum, noise := mannWhitney{strata: m.strata}.sum(-0.5, 0, 0.5) // without repeats, its error has no sampling
+	return sum > significance*math.Sqrt(variance+noise*noise)
+}
+
+// reaches compares the AUC with a value, however uncertain it is.
+func (m mannWhitney) reaches(auc float64) bool {
+	sum, _ := m.sum(-auc, 0.5-auc, 1-auc)
+	return sum >= 0
+}
+
 // below leaves the ties out. If real images are so unlike synthetic ones that all fall into one
 // bin, that is no evidence against a label.
 func (m mannWhitney) below(auc float64) bool { return m.significant(auc, 0, auc-1) }

@@ -93,7 +93,7 @@ func judge(name string, within, between mannWhitney, learned bool) results.Label
 	absent := !learned || l.AUC != nil && within.below(weak)
 	unexplained, variance := within.labelVariance(), between.labelVariance()
 	switch {
-	case l.AUC != nil && l.AUC.Value >= negligible && within.above(chance):
+	case learned && within.reaches(negligible) && within.aboveChance():
 		l.Verdict = results.Carried
 	case unexplained < determined*variance, absent && (unexplained < related*variance || between.above(weak)):
 		l.Verdict = results.FollowsClass

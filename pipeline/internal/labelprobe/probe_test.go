@@ -127,7 +127,7 @@ func TestNoiseRarelyGivesAFalseVerdict(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for _, units := range []int{0, 30, 300, 2000} {
 		for _, sigma := range []float64{0, 3, 15} {
-			praised, blamed, squares := 0, 0, 0.
+			praised, skewed, blamed, squares := 0, 0, 0, 0.
 			for range trials {
 				l := simulate(random, units, 0, -0.5, sigma)
 				if l.Verdict == results.Carried {
@@ -136,13 +136,16 @@ func TestNoiseRarelyGivesAFalseVerdict(t *testing.T) {
 				if l.AUC != nil {
 					squares += math.Pow((l.AUC.Value-chance)/l.AUC.Error, 2)
 				}
+				if simulate(random, units, 0, -3, sigma).Verdict == results.Carried { // nearly all are tied, which skews the ranks
+					skewed++
+				}
 				for _, shift := range []float64{-0.5, 6} { // the AUC is 0.64; the second leaves only ties
 					if simulate(random, units, 0.5, shift, sigma).Verdict == results.NotCarried {
 						blamed++
 					}
 				}
 			}
-			if max(praised, blamed) > trials/50 {
+			if praised = max(praised, skewed); max(praised, blamed) > trials/50 {
 				t.Errorf("%d units, noise %g: %d are falsely carried, and %d falsely not", units, sigma, praised, blamed)
 			}
 			if ratio := math.Sqrt(squares / trials); units == 2000 && math.Abs(ratio-1) > 5/math.Sqrt(2*trials) {
