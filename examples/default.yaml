@@ -56,8 +56,9 @@ guide:
 # The score tells you whether the run worked. It is a noisy count of the real images, unseen in
 # training, that a classifier gets right after learning from the synthetic ones.
 score:
-  held_out: 0.1 # This fraction of the data is kept out of training.
-  epsilon: 0.5 # The score alone would cost this much. Composed with the rest, it adds far less.
+  held_out: 0.05 # This fraction of the data is kept out of training.
+  parallel: true # No other phase reads these images, so the score has all of epsilon and takes none from them.
+  epsilon: 0.5 # This counts only where the score cannot be parallel, as under replace-one.
 
 adapter:
   kind: loda

@@ -194,7 +194,7 @@ func (f *Forecast) row(r *runplan.Plan, o ForecastOptions) (ForecastRow, error) 
 		return row, err
 	}
 	row.Membership = new(privacy.Membership)
-	if *row.Membership, err = privacy.NewMembership(domain.Granted(r.Mechanisms), r.Adjacency()); err != nil {
+	if *row.Membership, err = privacy.WorstMembership(domain.GrantedCases(r.Mechanisms), r.Adjacency()); err != nil {
 		return row, err
 	}
 	judged, advice := forecast.Judge(r, noise)

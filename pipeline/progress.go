@@ -125,8 +125,15 @@ func (w *watcher) epsilonOf(view ledger.RunView) (*float64, error) {
 			return nil, err
 		}
 	}
-	g, err := w.accountant.Epsilon(domain.Spent(view))
-	return &g.Epsilon, err
+	var worst float64
+	for _, events := range domain.SpentCases(view) {
+		g, err := w.accountant.Epsilon(events)
+		if err != nil {
+			return nil, err
+		}
+		worst = max(worst, g.Epsilon)
+	}
+	return &worst, nil
 }
 
 // record writes the lines of metrics.jsonl that are due: of every step up to so many of a

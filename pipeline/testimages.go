@@ -2,10 +2,13 @@ package pipeline
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/crew"
@@ -84,7 +87,26 @@ func (r *run) checkTestSplit() error {
 	if n > 0 {
 		r.remark([]string{fmt.Sprintf("WARNING: units that have training images also have %s: ε holds for them, but the score will be too optimistic", terminal.Count(n, "test image"))})
 	}
+	if slices.ContainsFunc(r.Mechanisms, func(m plan.Mechanism) bool { return m.Parallel }) {
+		if n := copies(r.scored.images, r.train); n > 0 {
+			r.remark([]string{fmt.Sprintf("WARNING: the training images have copies of %s: ε holds for each copy on its own, and for both together only without score.parallel", terminal.Count(n, "test image"))})
+		}
+	}
 	return r.checkShape("test images", r.scored.images)
+}
+
+// copies counts the images that another set has too.
+func copies(images, among dataset.Dataset) (n int) {
+	known := map[[sha256.Size]byte]bool{}
+	for i := range among.Len() {
+		known[sha256.Sum256(among.Image(i))] = true
+	}
+	for i := range images.Len() {
+		if known[sha256.Sum256(images.Image(i))] {
+			n++
+		}
+	}
+	return n
 }
 
 func (r *run) testImagesOfTrainedUnits() (n int, _ error) {

@@ -7,11 +7,14 @@ import "math"
 type Score struct {
 	// HeldOut is the probability that a unit is kept out of training and used for the score.
 	HeldOut float64 `yaml:"held_out"`
-	// Epsilon is the ε that the score alone would cost. It is part of the run's budget.
+	// Epsilon is the ε that the score alone would cost if it is composed in sequence. It is then part of the run's budget.
 	Epsilon float64 `yaml:"epsilon"`
 	// TestImages makes the score read the data folder's test images, under the same guarantee, so
 	// that no unit is kept out of training.
 	TestImages bool `yaml:"test_images"`
+	// Parallel composes the score in parallel with training: it gets nearly all of privacy.epsilon, and takes none from
+	// the other phases. Under replace-one, and on the test images of groups, it is composed in sequence all the same.
+	Parallel bool `yaml:"parallel"`
 }
 
 // DefaultScore is the section before its keys are read, if there is one.

@@ -131,9 +131,11 @@ func cost(runs []*quoted, d ledger.Register) (sum float64) {
 	each := map[*quoted]float64{}
 	for _, q := range runs {
 		if _, known := each[q]; !known {
+			parts := map[bool]float64{}
 			for i, charge := range domain.Costs(q.phases, d) {
-				each[q] += float64(charge) * float64(q.phases[i].Charges())
+				parts[q.phases[i].Parallel] += float64(charge) * float64(q.phases[i].Charges())
 			}
+			each[q] = max(parts[false], parts[true])
 		}
 		sum += each[q]
 	}

@@ -219,7 +219,11 @@ func (g *Grid) protocol() (lines []string) {
 		say("Accuracy is exact, on the real test images.")
 	} else {
 		judges = judges[:1]
-		say("Accuracy is a noisy count on a share of %g that no cell trains on. The count alone would cost ε = %g, which is inside each cell's ε.", s.Score.HeldOut, s.Score.Epsilon)
+		cost := fmt.Sprintf("alone would cost ε = %g, which ", s.Score.Epsilon)
+		if s.Score.Parallel {
+			cost = ""
+		}
+		say("Accuracy is a noisy count on a share of %g that no cell trains on. The count %sis inside each cell's ε.", s.Score.HeldOut, cost)
 	}
 	say("Every method takes DP-SGD with Adam on batches of %d, or a third of its images if that is less; copies of each: %d. Adjacency: %s.", t.Batch, t.Copies, s.Privacy.Adjacency)
 	if slices.Contains(s.Methods, config.MethodDirect) {

@@ -103,7 +103,7 @@ func describeRun(view ledger.View, run ledger.RunView) (ledgerRunFacts, error) {
 // Spent is the ε of a run's charges, at the δ of its budget.
 func Spent(view ledger.View, run ledger.RunView) (float64, error) {
 	d, _ := view.Domain(run.Admit.Domain)
-	epsilon, _, err := epsilons(domain.Spent(run), run.Admit.Budget.Delta(), d.Register.Adjacency)
+	epsilon, _, err := epsilons(domain.SpentCases(run), run.Admit.Budget.Delta(), d.Register.Adjacency)
 	return epsilon, err
 }
 

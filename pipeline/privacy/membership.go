@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dp/domain"
 )
 
 // Membership says what ε means for membership inference: points of the accountant's trade-off curve.
@@ -28,6 +29,21 @@ func NewMembership(events []account.Event, a account.Adjacency) (m Membership, _
 		m = append(m, MembershipBound{fpr, curve.TruePositiveRate(fpr)})
 	}
 	return m, nil
+}
+
+// WorstMembership is NewMembership of the case that is worst at each rate.
+func WorstMembership(cases domain.Cases, a account.Adjacency) (worst Membership, _ error) {
+	for _, events := range cases {
+		m, err := NewMembership(events, a)
+		if err != nil {
+			return nil, err
+		}
+		for i, b := range worst {
+			m[i].TruePositiveRate = max(m[i].TruePositiveRate, b.TruePositiveRate)
+		}
+		worst = m
+	}
+	return worst, nil
 }
 
 // Accused is the false positive rate in percent.

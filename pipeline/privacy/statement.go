@@ -101,6 +101,8 @@ type StatementPhase struct {
 	LossDeltaGrid     int64   `json:"loss_delta_grid,omitempty"`
 	LossBound         float64 `json:"loss_bound,omitempty"`
 	ClipDeltaGrid     int64   `json:"clip_delta_grid,omitempty"`
+	// Parallel says that the phase reads only units which the others never read.
+	Parallel bool `json:"parallel,omitempty"`
 
 	StepsPlanned  int `json:"steps_planned"`
 	StepsReserved int `json:"steps_reserved"`
@@ -219,13 +221,13 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 	if s.Domain, err = DescribeDomain(view, d); err != nil {
 		return nil, err
 	}
-	if s.EpsilonGranted, s.RDPEpsilonGranted, err = epsilons(domain.GrantedTo(run), s.Delta, d.Register.Adjacency); err != nil {
+	if s.EpsilonGranted, s.RDPEpsilonGranted, err = epsilons(domain.CasesGrantedTo(run), s.Delta, d.Register.Adjacency); err != nil {
 		return nil, err
 	}
-	if s.EpsilonSpent, s.RDPEpsilonSpent, err = epsilons(domain.Spent(run), s.Delta, d.Register.Adjacency); err != nil {
+	if s.EpsilonSpent, s.RDPEpsilonSpent, err = epsilons(domain.SpentCases(run), s.Delta, d.Register.Adjacency); err != nil {
 		return nil, err
 	}
-	if s.Membership, err = NewMembership(domain.GrantedTo(run), domain.AccountantsAdjacency(d.Register.Adjacency)); err != nil {
+	if s.Membership, err = WorstMembership(domain.CasesGrantedTo(run), domain.AccountantsAdjacency(d.Register.Adjacency)); err != nil {
 		return nil, err
 	}
 	for _, p := range run.Phases {
@@ -272,9 +274,9 @@ func (s *Statement) ComputedOn(kinds []string) {
 	}
 }
 
-// epsilons is the accountant's ε of the events and that of its cross-check.
-func epsilons(events []account.Event, delta float64, a ledger.Adjacency) (epsilon, rdp float64, err error) {
-	g, err := account.Epsilon(events, delta, domain.AccountantsAdjacency(a))
+// epsilons is the accountant's ε of the worst case and that of its cross-check.
+func epsilons(c domain.Cases, delta float64, a ledger.Adjacency) (epsilon, rdp float64, err error) {
+	g, err := c.Epsilon(delta, domain.AccountantsAdjacency(a))
 	return g.Epsilon, g.RDPEpsilon, err
 }
 
@@ -285,6 +287,7 @@ func DescribePhase(m plan.Mechanism, charged int) StatementPhase {
 		SampleRate: m.SampleRate(), NoiseMultiplier: m.NoiseMultiplier(), SigmaGrid: m.SigmaInt, DeltaGrid: m.Delta,
 		ClipNorm: m.ClipNorm, Coordinates: m.Dim, StepsPlanned: m.Steps, StepsReserved: m.Reserve, StepsCharged: charged,
 		GradientDeltaGrid: m.GradientDelta(), LossDeltaGrid: m.LossDelta, LossBound: m.LossBound, ClipDeltaGrid: m.ClipDelta,
+		Parallel: m.Parallel,
 	}
 	if m.Everyone {
 		s.Mechanism = "Gaussian, exact on an integer grid"

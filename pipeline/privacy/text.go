@@ -68,6 +68,10 @@ charges. By definition, {{.Definition}}
 {{range .Mechanisms}}| {{.Phase}} | {{.Mechanism}} | {{printf "%.6g" .SampleRate}} | {{printf "%.6g" .NoiseMultiplier}} | {{.SigmaGrid}} / {{.DeltaGrid}} | {{printf "%g" .ClipNorm}} | {{.Coordinates}} | {{.StepsCharged}} / {{.StepsPlanned}} + {{.StepsReserved}} |
 {{end}}{{range $phase := .Mechanisms}}{{with $phase.SideCoordinates}}
 In {{$phase.Phase}}, {{.}}.
+{{end}}{{if $phase.Parallel}}
+The phase {{$phase.Phase}} is composed in parallel. It reads only units that no other phase reads, and a unit's
+part follows from that unit alone. So one unit more or less changes the input of this phase or of the others, never
+of both, and ε is the larger of their two costs.
 {{end}}{{with $phase.Restoration}}
 In {{$phase.Phase}}, {{.}}.
 {{end}}{{end}}

@@ -89,6 +89,9 @@ func Verify(path, ledgerPath string) (*Verification, error) {
 	v.compare(stated, found)
 	run, _ := then.Run(id)
 	v.compareKinds(stated.Kinds, run.Kinds)
+	if err := v.compareParts(stated, run); err != nil {
+		return nil, err
+	}
 	if err := v.compareLater(then, now, id); err != nil {
 		return nil, err
 	}
@@ -231,6 +234,23 @@ func (v *Verification) compare(stated, found *Statement) {
 	v.words("nominal number of units", fmt.Sprint(stated.NominalSize), fmt.Sprint(found.NominalSize))
 }
 
+// compareParts shows the steps of a parallel composition. The ledger admits one only under add-remove.
+func (v *Verification) compareParts(stated *Statement, run ledger.RunView) error {
+	if !run.Admit.Parallel() {
+		return nil
+	}
+	for i, events := range domain.CasesGrantedTo(run) {
+		epsilon, _, err := epsilons(domain.Cases{events}, run.Admit.Budget.Delta(), ledger.AddRemove)
+		if err != nil {
+			return err
+		}
+		v.Checks = append(v.Checks, Check{[]string{"ε of a unit in training", "ε of a held-out unit"}[i], "at most " + Up(stated.EpsilonGranted),
+			Up(epsilon) + ", since adding or removing it leaves the other part as it is", epsilon <= stated.EpsilonGranted*(1+sameEpsilon)})
+	}
+	v.Unchecked = append(v.Unchecked, "which units each part read")
+	return nil
+}
+
 // compareKinds holds the kinds of device against those that the ledger's Plans name. There may
 // be more, of which the ledger says nothing: on which a step was computed that was planned for
 // another.
@@ -295,13 +315,16 @@ func (p StatementPhase) figures() string {
 	if p.GradientDeltaGrid != p.DeltaGrid || p.LossDeltaGrid != 0 || p.LossBound != 0 || p.ClipDeltaGrid != 0 {
 		side = fmt.Sprintf(" (gradient %d, loss %d up to %v, clip indicator %d)", p.GradientDeltaGrid, p.LossDeltaGrid, p.LossBound, p.ClipDeltaGrid)
 	}
-	restored := ""
+	remarks := ""
+	if p.Parallel {
+		remarks = "; in parallel with the others"
+	}
 	if r := p.Restoration(); r != "" {
-		restored = "; " + r
+		remarks += "; " + r
 	}
 	return fmt.Sprintf("%s: q %v, σ/Δ %v = %d/%d%s, clip norm %v, %d coordinates, %d charged of %d + %d%s",
 		p.Mechanism, p.SampleRate, p.NoiseMultiplier, p.SigmaGrid, p.DeltaGrid, side,
-		p.ClipNorm, p.Coordinates, p.StepsCharged, p.StepsPlanned, p.StepsReserved, restored)
+		p.ClipNorm, p.Coordinates, p.StepsCharged, p.StepsPlanned, p.StepsReserved, remarks)
 }
 
 // number is NaN where JSON has null.

@@ -189,6 +189,8 @@ func TestVerifyHoldsEveryFieldOfAPhase(t *testing.T) {
 		c.Mechanisms = slices.Clone(s.Mechanisms)
 		field := reflect.ValueOf(&c.Mechanisms[0]).Elem().Field(i)
 		switch field.Kind() {
+		case reflect.Bool:
+			field.SetBool(!field.Bool())
 		case reflect.String:
 			field.SetString("x")
 		case reflect.Float64:

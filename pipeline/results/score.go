@@ -21,6 +21,8 @@ type Score struct {
 	// alone. Both are absent where the number of units does not stand clear of the noise.
 	Accuracy *float64 `json:"accuracy,omitempty"`
 	Error    float64  `json:"error,omitempty"`
+	// WithSampling says that all errors here also include that of a small test set, as with score.parallel.
+	WithSampling bool `json:"errors_include_sampling,omitempty"`
 	// Chance is one over the number of classes. A constant answer beats it unless they are equally large.
 	Chance float64 `json:"chance,omitempty"`
 	// ByClass is absent in runs that a release up to 6cf3527 began.

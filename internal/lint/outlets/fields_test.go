@@ -610,6 +610,7 @@ var fields = map[string]map[string]string{
 		"Right float64":         released,
 		"Wrong float64":         released,
 		"Chance float64":        setting,
+		"WithSampling bool":     setting,
 		"Noise float64":         setting,
 		"Accuracy *float64":     released,
 		"Error float64":         released,

@@ -25,7 +25,9 @@ func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
 }
 
 // recommendScore adds a score where the units allow one. Its images depend on the units in the folder's test split.
-func recommendScore(r *phase.Run, testUnits int) { r.Spec.Score = score.Recommended(r, testUnits) }
+func recommendScore(r *phase.Run, testUnits int, grouped bool) {
+	r.Spec.Score = score.Recommended(r, testUnits, grouped)
+}
 
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples
 // a guide and the adapters refine. It fills in r.Spec, which run.yaml.tmpl prints, from public values

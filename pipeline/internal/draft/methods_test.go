@@ -99,7 +99,7 @@ func TestSharesShrinkNoMoreThanNeeded(t *testing.T) {
 	must(t, err)
 	must(t, d.choose())
 	usual := d.settings.Guide.Share
-	d.settings.Score.Epsilon = 2.5
+	d.settings.Score.Epsilon, d.settings.Score.Parallel = 2.5, false
 	must(t, d.fitToNoise(t.Context()))
 	if share := d.settings.Guide.Share; share >= usual || share < 0.85*usual {
 		t.Errorf("the guide's share goes from %v to %v", usual, share)

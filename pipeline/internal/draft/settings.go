@@ -25,7 +25,7 @@ func (d *draft) chooseSettings() error {
 	if d.Method == methodLoDA {
 		lodaAlone(&d.settings, d.grouping != dataset.Grouping{})
 	}
-	recommendScore(r, d.testUnits)
+	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{})
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
 	return nil
 }

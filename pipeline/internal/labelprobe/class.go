@@ -14,19 +14,23 @@ func ClassRow(name string, exact *results.Scores, noisy *results.Score) results.
 		for _, c := range exact.Classes {
 			recalls = append(recalls, results.NoisyRecall{Units: float64(c.Images), Recall: c.Recall})
 		}
-		row.Verdict = classVerdict(recalls)
+		row.Verdict = classVerdict(recalls, false)
 	} else if noisy != nil && noisy.ByClass != nil {
-		row.Verdict = classVerdict(noisy.ByClass.Classes)
+		row.Verdict = classVerdict(noisy.ByClass.Classes, noisy.WithSampling)
 	}
 	return row
 }
 
 // classVerdict applies the attributes' thresholds to the balanced accuracy, scaled so that guessing gives 0.5.
-func classVerdict(classes []results.NoisyRecall) results.Verdict {
+func classVerdict(classes []results.NoisyRecall, withSampling bool) results.Verdict {
 	var n, recalls, variance float64
 	for _, c := range classes {
 		if c.Recall != nil {
-			n, recalls, variance = n+1, recalls+*c.Recall, variance+c.Error*c.Error+0.25/c.Units
+			own := c.Error*c.Error + 0.25/c.Units
+			if withSampling {
+				own = max(c.Error*c.Error, 0.25/c.Units)
+			}
+			n, recalls, variance = n+1, recalls+*c.Recall, variance+own
 		}
 	}
 	if n < 2 {

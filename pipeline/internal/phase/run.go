@@ -65,7 +65,7 @@ func (r *Run) Calibrate(epsilon float64, charges int) (float64, error) {
 
 // Epsilon is what mechanisms cost by themselves, reserves included.
 func (r *Run) Epsilon(mechanisms ...plan.Mechanism) (float64, error) {
-	g, err := account.Epsilon(domain.Granted(mechanisms), r.Spec.Privacy.Delta, r.Adjacency())
+	g, err := domain.GrantedCases(mechanisms).Epsilon(r.Spec.Privacy.Delta, r.Adjacency())
 	return g.Epsilon, err
 }
 

@@ -34,7 +34,7 @@ func (r *Plan) calibrate() error {
 		return fmt.Errorf("finetune: %w", err)
 	}
 	r.addHeadroom()
-	g, err := account.Epsilon(domain.Granted(r.Mechanisms), b.Delta(), r.Adjacency())
+	g, err := domain.GrantedCases(r.Mechanisms).Epsilon(b.Delta(), r.Adjacency())
 	if err == nil && g.Epsilon > b.Epsilon() {
 		err = fmt.Errorf("the realised mechanisms cost ε %.6f of %g", g.Epsilon, r.Spec.Privacy.Epsilon)
 	}
@@ -52,7 +52,7 @@ const orRaiseEpsilon = ", or raise privacy.epsilon"
 func (r *Plan) checkRoom(b ledger.Budget) error {
 	var remedies []string
 	for _, p := range r.Phases {
-		if p != r.Trainer {
+		if p != r.Trainer && !p.About().Mechanisms[0].Parallel {
 			remedies = append(remedies, p.About().Cheaper)
 		}
 	}

@@ -89,9 +89,10 @@ func (r *Plan) Scored() bool {
 // Training is the mechanism of DP-SGD, which every run has.
 func (r *Plan) Training() plan.Mechanism { return r.Mechanisms[r.TrainerIndex] }
 
-// Auxiliary are the mechanisms other than Training.
+// Auxiliary are the other mechanisms with which Training shares the budget.
 func (r *Plan) Auxiliary() []plan.Mechanism {
-	return slices.Concat(r.Mechanisms[:r.TrainerIndex], r.Mechanisms[r.TrainerIndex+1:])
+	others := slices.Concat(r.Mechanisms[:r.TrainerIndex], r.Mechanisms[r.TrainerIndex+1:])
+	return slices.DeleteFunc(others, func(m plan.Mechanism) bool { return m.Parallel })
 }
 
 // Notes say what the config forgoes, and what its phases warn of.

@@ -76,4 +76,29 @@ func byClass(classes []counts, names []string, total float64, variance func(weig
 	return s
 }
 
+// addSampling widens the errors of a score on few units with little noise, which would otherwise look exact.
+func addSampling(s *results.Score) {
+	// widen returns the variance of the share's posterior under a uniform prior.
+	widen := func(deviation, share *float64, units float64) (variance float64) {
+		if share != nil {
+			mean := (*share*units + 1) / (units + 2)
+			variance = mean * (1 - mean) / (units + 3)
+			*deviation = math.Sqrt(square(*deviation) + variance)
+		}
+		return variance
+	}
+	s.WithSampling = true
+	widen(&s.Error, s.Accuracy, s.Right+s.Wrong)
+	if s.ByClass == nil {
+		return
+	}
+	var sum float64
+	for k, c := range s.ByClass.Classes {
+		sum += widen(&s.ByClass.Classes[k].Error, c.Recall, c.Units)
+	}
+	if s.Balanced() {
+		s.ByClass.Error = math.Hypot(s.ByClass.Error, math.Sqrt(sum)/float64(s.ByClass.Measured))
+	}
+}
+
 func square(x float64) float64 { return x * x }

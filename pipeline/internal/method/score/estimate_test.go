@@ -83,3 +83,14 @@ func TestACountOfAnEarlierReleaseIsUnwrapped(t *testing.T) {
 		t.Errorf("%v is read as %+v", l.noised, s)
 	}
 }
+
+func TestErrorsWithoutNoiseAreBinomial(t *testing.T) {
+	const total, class = 1000 * task.ScoreTotalWeight, 500 * task.ScoreClassWeight
+	s := estimate([]float64{total, total, class, class, class, class}, 1e-6, []string{"a", "b"})
+	addSampling(s)
+	for i, ratio := range []float64{s.Error * math.Sqrt(8000), s.ByClass.Error * math.Sqrt(8000), s.ByClass.Classes[0].Error * math.Sqrt(4000)} {
+		if math.Abs(ratio-1) > 0.01 {
+			t.Errorf("error %d is %v times the binomial one", i, ratio)
+		}
+	}
+}

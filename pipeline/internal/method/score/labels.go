@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
@@ -65,11 +64,14 @@ func (t *labelsTask) Accumulate(ctx context.Context, step uint64, key [32]byte, 
 	}}.Accumulate(ctx, step, key, ids, sum)
 }
 
-// labelsNote says how many units show an AUC of 0.7 at 2.5 standard errors, if the rarest synthetic
-// row has half of all findings.
-func labelsNote(r *phase.Run, m plan.Mechanism) string {
-	const perSigma, withoutNoise = 9, 15
-	sigma := phase.Sigma(m) / labelsNorm * math.Sqrt(float64((r.Attributes.Indicators()-len(r.Attributes)+1)*len(r.Classes))/2)
-	return fmt.Sprintf("to tell that the images carry a label, the score needs roughly %.0f held-out %s with its rarer value; a larger score.epsilon needs fewer",
-		phase.TwoDigitsUp(perSigma*sigma+withoutNoise), r.Counted())
+// unitsForALabel is how many must have its rarer value for an AUC of 0.9 to show nine times in ten, if the rarest
+// synthetic row has half of all findings.
+func unitsForALabel(r *phase.Run, sigma float64) float64 {
+	const perSigma, withoutNoise = 7, 8
+	return perSigma*sigma/labelsNorm*math.Sqrt(float64((r.Attributes.Indicators()-len(r.Attributes)+1)*len(r.Classes))/2) + withoutNoise
+}
+
+func labelsNote(r *phase.Run) string {
+	return fmt.Sprintf("to tell that the images carry a label, the score needs roughly %.0f held-out %s with its rarer value, and more if it is faint",
+		phase.TwoDigitsUp(unitsForALabel(r, budgetOf(r).sigma(r))), r.Counted())
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
@@ -12,26 +13,26 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// learner keeps the one released sum. Its state names the classifier, because workers know
+// learner keeps the released sums. Its state names the classifier, because workers know
 // their parameters by the state's hash.
 type learner struct {
 	mechanism  plan.Mechanism
 	classes    []string
 	classifier []byte            // after the probe, if there are attributes
 	hash       [sha256.Size]byte // of the classifier
-	noised     []int32
+	noised     []int32           // [step][coordinate]; zero until it is released
 	labels     labelprobe.Spec
 }
 
 func (p *score) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	return &learner{mechanism: m, classes: p.run.Classes, classifier: c.Classifier, hash: sha256.Sum256(c.Classifier), noised: make([]int32, m.Dim), labels: labelprobe.For(p.run)}, nil
+	return &learner{mechanism: m, classes: p.run.Classes, classifier: c.Classifier, hash: sha256.Sum256(c.Classifier), noised: make([]int32, m.Steps*m.Dim), labels: labelprobe.For(p.run)}, nil
 }
 
-func (l *learner) Apply(_ uint64, noised []int32) error {
-	if len(noised) != len(l.noised) {
-		return fmt.Errorf("a released count has %d coordinates, not %d", len(noised), len(l.noised))
+func (l *learner) Apply(step uint64, noised []int32) error {
+	if len(noised) != l.mechanism.Dim {
+		return fmt.Errorf("a released count has %d coordinates, not %d", len(noised), l.mechanism.Dim)
 	}
-	copy(l.noised, noised)
+	copy(l.noised[int(step)*len(noised):], noised)
 	return nil
 }
 
@@ -58,8 +59,8 @@ func (l *learner) Save(out *phase.Output) error {
 			return err
 		}
 		var rows results.Labels
-		if _, histograms := l.released(); histograms != nil {
-			rows = probe.Estimate(histograms, labelsNorm, phase.Sigma(l.mechanism))
+		if _, histograms, sigma := l.released(); histograms != nil {
+			rows = probe.Estimate(histograms, labelsNorm, sigma)
 		}
 		if err := out.Folder.WriteJSON(labelsFile, rows); err != nil {
 			return err
@@ -70,26 +71,36 @@ func (l *learner) Save(out *phase.Output) error {
 
 // score is nil without a release, or without a class.
 func (l *learner) score() *results.Score {
-	counts, _ := l.released()
+	counts, _, sigma := l.released()
 	if len(counts) == 0 {
 		return nil
 	}
-	return estimate(counts, phase.Sigma(l.mechanism), l.classes)
+	s := estimate(counts, sigma, l.classes)
+	if l.mechanism.Parallel {
+		addSampling(s)
+	}
+	return s
 }
 
-// released is the parts of the class and of the attributes; nil if the phase ended before its release.
-func (l *learner) released() (counts, histograms []float64) {
-	if !slices.ContainsFunc(l.noised, func(v int32) bool { return v != 0 }) {
-		return nil, nil
+// released is the mean of the releases, in the parts of the class and of the attributes, and its noise. Both parts are nil if
+// the phase ended before its first release.
+func (l *learner) released() (counts, histograms []float64, sigma float64) {
+	releases := slices.DeleteFunc(slices.Collect(slices.Chunk(l.noised, l.mechanism.Dim)), func(noised []int32) bool {
+		return !slices.ContainsFunc(noised, func(v int32) bool { return v != 0 })
+	})
+	if len(releases) == 0 {
+		return nil, nil, 0
 	}
-	sum := make([]float64, len(l.noised))
-	for i, v := range l.noised {
-		count := int64(v)
-		if count < -plan.NoiseTail*l.mechanism.SigmaInt { // it has wrapped, on a grid without headroom
-			count += 1 << 32
+	mean, steps := make([]float64, l.mechanism.Dim), float64(len(releases))
+	for _, noised := range releases {
+		for i, v := range noised {
+			count := int64(v)
+			if count < -plan.NoiseTail*l.mechanism.SigmaInt { // it has wrapped, on a grid without headroom
+				count += 1 << 32
+			}
+			mean[i] += float64(count) * l.mechanism.GridUnit() / steps
 		}
-		sum[i] = float64(count) * l.mechanism.GridUnit()
 	}
-	n := len(sum) - l.labels.Dim()
-	return sum[:n], sum[n:]
+	n := len(mean) - l.labels.Dim()
+	return mean[:n], mean[n:], phase.Sigma(l.mechanism) / math.Sqrt(steps)
 }

@@ -53,21 +53,26 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 			return nil, cmp.Or(err, fmt.Errorf("score: the first of evaluate.classifiers has %s parameters, and one that is counted at most %s: name %s first, or take smaller images", terminal.Grouped(n), terminal.Grouped(maxParameters), classifier.CNN))
 		}
 	}
-	z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve)
+	b := budgetOf(r)
+	z, err := b.noiseMultiplier(r)
 	if err != nil {
-		return nil, fmt.Errorf("calibrate the noise to score.epsilon %g: %w", c.Epsilon, err)
+		return nil, fmt.Errorf("calibrate the noise to score.epsilon %g: %w", b.epsilon, err)
 	}
 	// The number of test images is not declared. That of the training images bounds it.
 	m, err := plan.New(plan.Spec{
 		Phase: domain.PhaseScore, SampleRate: 1, Nominal: cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize), NoiseMultiplier: z,
-		ClipNorm: norm, Dim: classDim + labelprobe.For(r).Dim(), Steps: 1, Reserve: phase.SmallReserve,
+		ClipNorm: norm, Dim: classDim + labelprobe.For(r).Dim(), Steps: b.steps, Reserve: phase.SmallReserve,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("score: %w", err)
 	}
-	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: c.Epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
+	m.Parallel = b.parallel
+	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
 	if c.TestImages {
 		p.Releases = "the score counted the data folder's test images, which ε covers like the training images; that the folder has enough of them is a setting, declared public"
+		if b.parallel {
+			p.Releases += ". An image that is among both the training and the test images counts as two"
+		}
 	} else {
 		p.HoldOut, p.Releases = c.HeldOut, "a coin for each unit, from its own images alone, held it out of training for the score or not"
 	}
@@ -83,11 +88,16 @@ func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 }
 
 func (p *score) Forecast() (f phase.Forecast) {
+	if p.Mechanisms[0].Parallel {
+		f.Summary = "score: in parallel, on units of its own; it has nearly all of each ε below in the place of score.epsilon, and takes none from the other phases"
+	} else if p.run.Spec.Score.Parallel {
+		f.Notes = []string{"despite score.parallel the score is composed in sequence, at score.epsilon, because " + obstacle(p.run)}
+	}
 	if p.classDim > 0 {
 		f.Notes = append(f.Notes, p.classNote())
 	}
 	if len(p.run.Attributes) > 0 {
-		f.Notes = append(f.Notes, labelsNote(p.run, p.Mechanisms[0]))
+		f.Notes = append(f.Notes, labelsNote(p.run))
 	}
 	return f
 }
@@ -95,8 +105,7 @@ func (p *score) Forecast() (f phase.Forecast) {
 func (p *score) classNote() string {
 	const maxNoise = 10 // points of accuracy, above which a count tells little
 	n := p.run.Spec.NominalHeldOut()
-	m := p.Mechanisms[0]
-	noise := estimate(make([]float64, p.classDim), m.ClipNorm*m.NoiseMultiplier(), p.run.Classes)
+	noise := estimate(make([]float64, p.classDim), budgetOf(p.run).sigma(p.run), p.run.Classes)
 	if p.TestImages {
 		return fmt.Sprintf("the score counts the folder's test images, and a class needs about %.0f %s among them for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
 	}
@@ -104,7 +113,10 @@ func (p *score) classNote() string {
 	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",
 		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
 	if points > maxNoise {
-		text = "WARNING: " + text + ": raise score.epsilon or score.held_out"
+		text = "WARNING: " + text + ": raise score.held_out"
+		if !p.Mechanisms[0].Parallel {
+			text += " or score.epsilon"
+		}
 	}
 	return text
 }
@@ -126,36 +138,8 @@ func unused(r *phase.Run) string {
 	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && len(r.Attributes) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which needs about 1,250 %s or more; "+
+	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which needs about 850 %s or more; "+
 		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε", r.Counted())
-}
-
-// Recommended returns the score that `init` writes for a folder with so many units in its test
-// split. It takes these if they are enough, and else holds out 500 units or 100 a class, but at most
-// a tenth. It returns nil if the noise would drown the counts, and for public images.
-// Several labels share the counts, and some are rare, so they get more units and more ε.
-func Recommended(r *phase.Run, testUnits int) *config.Score {
-	const maxError = 0.08
-	units, epsilon := float64(max(500, 100*len(r.Classes))), 0.5
-	if len(r.Attributes) > 0 {
-		units, epsilon = max(units, 4000), 2
-	}
-	classDim, norm := layout(r)
-	n := float64(r.Spec.Data.NominalSize)
-	c := &config.Score{HeldOut: min(phase.TwoDigitsUp(units/n), 0.1), Epsilon: phase.TwoDigitsUp(min(r.Spec.Privacy.Epsilon/5, epsilon))}
-	network := classifier.Spec{Network: classifier.CNN, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
-	if size, err := network.Parameters(); classDim > 0 && (err != nil || size > maxParameters) || r.Spec.Data.Public {
-		return nil
-	}
-	z, err := r.Calibrate(c.Epsilon, 1+phase.SmallReserve)
-	z *= norm
-	test, heldOut := float64(testUnits), c.HeldOut*n
-	const aboutHalf = 0.47 // init asks near the threshold, so it should not be a round number
-	c.TestImages = test >= max(z/maxError, aboutHalf*heldOut) && test <= plan.SlackNominal*n
-	if err != nil || !c.TestImages && z > maxError*heldOut {
-		return nil
-	}
-	return c
 }
 
 func audited(r *phase.Run, steps int, trainer phase.Method) error {
