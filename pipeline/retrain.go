@@ -86,6 +86,12 @@ func retrain(ctx context.Context, opts RetrainOptions, remote sampling.Remote, f
 		return nil, err
 	}
 	run.Spec.Evaluate.Epochs = cmp.Or(opts.Epochs, run.Spec.Evaluate.Epochs)
+	path := filepath.Join(opts.Out, results.RetrainedFile)
+	if earlier, err := os.ReadFile(path); err == nil {
+		if _, err := classifier.Annotate(earlier, nil, false); err != nil { // it is no classifier of dploda
+			return nil, disk.InTheWay(path)
+		}
+	}
 	from := share
 	if opts.Images != nil {
 		from = opts.Out
@@ -104,7 +110,7 @@ func retrain(ctx context.Context, opts RetrainOptions, remote sampling.Remote, f
 	if err != nil {
 		return nil, err
 	}
-	r := &Retrained{filepath.Join(opts.Out, results.RetrainedFile), trained.Report}
+	r := &Retrained{path, trained.Report}
 	return r, disk.Write(r.File, file)
 }
 

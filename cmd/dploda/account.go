@@ -199,7 +199,7 @@ func drawCost(path string, events []account.Event, delta float64, adjacency acco
 	}
 	return images.Chart{
 		Title: fmt.Sprintf("cost at delta = %g, %s", delta, adjacency), X: "steps", Y: "epsilon", Curves: []images.Curve{tight, rdp},
-	}.Write(path)
+	}.Update(path)
 }
 
 // text is the answer for people.

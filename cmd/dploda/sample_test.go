@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
@@ -51,7 +52,7 @@ func TestSampleAgain(t *testing.T) {
 		}}
 	}
 	strikes := 0
-	for _, m := range []moment{made("sample.json"), parts(1), parts(2), parts(4), made("samples.npz"), made("images.partial")} {
+	for _, m := range []moment{made("sample.json"), parts(1), parts(2), parts(4), made(disk.Staging), made("samples.npz")} {
 		p := start(t, command(killed)...)
 		p.until(func() bool { return m.now(killed) })
 		if p.strike(syscall.SIGKILL) == -1 {
@@ -67,7 +68,7 @@ func TestSampleAgain(t *testing.T) {
 	sameFile(t, filepath.Join(whole, "samples.npz"), filepath.Join(killed, "samples.npz"))
 	sameFile(t, filepath.Join(whole, "samples.png"), filepath.Join(killed, "samples.png"))
 	sameFile(t, filepath.Join(whole, "sample.json"), filepath.Join(killed, "sample.json"))
-	if exists(killed, "parts") || exists(killed, "images.partial") || !exists(killed, "images", "ring", "001090.png") {
+	if exists(killed, "parts") || exists(killed, disk.Staging) || !exists(killed, "images", "ring", "001090.png") {
 		t.Error("the folder is not tidy")
 	}
 }

@@ -61,13 +61,10 @@ func (c *Client) Download(ctx context.Context, id, folder string) (n int, err er
 	return n, rundir.Explain(target, os.Rename(filepath.Join(half, shareFolder), target))
 }
 
-// staging is where DownloadInto keeps files until all have come.
-const staging = ".download"
-
 // CheckDownloadInto refuses a folder that holds anything but an interrupted download.
 func CheckDownloadInto(folder string) error {
 	entries, err := disk.Entries(folder)
-	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != staging }) {
+	if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return e.Name() != disk.Staging }) {
 		return refuseFull(folder)
 	}
 	return err
@@ -75,7 +72,7 @@ func CheckDownloadInto(folder string) error {
 
 // DownloadInto is Download into the folder itself, instead of its share/.
 func (c *Client) DownloadInto(ctx context.Context, id, folder string) error {
-	half := filepath.Join(folder, staging)
+	half := filepath.Join(folder, disk.Staging)
 	if err := errors.Join(CheckDownloadInto(folder), os.RemoveAll(half)); err != nil {
 		return err
 	}

@@ -36,7 +36,9 @@ func (g *Grid) open() (*disk.Lock, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("cannot use %s as the comparison's folder: %w", g.out, err)
 	}
-	if !disk.Exists(g.out, cellsFolder) && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return !strings.HasPrefix(e.Name(), ".") }) {
+	cells, err := os.ReadDir(filepath.Join(g.out, cellsFolder))
+	begun := err == nil && (len(cells) > 0 || disk.Exists(g.out, lockFile)) // sameImages judges the cells
+	if !begun && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() != cellsFolder && !strings.HasPrefix(e.Name(), ".") }) {
 		return nil, fmt.Errorf("%s holds other files and no comparison; choose an empty or new folder with --out", g.out)
 	}
 	if err := os.MkdirAll(filepath.Join(g.out, cellsFolder), 0o755); err != nil {
@@ -113,7 +115,7 @@ func (g *Grid) writeShare(files map[string][]byte) error {
 	entries, err := os.ReadDir(folder)
 	for _, e := range entries {
 		name := e.Name()
-		if files[name] == nil && (strings.HasPrefix(name, plotPrefix) || name == statementFile || name == statementTextFile) {
+		if files[name] == nil && (plotFile.MatchString(name) || name == statementFile || name == statementTextFile) {
 			err = errors.Join(err, os.Remove(filepath.Join(folder, name)))
 		}
 	}

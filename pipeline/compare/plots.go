@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/display/charts"
@@ -10,6 +11,8 @@ import (
 
 // plotPrefix begins the names of the plots' files.
 const plotPrefix = "accuracy-by-"
+
+var plotFile = regexp.MustCompile(`^` + plotPrefix + `(epsilon-at-share|size-at-epsilon)-[\d.]+(e[-+]\d+)?\.(png|svg)$`)
 
 // figure is accuracy over one axis of the grid, at one value of the other.
 type figure struct {

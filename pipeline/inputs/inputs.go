@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 
 	"github.com/dploda/dploda/dataset"
@@ -14,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Train opens the images to train on. folder, if given, takes the place of
@@ -143,10 +145,17 @@ func ExportDrawn(d config.Data, folder string, train, test dataset.Dataset) erro
 	if !d.DrawnForRuns() {
 		return fmt.Errorf("--export-data writes drawn data; the data of kind %s are files already", d.Kind)
 	}
-	if err := dataset.WriteIdx(folder, dataset.Train, train); err != nil {
+	out, err := disk.OpenOutput(folder) // which may hold the real MNIST
+	if err != nil {
 		return err
 	}
-	return dataset.WriteIdx(folder, dataset.Test, test)
+	return out.Stage(func(staging string) error {
+		if err := errors.Join(dataset.WriteIdx(staging, dataset.Train, train), dataset.WriteIdx(staging, dataset.Test, test)); err != nil {
+			return err
+		}
+		names, _ := fs.Glob(os.DirFS(staging), "*") // the pattern is valid
+		return out.Install(names...)
+	})
 }
 
 // ClassNames are the classes that a run's config declares; which labels occur

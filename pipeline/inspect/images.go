@@ -187,7 +187,7 @@ func inspectImageFolder(path string, entries []fs.DirEntry) (facts, error) {
 	found := &imageFolderFacts{header: header{"image-folder", path}}
 	first, labelled := "", disk.Exists(path, images.MetadataCSV)
 	for _, e := range entries {
-		if images.IsFolderTable(e.Name()) {
+		if slices.Contains(images.FolderTables, e.Name()) {
 			continue
 		}
 		if labelled && !e.IsDir() && filepath.Ext(e.Name()) == ".png" {

@@ -66,7 +66,7 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		}
 		return runOnCluster(ctx, spec, opts, obs)
 	}
-	if err := os.MkdirAll(opts.Out, 0o755); err != nil {
+	if err := cmp.Or(refuseOthers(spec, opts.Out), os.MkdirAll(opts.Out, 0o755)); err != nil {
 		return err
 	}
 	lockPath := filepath.Join(opts.Out, lockFile)
@@ -79,7 +79,7 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		_ = os.Remove(lockPath)
 		return fmt.Errorf("%s holds a finished base; choose another --out", opts.Out)
 	}
-	begun, _ := fs.Glob(os.DirFS(opts.Out), "."+pretrainState+"*") // by a process that was killed; what else is there may be anybody's
+	begun, _ := fs.Glob(os.DirFS(opts.Out), "."+pretrainState+"[0-9]*") // by a process that was killed; what else is there may be anybody's
 	for _, name := range begun {
 		if err := os.Remove(filepath.Join(opts.Out, name)); err != nil {
 			return err
@@ -136,6 +136,29 @@ func Run(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch
 		return err
 	}
 	return os.Remove(lockPath)
+}
+
+// refuseOthers keeps a new pre-training from overwriting files. One that was stopped has left its lock or checkpoint.
+func refuseOthers(spec *config.PretrainSpec, out string) error {
+	if disk.Exists(out, lockFile) || disk.Exists(out, pretrainState) || disk.Exists(out, unet.ConfigFile) {
+		return nil
+	}
+	patterns := []string{unet.WeightsFile, "dploda.json", "samples-[0-9]*.png", "events.out.tfevents.??????????"}
+	if spec.Knowledge != nil {
+		patterns = append(patterns, pretrained.EncoderFile, pretrained.ImagesFile)
+	}
+	if a := spec.Autoencoder; a != nil {
+		patterns = append(patterns, reconstructionsFile)
+		if a.From != "" || !disk.Exists(out, pretrained.AutoencoderFolder, unet.ConfigFile) { // else it is used as it is
+			patterns = append(patterns, pretrained.AutoencoderFolder+"/"+unet.WeightsFile, pretrained.AutoencoderFolder+"/*.json")
+		}
+	}
+	for _, pattern := range patterns {
+		if found, _ := fs.Glob(os.DirFS(out), pattern); found != nil {
+			return disk.InTheWay(filepath.Join(out, found[0]))
+		}
+	}
+	return nil
 }
 
 // tagsOf are the tags of the images as they are in the files, and however they were saved before.

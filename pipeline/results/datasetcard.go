@@ -47,11 +47,25 @@ var (
 	}).Parse(datasetCardText))
 )
 
-// Write stores the card in a folder, with the privacy statement that is there.
+// Write stores the card in a folder, with the privacy statement that is there. A README that is
+// no such card stays.
 func (c DatasetCard) Write(folder string) error {
+	path := filepath.Join(folder, DatasetCardFile)
+	if there, err := os.ReadFile(path); err == nil && !bytes.Contains(there, []byte("\ntags: [synthetic, dploda")) {
+		return nil
+	}
+	text, err := c.Text(folder)
+	if err != nil {
+		return err
+	}
+	return disk.Write(path, text)
+}
+
+// Text is what Write stores.
+func (c DatasetCard) Text(folder string) ([]byte, error) {
 	statement, err := os.ReadFile(filepath.Join(folder, StatementTextFile))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
+		return nil, err
 	}
 	n, counts := c.Origins.Drawn+c.Origins.Distilled+c.Origins.Public, make([]int, len(c.Classes))
 	for i := range n {
@@ -64,8 +78,5 @@ func (c DatasetCard) Write(folder string) error {
 		Balanced  bool
 		Statement string
 	}{c, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
-	if err != nil {
-		return err
-	}
-	return disk.Write(filepath.Join(folder, DatasetCardFile), card.Bytes())
+	return card.Bytes(), err
 }

@@ -137,7 +137,7 @@ func (m *sharedModel) handOnStatement(folder string) (inShort string, err error)
 	}
 	for _, name := range []string{results.StatementFile, results.StatementTextFile} {
 		content, err := os.ReadFile(filepath.Join(m.share, name))
-		if errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(err, fs.ErrNotExist) || disk.Exists(folder, name) {
 			continue
 		}
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -151,6 +152,11 @@ func baseExporter(opts ExportOptions, report *ExportReport) (func(folder string)
 func newFolder(path string, write func(folder string) error) error {
 	if err := disk.RefuseFull(path, "--out"); err != nil {
 		return err
+	}
+	if _, err := os.Readlink(filepath.Clean(path)); err == nil { // the link stays
+		if path, err = filepath.EvalSymlinks(path); err != nil {
+			return err
+		}
 	}
 	partial, err := disk.BeginFolder(path, 0o755)
 	if err != nil {

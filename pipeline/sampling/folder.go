@@ -1,12 +1,12 @@
 package sampling
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -114,7 +114,7 @@ func (f *sampling) prepare(ctx context.Context, known *results.Sampled, finish b
 	switch {
 	case err != nil:
 	case !running:
-		err = disk.RemovePartial(f.path)
+		err = cmp.Or(disk.RemovePartial(f.path), f.checkOutput(known))
 	case f.shard == nil || !resumed:
 		err = fmt.Errorf("shards are drawing into %s: wait until they end, or stop them", f.path)
 	}
@@ -145,11 +145,11 @@ func (f *sampling) countOrigins() (*sampler.Generator, error) {
 // removeParts tidies a complete folder up.
 func (f *sampling) removeParts() error {
 	f.close() // Windows deletes no open file
-	err := os.RemoveAll(filepath.Join(f.path, partsFolder))
+	err := disk.RemoveNamed(filepath.Join(f.path, partsFolder), ownPart)
 	if f.shard != nil {
 		err = nil // a late shard may have the lock open, and then removes the folder itself
 	}
-	return errors.Join(err, os.RemoveAll(filepath.Join(f.path, parts.PreviewFile)))
+	return err
 }
 
 // difference is the first key in which two structs differ, with its values as
@@ -189,8 +189,10 @@ func refuseOthers(path string) error {
 	if disk.Exists(path, results.SampledFile) {
 		return nil
 	}
+	begun, _ := disk.Entries(filepath.Join(path, partsFolder))
+	ownParts := !slices.ContainsFunc(begun, func(e fs.DirEntry) bool { return !ownPart(e.Name()) })
 	for _, e := range entries { // a start that was killed leaves the parts' folder and temporary files
-		if e.Name() != partsFolder && !strings.HasPrefix(e.Name(), ".") {
+		if (e.Name() != partsFolder || !ownParts) && !strings.HasPrefix(e.Name(), ".") {
 			return fmt.Errorf("%s holds other files and no images of dploda sample; choose an empty or new folder with --out", path)
 		}
 	}

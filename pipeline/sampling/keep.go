@@ -35,7 +35,7 @@ func (f *sampling) keep(ctx context.Context, known *results.Sampled, finish bool
 				return fmt.Errorf("%s has no images yet: leave --finish out", f.path)
 			}
 			f.planned = f.Sample.Images
-			truncate(f.Sampled, set.EarlyEnd())
+			truncate(f.Sampled, max(set.EarlyEnd(), f.Kept)) // the kept images may have annotations
 		}
 	}
 	if g, err = f.countOrigins(); err != nil {

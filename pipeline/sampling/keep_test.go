@@ -132,3 +132,13 @@ func TestProportionsGrowByAnyNumber(t *testing.T) {
 		known = s
 	}
 }
+
+func TestAFolderWithoutARecordGrows(t *testing.T) {
+	t.Parallel()
+	opts := labelledShare(t).options(t, 7)
+	mustSample(t, opts)
+	must(t, os.Remove(filepath.Join(opts.Out, disk.RecordFile)))
+	opts.Images = new(12)
+	mustSample(t, opts)
+	sameAsOneCall(t, opts)
+}

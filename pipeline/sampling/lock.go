@@ -65,7 +65,7 @@ func (f *sampling) close() {
 func (f *sampling) shardsRunning() (bool, error) {
 	entries, err := os.ReadDir(filepath.Join(f.path, partsFolder))
 	for _, e := range entries {
-		if !e.IsDir() {
+		if !e.IsDir() || !ownPart(e.Name()) {
 			continue
 		}
 		lock, err := disk.TryLock(filepath.Join(f.path, partsFolder, e.Name(), lockFile), 0o644)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -117,28 +118,28 @@ var losslessFormats = []string{FormatNPZ, FormatRGB, FormatDPImageBench, FormatF
 // join writes the formats from the parts and removes these.
 func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Observer) error {
 	obs.Stage("write the images")
-	for _, format := range append(losslessFormats, FormatGrid) {
-		if !slices.Contains(f.Formats, format) {
-			continue
-		}
-		if err := f.joinInto(ctx, format, g); err != nil {
-			return disk.ExplainFull(err)
-		}
+	out, err := disk.OpenOutput(f.path)
+	if err != nil {
+		return err
 	}
-	folder, packed := slices.Contains(f.Formats, FormatFolder), slices.Contains(f.Formats, FormatParquet)
-	if folder && !packed && slices.Max(f.layout(g).Counts()) > hubFolderFiles {
-		obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, give the same command with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))
-	}
-	if folder || packed {
-		card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
-		card.Metadata, card.Proportional = g.Metadata(), f.Proportional
-		if packed {
-			card.Parquet = parquetFile
+	err = out.Stage(func(staging string) error {
+		for _, format := range f.Formats {
+			if err := f.joinInto(ctx, staging, format, g); err != nil {
+				return err
+			}
 		}
-		if err := card.Write(f.path); err != nil {
+		if err := f.writeCard(staging, g); err != nil {
 			return err
 		}
+		return f.install(out, staging, obs)
+	})
+	if err != nil {
+		return disk.ExplainFull(err)
 	}
+	if slices.Contains(f.Formats, FormatFolder) && !slices.Contains(f.Formats, FormatParquet) && slices.Max(f.layout(g).Counts()) > hubFolderFiles {
+		obs.Note(fmt.Sprintf("the Hugging Face Hub takes at most %s files in a folder: to upload these images, give the same command with --format %s", terminal.Grouped(hubFolderFiles), FormatParquet))
+	}
+	_ = os.Remove(filepath.Join(f.path, parts.PreviewFile)) // first, since one in a complete folder is somebody else's
 	f.Complete, f.Kept = true, 0
 	if err := f.save(); err != nil {
 		return err
@@ -146,13 +147,29 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	return f.removeParts()
 }
 
+// writeCard stages the data set card, if Hugging Face datasets reads one of the formats.
+func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
+	card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
+	card.Metadata, card.Proportional = g.Metadata(), f.Proportional
+	if slices.Contains(f.Formats, FormatParquet) {
+		card.Parquet = parquetFile
+	} else if !slices.Contains(f.Formats, FormatFolder) {
+		return nil
+	}
+	text, err := card.Text(f.path)
+	if err != nil {
+		return err
+	}
+	return disk.Write(filepath.Join(staging, results.DatasetCardFile), text)
+}
+
 func (f *sampling) layout(g *sampler.Generator) images.Layout {
 	n := f.Sample.Images
 	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n), Metadata: g.Metadata()}
 }
 
-func (f *sampling) joinInto(ctx context.Context, format string, g *sampler.Generator) error {
-	path, layout := filepath.Join(f.path, formatFile[format]), f.layout(g)
+func (f *sampling) joinInto(ctx context.Context, staging, format string, g *sampler.Generator) error {
+	path, layout := filepath.Join(staging, formatFile[format]), f.layout(g)
 	if format == FormatParquet {
 		return writeParquet(path, layout, func(add func([]uint8) error) error {
 			_, err := f.parts.Each(ctx, add)

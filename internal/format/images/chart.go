@@ -5,7 +5,10 @@ import (
 	"image/color"
 	"image/draw"
 	"math"
+	"os"
 	"strconv"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // Chart is a picture of curves over one horizontal axis that starts at zero, as
@@ -32,6 +35,17 @@ var curveColours = []color.RGBA{{31, 119, 180, 255}, {255, 127, 14, 255}, {44, 1
 
 // Write renders the chart into a PNG file.
 func (c Chart) Write(path string) error { return writePNG(path, c.render()) }
+
+// Update is Write that replaces nothing but such a chart, which it knows by its size.
+func (c Chart) Update(path string) error {
+	picture := c.render()
+	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
+		if old, _ := ReadPNG(path); image.Pt(old.W, old.H) != picture.Rect.Size() {
+			return disk.InTheWay(path)
+		}
+	}
+	return writePNG(path, picture)
+}
 
 func (c Chart) render() *image.RGBA {
 	maxX, minY, maxY := 0.0, 0.0, 0.0

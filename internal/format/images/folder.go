@@ -10,6 +10,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -118,20 +119,24 @@ const (
 	metadataFile = "metadata.jsonl"
 )
 
-// IsFolderTable reports whether a file beside the classes' folders is one that Folder writes.
-func IsFolderTable(name string) bool {
-	return name == originsFile || name == metadataFile || name == MetadataCSV
+// FolderTables are the files that a Folder may have beside its images.
+var FolderTables = []string{originsFile, metadataFile, MetadataCSV}
+
+// WriteTables stores the FolderTables of a layout alone.
+func WriteTables(folder string, l Layout) error {
+	f := &Folder{layout: l, names: l.folders()}
+	return errors.Join(os.MkdirAll(folder, 0o755), f.writeOrigins(folder), f.writeMetadata(folder))
 }
 
 // writeMetadata gives Hugging Face datasets the true labels, unless the folders have them.
-func (f *Folder) writeMetadata() error {
+func (f *Folder) writeMetadata(folder string) error {
 	if f.layout.Metadata != nil {
-		return f.writeCSV()
+		return f.writeCSV(folder)
 	}
 	if slices.Equal(f.names, f.layout.Classes) {
 		return nil
 	}
-	return disk.Stream(filepath.Join(f.partial(), metadataFile), func(w io.Writer) error {
+	return disk.Stream(filepath.Join(folder, metadataFile), func(w io.Writer) error {
 		lines := json.NewEncoder(w)
 		lines.SetEscapeHTML(false)
 		for i := range f.layout.Images {
@@ -143,7 +148,7 @@ func (f *Folder) writeMetadata() error {
 	})
 }
 
-func (f *Folder) writeOrigins() error {
+func (f *Folder) writeOrigins(folder string) error {
 	if f.layout.Origin == nil {
 		return nil
 	}
@@ -151,7 +156,7 @@ func (f *Folder) writeOrigins() error {
 	for i := range f.layout.Images {
 		table = fmt.Appendf(table, "%s,%s\n", f.file(i), f.layout.Origin(i))
 	}
-	return os.WriteFile(filepath.Join(f.partial(), originsFile), table, 0o644)
+	return os.WriteFile(filepath.Join(folder, originsFile), table, 0o644)
 }
 
 // Close implements Writer.
@@ -159,20 +164,37 @@ func (f *Folder) Close() error {
 	if f.added != f.layout.Images {
 		return f.failed(fmt.Errorf("%d images came, not %d", f.added, f.layout.Images))
 	}
-	if err := errors.Join(f.writeOrigins(), f.writeMetadata()); err != nil {
+	if err := WriteTables(f.partial(), f.layout); err != nil {
 		return f.failed(err)
 	}
 	// Before it has its name, which says that all is there.
 	if err := disk.SyncTree(f.partial()); err != nil {
 		return f.failed(err)
 	}
-	if err := os.RemoveAll(f.path); err != nil {
+	if err := f.removeEarlier(); err != nil {
 		return f.failed(err)
 	}
-	if err := disk.Rename(f.partial(), f.path); err != nil {
+	if _, err := disk.Merge(f.partial(), f.path); err != nil {
 		return f.failed(err)
 	}
+	f.Abort() // the folders that a merge has emptied
 	return disk.SyncFolder(filepath.Dir(f.path))
+}
+
+var imageName = regexp.MustCompile(`^(\d{6}|[1-9]\d{6,7})\.png$`)
+
+// removeEarlier removes the images and tables of an earlier attempt, and the folders that hold nothing else.
+func (f *Folder) removeEarlier() error {
+	for _, class := range append(slices.Clone(f.names), "") {
+		folder := filepath.Join(f.path, class)
+		err := disk.RemoveNamed(folder, func(name string) bool {
+			return slices.Contains(f.names, class) && imageName.MatchString(name) || class == "" && slices.Contains(FolderTables, name)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Abort implements Writer.

@@ -73,8 +73,8 @@ func (l Layout) folders() []string {
 	return SafeNames(l.Classes)
 }
 
-func (f *Folder) writeCSV() error {
-	return disk.Stream(filepath.Join(f.partial(), MetadataCSV), func(file io.Writer) error {
+func (f *Folder) writeCSV(folder string) error {
+	return disk.Stream(filepath.Join(folder, MetadataCSV), func(file io.Writer) error {
 		w := csv.NewWriter(file)
 		err := w.Write(append([]string{"file_name"}, f.layout.Metadata.Header()...))
 		for i := 0; i < f.layout.Images && err == nil; i++ {

@@ -73,8 +73,9 @@ func Create(path string, content []byte, mode fs.FileMode, remedy string) error 
 // PartialSuffix ends the name of a folder that is being written.
 const PartialSuffix = ".partial"
 
-// written is the name of a file that is being written: a dot, its later name, a number.
-var written = regexp.MustCompile(`^\..+\.[a-z]+[0-9]{6,}$`)
+// written is the name of a file that is being written: a dot, its later name, a number. Earlier
+// releases did not pad the number.
+var written = regexp.MustCompile(`^\..+\.([a-z]+[0-9]{16,19}|(npz|safetensors|state)[0-9]{9,})$`)
 
 // RemovePartial removes from a folder the files and folders that a process which was killed
 // had begun to write there. Nobody must be writing.
@@ -84,9 +85,23 @@ func RemovePartial(folder string) error {
 		return err
 	}
 	for _, e := range entries {
-		if e.IsDir() && strings.HasSuffix(e.Name(), PartialSuffix) || written.MatchString(e.Name()) {
+		if e.IsDir() && (e.Name() == Staging || e.Name() == "images"+PartialSuffix) || !e.IsDir() && written.MatchString(e.Name()) {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, e.Name())))
 		}
+	}
+	return err
+}
+
+// RemoveNamed removes a folder's entries that have dploda's own names, and then the folder if it is empty.
+func RemoveNamed(folder string, own func(name string) bool) error {
+	entries, err := Entries(folder)
+	for _, e := range entries {
+		if own(e.Name()) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(folder, e.Name())))
+		}
+	}
+	if info, gone := os.Lstat(folder); gone == nil && info.IsDir() { // a link stays
+		_ = os.Remove(folder)
 	}
 	return err
 }

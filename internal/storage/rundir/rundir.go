@@ -107,7 +107,9 @@ func refuseForeign(path string) error {
 	if disk.Exists(path, identityFile) {
 		return nil
 	}
-	ours := map[string]bool{lockFile: true, stagesFolder: true, "share": true, "private": true, configFile: true}
+	opened := disk.Exists(path, lockFile) && disk.Exists(path, stagesFolder)
+	shared, _ := disk.Entries(filepath.Join(path, "share"))
+	ours := map[string]bool{lockFile: true, stagesFolder: true, "share": opened || len(shared) == 0, "private": true, configFile: opened}
 	for _, e := range entries { // an Open that was killed leaves some of ours and temporary files
 		if !ours[e.Name()] && !strings.HasPrefix(e.Name(), ".") {
 			if disk.Exists(path, stagesFolder) {

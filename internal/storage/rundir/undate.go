@@ -22,8 +22,11 @@ func (f *Folder) Undate() (replaced bool, _ error) {
 		return false, err
 	}
 	now := time.Now()
-	return replaced, fs.WalkDir(os.DirFS(f.Share()), ".", func(path string, _ fs.DirEntry, err error) error {
-		return cmp.Or(err, os.Chtimes(f.Share(filepath.FromSlash(path)), now, now))
+	return replaced, fs.WalkDir(os.DirFS(f.Share()), ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.Type() == fs.ModeSymlink { // it leads to somebody's own file
+			return err
+		}
+		return os.Chtimes(f.Share(filepath.FromSlash(path)), now, now)
 	})
 }
 

@@ -44,6 +44,16 @@ def local_folder(model: str | None) -> str | None:
     return os.path.abspath(path) if os.path.isdir(path) else None
 
 
+def copy_missing(source: str, target: str) -> None:
+    """Completes a copy that was cut short, and keeps a file that somebody has edited."""
+    if os.path.lexists(target):
+        with open(source, "rb") as whole, open(target, "rb") as there:
+            while block := there.read(1 << 20):
+                if block != whole.read(len(block)):
+                    return
+    shutil.copy2(source, target)
+
+
 class Synthesizer:
     """Learns from private images under differential privacy, and samples synthetic ones.
 
@@ -212,7 +222,7 @@ class Synthesizer:
         saved_before = (folder / "privacy.json").exists() and Share(folder).statement() == share.statement()
         if folder.exists() and any(folder.iterdir()) and not saved_before:
             raise FileExistsError(f"{folder} holds other files, which would be handed on too: choose a new or empty folder")
-        shutil.copytree(share.folder, folder, dirs_exist_ok=True)
+        shutil.copytree(share.folder, folder, copy_function=copy_missing, dirs_exist_ok=True)
         if (base := self._workspace.stored_config().get("base", "")).startswith("hf:"):
             (folder / HUB_BASE).write_text(base, encoding="utf-8")
         return Share(folder, share.ledger)

@@ -1,0 +1,125 @@
+package sampling
+
+import (
+	"archive/zip"
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/pipeline/internal/parts"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/pipeline/watch"
+)
+
+// People annotate, edit and add to a sampled folder before it grows. Images and the data set card that
+// they have changed stay. Archives and tables must describe all images, so changed ones are refused.
+
+// archives are the single files of the formats.
+func (f *sampling) archives() (names []string) {
+	for _, format := range f.Formats {
+		if format != FormatFolder {
+			names = append(names, formatFile[format])
+		}
+	}
+	return names
+}
+
+func (f *sampling) tables() (names []string) {
+	if !slices.Contains(f.Formats, FormatFolder) {
+		return nil
+	}
+	for _, table := range images.FolderTables {
+		names = append(names, imagesFolder+"/"+table)
+	}
+	return names
+}
+
+// checkOutput refuses a file that is in the way, before any image is drawn. known is nil in a new folder.
+func (f *sampling) checkOutput(known *results.Sampled) error {
+	out, err := disk.OpenOutput(f.path)
+	switch {
+	case err != nil:
+		return err
+	case known == nil:
+		return out.Claim(f.path) // an empty record tells this folder from an earlier release's
+	case known.Complete && disk.Exists(f.path, parts.PreviewFile):
+		return disk.InTheWay(filepath.Join(f.path, parts.PreviewFile))
+	}
+	g, err := f.generator(known)
+	if err != nil {
+		return err
+	}
+	earlier := &sampling{Sampled: known, path: f.path}
+	if !disk.Exists(f.path, disk.RecordFile) {
+		err = earlier.adopt(out, g)
+	} else {
+		err = out.Claim(f.path, slices.DeleteFunc(earlier.archives(), func(name string) bool { return !cutShort(filepath.Join(f.path, name)) })...)
+	}
+	names := f.archives()
+	if slices.Contains(f.Formats, FormatFolder) && g.Metadata() != nil {
+		names = append(names, imagesFolder+"/"+images.MetadataCSV)
+	}
+	return cmp.Or(err, out.Check(names...))
+}
+
+// adopt records the files of a folder that has no record, as those of releases up to 264224c. Archives
+// count by their names. Tables and card, which people edit, are computed again.
+func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
+	written := *f.Sampled
+	if f.Kept > 0 {
+		truncate(&written, f.Kept)
+	}
+	then := &sampling{Sampled: &written, path: f.path}
+	return out.Stage(func(staging string) error {
+		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), then.writeCard(staging, g)); err != nil {
+			return err
+		}
+		return cmp.Or(out.Claim(f.path, f.archives()...), out.Claim(staging, append(f.tables(), results.DatasetCardFile)...))
+	})
+}
+
+// cutShort reports a zip or Parquet file that lacks its end, as after a copy that was interrupted.
+func cutShort(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	size, _ := file.Seek(0, io.SeekEnd)
+	has := func(magic string, at int64) bool {
+		found := make([]byte, len(magic))
+		_, err := file.ReadAt(found, at)
+		return err == nil && string(found) == magic
+	}
+	_, err = zip.NewReader(file, size)
+	return has("PK\x03\x04", 0) && err != nil || has("PAR1", 0) && !has("PAR1", size-4)
+}
+
+// install moves the staged files to their places.
+func (f *sampling) install(out *disk.Output, staging string, obs watch.Observer) error {
+	names := append(f.archives(), f.tables()...)
+	if out.Check(results.DatasetCardFile) == nil {
+		names = append(names, results.DatasetCardFile)
+	} else if disk.Exists(staging, results.DatasetCardFile) {
+		obs.Note(filepath.Join(f.path, results.DatasetCardFile) + " is not as dploda wrote it, and stays: its counts of images may be out of date")
+	}
+	if err := out.Install(names...); err != nil || !disk.Exists(staging, imagesFolder) {
+		return err
+	}
+	differ, err := disk.Merge(filepath.Join(staging, imagesFolder), filepath.Join(f.path, imagesFolder))
+	if len(differ) > 0 {
+		obs.Note(terminal.Harmless(fmt.Sprintf("kept %s that dploda would write otherwise, such as %s", terminal.Count(len(differ), "image file"), differ[0])))
+	}
+	return cmp.Or(err, disk.SyncFolder(f.path))
+}
+
+// ownPart matches what a sampling puts into the parts' folder.
+var ownPart = regexp.MustCompile(`^(lock|shard-\d+-of-\d+|\.tmp-.*|.*\.dploda)$`).MatchString
