@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/internal/nearest"
+	"github.com/dploda/dploda/pipeline/sampling"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -70,17 +72,22 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 	return n, disk.Replace(n.Page, page, 0o600)
 }
 
-// openPublished reads the synthetic images in a folder from samples.npz, or else from samples.parquet.
-func openPublished(folder string, classes []string) (*dataset.Opened, error) {
-	parquet := filepath.Join(folder, "samples.parquet")
-	switch {
-	case disk.Exists(folder, samplesFile) || !disk.Exists(folder):
+// openPublished reads the synthetic images in a folder.
+func openPublished(folder string, classes []string) (dataset.Dataset, error) {
+	if disk.Exists(folder, samplesFile) || !disk.Exists(folder) {
 		return openSamples(folder, classes)
-	case disk.Exists(parquet):
-		y := dataset.Layout{Split: dataset.Splits{Train: "."}, Table: dataset.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: dataset.MatchExact}}
-		return dataset.Source{Kind: dataset.KindFolder, Folder: parquet, Layout: y, Classes: classes}.Open(dataset.Train)
 	}
-	return nil, fmt.Errorf("%s holds neither %s nor samples.parquet: 'dploda sample --format npz', with its other flags as before, draws the same images at no cost in ε", folder, samplesFile)
+	set, err := sampling.Read(folder)
+	if parquet := filepath.Join(folder, "samples.parquet"); err != nil && disk.Exists(parquet) { // it may have been copied alone
+		y := dataset.Layout{Split: dataset.Splits{Train: "."}, Table: dataset.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: dataset.MatchExact}}
+		if alone, err := (dataset.Source{Kind: dataset.KindFolder, Folder: parquet, Layout: y, Classes: classes}).Open(dataset.Train); err == nil {
+			return alone, nil
+		}
+	}
+	if err == nil && !slices.Equal(set.Classes(), classes) {
+		err = fmt.Errorf("the images in %s have other classes than the run: name a folder that was sampled from it", folder)
+	}
+	return set, err
 }
 
 // Text is the result for a terminal.

@@ -71,12 +71,19 @@ func (c DatasetCard) Text(folder string) ([]byte, error) {
 	for i := range n {
 		counts[c.Label(i)]++
 	}
+	var columns []string
+	if c.Metadata != nil {
+		if columns = c.Metadata.Header(); c.Parquet == "" {
+			columns = images.Defused(columns)
+		}
+	}
 	var card bytes.Buffer
 	err = datasetCard.Execute(&card, struct {
 		DatasetCard
+		Columns   []string
 		Counts    []int
 		Balanced  bool
 		Statement string
-	}{c, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
+	}{c, columns, counts, slices.Max(counts)-slices.Min(counts) <= 1, string(statement)})
 	return card.Bytes(), err
 }

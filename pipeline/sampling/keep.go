@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -58,7 +57,7 @@ func (f *sampling) written(ctx context.Context, g *sampler.Generator, obs watch.
 			if !slices.Contains(f.Formats, format) {
 				continue
 			}
-			err := f.read(format, g, func([]uint8) error { return ctx.Err() }) // checksums come last
+			err := readFormat(f.path, format, f.layout(g), func([]uint8) error { return ctx.Err() }) // checksums come last
 			if err == nil || ctx.Err() != nil {
 				return f.readLabelled(ctx, format, g, visit)
 			}
@@ -78,7 +77,7 @@ func (f *sampling) readLabelled(ctx context.Context, format string, g *sampler.G
 		}
 	}
 	first, batch := 0, []uint8(nil)
-	return f.read(format, g, func(image []uint8) error {
+	return readFormat(f.path, format, f.layout(g), func(image []uint8) error {
 		batch = append(batch, image...)
 		n := len(batch) / f.size()
 		if n < f.inPart() && first+n < f.Sample.Images {
@@ -91,20 +90,4 @@ func (f *sampling) readLabelled(ctx context.Context, format string, g *sampler.G
 		first, batch = first+n, batch[:0]
 		return err
 	})
-}
-
-func (f *sampling) read(format string, g *sampler.Generator, visit func(image []uint8) error) error {
-	path, layout := filepath.Join(f.path, formatFile[format]), f.layout(g)
-	switch format {
-	case FormatRGB:
-		return images.ReadRGB(path, layout, visit)
-	case FormatDPImageBench:
-		return images.ReadDPImageBench(path, layout, visit)
-	case FormatFolder:
-		return images.ReadFolder(path, layout, visit)
-	case FormatParquet:
-		return readParquet(path, layout, visit)
-	}
-	_, err := images.ReadNPZ(path, layout, visit)
-	return err
 }

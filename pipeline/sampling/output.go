@@ -22,14 +22,20 @@ import (
 // People annotate, edit and add to a sampled folder before it grows. Images and the data set card that
 // they have changed stay. Archives and tables must describe all images, so changed ones are refused.
 
-// archives are the single files of the formats.
-func (f *sampling) archives() (names []string) {
+// files are what the formats write.
+func (f *sampling) files(g *sampler.Generator) (names []string) {
 	for _, format := range f.Formats {
-		if format != FormatFolder {
-			names = append(names, formatFile[format])
-		}
+		names = append(names, formatFile[format])
+	}
+	if (g.Metadata() != nil || g.LabelSize() > 0) && !slices.Contains(names, npzFile) && !slices.Contains(names, rgbFile) {
+		names = append(names, labelsFile)
 	}
 	return names
+}
+
+// archives are those of the files that are replaced whole.
+func (f *sampling) archives(g *sampler.Generator) []string {
+	return slices.DeleteFunc(f.files(g), func(name string) bool { return name == imagesFolder })
 }
 
 func (f *sampling) tables() (names []string) {
@@ -61,9 +67,9 @@ func (f *sampling) checkOutput(known *results.Sampled) error {
 	if !disk.Exists(f.path, disk.RecordFile) {
 		err = earlier.adopt(out, g)
 	} else {
-		err = out.Claim(f.path, slices.DeleteFunc(earlier.archives(), func(name string) bool { return !cutShort(filepath.Join(f.path, name)) })...)
+		err = out.Claim(f.path, slices.DeleteFunc(earlier.archives(g), func(name string) bool { return !cutShort(filepath.Join(f.path, name)) })...)
 	}
-	names := f.archives()
+	names := f.archives(g)
 	if slices.Contains(f.Formats, FormatFolder) && g.Metadata() != nil {
 		names = append(names, imagesFolder+"/"+images.MetadataCSV)
 	}
@@ -82,7 +88,7 @@ func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
 		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), then.writeCard(staging, g)); err != nil {
 			return err
 		}
-		return cmp.Or(out.Claim(f.path, f.archives()...), out.Claim(staging, append(f.tables(), results.DatasetCardFile)...))
+		return cmp.Or(out.Claim(f.path, f.archives(g)...), out.Claim(staging, append(f.tables(), results.DatasetCardFile)...))
 	})
 }
 
@@ -104,12 +110,15 @@ func cutShort(path string) bool {
 }
 
 // install moves the staged files to their places.
-func (f *sampling) install(out *disk.Output, staging string, obs watch.Observer) error {
-	names := append(f.archives(), f.tables()...)
+func (f *sampling) install(out *disk.Output, staging string, g *sampler.Generator, obs watch.Observer) error {
+	names := append(f.archives(g), f.tables()...)
 	if out.Check(results.DatasetCardFile) == nil {
 		names = append(names, results.DatasetCardFile)
 	} else if disk.Exists(staging, results.DatasetCardFile) {
 		obs.Note(filepath.Join(f.path, results.DatasetCardFile) + " is not as dploda wrote it, and stays: its counts of images may be out of date")
+	}
+	if !slices.Contains(names, labelsFile) && out.Check(labelsFile) == nil {
+		_ = os.Remove(filepath.Join(f.path, labelsFile)) // a format that was added has them now
 	}
 	if err := out.Install(names...); err != nil || !disk.Exists(staging, imagesFolder) {
 		return err

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/parquet-go/parquet-go"
 
@@ -53,10 +54,7 @@ func parquetSchema(l images.Layout) (*parquet.Schema, map[string]any) {
 	}
 	fields, types := []parquet.Field{schema.Fields()[0]}, l.Metadata.Types()
 	for j, name := range l.Metadata.Header() {
-		node := parquet.String()
-		if types[j] == "int64" {
-			node = parquet.Int(64)
-		}
+		node := map[string]parquet.Node{"string": parquet.String(), "int64": parquet.Int(64), "float64": parquet.Leaf(parquet.DoubleType), "bool": parquet.Leaf(parquet.BooleanType)}[types[j]]
 		fields = append(fields, parquet.Group{name: parquet.Optional(node)}.Fields()...)
 		features[name] = map[string]any{"_type": "Value", "dtype": types[j]}
 	}
@@ -75,8 +73,15 @@ func parquetValues(schema *parquet.Schema, l images.Layout, i int, png []byte) p
 	row := parquet.Row{parquet.ValueOf(bytes.Clone(png)).Level(0, 2, 0), parquet.ValueOf(path).Level(0, 2, 1)}
 	for j, field := range schema.Fields()[1:] {
 		value := parquet.ValueOf(cells[j])
-		if n, err := strconv.ParseInt(cells[j], 10, 64); err == nil && field.Type().Kind() == parquet.Int64 {
+		switch field.Type().Kind() { // every value of the column fits its type
+		case parquet.Int64:
+			n, _ := strconv.ParseInt(cells[j], 10, 64)
 			value = parquet.Int64Value(n)
+		case parquet.Double:
+			x, _ := strconv.ParseFloat(cells[j], 64)
+			value = parquet.DoubleValue(x)
+		case parquet.Boolean:
+			value = parquet.BooleanValue(strings.EqualFold(cells[j], "true"))
 		}
 		row = append(row, value.Level(0, 1, len(row)))
 	}

@@ -123,15 +123,15 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 		return err
 	}
 	err = out.Stage(func(staging string) error {
-		for _, format := range f.Formats {
-			if err := f.joinInto(ctx, staging, format, g); err != nil {
+		for _, name := range f.files(g) {
+			if err := f.joinInto(ctx, staging, name, g); err != nil {
 				return err
 			}
 		}
 		if err := f.writeCard(staging, g); err != nil {
 			return err
 		}
-		return f.install(out, staging, obs)
+		return f.install(out, staging, g, obs)
 	})
 	if err != nil {
 		return disk.ExplainFull(err)
@@ -168,9 +168,9 @@ func (f *sampling) layout(g *sampler.Generator) images.Layout {
 	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n), Metadata: g.Metadata()}
 }
 
-func (f *sampling) joinInto(ctx context.Context, staging, format string, g *sampler.Generator) error {
-	path, layout := filepath.Join(staging, formatFile[format]), f.layout(g)
-	if format == FormatParquet {
+func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sampler.Generator) error {
+	path, layout := filepath.Join(staging, name), f.layout(g)
+	if name == parquetFile {
 		return writeParquet(path, layout, func(add func([]uint8) error) error {
 			_, err := f.parts.Each(ctx, add)
 			return err
@@ -182,16 +182,18 @@ func (f *sampling) joinInto(ctx context.Context, staging, format string, g *samp
 	}
 	var w images.Writer
 	var err error
-	switch format {
-	case FormatNPZ:
+	switch name {
+	case labelsFile:
+		w, err = images.CreateLabels(path, layout)
+	case npzFile:
 		w, err = images.CreateNPZ(path, layout)
-	case FormatRGB:
+	case rgbFile:
 		w, err = images.CreateRGB(path, layout)
-	case FormatDPImageBench:
+	case benchFile:
 		w, err = images.CreateDPImageBench(path, layout)
-	case FormatFolder:
+	case imagesFolder:
 		w, err = images.CreateFolder(path, layout)
-	case FormatGrid:
+	case gridFile:
 		w = &gridWriter{Sampled: f.Sampled, path: path, class: g.Class, rows: make([][]images.Image, len(f.Classes))}
 	}
 	if err != nil {

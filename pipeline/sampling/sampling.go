@@ -66,6 +66,7 @@ const (
 	gridFile     = "samples.png"
 	rgbFile      = "samples-rgb.npz"
 	benchFile    = "gen.npz"
+	labelsFile   = "labels.npz" // beside formats that cannot hold all that samples.npz says of the labels
 )
 
 // SampleReport is what drawing images says at its end.
@@ -301,13 +302,7 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 	}
 	g := &sampler.Generator{
 		Base: m.base, Adapter: m.adapter, Encoder: m.linked.Encoder, Chain: m.linked.Chain, Times: m.Times(), Classes: m.Classes,
-		Settings: s.Sample, Key: key, Threads: threads, Device: dev,
-	}
-	for _, name := range s.Turn {
-		g.Turn = append(g.Turn, slices.Index(m.Classes, name))
-	}
-	if s.Counts != nil {
-		g.Turn = classOrder(s)
+		Settings: s.Sample, Key: key, Threads: threads, Device: dev, Turn: turnOf(s),
 	}
 	m.condition(g, s)
 	return g, nil

@@ -42,6 +42,17 @@ func classOrder(s *results.Sampled) (classes []int) {
 	return classes
 }
 
+// turnOf lists the classes that the images have in turn, unless they are Proportional.
+func turnOf(s *results.Sampled) (turn []int) {
+	if s.Counts != nil {
+		return classOrder(s)
+	}
+	for _, name := range s.Turn {
+		turn = append(turn, slices.Index(s.Classes, name))
+	}
+	return turn
+}
+
 // roundingSlack is by how much a class's proportional count can fall when the total rises.
 const roundingSlack = 2
 

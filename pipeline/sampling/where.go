@@ -138,7 +138,7 @@ func parseList(schema attributes.Schema, column, cell string) (map[string]string
 			values[a.Name] = "0"
 		}
 	}
-	if cell == norm.NFC.String(items.None) {
+	if cell == norm.NFC.String(items.None) || cell == "[]" || cell == "" && items.None == "[]" {
 		return values, nil
 	}
 	clear(values)

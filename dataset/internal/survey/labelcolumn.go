@@ -171,6 +171,9 @@ func (c *labelColumn) isClass(named, only bool) bool {
 	return len(g.Images) <= g.Ignored
 }
 
+// emptyList stands for no item where the table has no word for it. An empty cell would be read as missing.
+const emptyList = "[]"
+
 var noItem = regexp.MustCompile(`(?i)^(none|no[-_ ]?findings?)$`)
 
 // longName is the length in bytes above which a name is likely free text.
@@ -247,6 +250,8 @@ func (c *labelColumn) guessValues(separator string) error {
 	if i := slices.IndexFunc(values, noItem.MatchString); i >= 0 && c.Kind == attributes.Items {
 		c.None = values[i]
 		values = slices.DeleteFunc(values, func(value string) bool { return cells.Fold(value) == cells.Fold(c.None) })
+	} else if c.Kind == attributes.Items {
+		c.None = emptyList
 	}
 	for _, meaning := range []string{c.Empty, c.Uncertain, c.Other} {
 		if c.Kind == attributes.Category && meaning != "" && meaning != attributes.UnknownWord && !slices.Contains(values, meaning) {
@@ -298,7 +303,7 @@ func (c *labelColumn) guessSpelling() error {
 }
 
 func (c *labelColumn) remarks() (remarks []string) {
-	if c.Kind == attributes.Items && c.None+c.Empty == "" && c.images[""] != nil {
+	if c.Kind == attributes.Items && c.None == emptyList && c.Empty == "" && c.images[""] != nil {
 		remarks = append(remarks, fmt.Sprintf("the empty cells of %q are read as unknown: say %s if they mean that no item applies", c.Name, c.flag("empty", "no")))
 	}
 	if c.Kind != attributes.Binary {

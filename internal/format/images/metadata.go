@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"encoding/csv"
 	"io"
+	"math"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -36,24 +38,66 @@ func (m *Metadata) Header() []string {
 	return header
 }
 
-// Types are those of the columns in Arrow: int64 where that keeps the text of every value, and else string.
+// Types are those of the columns in Arrow.
 func (m *Metadata) Types() (types []string) {
 	values := map[string][]string{m.ClassColumn: m.Classes}
 	for _, a := range m.Schema {
 		values[a.Name] = a.Values
 	}
-	isText := func(value string) bool {
-		n, _ := strconv.ParseInt(value, 10, 64)
-		return strconv.FormatInt(n, 10) != value
-	}
 	for _, column := range m.Columns() {
-		if values[column] == nil || slices.ContainsFunc(values[column], isText) {
-			types = append(types, "string")
-		} else {
-			types = append(types, "int64")
-		}
+		types = append(types, typeOf(values[column]))
 	}
 	return types
+}
+
+// typeOf is that of a number only if this keeps the text of every value, unlike 01 or 1.10.
+func typeOf(values []string) string {
+	if len(values) == 2 && slices.Contains([]string{"False True", "false true", "FALSE TRUE"}, slices.Min(values)+" "+slices.Max(values)) {
+		return "bool"
+	}
+	integers, decimals := values != nil, values != nil
+	for _, value := range values {
+		n, _ := strconv.ParseInt(value, 10, 64)
+		x, _ := strconv.ParseFloat(value, 64)
+		integers = integers && strconv.FormatInt(n, 10) == value
+		decimals = decimals && strconv.FormatFloat(x, 'f', -1, 64) == value && math.Abs(x) < 1<<53
+	}
+	switch {
+	case integers:
+		return "int64"
+	case decimals:
+		return "float64"
+	}
+	return "string"
+}
+
+// signed matches the values that begin with a sign and compute nothing: numbers, bins, +/- and -ve.
+var signed = regexp.MustCompile(`^([-+/ ]+|[-+](\pL+|[\d.,]+([eE][-+]?\d+)?( ?[\pL%°]+|\+| to -?[\d.]+)?))$`)
+
+// isFormula reports a cell that a spreadsheet would compute.
+func isFormula(cell string) bool {
+	cell = strings.TrimSpace(cell)
+	return strings.IndexAny(cell, "=+-@") == 0 && !signed.MatchString(cell)
+}
+
+// HasFormulas reports a name or value that gets an apostrophe in MetadataCSV.
+func (m *Metadata) HasFormulas() bool {
+	texts := slices.Concat(m.Columns(), m.Classes)
+	for _, a := range m.Schema {
+		texts = append(append(texts, a.Name), a.Values...)
+	}
+	return slices.ContainsFunc(texts, isFormula)
+}
+
+// Defused are cells as MetadataCSV has them, with an apostrophe before each formula.
+func Defused(cells []string) (line []string) {
+	for _, cell := range cells {
+		if isFormula(cell) {
+			cell = "'" + cell
+		}
+		line = append(line, cell)
+	}
+	return line
 }
 
 // Cells are image i's line of the Metadata.
@@ -76,9 +120,9 @@ func (l Layout) folders() []string {
 func (f *Folder) writeCSV(folder string) error {
 	return disk.Stream(filepath.Join(folder, MetadataCSV), func(file io.Writer) error {
 		w := csv.NewWriter(file)
-		err := w.Write(append([]string{"file_name"}, f.layout.Metadata.Header()...))
+		err := w.Write(append([]string{"file_name"}, Defused(f.layout.Metadata.Header())...))
 		for i := 0; i < f.layout.Images && err == nil; i++ {
-			err = w.Write(append([]string{f.file(i)}, f.layout.Cells(i)...))
+			err = w.Write(append([]string{f.file(i)}, Defused(f.layout.Cells(i))...))
 		}
 		w.Flush()
 		return w.Error()

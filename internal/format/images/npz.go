@@ -46,6 +46,11 @@ func CreateNPZ(path string, l Layout) (*NPZ, error) {
 	})
 }
 
+// CreateLabels is CreateNPZ without the pixels: its arr_0 is [n, 0].
+func CreateLabels(path string, l Layout) (*NPZ, error) {
+	return create(path, l, form{images: "arr_0", labels: "arr_1", dtype: "|u1", shape: []int{0}, named: true, store: func([]byte, []uint8) {}})
+}
+
 // transpose fills dst with the transpose of src, a matrix of so many rows and columns.
 func transpose(dst, src []uint8, rows, columns int) {
 	for r := range rows {

@@ -8,6 +8,8 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // ReadRGB is ReadNPZ for what CreateRGB wrote.
@@ -37,6 +39,9 @@ func ReadDPImageBench(path string, l Layout, visit func(image []uint8) error) er
 // ReadFolder is ReadNPZ for what CreateFolder wrote.
 func ReadFolder(path string, l Layout, visit func(image []uint8) error) error {
 	f := &Folder{layout: l, names: l.folders()}
+	if len(l.Classes) == 1 && !disk.Exists(path, f.names[0]) { // an implicit class, for a caller without the Metadata
+		f.names[0] = ""
+	}
 	for i := range l.Images {
 		file, err := os.ReadFile(filepath.Join(path, f.file(i)))
 		if err != nil {

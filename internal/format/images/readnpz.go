@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -39,6 +40,20 @@ func ReadNPZ(path string, l Layout, visit func(image []uint8) error) (probabilit
 		return nil, nil
 	}
 	return probabilities, err
+}
+
+// ReadClasses returns the array of an archive that has the classes of so many images.
+func ReadClasses(path, array string, images int) (classes []uint16, _ error) {
+	z, err := zip.OpenReader(path)
+	if err != nil {
+		return nil, err
+	}
+	defer z.Close()
+	err = eachRow(z, array, "<i8", []int{images}, 8, func(stored []byte) error {
+		classes = append(classes, binary.LittleEndian.Uint16(stored))
+		return nil
+	})
+	return classes, err
 }
 
 // eachRow visits the rows, each of so many bytes, of an array that must have this type and shape.

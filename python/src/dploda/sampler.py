@@ -11,7 +11,7 @@ from typing import Any, Literal
 import numpy as np
 from numpy.typing import NDArray
 
-from dploda import keywords
+from dploda import formats, keywords, label_table
 from dploda.program import flags
 from dploda.progress import call
 
@@ -32,14 +32,14 @@ class Samples:
 
     @classmethod
     def read(cls, folder: Path) -> "Samples":
-        with np.load(folder / "samples.npz") as arrays:
-            names = arrays["class_names"].tolist() if "class_names" in arrays else None
-            samples = cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
-            if "metadata" not in arrays:
-                return samples
-            columns = zip(arrays["metadata_columns"].tolist(), arrays["metadata_types"], arrays["metadata"].T, strict=True)
-            metadata = {name: cells.astype(np.int64) if kind == "int64" else cells for name, kind, cells in columns}
-            return replace(samples, metadata=metadata, attributes=arrays["attributes"], attribute_names=arrays["attribute_names"].tolist())
+        arrays = formats.read(folder)
+        names = arrays["class_names"].tolist() if "class_names" in arrays else None
+        samples = cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
+        if "metadata" not in arrays:
+            return samples
+        columns = zip(arrays["metadata_columns"].tolist(), arrays["metadata_types"], arrays["metadata"].T, strict=True)
+        metadata = {name: typed(cells, kind) for name, kind, cells in columns}
+        return replace(samples, metadata=metadata, attributes=arrays["attributes"], attribute_names=arrays["attribute_names"].tolist())
 
     def table(self) -> Any:
         """Each image's labels as a pandas DataFrame or, where pandas is not installed, as a dict of columns."""
@@ -72,7 +72,7 @@ class Sampler:
             raise ValueError("counts= names no class")
         if where is not None and not isinstance(where, Mapping):
             raise TypeError('where= takes a dict of labels and their values, such as {"sex": "female", "Effusion": 1}')
-        options["where"] = tuple(f"{name}={value}" for name, value in (where or {}).items())
+        options["where"] = tuple(f"{name}={condition(value)}" for name, value in (where or {}).items())
         if seed is None and not fresh:
             if self.drew_without_seed and options["where"] == self.last_where:
                 print("sample() repeats the images of its earlier call: pass fresh=True for new ones, which costs no privacy", file=sys.stderr)
@@ -84,6 +84,17 @@ class Sampler:
         with tempfile.TemporaryDirectory(prefix="dploda-sample-") as out:
             call(["sample", "--out", out, "--format", "npz", *flags({"run": self.run} | options)], self.progress)
             return Samples.read(Path(out))
+
+
+def typed(cells: NDArray[Any], kind: str) -> NDArray[Any]:
+    if kind == "bool":
+        return np.asarray(np.char.lower(cells) == "true")
+    return cells if kind == "string" else cells.astype(kind)
+
+
+def condition(value: Any) -> str:
+    """A value as fit wrote it into its table. None may be a label's text."""
+    return "None" if value is None else label_table.cell(float(str(value)) if isinstance(value, np.floating) else value)
 
 
 def csv_field(text: str) -> str:
