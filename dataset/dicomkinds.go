@@ -87,6 +87,9 @@ func countKinds(files []taggedFile, kinds []string) string {
 
 func aboutSkipped(files []taggedFile, kinds []string) []string {
 	if found := countKinds(files, kinds); found != "" {
+		if strings.Contains(found, "segmentation (") {
+			found += "; the synthetic images will come without masks"
+		}
 		return []string{"not trained on, for their DICOM tags (data.skip_dicom): " + found}
 	}
 	return nil

@@ -12,13 +12,13 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
-const cropBoxes = "Boxes are not read: crop the objects into a folder for each class, and keep the crops of one person in one unit"
+const cropBoxes = "Boxes are not read, and the synthetic images will come without boxes: crop the objects into a folder for each class, and keep the crops of one person in one unit"
 
 var cocoKeys = regexp.MustCompile(`"(annotations|categories|licenses)"\s*:\s*\[|"bbox"\s*:|"images"\s*:\s*\[\s*\{[^{}]*"file_name"`)
 
-// askAboutCOCO reports whether one of some files begins like COCO annotations, and asks if so.
-func (p *Proposal) askAboutCOCO(t datadir.Dir, files []string) bool {
-	i := slices.IndexFunc(files, func(file string) bool {
+// findCOCO is the index of the first file that begins like COCO annotations, or -1.
+func findCOCO(t datadir.Dir, files []string) int {
+	return slices.IndexFunc(files, func(file string) bool {
 		if !strings.EqualFold(path.Ext(file), ".json") {
 			return false
 		}
@@ -30,6 +30,31 @@ func (p *Proposal) askAboutCOCO(t datadir.Dir, files []string) bool {
 		head, _ := io.ReadAll(io.LimitReader(f, 1<<16)) // what cannot be read does not match
 		return cocoKeys.Match(head)
 	})
+}
+
+// mentionAnnotations speaks of annotations that no question is about, as once the owner has answered it.
+func (p *Proposal) mentionAnnotations(t datadir.Dir) {
+	const mostOpened = 20 // COCO has a file for each split
+	t.Ignore = nil
+	all := t.ReadableFiles()
+	var files []string
+	for _, f := range all {
+		if len(files) < mostOpened && strings.EqualFold(path.Ext(f.Path), ".json") {
+			files = append(files, f.Path)
+		}
+	}
+	example := besideEach(all)
+	if i := findCOCO(t, files); i >= 0 {
+		example = files[i]
+	}
+	if example != "" && len(p.Questions) == 0 {
+		p.Remarks = append(p.Remarks, fmt.Sprintf("any boxes or outlines in files such as %s are set aside: the synthetic images will come without boxes or masks", example))
+	}
+}
+
+// askAboutCOCO reports whether one of some files holds COCO annotations, and asks if so.
+func (p *Proposal) askAboutCOCO(t datadir.Dir, files []string) bool {
+	i := findCOCO(t, files)
 	if i >= 0 {
 		p.Layout.Paths = "**"
 		p.ask("%s holds COCO annotations, which label objects and not images. %s. To train on whole images of one class, say --paths '**' (data.paths)", files[i], cropBoxes)

@@ -147,6 +147,7 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 	if masks = append(masks, slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) })...); len(masks) > 0 {
 		p.Remarks = append(p.Remarks, fmt.Sprintf("the masks in %s are set aside: the synthetic images will come without masks", layout.Joined(layout.Quoted(masks))))
 	}
+	p.mentionAnnotations(t)
 	p.Remarks = append(p.Remarks, withoutEffect(t, known)...)
 	return p, nil
 }
@@ -380,7 +381,7 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 	switch {
 	case boxes != "":
 		p.Layout.Paths = "**"
-		p.ask("each image has a file of notes, such as %s: likely boxes around objects, as detectors are trained on, or a caption. Neither is read. To train on whole images of one class, say --paths '**' (data.paths)", boxes)
+		p.ask("each image has a file of notes, such as %s: likely boxes around objects, as detectors are trained on, or a caption. Neither is read, and the synthetic images will come without them. To train on whole images of one class, say --paths '**' (data.paths)", boxes)
 	case s.deepest == 0:
 		return looseImages(t, s, all, p.Layout.Split.Train)
 	case s.deepest == 1 && len(names) == 1: // one class, unless the files' names tell more

@@ -70,6 +70,7 @@ OF_LABELS = {
     "are for a table": "label=, image= and sheet= need a table that names the images, and exclude paths=",
     "it is (not text in UTF-8|compressed|a damaged|an archive or|a workbook of Excel)|a quotation mark stands|more values than the first line":
         "the table cannot be read: save it as CSV in UTF-8, with a name for each column",
+    "any boxes or outlines": "files of annotations are set aside: the synthetic images will come without boxes or masks",
     "will come without masks": "the masks are set aside: the synthetic images will come without masks",
 }
 

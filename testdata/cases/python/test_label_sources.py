@@ -148,3 +148,14 @@ def test_no_masks_will_come_out() -> None:
         pathlib.Path("data", name.replace("images", "masks")).write_bytes(pathlib.Path("data", name).read_bytes())
     for flags in [], ["--ignore", "masks"]:
         assert "will come without masks" in init("--force", *flags)[1]
+
+
+@pytest.mark.parametrize("notes", [["coco.json"], [name.replace(".png", ".xml") for name in NAMES], [f"labels/{n}.txt" for n in range(N)]])
+def test_no_boxes_will_come_out(notes: list[str]) -> None:
+    for name in notes:
+        pathlib.Path("data", name).parent.mkdir(exist_ok=True)
+        pathlib.Path("data", name).write_text('{"annotations": []}')
+    for flags in [], ["--paths", "**"]:
+        code, out, err = dploda("init", "data", "--nominal-size", N, "--size", 16, "--force", *flags)
+        assert "the synthetic images will come without" in out + err
+    assert code == 0, err
