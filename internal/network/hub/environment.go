@@ -2,12 +2,18 @@ package hub
 
 import (
 	"cmp"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"golang.org/x/net/http/httpproxy"
 
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -18,6 +24,10 @@ const (
 	endpointVariable = "HF_ENDPOINT"
 	// tokenVariable is the access token for private or gated models, which is sent to that address alone.
 	tokenVariable = "HF_TOKEN"
+	// legacyTokenVariable is the earlier name of HF_TOKEN, and is read if that is not set.
+	legacyTokenVariable = "HUGGING_FACE_HUB_TOKEN"
+	// proxyVariable is the proxy for downloads where HTTPS_PROXY or HTTP_PROXY names none; NO_PROXY applies to it too.
+	proxyVariable = "ALL_PROXY"
 	// tokenPathVariable is the file that holds the token otherwise; by default $HF_HOME/token.
 	tokenPathVariable = "HF_TOKEN_PATH"
 	// anonymousVariable, set to 1, keeps the token from being sent.
@@ -44,10 +54,10 @@ const (
 
 // FromEnvironment returns a client with the settings that huggingface_hub would have.
 func FromEnvironment() (*Client, error) {
-	path := func(variable string) string { return disk.Find(os.Getenv(variable), "") } // expands ~
+	path := func(variable string) string { return expand(os.Getenv(variable)) }
 	home, named := path(homeVariable), cmp.Or(path(cacheVariable), path(legacyCacheVariable))
 	if home == "" {
-		cache := os.Getenv("XDG_CACHE_HOME")
+		cache := expand(os.Getenv("XDG_CACHE_HOME"))
 		if cache == "" { // also on macOS
 			user, err := os.UserHomeDir()
 			if err != nil && named == "" {
@@ -62,7 +72,7 @@ func FromEnvironment() (*Client, error) {
 	cache, err := filepath.Abs(cmp.Or(named, filepath.Join(home, "hub")))
 	return &Client{
 		Endpoint:  strings.TrimRight(cmp.Or(os.Getenv(endpointVariable), "https://huggingface.co"), "/"),
-		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), string(token))),
+		Token:     strings.TrimSpace(cmp.Or(os.Getenv(tokenVariable), os.Getenv(legacyTokenVariable), string(token))),
 		Cache:     cache,
 		Offline:   isTrue(os.Getenv(offlineSwitch())),
 		CABundle:  cmp.Or(path(bundleVariable), path(curlBundleVariable), path(opensslBundleVariable)),
@@ -71,6 +81,28 @@ func FromEnvironment() (*Client, error) {
 		Retries:   5,
 		Backoff:   time.Second,
 	}, err
+}
+
+var reference = regexp.MustCompile(`\$\w+|\$\{[^}]*\}|%\w+%`)
+
+// expand is Python's expanduser and expandvars: a variable that is not set stays as it is written.
+func expand(path string) string {
+	if path == "~" {
+		path = "~/"
+	}
+	return reference.ReplaceAllStringFunc(disk.Find(path, ""), func(written string) string {
+		if value, set := os.LookupEnv(strings.Trim(written, "${}%")); set && (written[0] == '$' || runtime.GOOS == "windows") {
+			return value
+		}
+		return written
+	})
+}
+
+// proxy is http.ProxyFromEnvironment with the fallback that Python and curl have.
+func proxy(r *http.Request) (*url.URL, error) {
+	c, all := httpproxy.FromEnvironment(), cmp.Or(os.Getenv(strings.ToLower(proxyVariable)), os.Getenv(proxyVariable))
+	c.HTTPProxy, c.HTTPSProxy = cmp.Or(c.HTTPProxy, all), cmp.Or(c.HTTPSProxy, all)
+	return c.ProxyFunc()(r.URL)
 }
 
 // offlineSwitch is the variable that decides whether the hub is asked.

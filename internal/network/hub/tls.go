@@ -17,6 +17,7 @@ const maxBundle = 16 << 20 // bytes
 // newTransport honours the proxy variables, and trusts the system's certificate authorities and the bundle's.
 func (c *Client) newTransport() *http.Transport {
 	t := http.DefaultTransport.(*http.Transport).Clone()
+	t.Proxy = proxy
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		roots = x509.NewCertPool()
