@@ -11,6 +11,7 @@ import (
 type Gallery struct {
 	Small   bool // see images.Image.Small
 	Classes []GalleryClass
+	Labels  []GalleryLabel // beside the class
 }
 
 // GalleryClass is one class's part.
@@ -33,15 +34,58 @@ func NewGallery(set images.Set, perClass int) *Gallery {
 			members[k] = append(members[k], i)
 		}
 	}
-	for turn, size := 0, 0; turn < perClass && size < galleryBytes; turn++ {
+	g.fill(set, members, perClass, func(k int) *GalleryClass { return &g.Classes[k] })
+	return g
+}
+
+// fill gives each row its members in turn, until the page is full.
+func (g *Gallery) fill(set images.Set, members [][]int, most int, row func(k int) *GalleryClass) {
+	for turn, size := 0, 0; turn < most && size < galleryBytes; turn++ {
 		for k, own := range members {
 			if turn < len(own) {
 				image := images.At(set, own[turn])
 				address := image.DataURL()
-				g.Classes[k].Images = append(g.Classes[k].Images, template.URL(address))
+				row(k).Images = append(row(k).Images, template.URL(address))
 				g.Small, size = image.Small(), size+len(address)
 			}
 		}
 	}
-	return g
+}
+
+// GalleryLabel has a row of images for each value of a label.
+type GalleryLabel struct {
+	Name   string
+	Values []GalleryClass
+}
+
+// perValue images fill one row of the page.
+const perValue = 6
+
+// AddLabels takes the first images with each value of each attribute. m may be nil.
+func (g *Gallery) AddLabels(set images.Set, m *images.Metadata) {
+	if m == nil {
+		return
+	}
+	var rows []*GalleryClass
+	for _, a := range m.Schema {
+		label := GalleryLabel{a.Name, make([]GalleryClass, len(a.Values))}
+		if a.List != nil {
+			a.Values = []string{"without", "with"}
+		}
+		for v, value := range a.Values {
+			label.Values[v].Name, rows = value, append(rows, &label.Values[v])
+		}
+		g.Labels = append(g.Labels, label)
+	}
+	members := make([][]int, len(rows))
+	for i := range set.Len() {
+		first := 0
+		for j, value := range m.Row(i) {
+			if k := first + int(value); len(members[k]) < perValue {
+				members[k] = append(members[k], i)
+			}
+			first += len(m.Schema[j].Values)
+		}
+	}
+	g.fill(set, members, perValue, func(k int) *GalleryClass { return rows[k] })
 }

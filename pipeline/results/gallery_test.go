@@ -1,10 +1,13 @@
 package results
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -43,5 +46,15 @@ func TestLargeImagesAreShownAsJPEG(t *testing.T) {
 	g := NewGallery(noiseOf(t, 1, 300, []string{"a", "empty"}), 36)
 	if g.Small || !strings.HasPrefix(string(g.Classes[0].Images[0]), "data:image/jpeg") || g.Classes[1].Images != nil {
 		t.Errorf("%.60v", g)
+	}
+}
+
+func TestAGalleryShowsEachValueOfEachLabel(t *testing.T) {
+	set, schema := noiseOf(t, 20, 4, []string{"all"}), attributes.Schema{{Name: "sex", Values: []string{"F", "M"}}, {Name: "age", Values: []string{"a", "b", "c"}}}
+	g := NewGallery(set, 20)
+	g.AddLabels(set, &images.Metadata{Table: attributes.Table{Schema: schema}, Row: func(i int) attributes.Row { return attributes.Row{int16(i % 2), int16(i / 18)} }})
+	all, men, ages := g.Classes[0].Images, g.Labels[0].Values[1].Images, g.Labels[1].Values
+	if len(men) != perValue || men[1] != all[3] || !slices.Equal(ages[1].Images, all[18:]) || ages[2].Images != nil {
+		t.Errorf("the rows have other images: %v", g.Labels)
 	}
 }

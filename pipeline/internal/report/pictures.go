@@ -50,6 +50,7 @@ const galleryImages = 36
 func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, report *results.Report) error {
 	origins := report.Origins()
 	report.Gallery = results.NewGallery(synthetic, galleryImages)
+	report.Gallery.AddLabels(synthetic, m.Metadata())
 	grid := images.Grid{Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: r.rowLabels(), Scale: 2}
 	columns := 2 * sampler.GridColumns
 	if r.Spec.Mixture == nil {
