@@ -509,5 +509,5 @@ func (n *node) superseded(p certs.Peer) error {
 	if p.Role != certs.Worker || !joined || key == (jobs.Hash{}) || key == jobs.Hash(p.Key) {
 		return nil
 	}
-	return fmt.Errorf("worker %s has joined with another key than this certificate's, which is no longer valid; to give the name to this machine again, start it with a new token of 'dploda token create --name %[1]s' and an empty --identity", p.Name)
+	return fmt.Errorf("worker %s has joined with another key than this certificate's, which is no longer valid; to give the name to this machine again, start it with a new token of %s and an empty --identity", p.Name, p.TokenCommand())
 }

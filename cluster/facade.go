@@ -215,7 +215,7 @@ func (n *node) TransferLeadership(_ context.Context, to string) error {
 
 func (n *node) Certify(worker string, key ed25519.PublicKey) (certs.Grant, error) {
 	if n.issuer == nil {
-		return certs.Grant{}, api.Refused{Err: fmt.Errorf("coordinator %s has no enroller beside its certificate and cannot admit workers by token; issue a certificate with 'dploda certs issue'", n.id.Name)}
+		return certs.Grant{}, api.Refused{Err: fmt.Errorf("coordinator %s has no enroller beside its certificate and cannot admit workers by token; issue a certificate with 'dploda certs issue', in the role sampler if the token was for sampling only", n.id.Name)}
 	}
 	used := slices.DeleteFunc(n.site.Jobs().Tokens, func(t jobs.Token) bool { return t.UsedBy != worker || !key.Equal(ed25519.PublicKey(t.Key[:])) })
 	switch {

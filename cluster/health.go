@@ -83,7 +83,7 @@ func (n *node) diskTrouble() error {
 func unexpired(id *certs.Identity) func() error {
 	return func() error {
 		if until := id.Expires(); time.Now().After(until) {
-			return fmt.Errorf("it expired at %s; issue a new one with 'dploda certs issue'", until.UTC().Format(time.DateTime))
+			return fmt.Errorf("it expired at %s; issue a new one with 'dploda certs issue DIR --role %s'", until.UTC().Format(time.DateTime), id.Certified())
 		}
 		return nil
 	}

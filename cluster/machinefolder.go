@@ -104,7 +104,7 @@ func (f MachineFolder) Join(ctx context.Context, address, token, name string) er
 	applicant := invitation.Apply(name)
 	answer, err := client.JoinMachine(ctx, applicant.Application)
 	if err != nil && !errors.As(err, new(api.Refused)) {
-		return fmt.Errorf("%w; if that machine is down, 'dploda cluster invite' on another coordinator prints a line for a worker", err)
+		return fmt.Errorf("%w; if that machine is down, 'dploda cluster invite' on another coordinator prints a line for a worker that may see the images", err)
 	} else if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ func (m *Machine) addToken(e AddToken) (bool, error) {
 }
 
 // ErrNoToken is why a token is refused that was never made, or is forgotten.
-var ErrNoToken = errors.New("this cluster does not know the token; make one with 'dploda token create'")
+var ErrNoToken = errors.New("this cluster does not know the token; make one with 'dploda token create', or with 'dploda token create --sampling-only' for a machine that may not see the images")
 
 // KnowsToken reports whether the token with this hash was made and is not forgotten.
 func (v View) KnowsToken(token Hash) bool {
@@ -53,21 +53,25 @@ func (m *Machine) useToken(e UseToken) (bool, error) {
 	t := &m.s.Tokens[i]
 	key, known := m.s.Workers[e.Worker]
 	reason, evicted := m.s.Evicted[e.Worker]
+	create := "dploda token create"
+	if t.SamplingOnly { // or following the advice would make the machine a trusted one
+		create += " --sampling-only"
+	}
 	switch {
 	case evicted:
 		return false, fmt.Errorf("worker %s was evicted: %s", e.Worker, reason)
 	case t.UsedBy == e.Worker && t.Key == e.Key:
 		return false, nil
 	case t.UsedBy != "":
-		return false, fmt.Errorf("the token was used before, by worker %s; make a new one with 'dploda token create'", t.UsedBy)
+		return false, fmt.Errorf("the token was used before, by worker %s; make a new one with '%s'", t.UsedBy, create)
 	case e.Time > t.Expires:
-		return false, errors.New("the token has expired; make a new one with 'dploda token create'")
+		return false, fmt.Errorf("the token has expired; make a new one with '%s'", create)
 	case t.Worker != "" && t.Worker != e.Worker:
 		return false, fmt.Errorf("the token is for worker %s, not for %s", t.Worker, e.Worker)
 	case known && key != e.Key && t.Worker == "":
 		// A token made for this very name is the operator's word that the old
 		// worker is gone.
-		return false, fmt.Errorf("there is another worker %s; choose another name, or replace it with 'dploda token create --name %s'", e.Worker, e.Worker)
+		return false, fmt.Errorf("there is another worker %s; choose another name, or replace it with '%s --name %[1]s'", e.Worker, create)
 	}
 	t.UsedBy, t.Key = e.Worker, e.Key
 	m.s.Workers[e.Worker] = e.Key

@@ -59,6 +59,14 @@ func (p Peer) Certified() Role {
 	return p.Role
 }
 
+// TokenCommand is the command, in quotes, whose token admits this worker again with no more trust than it has.
+func (p Peer) TokenCommand() string {
+	if p.SamplingOnly {
+		return fmt.Sprintf("'dploda token create --sampling-only --name %s'", p.Name)
+	}
+	return fmt.Sprintf("'dploda token create --name %s'", p.Name)
+}
+
 // Identity is a node's own key and certificate, and the authority that it
 // trusts. It is immutable and safe for concurrent use.
 type Identity struct {
@@ -148,7 +156,7 @@ func (id *Identity) verify(chain []*x509.Certificate, now time.Time) (Peer, erro
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired && now.Before(leaf.NotBefore):
 		return Peer{}, fmt.Errorf("the certificate of %s %s is not valid before %s: is a clock wrong?", peer.Role, peer.Name, leaf.NotBefore.UTC().Format(time.DateTime))
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return Peer{}, fmt.Errorf("the certificate of %s %s expired at %s; issue a new one with 'dploda certs issue'", peer.Role, peer.Name, leaf.NotAfter.UTC().Format(time.DateTime))
+		return Peer{}, fmt.Errorf("the certificate of %s %s expired at %s; issue a new one with 'dploda certs issue DIR --role %[1]s'", peer.Certified(), peer.Name, leaf.NotAfter.UTC().Format(time.DateTime))
 	case err != nil:
 		return Peer{}, fmt.Errorf("the certificate of %s %s is not of this cluster's authority", peer.Role, peer.Name)
 	}
@@ -168,7 +176,7 @@ func (id *Identity) verify(chain []*x509.Certificate, now time.Time) (Peer, erro
 			return Peer{}, fmt.Errorf("the certificate of %s %s %w", peer.Role, peer.Name, ErrRevoked)
 		}
 		if !direct && list.holds(verified[0][1]) {
-			return Peer{}, fmt.Errorf("the certificate of worker %s %w with the coordinator that signed it; let the worker join again, with a new token of 'dploda token create --name %[1]s' and an empty --identity", peer.Name, ErrRevoked)
+			return Peer{}, fmt.Errorf("the certificate of worker %s %w with the coordinator that signed it; let the worker join again, with a new token of %s and an empty --identity", peer.Name, ErrRevoked, peer.TokenCommand())
 		}
 	}
 	return peer, nil

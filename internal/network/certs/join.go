@@ -53,12 +53,12 @@ func (a *Authority) AdmitAs(key []byte, name string, role Role) (Grant, error) {
 	if err != nil {
 		return Grant{}, err
 	}
-	revoked := serials(list)
+	revoked, again := serials(list), newPeer(name, role, key).TokenCommand()
 	if revoked[serialNumber(key).String()] {
-		return Grant{}, fmt.Errorf("the key of worker %s %w; start the worker with a new token of 'dploda token create --name %[1]s' and an empty --identity", name, ErrRevoked)
+		return Grant{}, fmt.Errorf("the key of worker %s %w; start the worker with a new token of %s and an empty --identity", name, ErrRevoked, again)
 	}
 	if revoked.holds(a.cert) {
-		return Grant{}, fmt.Errorf("the enroller of this coordinator %w; give the coordinator a new folder of 'dploda certs issue', and the worker a new token of 'dploda token create --name %s'", ErrRevoked, name)
+		return Grant{}, fmt.Errorf("the enroller of this coordinator %w; give the coordinator a new folder of 'dploda certs issue', and the worker a new token of %s", ErrRevoked, again)
 	}
 	g.Revoked = crl
 	return g, nil
