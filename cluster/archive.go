@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -118,15 +119,55 @@ func (w *chunkWriter) finish() (checkpoint.Ref, error) {
 	return w.put(last, checkpoint.Section{Name: chunksSection, Data: w.hashes})
 }
 
-// archive reads a stage's archive, from other replicas if it must be.
+// archive reads a stage's archive, and waits for chunks that no replica in reach has.
 func (n *node) archive(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
-	get := func(hash [32]byte) ([]checkpoint.Section, error) { return n.chunk(ctx, id, stage, hash) }
+	return readChunks(f, func(hash [32]byte) ([]checkpoint.Section, error) {
+		for missed := false; ; missed = true {
+			sections, err := n.chunk(ctx, id, stage, hash)
+			if err == nil {
+				if missed {
+					n.mended()
+				}
+				return sections, nil
+			}
+			n.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
+			if err := clock.Sleep(ctx, tryAgain); err != nil {
+				return nil, fmt.Errorf("the files of stage %s could not be fetched: %w", stage, err)
+			}
+			n.note(sentence(err))
+		}
+	})
+}
+
+// archiveNow is archive for a client, which would take a wait for a fault of the network. An answer that
+// has begun cannot give a reason, so the next one tries first the chunk that failed.
+func (n *node) archiveNow(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
+	get := func(hash [32]byte) ([]checkpoint.Section, error) {
+		sections, err := n.chunk(ctx, id, stage, hash)
+		if err != nil {
+			n.failedChunks.Store(f.Hash, hash)
+		}
+		return sections, err
+	}
+	if hash, ok := n.failedChunks.LoadAndDelete(f.Hash); ok {
+		if _, err := get(hash.([32]byte)); err != nil {
+			return nil, err
+		}
+	}
+	return readChunks(f, get)
+}
+
+func readChunks(f jobs.File, get func(hash [32]byte) ([]checkpoint.Section, error)) (io.Reader, error) {
 	sections, err := get(f.Hash)
 	if err != nil {
 		return nil, err
 	}
 	hashes, _ := checkpoint.Find(sections, chunksSection) // none in a small archive
-	return &chunkReader{get: get, hashes: slices.Concat(hashes, f.Hash[:])}, nil
+	r := &chunkReader{get: get, hashes: slices.Concat(hashes, f.Hash[:])}
+	if _, err := r.Read(nil); err != nil && err != io.EOF { // the first chunk, before an answer begins
+		return nil, err
+	}
+	return r, nil
 }
 
 // chunkReader holds one chunk at a time.
@@ -154,23 +195,25 @@ func (r *chunkReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// chunk asks the other replicas for one that is not whole here.
 func (n *node) chunk(ctx context.Context, id jobs.ID, stage string, hash [32]byte) ([]checkpoint.Section, error) {
 	ref := checkpoint.Ref{Label: stage, Hash: hash}
 	store, err := n.site.Replicas().Store(archivesOf(id))
 	if err != nil {
 		return nil, err
 	}
-	for {
-		if sections, err := store.Get(ref); err == nil {
-			return sections, nil
-		}
-		err := n.site.Replicas().Fetch(ctx, archivesOf(id), ref)
-		if err == nil {
-			continue
-		}
-		n.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
-		if err := clock.Sleep(ctx, tryAgain); err != nil {
-			return nil, fmt.Errorf("the files of stage %s could not be fetched: %w", stage, err)
+	if sections, err := store.Get(ref); err == nil {
+		return sections, nil
+	}
+	err = n.site.Replicas().Fetch(ctx, archivesOf(id), ref)
+	if errors.Is(err, blobs.ErrNotFound) && ctx.Err() == nil {
+		err = fmt.Errorf("the result of job %s is damaged or missing on the disk of coordinator %s, and %w: start the coordinators that are down, or restore %s from a backup", id.Short(), n.id.Name, blobs.ErrNotFound, store.Path(ref))
+		if j, _ := n.site.Jobs().Job(id); j.Kind.PostProcesses() {
+			err = fmt.Errorf("%w; or compute it anew at no cost in ε, with 'dploda sample --again' or 'dploda retrain --again'", err)
 		}
 	}
+	if err != nil {
+		return nil, err
+	}
+	return store.Get(ref)
 }

@@ -86,18 +86,20 @@ type node struct {
 	fleets *fleets
 	self   jobs.Announce
 
-	outside    atomic.Pointer[error] // see outsider
-	admitting  sync.Mutex            // one machine at a time
-	changing   sync.Map              // replica's id → *sync.Mutex, see lockReplica
-	shared     sync.Map              // replica's id → the progress that it was given last, see shareProgress
-	attempt    attempt
-	heard      answers // by one that leads
-	health     health
-	roster     roster
-	violations atomic.Uint64   // of the bus's permissions, seen here
-	newest     jobs.Checkpoint // that measure has seen
-	minimum    atomic.Int64    // workers that the running job needs; 0 without one
-	workers    [natsfleet.LostFailed + 1]atomic.Uint64
+	outside   atomic.Pointer[error] // see outsider
+	admitting sync.Mutex            // one machine at a time
+	changing  sync.Map              // replica's id → *sync.Mutex, see lockReplica
+
+	failedChunks sync.Map // by the hash of their archive
+	shared       sync.Map // replica's id → the progress that it was given last, see shareProgress
+	attempt      attempt
+	heard        answers // by one that leads
+	health       health
+	roster       roster
+	violations   atomic.Uint64   // of the bus's permissions, seen here
+	newest       jobs.Checkpoint // that measure has seen
+	minimum      atomic.Int64    // workers that the running job needs; 0 without one
+	workers      [natsfleet.LostFailed + 1]atomic.Uint64
 
 	mu       sync.Mutex
 	bus      bus.Managed   // a new one after one that ended by itself
@@ -276,7 +278,7 @@ func (n *node) run(ctx context.Context) error {
 	mux.HandleFunc(http.MethodPut+" "+progressRoute, n.takeProgress)
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
-		RequireProof: n.requireProof, FinishSampling: n.finishSampling, CheckImages: checks.poll, Showing: n.shareProgress,
+		RequireProof: n.requireProof, FinishSampling: n.finishSampling, EndedEarly: n.endedEarly, CheckImages: checks.poll, Showing: n.shareProgress,
 	})))
 	group.Go(func() { _ = n.port.Serve(mux) })
 	defer n.port.Close() // before group.Wait

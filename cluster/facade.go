@@ -43,6 +43,9 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 		return n.notLeader()
 	}
 	if job, ok := e.(jobs.Submit); ok {
+		if err := n.checkSampling(job); err != nil {
+			return api.Refused{Err: err}
+		}
 		if err := n.allKnow(ctx, job); err != nil {
 			return err
 		}
@@ -96,7 +99,7 @@ func (n *node) File(ctx context.Context, id jobs.ID, f jobs.File) (io.ReadCloser
 	if !ok || !known {
 		return nil, fmt.Errorf("there is no file %s", f.Path)
 	}
-	archive, err := n.archive(ctx, id, stage, blob)
+	archive, err := n.archiveNow(ctx, id, stage, blob)
 	if err != nil {
 		return nil, err
 	}

@@ -13,7 +13,7 @@ import (
 func (n *node) finishSampling(ctx context.Context, id jobs.ID) error {
 	return n.change(ctx, func() error {
 		view := n.site.Jobs()
-		if _, asked := view.AgreedOn(crew.FinishMark(id)); asked {
+		if n.endedEarly(id) {
 			return nil
 		}
 		if p := n.shownProgress(view.Running, true); p == nil || p.Job != id || p.Order != samplingOrder {
@@ -22,4 +22,9 @@ func (n *node) finishSampling(ctx context.Context, id jobs.ID) error {
 		_, err := n.site.Agree(ctx, crew.FinishMark(id), func() ([]byte, error) { return id[:], nil })
 		return err
 	})
+}
+
+func (n *node) endedEarly(id jobs.ID) bool {
+	_, asked := n.site.Jobs().AgreedOn(crew.FinishMark(id))
+	return asked
 }

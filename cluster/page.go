@@ -88,6 +88,12 @@ func (p *pages) job(v *page.View, j jobs.Job) (err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), logWait)
 	defer cancel()
+	if j.Kind.PostProcesses() && j.State == jobs.Completed {
+		summary, err := p.n.summary(ctx, j.Job)
+		if v.Run.Samples = summary.Samples; err != nil && ctx.Err() == nil {
+			v.Trouble = []string{sentence(err)}
+		}
+	}
 	log, err := p.n.Log(ctx, j.Job, false)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/page"
+	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // sampleJobs is a Need: releases up to 2e45fd8 refuse these kinds.
@@ -31,6 +32,7 @@ func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
 	defer n.watch(j, nil)
 	job := pipeline.SampleJob{
 		Spec: spec, Retrain: j.Kind == jobs.Retrain, Out: n.runFolder(j.Job), Drawn: obs.page.Drawn, Training: func() { obs.enter("classifier") },
+		Sampled: func(share string, planned int) error { return writeSummary(obs.page, share, planned) },
 		Replica: &jobReplica{n: n, j: j, ctx: ctx, entered: obs.enter, home: home{mixes: spec.Kind == "", fixed: spec.Kind != ""}},
 	}
 	if err := n.gatherInputs(ctx, j.Job, &job); err != nil {
@@ -39,10 +41,42 @@ func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
 	if err := job.Run(ctx, obs); err != nil {
 		return "", err
 	}
+	text := "the images are drawn"
 	if job.Retrain {
-		return "the classifier is trained, at no cost in ε", nil
+		text = "the classifier is trained"
 	}
-	return "the images are drawn, at no cost in ε", nil
+	if s, _ := n.summary(ctx, j.Job); s.Text != "" { // whoever fetches the job hears of damage
+		text += " (" + s.Text + ")"
+	} else if n.endedEarly(j.Job) {
+		text += " (ended early)"
+	}
+	return text + ", at no cost in ε", nil
+}
+
+// checkSampling refuses options that do not fit the job which they sample from, before they wait in the queue.
+// The client has checked those of an uploaded model.
+func (n *node) checkSampling(job jobs.Submit) error {
+	if !job.Kind.PostProcesses() {
+		return nil
+	}
+	spec, err := config.ParseSampleJob(job.Config)
+	if err != nil || spec.Job == "" {
+		return err
+	}
+	_, run, err := n.sourceOf(spec)
+	if err != nil {
+		return err
+	}
+	return sampling.JobOptions(spec).Check(run)
+}
+
+func (n *node) sourceOf(spec *config.SampleJob) (jobs.Job, *config.RunSpec, error) {
+	source, err := n.site.Jobs().CompleteRun(spec.Job)
+	if err != nil {
+		return source, nil, err
+	}
+	run, err := config.ParseRun("job "+source.Name, []byte(source.Config), nil)
+	return source, run, err
 }
 
 // gatherInputs brings the run's released files and its public models to this coordinator.
@@ -88,11 +122,7 @@ func (n *node) readUpload(ctx context.Context, name string, read func(archive io
 
 // readSource reads the archives of the job that spec names, and gives spec that job's base and encoder.
 func (n *node) readSource(ctx context.Context, spec *config.SampleJob, read func(archive io.Reader) error) error {
-	source, err := n.site.Jobs().CompleteRun(spec.Job)
-	if err != nil {
-		return err
-	}
-	run, err := config.ParseRun("job "+source.Name, []byte(source.Config), nil)
+	source, run, err := n.sourceOf(spec)
 	if err != nil {
 		return err
 	}

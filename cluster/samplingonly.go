@@ -28,3 +28,8 @@ func (n *node) usefulWorkers() []natsfleet.Member {
 	j, runs := view.Job(view.Running)
 	return slices.DeleteFunc(n.fleets.everyone(), func(m natsfleet.Member) bool { return m.Standby && runs && !j.Kind.PostProcesses() })
 }
+
+// onlySamplers reports that there are workers, and that all of them stand by.
+func (n *node) onlySamplers() bool {
+	return len(n.usefulWorkers()) == 0 && len(n.fleets.everyone()) > 0
+}

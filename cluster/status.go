@@ -26,7 +26,7 @@ func (n *node) Status() api.Status {
 	if _, leads := n.site.Leads(); leads {
 		s.Lost = n.roster.lost(s.Workers, time.Now())
 		s.Away = n.roster.away(s)
-		if len(s.Away) == 0 && len(n.usefulWorkers()) == 0 && len(n.fleets.everyone()) > 0 {
+		if len(s.Away) == 0 && n.onlySamplers() {
 			s.Notes = append(s.Notes, onlySamplersNote)
 		}
 		if len(view.Replicas) > 0 && !view.HasNeed(proofRequired) {

@@ -75,6 +75,9 @@ func (n *node) watchWorkers(ctx context.Context) error {
 		if backoff == noWorkerTime {
 			wait = n.unlessUnrouted(wait)
 		}
+		if n.busRouted() == nil && n.onlySamplers() { // they show that workers can reach this leader
+			wait = longestNoWorkerTime
+		}
 		switch _, leads := n.site.Leads(); {
 		case n.reachedByWorkers():
 			backoff, since = noWorkerTime, time.Now()

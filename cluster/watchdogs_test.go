@@ -1,10 +1,13 @@
 package cluster
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
@@ -91,4 +94,25 @@ func TestWorkersLeaveABusThatDoesNotReachTheLeader(t *testing.T) {
 		well.resumed.Store(true)
 		return well.away.Load() > 0 || s.status().Leader == followers[1]
 	})
+}
+
+func TestALeaderWithSamplersAloneStays(t *testing.T) {
+	testtier.Need(t, "waits out real time-outs")
+	t.Parallel()
+	s, seen := newTestSite(t), []*process(nil)
+	for _, name := range []string{"c1", "c2"} {
+		p, _ := s.coordinator(name, nil)
+		seen = append(seen, p)
+	}
+	s.eventually("both have joined", func() bool { return len(s.leaderStatus().Bus) == 2 })
+	s.register()
+	s.sampler("rented")
+	s.worker("rented", "")
+	s.submitWorkers(jobs.ID{1}, s.images(20), "builtin:demo", 2, "workers: {threads: 1, kinds: ["+choice.Current().Kind()+"]}")
+	s.eventually("the run waits for a trusted worker", func() bool { return slices.Contains(s.status().Notes, onlySamplersNote) })
+	handOvers := func() int { return seen[0].log.count("no worker reaches") + seen[1].log.count("no worker reaches") }
+	before := handOvers()
+	if time.Sleep(2 * noWorkerTime); handOvers() != before {
+		t.Error("the leader has handed over")
+	}
 }

@@ -38,6 +38,8 @@ type SampleJob struct {
 	Drawn   func(some dataset.Dataset) // as in RunOptions
 	// Training, unless nil, is called when the sampling is over and the training begins.
 	Training func()
+	// Sampled, unless nil, is called before share/ is published, if images were drawn. planned is how many were asked for.
+	Sampled func(share string, planned int) error
 }
 
 // RetrainedReportFile holds a job's Retrained.
@@ -73,10 +75,8 @@ func (j *sampleJob) lead(ctx context.Context) (err error) {
 	if err := os.RemoveAll(folder.Share()); err != nil { // only the replicated parts count
 		return err
 	}
-	opts := sampling.SampleOptions{
-		Files: j.Files, Out: folder.Share(), Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts, Where: s.Where,
-		Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Formats: s.Formats, Remote: j.draw, Drawn: j.Drawn,
-	}
+	opts := sampling.JobOptions(s)
+	opts.Files, opts.Out, opts.Remote, opts.Drawn = j.Files, folder.Share(), j.draw, j.Drawn
 	if len(opts.Formats) == 0 {
 		opts.Formats = usualFormats
 	}
@@ -89,6 +89,9 @@ func (j *sampleJob) lead(ctx context.Context) (err error) {
 		err = j.retrain(ctx)
 	} else {
 		_, err = sampling.Sample(ctx, opts, j.run.obs)
+	}
+	if planned := j.run.Spec.Sample.Images; err == nil && planned > 0 && j.Sampled != nil {
+		err = j.Sampled(folder.Share(), planned)
 	}
 	if err != nil {
 		return err

@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,6 +32,7 @@ type sampleJobFlags struct {
 	clusterFlags
 	job, kind string
 	again     bool
+	ofRun     int // the images that the source draws unless flags say otherwise
 }
 
 func (f *sampleJobFlags) register(cmd *cobra.Command) {
@@ -68,6 +72,14 @@ func (f *sampleJobFlags) sample(cmd *cobra.Command, o *sampling.SampleOptions) e
 	}
 	_, err = results.ReadStatement(o.Out)
 	report := &sampling.SampleReport{Sampled: *sampled, Out: o.Out, Statement: err == nil, Drawn: sampled.Sample.Images, Seconds: time.Since(began).Seconds()}
+	planned := 0
+	for _, n := range o.Counts {
+		planned += n
+	}
+	if planned = cmp.Or(planned, *cmp.Or(o.Images, &f.ofRun)); planned > report.Drawn {
+		report.Planned = planned
+		f.note(cmd, "for all images, give the command again with a new --out")
+	}
 	return f.show(cmd, report, report.Summary())
 }
 
@@ -109,6 +121,9 @@ func (f *sampleJobFlags) compute(cmd *cobra.Command, kind jobs.Kind, spec *confi
 	if f.job != "" {
 		source, err = c.Job(cmd.Context(), f.job)
 		spec.Job = source.Job.String()
+		if run, err := config.ParseRun(f.job, []byte(source.Config), nil); err == nil { // else the cluster says why
+			f.ofRun = run.Sample.Images
+		}
 	} else {
 		source.Name, err = f.uploadModel(cmd, c, spec, files, local)
 	}
@@ -132,6 +147,7 @@ func (f *sampleJobFlags) compute(cmd *cobra.Command, kind jobs.Kind, spec *confi
 	case j.State != jobs.Completed:
 		return ending(j)
 	}
+	f.note(cmd, jobName(j)+": "+j.Text)
 	return c.DownloadInto(cmd.Context(), j.Job.String(), out)
 }
 
@@ -154,7 +170,11 @@ func (f *sampleJobFlags) check(cmd *cobra.Command, files sampling.SharedFiles, o
 
 // queue submits the job, or finds the same one and lets it go on.
 func (f *sampleJobFlags) queue(cmd *cobra.Command, c *api.Client, kind jobs.Kind, run string, spec *config.SampleJob) (j api.Job, err error) {
-	q := api.SubmitRequest{Kind: kind, Name: fmt.Sprintf("%.56s-%s", run, kind), Reuse: !f.again}
+	others, err := c.Jobs(cmd.Context())
+	if err != nil {
+		return j, err
+	}
+	q := api.SubmitRequest{Kind: kind, Name: numbered(fmt.Sprintf("%.50s-%s-", run, kind), others), Reuse: !f.again}
 	_, _ = rand.Read(q.Job[:]) // never fails
 	if q.Config, _, err = spec.Resolved(); err != nil {
 		return j, terminal.Usage(fmt.Errorf("--guidance and --eta must be numbers: %w", err))
@@ -163,6 +183,18 @@ func (f *sampleJobFlags) queue(cmd *cobra.Command, c *api.Client, kind jobs.Kind
 		return c.Start(cmd.Context(), j.Job.String())
 	}
 	return j, err
+}
+
+// numbered is the next name with this prefix.
+func numbered(prefix string, others []api.Job) string {
+	last := 0
+	for _, j := range others {
+		if number, ok := strings.CutPrefix(j.Name, prefix); ok {
+			n, _ := strconv.Atoi(number) // else 0
+			last = max(last, n)
+		}
+	}
+	return prefix + strconv.Itoa(last+1)
 }
 
 // uploadModel gives the cluster a run's released files and public models, names them in spec, and
@@ -175,6 +207,7 @@ func (f *sampleJobFlags) uploadModel(cmd *cobra.Command, c *api.Client, spec *co
 	if err != nil {
 		return "", err
 	}
+	f.ofRun = in.Images
 	archive, err := os.CreateTemp("", "dploda-share-")
 	if err != nil {
 		return "", err

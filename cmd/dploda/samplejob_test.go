@@ -4,6 +4,8 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
@@ -62,6 +64,20 @@ func TestWhichConfigsOnlyAskForMore(t *testing.T) {
 		spec := *was
 		if c.change(&spec); onlyAsksForMore(spec, was) != c.want {
 			t.Errorf("case %d: want %v", i, c.want)
+		}
+	}
+}
+
+func TestSamplingsHaveNamesOfTheirOwn(t *testing.T) {
+	var list []api.Job
+	for _, state := range []jobs.State{jobs.Completed, jobs.Running} {
+		var j api.Job
+		j.Name, j.State = numbered("a-sample-", list), state
+		list = append(list, j)
+	}
+	for name, want := range map[string]string{"a-sample-1": "a-sample-1", "a-sample": "a-sample-2"} {
+		if j, err := jobs.Find(list, name, func(j api.Job) (jobs.ID, string, jobs.State) { return j.Job, j.Name, j.State }); err != nil || j.Name != want {
+			t.Errorf("%s finds %q: %v", name, j.Name, err)
 		}
 	}
 }

@@ -116,6 +116,9 @@ func (f *resultFlags) fetch(cmd *cobra.Command, c *api.Client, j api.Job) error 
 	}
 	share := filepath.Join(f.out, "share")
 	text := fmt.Sprintf("%s is complete: %d files in %s\n", jobName(j), n, share)
+	if j.Kind.PostProcesses() {
+		text += j.Text + "\n"
+	}
 	var report results.Report // a pre-training has none
 	if content, err := os.ReadFile(filepath.Join(share, "report.json")); err == nil && j.Kind == jobs.Run && json.Unmarshal(content, &report) == nil {
 		text += report.SharedSummary(f.out)

@@ -121,7 +121,7 @@ func (c *Client) unpack(ctx context.Context, id string, f jobs.File, dir string)
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return 0, err
 	}
-	n, err = rundir.Unpack(file, f.Size, dir)
+	n, err = rundir.UnpackSome(file, f.Size, dir, func(name string) bool { return name != shareFolder+"/"+rundir.SummaryFile })
 	if err != nil {
 		return 0, fmt.Errorf("%s of job %s: %w", f.Path, id, err)
 	}
@@ -131,7 +131,8 @@ func (c *Client) unpack(ctx context.Context, id string, f jobs.File, dir string)
 // fetch writes one of a job's files into an open one.
 func (c *Client) fetch(ctx context.Context, id string, f jobs.File, file *os.File) error {
 	_, err := c.ask(ctx, oneByOne, func(ctx context.Context, address string) ([]byte, error) {
-		resp, err := c.stream(ctx, address, jobPath(id, "/files/"+escape(f.Path)))
+		path := jobPath(id, "/files/"+escape(f.Path))
+		resp, err := c.stream(ctx, address, path)
 		if err != nil {
 			return nil, err
 		}
@@ -148,6 +149,11 @@ func (c *Client) fetch(ctx context.Context, id string, f jobs.File, file *os.Fil
 		case errors.As(err, new(*os.PathError)):
 			return nil, Refused{rundir.Explain(file.Name(), err)}
 		case err != nil:
+			again, why := c.stream(ctx, address, path) // a coordinator that met damage halfway says so now
+			if why != nil {
+				return nil, why
+			}
+			again.Body.Close()
 			return nil, unreachable{cause(err)}
 		case n != f.Size || jobs.Hash(hash.Sum(nil)) != f.Hash:
 			return nil, fmt.Errorf("%s of job %s came damaged from %s", f.Path, id, address)

@@ -50,6 +50,8 @@ type Options struct {
 	RequireProof func(context.Context) error
 	// FinishSampling ends a job's sampling early; nil: no such route.
 	FinishSampling func(context.Context, jobs.ID) error
+	// EndedEarly reports that FinishSampling was done to a job; it may be nil.
+	EndedEarly func(jobs.ID) bool
 	// CheckImages starts a check unless it is under way, and returns its state; nil: no such route.
 	CheckImages func(context.Context, ImageCheckRequest) (ImageCheck, error)
 	// Showing is told the progress in a status before a client gets it; it may be nil.

@@ -28,7 +28,10 @@ func (h *handler) reusable(ctx context.Context, q SubmitRequest) (Job, bool, err
 	if err := h.Cluster.Current(ctx); err != nil { // a new leader may not have applied all jobs yet
 		return Job{}, false, err
 	}
-	j, found := q.Duplicate(newJobs(h.Cluster.View()))
+	j, found := q.Duplicate(slices.DeleteFunc(newJobs(h.Cluster.View()), func(j Job) bool {
+		// It has fewer images than q asks for. A run is reused all the same, since another would spend ε.
+		return j.Kind.PostProcesses() && j.State.Ended() && h.EndedEarly != nil && h.EndedEarly(j.Job)
+	}))
 	return j, found, nil
 }
 

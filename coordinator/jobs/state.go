@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -112,6 +113,9 @@ func (v View) Find(text string) (Job, error) {
 	return Find(v.Jobs, text, func(j Job) (ID, string, State) { return j.Job, j.Name, j.State })
 }
 
+// numberedName is that of a sampling or retraining. Releases up to 264224c gave no number, and scripts leave it out.
+var numberedName = regexp.MustCompile(`(-sample|-retrain)-\d+$`)
+
 // Find is View.Find in a list of what describes jobs.
 func Find[J any](list []J, text string, of func(J) (ID, string, State)) (found J, err error) {
 	var fitting, going []J
@@ -120,7 +124,7 @@ func Find[J any](list []J, text string, of func(J) (ID, string, State)) (found J
 	for _, j := range list {
 		id, name, state := of(j)
 		begins := len(text) >= minPrefix && strings.HasPrefix(id.String(), strings.ToLower(text))
-		if name != text && !begins {
+		if name != text && numberedName.ReplaceAllString(name, "$1") != text && !begins {
 			continue
 		}
 		byID = byID || begins

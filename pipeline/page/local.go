@@ -165,6 +165,11 @@ func (l *Local) lastPage(state string) []byte {
 	v.Run.State, v.Run.Text = state, "The run has ended without its report. The terminal where it was started says why, and the same command goes on from the last checkpoint."
 	if v.Run.NoBudget { // it has no report
 		v.Run.Text = "The sampling has ended. The terminal where it was started has its summary."
+		if state == Complete {
+			if s, err := results.ReadSampled(filepath.Join(l.folder, results.SampledFile)); err == nil && s.Complete {
+				v.Run.Text = "The sampling has ended with " + s.Origins().String() + "."
+			}
+		}
 	}
 	content, err := v.HTML(time.Now())
 	if err != nil {

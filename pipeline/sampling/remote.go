@@ -1,8 +1,13 @@
 package sampling
 
 import (
+	"cmp"
 	"context"
+	"slices"
+	"strings"
 
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/internal/parts"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -11,3 +16,31 @@ import (
 // Remote has a cluster's workers complete a set with g's images, and returns their kind of device.
 // It moves the set to a replicated store. The recipe and the files are those of g's chain.
 type Remote func(ctx context.Context, g *sampler.Generator, recipe results.Recipe, files map[string][]byte, set *parts.Images) (kind string, err error)
+
+// JobOptions are those that a cluster's job names.
+func JobOptions(s *config.SampleJob) SampleOptions {
+	return SampleOptions{
+		Images: s.Images, Classes: s.Classes, Proportions: s.Proportions, Counts: s.Counts, Where: s.Where,
+		Sampler: s.Sampler, Steps: s.Steps, Guidance: s.Guidance, Eta: s.Eta, Seed: s.Seed, Formats: s.Formats,
+	}
+}
+
+// Check refuses options as Sample would, as far as the run's config tells without its model.
+func (opts SampleOptions) Check(run *config.RunSpec) error {
+	table := attributes.Table{ClassColumn: run.Data.Table.Label, Classes: run.Data.ClassNames, Schema: run.Data.Attributes.Schema()}
+	_, err := opts.settings(run.Sample)
+	if err = cmp.Or(err, opts.checkFormats()); err != nil {
+		return err
+	}
+	if len(table.Classes) == 0 { // public images bring their own
+		opts.Classes, opts.Counts = nil, nil
+		opts.Where = slices.DeleteFunc(slices.Clone(opts.Where), func(condition string) bool { return strings.HasPrefix(condition, table.ClassColumn+"=") })
+	}
+	m := &sharedModel{Recipe: &results.Recipe{Classes: table.Classes}}
+	if opts.Proportions != ProportionsReleased {
+		_, err = m.counts(opts, 0)
+	}
+	_, ofClasses := m.turn(opts.Classes)
+	_, ofWhere := parseWhere(table, opts.Where)
+	return cmp.Or(err, ofClasses, ofWhere)
+}

@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -218,12 +219,12 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	s := &results.Sampled{
 		Format: results.SampledFormat, Run: m.Name, RunID: m.RunID, TestMode: m.adapter.TestMode, Base: m.base.Hash,
 		Adapter: m.adapterHash, Prototypes: m.Recipe.Prototypes, Shape: m.base.Traits.Image,
-		Classes: m.Classes, Turn: m.Classes, Sample: m.Sample, Seed: opts.Seed, Arithmetic: dev.Kind(),
-	}
-	if opts.Images != nil {
-		s.Sample.Images = *opts.Images
+		Classes: m.Classes, Seed: opts.Seed, Arithmetic: dev.Kind(),
 	}
 	var err error
+	if s.Sample, err = opts.settings(m.Sample); err != nil {
+		return nil, err
+	}
 	if s.Counts, err = m.counts(opts, s.Sample.Images); err != nil {
 		return nil, err
 	}
@@ -232,21 +233,6 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 		for _, n := range s.Counts {
 			s.Sample.Images += n
 		}
-	}
-	if opts.Sampler != "" {
-		s.Sample.Sampler = opts.Sampler
-		if opts.Sampler != "ddim" {
-			s.Sample.Eta = 0
-		}
-	}
-	if opts.Steps != nil {
-		s.Sample.Steps = *opts.Steps
-	}
-	if opts.Guidance != nil {
-		s.Sample.Guidance = *opts.Guidance
-	}
-	if opts.Eta != nil {
-		s.Sample.Eta = *opts.Eta
 	}
 	if err := s.Sample.Validate(); err != nil {
 		return nil, asFlag(err)
@@ -257,26 +243,61 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	if opts.Threads < 0 {
 		return nil, badOption("--threads must be 0 (all cores) or more, not %d", opts.Threads)
 	}
-	if opts.Classes != nil {
-		s.Turn = nil
-	}
-	for _, name := range opts.Classes {
-		i := m.class(name)
-		if i < 0 {
-			return nil, badOption("the run has no class %q: --classes takes balanced, or some of %s", name, strings.Join(m.Classes, ", "))
-		}
-		s.Turn = append(s.Turn, m.Classes[i])
+	if s.Turn, err = m.turn(opts.Classes); err != nil {
+		return nil, err
 	}
 	if err := m.planLabels(s, opts); err != nil {
 		return nil, err
 	}
-	for _, f := range opts.Formats {
-		if _, ok := formatFile[f]; !ok {
-			return nil, badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s and %s", f, FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatRGB, FormatDPImageBench)
+	s.Formats = slices.Compact(slices.Sorted(slices.Values(opts.Formats)))
+	return s, cmp.Or(opts.checkFormats(), opts.Shard.check(opts.Finish))
+}
+
+// settings are the run's with the options' changes.
+func (opts SampleOptions) settings(s config.Sample) (config.Sample, error) {
+	if opts.Images != nil {
+		s.Images = *opts.Images
+	}
+	if opts.Sampler != "" {
+		s.Sampler = opts.Sampler
+		if opts.Sampler != "ddim" {
+			s.Eta = 0
 		}
 	}
-	s.Formats = slices.Compact(slices.Sorted(slices.Values(opts.Formats)))
-	return s, opts.Shard.check(opts.Finish)
+	if opts.Steps != nil {
+		s.Steps = *opts.Steps
+	}
+	if opts.Guidance != nil {
+		s.Guidance = *opts.Guidance
+	}
+	if opts.Eta != nil {
+		s.Eta = *opts.Eta
+	}
+	return s, asFlag(s.Validate())
+}
+
+func (opts SampleOptions) checkFormats() error {
+	for _, f := range opts.Formats {
+		if _, ok := formatFile[f]; !ok {
+			return badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s and %s", f, FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatRGB, FormatDPImageBench)
+		}
+	}
+	return nil
+}
+
+// turn spells the classes that are asked for as the run does; nil asks for all.
+func (m *sharedModel) turn(classes []string) (turn []string, _ error) {
+	if classes == nil {
+		return m.Classes, nil
+	}
+	for _, name := range classes {
+		i := m.class(name)
+		if i < 0 {
+			return nil, badOption("the run has no class %q: --classes takes balanced, or some of %s", name, strings.Join(m.Classes, ", "))
+		}
+		turn = append(turn, m.Classes[i])
+	}
+	return turn, nil
 }
 
 // asFlag names the flag of a setting that cannot be.

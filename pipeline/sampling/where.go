@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -16,10 +17,8 @@ import (
 func (m *sharedModel) planLabels(s *results.Sampled, opts SampleOptions) error {
 	link, ok := sampler.First[sampler.Attributer](m.linked)
 	if !ok {
-		if len(opts.Where) > 0 {
-			return badOption("--where is for runs with several labels, and this one has classes alone: use --classes with some of %s", strings.Join(m.Classes, ", "))
-		}
-		return nil
+		_, err := parseWhere(attributes.Table{Classes: m.Classes}, opts.Where)
+		return err
 	}
 	table, chosen := link.Table(), opts.Classes != nil || s.Counts != nil
 	where, err := parseWhere(table, opts.Where)
@@ -80,6 +79,9 @@ func whereRow(schema attributes.Schema, where map[string]string) (row attributes
 
 // parseWhere returns the values that conditions give to the class's column and to attributes, in the table's spelling.
 func parseWhere(t attributes.Table, conditions []string) (map[string]string, error) {
+	if len(conditions) > 0 && len(t.Schema) == 0 {
+		return nil, badOption("--where is for runs with several labels, and this one has classes alone: use --classes with some of %s", cmp.Or(strings.Join(t.Classes, ", "), "them"))
+	}
 	where, givenBy := map[string]string{}, map[string]string{}
 	for _, condition := range conditions {
 		values, err := parseCondition(t, norm.NFC.String(condition))

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -190,5 +191,16 @@ func TestLabelsOpenInDatasetsAndDiffusers(t *testing.T) {
 	cmd.Env = append(os.Environ(), "HF_HOME="+t.TempDir(), "HF_HUB_OFFLINE=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+func TestAConfigAloneChecksConditions(t *testing.T) {
+	run := &config.RunSpec{Sample: config.Sample{Images: 1, Sampler: "ddim", Steps: 1}}
+	run.Data.Table.Label, run.Data.ClassNames = "dx", []string{"a", "b"}
+	run.Data.Attributes = attributes.Columns{{Name: "age", Kind: attributes.Binned, Bins: []float64{40}}}
+	for where, right := range map[string]bool{"age=<40": true, "dx=b": true, "age=39": false, "dx=c": false, "sex=F": false} {
+		if err := (SampleOptions{Where: []string{where}}).Check(run); (err == nil) != right {
+			t.Errorf("%s: %v", where, err)
+		}
 	}
 }

@@ -30,6 +30,9 @@ const EventsFile = "events.out.tfevents.0000000000.dploda"
 // ImagesFolder, in share/, has a file for each synthetic image. One stage writes all of it.
 const ImagesFolder = "images"
 
+// SummaryFile is the first in the archive of a sampling job. It is for the coordinators' pages, and is not fetched.
+const SummaryFile = ".dploda-summary.json"
+
 // Archive writes, as a tar file, what lies in share/ and in none of the earlier
 // archives as it is now, for those that did not carry the stage out.
 func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error {
