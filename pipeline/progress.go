@@ -32,6 +32,7 @@ type watcher struct {
 	from        int          // the phase's step at which this process began to watch it
 	seen        metrics.Line // of the last step that was observed
 	note        string
+	idle        bool // it waited for workers
 	endPhase    func()
 	err         error
 }
@@ -44,7 +45,10 @@ func (w *watcher) observe(p coordinator.Progress) {
 	if p.Note != "" && p.Note != w.note {
 		w.obs.Note(p.Note)
 	}
-	w.note = p.Note
+	if w.idle && !p.Idle && p.Workers > 0 {
+		w.obs.Note("the workers are ready, and compute")
+	}
+	w.note, w.idle = p.Note, p.Idle
 	epsilon, err := w.epsilon()
 	if err != nil {
 		w.err = err

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"time"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/choice"
@@ -15,6 +16,7 @@ import (
 	"github.com/dploda/dploda/pipeline/crew"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
@@ -107,6 +109,9 @@ func (r *run) job() ([]byte, error) {
 
 // goroutineWorker works in this process.
 func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus.Credentials) error {
+	if shown, ok := r.obs.(*stageLog); ok {
+		ctx = phase.WithProgress(ctx, func(share float64) { shown.encoded(share, time.Now()) })
+	}
 	return worker.Run(ctx, worker.Options{
 		Connection: worker.InProcess(c.Server.Server, credentials), Kind: r.dev.Kind(), Logger: r.log, Sound: choice.For(r.dev.Kind()).Check,
 		NewTasks: func([]byte) (map[string]worker.Task, error) { return r.tasks() }, Homogeneous: true,

@@ -191,6 +191,9 @@ func (d *Driver) benchmark(ctx context.Context, e core.Benchmark) ([]core.Event,
 // returns neither events nor an error if they have begun.
 func (d *Driver) Assign(e core.StartGeneration, a fleet.Assignment) ([]core.Event, error) {
 	waited := d.Idle
+	if waited {
+		d.Log.Info("the workers are ready, and compute")
+	}
 	if d.Idle = false; waited && d.broadcast == nil { // else its end is reported
 		d.Phase.Report("")
 	}

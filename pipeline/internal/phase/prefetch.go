@@ -27,8 +27,9 @@ func (p *Prefetcher) Prefetched(image int) []float32 { return p.vectors[image] }
 
 // Accumulate implements worker.Task.
 func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	for len(ids) > 0 {
-		n, err := p.prefetch(ctx, ids)
+	report, all := progressOf(ctx), float64(len(ids))
+	for report(0); len(ids) > 0; {
+		n, err := p.prefetch(ctx, ids, func(units float64) { report(1 - (float64(len(ids))-units)/all) })
 		if err == nil {
 			err = p.Blocks.Accumulate(ctx, step, key, ids[:n], sum)
 		}
@@ -45,14 +46,17 @@ func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, 
 }
 
 // prefetch computes what the first n units are missing.
-func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32) (n int, _ error) {
+func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(units float64)) (n int, _ error) {
 	var missing []uint32
 	for ; n < len(ids) && len(missing) < PrefetchImages; n++ {
 		if int(ids[n]) < p.Blocks.Units.Len() { // task.Blocks refuses the others
 			missing = append(missing, p.Missing(p.Blocks.Units.Images(int(ids[n])))...)
 		}
 	}
-	vectors, err := p.Extract(ctx, len(missing), func(j int) statistics.Example { return statistics.ExampleOf(p.Data.Image(int(missing[j]))) })
+	vectors, err := p.Extract(ctx, len(missing), func(j int) statistics.Example {
+		reached(float64(n*(j+1)) / float64(len(missing)))
+		return statistics.ExampleOf(p.Data.Image(int(missing[j])))
+	})
 	p.vectors = make(map[int][]float32, len(missing))
 	for j, i := range missing {
 		p.vectors[int(i)] = vectors[j]
