@@ -9,7 +9,8 @@ import (
 )
 
 // drawSteered compares each class's mean image and the deviation around it with the run's own. No class
-// fills its last cohort.
+// fills its last cohort. Rare images lie far out and would decide the variance, so each class's farthest 4 % are trimmed.
+// With fixed seeds there is no false alarm. Too wide a spread, and exchanged classes, must fail.
 const drawSteered = `
 import sys, numpy, torch
 from diffusers import DiffusionPipeline
@@ -18,12 +19,21 @@ assert pipe.config.num_inference_steps == 2, "the steps are not the run's"
 ours = numpy.load(sys.argv[2])["arr_0"].reshape(-1, 3, 12, 12, 1) / 255
 with torch.inference_mode():
     theirs = pipe(batch_size=n, generator=[torch.Generator().manual_seed(i) for i in range(n)], output_type="np").images.reshape(-1, 3, 12, 12, 1)
-deviation = ours.std(0).mean()
-means, deviations = abs(theirs.mean(0) - ours.mean(0)).mean() / deviation, theirs.std(0).mean() / deviation
-assert means < 0.25 and abs(deviations - 1) < 0.1, (means, deviations)
+def trimmed(x):
+    distance = ((x - numpy.median(x, 0)) ** 2).mean((2, 3, 4), keepdims=True)
+    return numpy.take_along_axis(x, distance.argsort(0)[:round(0.96 * len(x))], 0)
+def compare(images):
+    a, b = trimmed(ours), trimmed(images)
+    means, deviations = abs(b.mean(0) - a.mean(0)).mean() / a.std(0).mean(), b.std(0).mean() / a.std(0).mean()
+    return means < 0.25 and abs(deviations - 1) < 0.1, means, deviations
+assert compare(theirs)[0], compare(theirs)
+for wrong in theirs + 0.2 * (theirs - theirs.mean(0)), numpy.roll(theirs, 1, 1):
+    assert not compare(wrong)[0], compare(wrong)
 `
 
-func TestPyTorchSamplesAGuidedRun(t *testing.T) { drawGuidedInPyTorch(t, 90, func(*config.RunSpec) {}) }
+func TestPyTorchSamplesAGuidedRun(t *testing.T) {
+	drawGuidedInPyTorch(t, 270, func(*config.RunSpec) {})
+}
 
 func TestPyTorchSamplesWithAutoguidanceAndRefinement(t *testing.T) {
 	drawGuidedInPyTorch(t, 90, func(s *config.RunSpec) {
