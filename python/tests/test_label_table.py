@@ -57,6 +57,7 @@ class SeveralLabels(Case):
         lines = ["3 images have transparent pixels", "say --paths or --ignore"]
         self.assertEqual(retell(lines, words=["--background=white", "--paths=*"]), ["there are transparent pixels, in spite of background=", "dploda advises ignore= for these images"])
         self.assertIn("pass background=", retell(lines)[0])
+        self.assertNotIn("empty=", retell(["it tells no images apart: leave it out"], words=["--empty=no"])[0])
 
     @needs("pandas")
     def test_vectors_in_a_frame(self) -> None:

@@ -89,3 +89,11 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestRoundingErrorsAreNoDigits(t *testing.T) {
+	for cell, want := range map[string]string{"0.10000000000000001": "0.1", "0.30000000000000004": "0.3", "0.100000001490116": "0.1", "17.9999999999999": "17.9999999999999"} {
+		if got := Clean(cell); got != want {
+			t.Errorf("%s is read as %s", cell, got)
+		}
+	}
+}

@@ -139,14 +139,19 @@ func binOf(x float64, edges []float64) int {
 	return sort.Search(len(edges), func(i int) bool { return x < edges[i] })
 }
 
-// shortest undoes the widening of a float32, by which 0.7 becomes 0.699999988079071.
+// shortest undoes the widening of a float32, by which 0.7 becomes 0.699999988079071, and the 17 digits of 0.10000000000000001.
 func shortest(cell string) string {
 	if len(cell) < 16 || !strings.Contains(cell, ".") {
 		return cell
 	}
 	x, err := strconv.ParseFloat(cell, 64)
-	if err != nil || float64(float32(x)) != x {
+	if err != nil {
 		return cell
 	}
-	return strconv.FormatFloat(x, 'f', -1, 32)
+	asExcel := func(x float64) string { return strconv.FormatFloat(x, 'e', 14, 64) } // which keeps 15 digits
+	if asExcel(float64(float32(x))) == asExcel(x) {
+		return strconv.FormatFloat(x, 'f', -1, 32)
+	}
+	x, _ = strconv.ParseFloat(asExcel(x), 64)
+	return strconv.FormatFloat(x, 'f', -1, 64)
 }

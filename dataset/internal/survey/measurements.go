@@ -136,9 +136,12 @@ func (c *labelColumn) checkCodes() error {
 		negative := x < 0 && least >= 0 && c.Bins[0] > 0
 		return !negative && math.Abs(x) <= 3*max(most, math.Abs(c.Bins[0]), c.Bins[len(c.Bins)-1], 10)
 	})
-	if slices.Sort(codes); c.Missing != nil || len(codes) == 0 {
+	if slices.Sort(codes); slices.ContainsFunc(c.Missing, cells.Empty) || len(codes) == 0 {
 		return nil
 	}
+	declare := func(more ...string) string {
+		return c.flag("missing", strings.Join(slices.Concat(c.Missing, more), ","))
+	}
 	return fmt.Errorf("the column %q has %s, unlike its other numbers: say %s if that marks a missing value, or %s if it is a measurement",
-		c.Name, strings.Join(codes, " and "), c.flag("missing", strings.Join(codes, ",")), c.flag("missing", "NA"))
+		c.Name, strings.Join(codes, " and "), declare(codes...), declare("NA"))
 }

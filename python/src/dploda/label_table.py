@@ -4,6 +4,8 @@ import numbers
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
+import numpy as np
+
 from dploda.classes import Classes, is_one_hot
 from dploda.origins import Origin
 from dploda.pairing import scalar
@@ -60,7 +62,7 @@ def of(rows: list[Any], names: list[Any], classes: Classes, units: Sequence[Any]
     if has_classes := bool(classes.names) and not hot:
         values[names[0]] = [classes.names[i] for i in classes.indices(values[names[0]], [Origin()] * len(rows), separate=True)]
     if not earlier:
-        values = spread_vectors(values)
+        values = spread_vectors({name: [narrowed(value) for value in column] for name, column in values.items()})
         if any(isinstance(item, str) and "|" in item for column in values.values() for value in column if is_list(value) for item in value):
             raise ValueError("an item of a list holds |, which separates the items: replace it")
     columns = {name: [cell(value) for value in column] for name, column in values.items()}
@@ -98,6 +100,12 @@ def spread_vectors(columns: dict[str, list[Any]]) -> dict[str, list[Any]]:
                 raise ValueError("a column of multi-hot vectors becomes the columns NAME_0, NAME_1 and so on, and one of these names is taken: rename it")
             spread[f"{name}_{i}"] = [scalar(value[i]) if is_list(value) else None for value in column]
     return spread
+
+
+def narrowed(value: Any) -> Any:
+    """Undoes the widening of a float32, by which 0.1 becomes 0.10000000149011612."""
+    widened = isinstance(value, float) and abs(value) < 1e7 and len(str(value)) > 15 and float(np.float32(value)) == value
+    return float(str(np.float32(value))) if widened else value
 
 
 def is_list(value: Any) -> bool:

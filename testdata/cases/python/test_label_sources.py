@@ -159,3 +159,9 @@ def test_no_boxes_will_come_out(notes: list[str]) -> None:
         code, out, err = dploda("init", "data", "--nominal-size", N, "--size", 16, "--force", *flags)
         assert "the synthetic images will come without" in out + err
     assert code == 0, err
+
+
+def test_a_second_code_for_missing() -> None:
+    table(age=[-1, 30, 70, 999])
+    assert "-1,999" in init("--bins", "age=40", "--missing", "age=-1")[1].replace("\\", "")
+    assert read(None, "--bins", "age=40", "--missing", "age=-1,NA")[3] == {"age": "40+"}
