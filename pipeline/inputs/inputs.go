@@ -149,7 +149,7 @@ func ExportDrawn(d config.Data, folder string, train, test dataset.Dataset) erro
 	if err != nil {
 		return err
 	}
-	return out.Stage(func(staging string) error {
+	return out.Prepare(func(staging string) error {
 		if err := errors.Join(dataset.WriteIdx(staging, dataset.Train, train), dataset.WriteIdx(staging, dataset.Test, test)); err != nil {
 			return err
 		}

@@ -75,7 +75,7 @@ func inspectNPZ(path string) (facts, error) {
 			return nil, fmt.Errorf("%s is damaged: its entry %q %w", path, file.Name, err)
 		}
 		found.Arrays = append(found.Arrays, a)
-		if a.Name == "arr_1" {
+		if a.Name == "arr_1" || a.Name == "y" {
 			found.Classes = labels
 		}
 	}

@@ -88,6 +88,7 @@ const headSize = 64
 // fileFormats are tried in this order, first all by content, then all by name.
 var fileFormats = []fileFormat{
 	{begins("PK\x03\x04", "PK\x05\x06"), regexp.MustCompile(`\.npz$`), inspectNPZ},
+	{begins("PAR1"), regexp.MustCompile(`\.parquet$`), inspectParquet},
 	{begins("\x89PNG\r\n"), regexp.MustCompile(`\.png$`), inspectPNG},
 	{begins("dploda ledger events "), regexp.MustCompile(`^ledger\.export$`), inspectLedger},
 	{begins("dploda image tags "), regexp.MustCompile(`\.tags(\.pending)?$`), note("image-tags", "the keyed tags of one version of a data domain's images, private to the site")},
@@ -106,6 +107,8 @@ var fileFormats = []fileFormat{
 	{nil, regexp.MustCompile(`\.ya?ml$`), inspectConfig},
 	{nil, regexp.MustCompile(`^table\.(md|tex)$`), note("comparison-table", "a comparison's table, for a paper; results.json beside it has its figures")},
 	{nil, regexp.MustCompile(`^README\.md$`), note("card", "a description of the folder that it is in, such as a data set card")},
+	{nil, regexp.MustCompile(`^(metadata|origins)\.csv$`), note("image-table", "the labels or origins of the images beside it")},
+	{nil, regexp.MustCompile(`^\.dploda\.sha256$`), note("record", "the hashes by which dploda tells its own files in this folder from yours")},
 	{nil, regexp.MustCompile(`^lock$`), note("lock", "a lock, held by the process that works in this folder")},
 	{nil, regexp.MustCompile(`^place$`), note("place", "where a state folder was last written to, by which a copy of it is known")},
 	{nil, regexp.MustCompile(`^raft\.db$`), note("raft-log", "a site's ledger as its coordinator keeps it: inspect an export of it, private/ledger.export of a finished run")},

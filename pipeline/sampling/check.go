@@ -56,7 +56,7 @@ func (m *sharedModel) writeCheck(folder string) error {
 		return err
 	}
 	settings := config.Sample{Sampler: "ddim", Steps: checkSteps, Guidance: m.Sample.Guidance, Autoguidance: m.Sample.Autoguidance}
-	g, err := m.generator(&results.Sampled{Turn: m.Classes, Sample: settings}, deviceFor(m.adapter), 1)
+	g, err := m.generator(&results.Sampled{Classes: m.Classes, Turn: m.Classes, Sample: settings}, deviceFor(m.adapter), 1)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,7 @@ func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
 		truncate(&written, f.Kept)
 	}
 	then := &sampling{Sampled: &written, path: f.path}
-	return out.Stage(func(staging string) error {
+	return out.Prepare(func(staging string) error {
 		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), then.writeCard(staging, g)); err != nil {
 			return err
 		}
@@ -117,8 +117,10 @@ func (f *sampling) install(out *disk.Output, staging string, g *sampler.Generato
 	} else if disk.Exists(staging, results.DatasetCardFile) {
 		obs.Note(filepath.Join(f.path, results.DatasetCardFile) + " is not as dploda wrote it, and stays: its counts of images may be out of date")
 	}
-	if !slices.Contains(names, labelsFile) && out.Check(labelsFile) == nil {
-		_ = os.Remove(filepath.Join(f.path, labelsFile)) // a format that was added has them now
+	if !slices.Contains(names, labelsFile) { // a format that was added may have them now
+		if err := out.Remove(labelsFile); err != nil {
+			return err
+		}
 	}
 	if err := out.Install(names...); err != nil || !disk.Exists(staging, imagesFolder) {
 		return err

@@ -122,7 +122,7 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	if err != nil {
 		return err
 	}
-	err = out.Stage(func(staging string) error {
+	err = out.Prepare(func(staging string) error {
 		for _, name := range f.files(g) {
 			if err := f.joinInto(ctx, staging, name, g); err != nil {
 				return err

@@ -26,6 +26,11 @@ var allowedCalls = map[string]string{
 	`pipeline: r.obs.Stage("write the report")`:                           noImages,
 	`pipeline: r.obs.Stage("write the images")`:                           noImages,
 	`pipeline: s.Observer.Stage(name)`:                                    "passes on what is listed here",
+	`pipeline: s.Observer.Note(text)`:                                     "passes on what is listed here",
+	`pipeline: s.Observer.Progress(p)`:                                    "passes on what is listed here",
+	`pipeline: s.Observer.Note(note)`:                                     "tenths of a step, ten seconds apart at least: TestOnlyALongStepTellsHowFarItIs",
+	`pipeline: s.log.Info(note)`:                                          "tenths of a step, ten seconds apart at least: TestOnlyALongStepTellsHowFarItIs",
+	`pipeline: w.obs.Note("the workers are ready, and compute")`:          noImages,
 	`pipeline: s.log.Info("stage ended", "stage", s.name, "seconds", math.Round(10*time.Since(s.began).Seconds())/10)`: "whole stages, in run.log, which has timestamps and stays with the owner",
 
 	// After a run.
@@ -67,6 +72,9 @@ var allowedCalls = map[string]string{
 	`cluster: log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)`:                                                                                                                      "kinds of devices",
 	`cluster: log.Warn("other workers could take over the job, and must not yet", "cause", err)`:                                                                                                                         "which coordinators do not know of it yet",
 	`cluster: f.node.log.Warn("the workers could not be told that others take over", "cause", err)`:                                                                                                                      "how workers are reached",
+	`coordinator/internal/driver: d.Log.Info("the workers are ready, and compute")`:                                                                                                                                      noImages,
+	`pipeline/sampling: obs.Note(filepath.Join(f.path, results.DatasetCardFile) + " is not as dploda wrote it, and stays: its counts of images may be out of date")`:                                                     "the folder that the user named",
+	`pipeline/sampling: obs.Note(terminal.Harmless(fmt.Sprintf("kept %s that dploda would write otherwise, such as %s", terminal.Count(len(differ), "image file"), differ[0])))`:                                         "names of synthetic images",
 	`coordinator/internal/driver: d.Log.Info(note)`:                                                                                                                                                                      "is the same for every sample: TestLogsAndProgressDoNotDependOnTheSample",
 	`coordinator: s.Log.Warn("a charge has no noised sum; its step is computed again with a new sample, at the cost of one more charge", "step", e.Plan.Plan.Step)`:                                                      counter,
 	`coordinator: c.log.Warn("checkpoints that no run needs are still here", "cause", err)`:                                                                                                                              freeText,

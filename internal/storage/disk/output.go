@@ -92,8 +92,8 @@ func InTheWay(path string) error {
 	return fmt.Errorf("%s would be overwritten, and dploda did not write it as it is: rename or move it, and give the same command again", path)
 }
 
-// Stage lets write fill an empty Staging folder, and removes what it leaves there.
-func (o *Output) Stage(write func(staging string) error) error {
+// Prepare lets write fill an empty Staging folder, and removes what it leaves there.
+func (o *Output) Prepare(write func(staging string) error) error {
 	staging := filepath.Join(o.folder, Staging)
 	if err := cmp.Or(os.RemoveAll(staging), os.MkdirAll(staging, 0o755)); err != nil {
 		return err
@@ -116,6 +116,15 @@ func (o *Output) Install(names ...string) error {
 		o.hashes[name] = o.hashes[name][max(0, len(o.hashes[name])-1):]
 	}
 	return o.Claim(staging)
+}
+
+// Remove removes a file if it is dploda's.
+func (o *Output) Remove(name string) error {
+	if o.Check(name) != nil {
+		return nil
+	}
+	delete(o.hashes, name)
+	return os.RemoveAll(filepath.Join(o.folder, name))
 }
 
 // Merge moves into the folder to what it lacks of the folder from, or has cut short. It leaves

@@ -19,7 +19,7 @@ training: {direct_steps: 4}
 """
 PRETRAIN = """name: tiny
 data: {kind: folder, folder: public, public: true}
-unet: {block_out_channels: [8], layers_per_block: 1, norm_num_groups: 4, down_block_types: [DownBlock2D], up_block_types: [UpBlock2D], add_attention: false}
+unet: {sample_size: 16, block_out_channels: [8], layers_per_block: 1, norm_num_groups: 4, down_block_types: [DownBlock2D], up_block_types: [UpBlock2D], add_attention: false}
 train: {images: 32, batch: 16, warmup: 0}
 """
 
@@ -61,7 +61,7 @@ def test_every_command_refuses_a_file_in_its_way() -> None:
         "compare grid.yaml --out out": ["images.json", "cells/a.png"],
         "init data --public --out out/a": ["a"],
         "account --phase 1:10:2 --delta 1e-5 --curve out/a": ["a"],
-        "ledger export --state r/private/state --out out/a": ["a"],
+        "ledger export --out out/a": ["a"],
         "certs init out --coordinators c": ["ca.key"],
         "chaos --out out": ["a"],
     }.items():
@@ -101,7 +101,7 @@ def test_a_sampling_grows_around_edits(released: bool) -> None:
         os.remove(f"out/{name}")
     for command in sample + "a=4,b=1", sample + "a=4,b=2 --shard 0/1":
         code, said = beside([*STRAYS, "README.md", "PRIVACY.md", "images/a/000001.png"], command)
-        assert code == 0 and "README.md" in said and "000001.png" in said, said
+        assert code == 0 and "README.md" in said and "that dploda would write otherwise" in said, said
     assert len(list(pathlib.Path("out/images").glob("[ab]/*.png"))) == 6 == len(pathlib.Path("out/images/metadata.csv").read_text().splitlines()[1:])
 
 

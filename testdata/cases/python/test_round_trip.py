@@ -27,9 +27,9 @@ def test_every_reader_takes_every_format(columns: dict) -> None:
 
 
 def test_types_come_back() -> None:
-    labels = frame(dx=[True, False], sick=[True, False, False], dose=[0.1, 0.3, 2, 2, 0.1], found=[[], ["rust"], ["dent"], []]).astype({"dose": "float32"})
+    labels = frame(dx=[0.1, 0.7], sick=[True, False, False], dose=[0.1, 0.3, 2, 2, 0.1], found=[[], ["rust"], ["dent"], []]).astype({"dx": "float32", "dose": "float32"})
     synth = synthesizer().fit(IMAGES, labels, size=16)
-    want = {"dx": True, "sick": False, "dose": 0.1, "found": "[]"}
+    want = {"dx": 0.7, "sick": False, "dose": 0.1, "found": "[]"}
     drawn = synth.sample(2, where=want | {"dose": np.float32(0.1), "found": []})[1]
     assert dploda("sample", "--run", synth.share.folder, "--n", 2, "--format", "parquet,folder", "--out", "o", *(f"--where={k}={v}" for k, v in want.items()))[0] == 0
     for got in drawn, pandas.read_parquet("o/samples.parquet"), pandas.read_csv("o/images/metadata.csv"):
