@@ -108,7 +108,7 @@ func TestALeaderWithSamplersAloneStays(t *testing.T) {
 	s.register()
 	s.sampler("rented")
 	s.worker("rented", "")
-	s.submitWorkers(jobs.ID{1}, s.images(20), "builtin:demo", 2, "workers: {threads: 1, kinds: ["+choice.Current().Kind()+"]}")
+	s.submitWorkers(jobs.ID{1}, s.images(20), absolute(t, testBase), 2, "workers: {threads: 1, kinds: ["+choice.Current().Kind()+"]}")
 	s.eventually("the run waits for a trusted worker", func() bool { return slices.Contains(s.status().Notes, onlySamplersNote) })
 	handOvers := func() int { return seen[0].log.count("no worker reaches") + seen[1].log.count("no worker reaches") }
 	before := handOvers()

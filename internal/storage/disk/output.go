@@ -18,7 +18,7 @@ import (
 const (
 	// Staging is the folder, within an output folder, that holds new files until all are whole.
 	Staging = ".dploda" + PartialSuffix
-	// RecordFile lists what dploda has written into an output folder, in the format of sha256sum.
+	// RecordFile is the list of what dploda has written into an output folder, in the format of sha256sum.
 	RecordFile = ".dploda.sha256"
 )
 

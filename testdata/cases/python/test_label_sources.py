@@ -39,7 +39,7 @@ def test_mimic_in_four_tables(order: int) -> None:
     tables = [f"--table={name}" for name in ("chexpert.csv.gz", "patients.csv", "metadata.csv.gz", "split.csv.gz")[::order]]
     got = listed(*tables, "--label", "ViewPosition", "--label", "*", "--unit-column", "subject_id", "--nominal-size", 30)
     assert [got[names[n]]["labels"] for n in (0, 3, 8)] == [{"ViewPosition": "AP", "gender": "F"}, {"ViewPosition": "PA", "gender": "F", "Edema": "0"}, {"ViewPosition": "AP", "gender": "F", "Edema": "1"}]
-    assert [f["split"] for f in map(got.get, names)] == ["train"] * 104 + ["test"] * 16
+    assert [got[name]["split"] for name in names] == ["train"] * 104 + ["test"] * 16
     assert len({f["unit"] for f in got.values()}) == 30
     every[::4][["subject_id"]].assign(gender=["M", "F"] * 15).to_csv("data/patients.csv", index=False)
     assert "has other labels" in dploda("inspect", "data", "--list", "run.yaml")[1]
