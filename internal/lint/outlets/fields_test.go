@@ -73,7 +73,6 @@ var fields = map[string]map[string]string{
 		"Kept string":                 "the path of a folder",
 		"BaseHash string":             "the hash of a public model",
 		"EncoderSettings string":      "of a public network",
-		"ScreensGPUs bool":            setting,
 		"Threads int":                 setting,
 		"DataKey []byte":              sealed,
 		"Pretrain bool":               setting,
