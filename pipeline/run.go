@@ -70,6 +70,8 @@ type RunOptions struct {
 
 	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
 	noiseless bool                                                          // the audit's control, which needs a TestSeed
+
+	encodingEvery time.Duration // tests shorten it
 }
 
 // run is one run under way.
@@ -145,7 +147,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	}
 	r.log = format.New(logFile)
 	r.log.Info("begin", "name", spec.Name, "version", buildinfo.Version, "device", choice.Description())
-	timed := &stageLog{Observer: obs, log: r.log}
+	timed := &stageLog{Observer: obs, log: r.log, every: cmp.Or(opts.encodingEvery, encodingEvery)}
 	r.obs = timed
 	report, err := r.withWorkers(ctx, r.stages)
 	timed.end()

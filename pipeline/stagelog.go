@@ -17,9 +17,10 @@ type stageLog struct {
 	name  string
 	began time.Time
 
-	mu     sync.Mutex // workers report too, and the Observer takes one call at a time
-	told   time.Time  // when the step began, or was last told of
-	tenths int        // of the step, by then
+	every  time.Duration // between two reports on a step, at least
+	mu     sync.Mutex    // workers report too, and the Observer takes one call at a time
+	told   time.Time     // when the step began, or was last told of
+	tenths int           // of the step, by then
 }
 
 // Stage implements watch.Observer.
@@ -53,8 +54,8 @@ func (s *stageLog) encoded(share float64, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if tenths := int(10 * share); share == 0 {
-		s.told, s.tenths = now, 0
-	} else if tenths > s.tenths && now.Sub(s.told) >= encodingEvery {
+		s.told, s.tenths = now, -1
+	} else if tenths > s.tenths && now.Sub(s.told) >= s.every {
 		s.told, s.tenths = now, tenths
 		note := fmt.Sprintf("encoding the images of this step: %d %%", 10*tenths)
 		s.log.Info(note)

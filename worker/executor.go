@@ -1,6 +1,7 @@
 package worker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,8 @@ func (i *item) giveUp() {
 // the highest generation that was seen, so that a message of the past cannot
 // revive it. All its methods are called by the session's goroutine.
 type executor struct {
-	sound   func() error // Options.Sound
+	sound   func() error    // Options.Sound
+	values  context.Context // whose values the items see; it never ends, and may be nil
 	queue   []*item
 	running *item
 	cancel  context.CancelFunc
@@ -52,7 +54,7 @@ func (e *executor) next() {
 		e.done = make(chan error, 1)
 	}
 	e.running, e.queue = e.queue[0], e.queue[1:]
-	ctx, cancel := context.WithCancel(context.Background())
+	ctx, cancel := context.WithCancel(cmp.Or(e.values, context.Background()))
 	e.cancel = cancel
 	do, done, sound := e.running.do, e.done, e.sound
 	go func() {

@@ -184,7 +184,7 @@ func Run(ctx context.Context, o Options) error {
 
 // attend joins once and works until the session ends.
 func attend(ctx context.Context, o Options) (err error) {
-	s := &session{o: o, executor: executor{sound: o.Sound}, subjects: wire.Subjects{Run: o.Connection.run}, name: o.Connection.Identity.Name, id: o.Sessions.Next()}
+	s := &session{o: o, executor: executor{sound: o.Sound, values: context.WithoutCancel(ctx)}, subjects: wire.Subjects{Run: o.Connection.run}, name: o.Connection.Identity.Name, id: o.Sessions.Next()}
 	defer func() {
 		if hangs := s.close(); hangs != nil {
 			err = hangs

@@ -78,9 +78,8 @@ func (f *sampleJobFlags) sample(cmd *cobra.Command, o *sampling.SampleOptions) e
 	}
 	if planned = cmp.Or(planned, *cmp.Or(o.Images, &f.ofRun)); planned > report.Drawn {
 		report.Planned = planned
-		f.note(cmd, "for all images, give the command again with a new --out")
 	}
-	return f.show(cmd, report, report.Summary())
+	return f.show(cmd, report, strings.Replace(report.Summary(), "draws the rest.", "draws all anew, given a new --out.", 1))
 }
 
 func (f *sampleJobFlags) retrain(cmd *cobra.Command, o *pipeline.RetrainOptions) error {
