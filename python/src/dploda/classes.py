@@ -9,7 +9,7 @@ from typing import Any
 from dploda.origins import TWO_ORDERS, Origin
 
 UNDECLARED = ("a label is missing, or is neither one of class_names nor an index into them: declare its class, or drop those images. "
-              "Measurements, such as ages, take class_names=None and the edges of a few ranges, as bins=[40, 60]")
+              "Measurements, such as ages, take class_names=None and the edges of a few ranges, as bins=[...]")
 UNDECLARED_NAME = ("the data set has a name for a label that is not in class_names, and classes are matched by name: "
                    "use its names, or pass labels= with a name from class_names for each image")
 NUMERALS = "the labels may be indices into class_names or the names themselves, which are in another order: pass the labels as strings"
