@@ -3,6 +3,7 @@ package cluster
 import (
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
@@ -19,8 +20,8 @@ import (
 // npzLabels is a key that the first release knew, and refused for this kind of images.
 const npzLabels = "data.labels for images of kind npz"
 
-// tokenFormat is a value that earlier releases refuse, of a key that they know.
-const tokenFormat = "guide.format 5"
+// guideFormat is a value that earlier releases refuse, of a key that they know.
+func guideFormat(format int) string { return "guide.format " + strconv.Itoa(format) }
 
 // headroom is asked for by Site.Lacks: see jobReplica.KnowsMechanisms.
 const headroom = "grids with headroom and scores by class"
@@ -32,7 +33,7 @@ const unitCoins = "a guide that selects units by all their images"
 // themselves; name here whatever else a cluster's log may hold that the first release could
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
-	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, coordinator.ParallelPhase, otherKinds, severalKinds, npzLabels, tokenFormat, proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
+	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, coordinator.ParallelPhase, otherKinds, severalKinds, npzLabels, guideFormat(config.TokenFormat), guideFormat(config.Format), proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
 		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())), []string{rundir.KnowsEncoderSettings})
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }
@@ -64,8 +65,8 @@ func needsOf(e jobs.Submit) ([]string, error) {
 	if values.Data.Kind == config.KindNPZ && len(values.Data.Labels) > 0 {
 		needs = append(needs, npzLabels)
 	}
-	if values.Guide.Format == config.TokenFormat {
-		needs = append(needs, tokenFormat)
+	if values.Guide.Format >= config.TokenFormat {
+		needs = append(needs, guideFormat(values.Guide.Format))
 	}
 	return needs, nil
 }

@@ -14,7 +14,7 @@ import (
 func TestEveryPhaseOfADefaultRunHasABenchmark(t *testing.T) {
 	t.Parallel()
 	spec, _ := fromMixture(t, 1)
-	spec.Mixture.Format, spec.Mixture.Share, spec.Guide, spec.Adapter = config.MixtureFormat, 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
+	spec.Mixture.Format, spec.Mixture.Share, spec.Guide, spec.Adapter = config.LayoutFormat, 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
 	r, err := runplan.Resolve(spec)
 	if err != nil {
 		t.Fatal(err)

@@ -53,7 +53,7 @@ func TestPyTorchSamplesWithTargets(t *testing.T) {
 func drawGuidedInPyTorch(t *testing.T, images int, change func(*config.RunSpec)) {
 	python := pythonWithDiffusers(t)
 	spec, opts := fromMixture(t, 1)
-	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.MixtureFormat, 0.6, &config.Guide{Share: 0.5, Steps: 12}
+	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.LayoutFormat, 0.6, &config.Guide{Share: 0.5, Steps: 12}
 	spec.Image, spec.Thumbnail, spec.Data.Transform.Resize = []int{1, 12, 12}, []int{8, 8}, []int{12, 12}
 	spec.Adapter, spec.Sample.Sampler, spec.Sample.Steps, spec.Evaluate.Classifiers = tinySpec(t).Adapter, "ddim", 2, nil
 	change(spec)

@@ -35,7 +35,7 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 	testtier.Need(t, "whole runs")
 	t.Parallel()
 	for _, guide := range []config.Guide{
-		{Format: config.GuideFormat, Share: 0.5, Steps: 12},
+		{Format: config.LayoutFormat, Share: 0.5, Steps: 12},
 		{Format: config.TokenFormat, Share: 0.5, Steps: 24, Encoder: vittest.Write(t, 1), EncoderSteps: 2},
 	} {
 		spec, opts := fromMixture(t, 2.5)

@@ -2,8 +2,7 @@ package config
 
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 type Guide struct {
-	// Format is 4 for a guide that keeps two modes of a class apart, where the units allow it, and 5 for one that also takes several labels and an encoder's patch tokens.
-	// Without the key it is 3, unless there is an encoder.
+	// Format is the version of the method, which is 6 today. Lower ones, and a config without the key, keep the results of earlier releases.
 	Format int `yaml:"format,omitempty"`
 	// Share sets the guide's noise, so that the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
@@ -17,11 +16,12 @@ type Guide struct {
 	FastSteering bool `yaml:"fast_steering"`
 }
 
-// GuideFormat is the one that `dploda init` writes.
-const GuideFormat = 4
-
-// TokenFormat is that of a guide, and of a mixture, that take several labels and an encoder's patch tokens.
-const TokenFormat = 5
+// The formats of a guide and of a mixture. docs/compatibility.md describes the earlier ones.
+const (
+	LayoutFormat = 4 // the mixture leaves textures to the guide
+	TokenFormat  = 5 // both take several labels and an encoder's patch tokens
+	Format       = 6 // `dploda init` writes it
+)
 
 // DefaultGuide is the section before its keys are read, if there is one.
 func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
@@ -34,7 +34,7 @@ const MinGuideSteps = 5
 
 func (r *RunSpec) checkGuide(c *checker) {
 	g := r.Guide
-	c.require("guide.format", g.Format == 0 || g.Format == GuideFormat || g.Format == TokenFormat, "must be 4, 5 or left out, not %d", g.Format)
+	c.require("guide.format", g.Format == 0 || LayoutFormat <= g.Format && g.Format <= Format, "must be 4, 5, 6 or left out, not %d", g.Format)
 	c.require("guide.share", g.Share > 0 && g.Share < 1, "must lie between 0 and 1, not %v", g.Share)
 	c.within("guide.steps", g.Steps, MinGuideSteps, 1000)
 	c.within("guide.encoder_steps", g.EncoderSteps, 0, 1000)
@@ -47,5 +47,5 @@ func (r *RunSpec) checkThumbnail(c *checker) {
 	c.require("thumbnail", len(t) == 2 && len(r.Image) == 3 && min(t[0], t[1]) > 0 && t[0] <= r.Image[1] && t[1] <= r.Image[2],
 		"must be a height and a width within those of the key image, not %v", t)
 	c.require("thumbnail", r.Guide != nil, "needs the section guide, which enlarges the thumbnails")
-	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format >= MixtureFormat), "goes with neither a teacher nor a mixture of format 3")
+	c.require("thumbnail", r.Teacher == nil && (r.Mixture == nil || r.Mixture.Format >= LayoutFormat), "goes with neither a teacher nor a mixture of format 3")
 }

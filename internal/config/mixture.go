@@ -1,13 +1,13 @@
 package config
 
-// Mixture configures a private mixture of Gaussians for each class, from whose samples diffusion starts.
+// Mixture configures a private mixture of Gaussians, from whose samples diffusion starts.
 type Mixture struct {
-	// Format is 4 for a mixture of layouts, which leaves textures to a guide. Without the key it is 3, which has
-	// textures of its own and also works on latents. In format 5 all classes share the components, and an encoder adds a map of its tokens.
+	// Format is the version of the method, which is 6 today. Lower ones keep the results of earlier releases. Without the key it is 3, which
+	// needs no guide and also works on latents.
 	Format int `yaml:"format,omitempty"`
 	// Share sets the mixture's noise, so that the mixture alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
-	// Components is the number of Gaussians for each class or, in format 5, for all together. With 0 there are as many as the noise allows.
+	// Components is the number of Gaussians, which all classes share; below format 5, each class has that many. With 0 there are as many as the noise allows.
 	Components int `yaml:"components"`
 	// Noise is the amount of noise that is added to a sample before the network denoises it, in standard deviations of its
 	// Gaussian or, from format 4 on, of its pixels. With more, the network changes more; with 0, the mixture's samples are the output.
@@ -17,17 +17,14 @@ type Mixture struct {
 // DefaultMixture is the section before its keys are read, if there is one.
 func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 3} }
 
-// MixtureFormat is the mixture.format that init writes. Without the key, a config has the frozen format 3.
-const MixtureFormat = 4
-
 // MaxMixtureNoise bounds mixture.noise.
 const MaxMixtureNoise = 100
 
 func (r *RunSpec) checkMixture(c *checker) {
 	m := r.Mixture
 	c.require("mixture.share", m.Share > 0 && m.Share < 1, "must lie between 0 and 1, not %v", m.Share)
-	c.require("mixture.format", m.Format == 0 || m.Format == 3 || m.Format == MixtureFormat || m.Format == TokenFormat, "must be 3, 4 or 5, not %d", m.Format)
-	c.require("mixture.format", m.Format != TokenFormat || r.Guide != nil && r.Guide.Format == TokenFormat, "is 5, which needs guide.format 5")
+	c.require("mixture.format", m.Format == 0 || 3 <= m.Format && m.Format <= Format, "must be 3, 4, 5 or 6, not %d", m.Format)
+	c.require("mixture.format", m.Format < TokenFormat || r.Guide != nil && r.Guide.Format >= m.Format, "is %d, which needs guide.format %[1]d", m.Format)
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)
 	c.require("finetune.time_range", len(r.Finetune.TimeRange) != 2 || r.Finetune.TimeRange[0] == 0,

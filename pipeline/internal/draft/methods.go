@@ -61,10 +61,10 @@ func (d *draft) enlarges() bool {
 // the most noise that the network is trained for.
 func withGuide(r *phase.Run) (maxNoise float64) {
 	s := r.Spec
-	s.Mixture, s.Guide = &config.Mixture{Format: config.MixtureFormat, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
+	s.Mixture, s.Guide = &config.Mixture{Format: config.LayoutFormat, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
 	// The larger ε is, the more nearly shares add up.
 	scaleShares(s, math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1))
-	if s.Guide.Format = config.GuideFormat; len(r.Attributes) > 0 || joint.SuitsPixels(r) {
+	if s.Guide.Format = config.LayoutFormat; len(r.Attributes) > 0 || joint.SuitsPixels(r) {
 		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
 	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7

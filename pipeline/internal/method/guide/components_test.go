@@ -13,7 +13,7 @@ import (
 
 func format4At(epsilon float64, steps int) config.RunSpec {
 	spec := guideAt(epsilon, steps)
-	spec.Guide.Format = config.GuideFormat
+	spec.Guide.Format = config.LayoutFormat
 	return spec
 }
 

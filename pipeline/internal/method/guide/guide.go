@@ -73,7 +73,7 @@ func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
 		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
 			s.Encoder.Pass = pooled.PassOf(g.EncoderSteps)
 		}
-		if g := r.Spec.Guide; g != nil && g.Format == config.TokenFormat {
+		if g := r.Spec.Guide; g != nil && g.Format >= config.TokenFormat {
 			s.Tokens = tokens.NewSettings(r.Encoder, s.image(), s.Encoder.Size)
 			// More statistics hold an image in place, so its steps may be longer and sharper.
 			s.Encoder.Pass.Rate, s.Encoder.Smoothing.Blur, s.Encoder.Smoothing.Masking = 1.2*s.Encoder.Pass.Rate, 0.9, 4
@@ -102,7 +102,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 
 func calibrate(r *phase.Run) (phase.Phase, error) {
 	p, epsilon := &guide{run: r, settings: settingsOf(r)}, r.Spec.Guide.Share*r.Spec.Privacy.Epsilon
-	p.settings.format3 = r.Encoder == nil && r.Spec.Guide.Format < config.GuideFormat
+	p.settings.format3 = r.Encoder == nil && r.Spec.Guide.Format < config.LayoutFormat
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}

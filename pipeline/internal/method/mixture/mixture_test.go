@@ -19,7 +19,7 @@ import (
 var square = device.Shape{C: 1, H: 16, W: 16}
 
 func at(epsilon float64, components int) config.RunSpec {
-	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Format: config.MixtureFormat, Share: 0.5, Components: components}}
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Format: config.LayoutFormat, Share: 0.5, Components: components}}
 }
 
 func decoded(t *testing.T, file []byte) *model {

@@ -47,7 +47,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if c != nil && c.Format == config.TokenFormat {
 		return joint.Method.New(r)
 	}
-	if c == nil || c.Format != config.MixtureFormat {
+	if c == nil || c.Format != config.LayoutFormat {
 		return nil, nil
 	}
 	if !phase.DrawsPixels(r.Base) {
@@ -149,6 +149,6 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 
 // audited keeps all steps, since each stage sums another vector.
 func audited(r *phase.Run, _ int) error {
-	r.Spec.Mixture = &config.Mixture{Format: config.MixtureFormat, Share: 0.3, Components: 2}
+	r.Spec.Mixture = &config.Mixture{Format: config.LayoutFormat, Share: 0.3, Components: 2}
 	return r.Add(phase.Method{New: calibrate})
 }

@@ -66,7 +66,7 @@ func largestDesign(r *phase.Run, epsilon float64) (Spec, plan.Mechanism, error) 
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
-	if c == nil || c.Format >= config.MixtureFormat {
+	if c == nil || c.Format >= config.LayoutFormat {
 		return nil, nil
 	}
 	epsilon := c.Share * r.Spec.Privacy.Epsilon
