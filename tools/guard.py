@@ -1,0 +1,181 @@
+"""Compares two builds or settings on six small, unlike cases, and prints their paired differences.
+
+    python tools/guard.py DATA --out guard ./before "./after DPLODA_GUIDE_SHARE=0.7 --size=48"
+
+A side is a program, followed by any variables for its runs and flags for its init. With one side, its figures are printed.
+DATA is that of suite.py. Both sides get the same units and seeds. The folder --out keeps the reduced images, their features and
+every run, so a side that was seen before takes no time. judge.py explains the figures, and says what it needs.
+"""
+
+import argparse
+import dataclasses
+import functools
+import hashlib
+import json
+import multiprocessing
+import os
+import pathlib
+import resource
+import shlex
+import shutil
+import subprocess
+import sys
+from collections import defaultdict
+
+import judge
+import numpy as np
+import torch
+import yaml
+from PIL import Image
+
+FIGURES = ("cnn", "probe", "distance", "seconds")
+CNN_STEPS, TEST_IMAGES, IMAGES_OF_A_PATIENT = 400, 1000, 24
+Figures = dict[str, float]
+
+
+@dataclasses.dataclass(frozen=True)
+class Case:
+    collection: str
+    units: int
+    epsilon: float
+    side: int = 32
+    patients: bool = False  # a file's name begins with its patient and _
+
+    def __str__(self) -> str:
+        return f"{self.collection}-{self.side}-{self.units}"
+
+
+CASES = {
+    "digits": Case("mnist", 6000, 10, side=28),
+    "photographs": Case("cifar10", 5000, 10),
+    "texture": Case("histology", 400, 8),
+    "views": Case("brain", 2300, 10),
+    "patients": Case("malaria", 160, 10, patients=True),
+    "epsilon1": Case("cifar10", 5000, 1),
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Side:
+    program: str
+    words: tuple[str, ...]
+    key: str  # changes with the program's bytes
+
+    @staticmethod
+    def parse(text: str) -> "Side":
+        name, *words = shlex.split(text)
+        program = pathlib.Path(shutil.which(name) or sys.exit(f"{name} is no program")).resolve()
+        return Side(str(program), tuple(words), hashlib.sha256(program.read_bytes() + shlex.join(words).encode()).hexdigest()[:12])
+
+
+def training_files(collection: pathlib.Path, case: Case) -> list[pathlib.Path]:
+    """A smaller case has the first units of a larger one."""
+    files, units = sorted(collection.glob("train/*/*")), defaultdict(list)
+    for i in np.random.default_rng(0).permutation(len(files)):
+        units[files[i].name.split("_")[0] if case.patients else str(i)].append(files[i])
+    if len(units) < case.units:
+        sys.exit(f"{collection} has {len(units)} units for training, and {case.units} are needed")
+    return [file for images in list(units.values())[: case.units] for file in images[:IMAGES_OF_A_PATIENT]]
+
+
+def prepare(collections: pathlib.Path, case: Case, out: pathlib.Path) -> None:
+    """Writes a case's reduced images, and its test images with their features, once."""
+    folder, collection = out / "data" / str(case), collections / case.collection
+    if (folder / "test.pt").exists():
+        return
+    for file in training_files(collection, case):
+        target, image = folder / "train" / file.parent.name / f"{file.stem}.png", Image.open(file)
+        target.parent.mkdir(parents=True, exist_ok=True)
+        image.convert("L" if image.mode == "L" else "RGB").resize((case.side, case.side), Image.Resampling.BICUBIC).save(target)
+    names = sorted(f.name for f in (folder / "train").iterdir())
+    x, y, _ = judge.real(collection / "test", names, TEST_IMAGES, case.side)
+    torch.save((x, y, judge.features(encoder(), x), names), folder / "test.pt")
+
+
+encoder = functools.cache(judge.pretrained)
+
+
+def synthesize(side: Side, case: Case, seed: int, images: int, data: pathlib.Path, folder: pathlib.Path) -> float:
+    """Runs init's config without its own classifier and score. Returns the processor seconds of the run."""
+    variables = dict(word.split("=", 1) for word in side.words if not word.startswith("-"))
+
+    def call(*words: object, **env: str) -> None:
+        env = os.environ | {"XDG_STATE_HOME": str(folder), "GOMAXPROCS": "1"} | env
+        done = subprocess.run([side.program, *map(str, words)], cwd=folder, env=env, capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise RuntimeError(f"{words[0]} failed in {folder}:\n{done.stderr[-2000:]}")
+
+    flags = [word for word in side.words if word.startswith("-")] + ["--unit-pattern=UNIT_*"] * case.patients
+    call("init", data, "--public", "--epsilon", case.epsilon, "--delta", 1e-5, *["--size", case.side] * (case.side > 32), *flags)
+    config = yaml.safe_load((folder / "run.yaml").read_text())
+    config.pop("score", None)
+    config["evaluate"], config["sample"]["images"] = {"classifiers": []}, images
+    (folder / "run.yaml").write_text(yaml.safe_dump(config))
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    call("run", "run.yaml", "--out", "run", "--test-seed", seed, "--page", "off", **variables)
+    return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]) - sum(before[:2])
+
+
+def measure(side: Side, case: Case, seed: int, images: int, out: pathlib.Path) -> Figures:
+    data, folder = out / "data" / str(case), out / side.key / f"{case}-epsilon{case.epsilon:g}-{images}-seed{seed}"
+    record = folder / "figures.json"
+    if not record.exists():
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        seconds = synthesize(side, case, seed, images, data / "train", folder)
+        (drawn, drawn_names), (test, answers, held, names) = judge.synthetic(folder / "run/share", case.side), torch.load(data / "test.pt")
+        x, y = drawn[0], torch.tensor([names.index(name) for name in drawn_names])[drawn[1]]
+        judge.sheet([drawn], max(case.side, 64)).save(folder / "sheet.png")
+        features, cnn = judge.features(encoder(), x), judge.cnn(x, y, len(names), CNN_STEPS)
+        values = cnn(test, answers), judge.probe(features, y, held, answers), judge.frechet(features, held), seconds
+        record.write_text(json.dumps(dict(zip(FIGURES, values, strict=True))))
+    figures: Figures = json.loads(record.read_text())
+    print(f"{folder}: {figures}", file=sys.stderr)
+    return figures
+
+
+def row(title: str, values: np.ndarray) -> str:
+    """values are [pair][side][figure]. Two sides also get the mean and the standard error of their differences."""
+    cells = [" → ".join(f"{v:.1f}" for v in column) for column in values.mean(0).T]
+    if values.shape[1] == 2:
+        differences = values[:, 1] - values[:, 0]
+        errors = [f" ± {e:.1f}" for e in differences.std(0, ddof=1) / len(values) ** 0.5] if len(values) > 1 else [""] * len(cells)
+        cells = [f"{cell} ({d:+.1f}{e})" for cell, d, e in zip(cells, differences.mean(0), errors, strict=True)]
+    return f"| {title} | {' | '.join(cells)} |"
+
+
+def parse_case(text: str) -> Case:
+    if text in CASES:
+        return CASES[text]
+    collection, units, epsilon, *side = text.split(",")
+    return Case(collection, int(units), float(epsilon), *map(int, side[:1]))
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("data", type=pathlib.Path)
+    parser.add_argument("sides", nargs="+", type=Side.parse, help="one or two")
+    parser.add_argument("--out", type=pathlib.Path, required=True)
+    parser.add_argument("--cases", nargs="+", default=list(CASES), help=f"of {' '.join(CASES)}, or others as COLLECTION,UNITS,EPSILON[,SIDE]")
+    parser.add_argument("--seeds", type=int, default=2, help="pairs of runs for each case")
+    parser.add_argument("--images", type=int, default=320, help="that a run draws")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="runs at a time, each on one core")
+    args = parser.parse_args()
+    if len(args.sides) > 2:
+        parser.error("it compares two sides")
+    cases, out = [parse_case(text) for text in args.cases], args.out.resolve()
+    torch.set_num_threads(1)
+    for case in cases:
+        prepare(args.data, case, out)
+    runs = [(side, case, seed + 1, args.images, out) for case in cases for seed in range(args.seeds) for side in args.sides]
+    with multiprocessing.get_context("fork").Pool(args.jobs) as pool:
+        figures = pool.starmap(measure, runs, chunksize=1)
+    values = np.array([[f[name] for name in FIGURES] for f in figures]).reshape(len(cases), args.seeds, len(args.sides), -1)
+    print(f"| case | {' | '.join(FIGURES)} |\n|{'---|' * (len(FIGURES) + 1)}")
+    for title, own in zip(args.cases, values, strict=True):
+        print(row(title, own))
+    print(row("all", np.concatenate(values)))
+
+
+if __name__ == "__main__":
+    main()
