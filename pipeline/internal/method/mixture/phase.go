@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
@@ -106,9 +107,24 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 
 func (p *mixturePhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
-	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return learner{&phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
-	}}, nil
+	}}}, nil
+}
+
+type learner struct{ *phase.Fit }
+
+// Starts draws thumbnails from -1 to 1 from the mixture as it is now. Goroutines may share draw.
+func (l learner) Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error) {
+	content, err := l.Encode()
+	if err != nil {
+		return nil, err
+	}
+	m, err := decode(content)
+	return func(class, _ int, random *draws.Stream) []float32 {
+		image, _ := m.sample(class, random)
+		return image
+	}, err
 }
 
 func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {

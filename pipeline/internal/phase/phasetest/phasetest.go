@@ -2,6 +2,7 @@
 package phasetest
 
 import (
+	"reflect"
 	"strconv"
 	"testing"
 
@@ -36,7 +37,7 @@ func Images(t testing.TB, shape device.Shape, classes, n int, draw func(class in
 	return data
 }
 
-// Fit takes all steps of a method whose learner is a phase.Fit. spec has the method's section and ε.
+// Fit takes all steps of a method whose learner is or embeds a phase.Fit. spec has the method's section and ε.
 // It returns the file, and calls after, unless that is nil, after every step.
 func Fit(t testing.TB, method phase.Method, spec config.RunSpec, data dataset.Dataset, after func(*phase.Fit)) []byte {
 	t.Helper()
@@ -56,7 +57,11 @@ func FitUnits(t testing.TB, method phase.Method, spec config.RunSpec, data datas
 	must(t, err)
 	learner, err := p.Learner(m, labelled.Coordinator())
 	must(t, err)
-	fit, noise, ids := learner.(*phase.Fit), Random(-1), make([]uint32, units.Len())
+	fit, ok := learner.(*phase.Fit)
+	if !ok {
+		fit = reflect.ValueOf(learner).FieldByName("Fit").Interface().(*phase.Fit)
+	}
+	noise, ids := Random(-1), make([]uint32, units.Len())
 	for i := range ids {
 		ids[i] = uint32(i)
 	}

@@ -5,13 +5,16 @@ package joint
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
@@ -113,9 +116,28 @@ func (p *jointPhase) blankProjection() *tokenmap.Projection {
 func (p *jointPhase) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
 	f.coordinator = c
-	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return learner{&phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
-	}}, nil
+	}}}, nil
+}
+
+type learner struct{ *phase.Fit }
+
+// Starts draws thumbnails from -1 to 1 from the mixture as it is now, without the attributes' effects. Goroutines may share draw.
+func (l learner) Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error) {
+	content, err := l.Encode()
+	if err != nil {
+		return nil, err
+	}
+	m, err := Decode(content)
+	if err != nil {
+		return nil, err
+	}
+	unknown := slices.Repeat(attributes.Row{attributes.Unknown}, len(m.Attributes))
+	return func(class, ordinal int, random *draws.Stream) []float32 {
+		image, _ := m.Start(class, ordinal, unknown, random)
+		return image
+	}, nil
 }
 
 func (p *jointPhase) Report(_ context.Context, o *phase.Outcome) error {
