@@ -83,11 +83,12 @@ def prepare(collections: pathlib.Path, case: Case, out: pathlib.Path) -> None:
     folder, collection = out / "data" / str(case), collections / case.collection
     if (folder / "test.pt").exists():
         return
-    for file in training_files(collection, case):
-        target, image = folder / "train" / file.parent.name / f"{file.stem}.png", Image.open(file)
+    files = training_files(collection, case)
+    names = sorted({file.parent.name for file in files})
+    for file in files + [min((collection / "test" / name).iterdir()) for name in names]:  # a run on public images wants some for a test
+        target, image = folder / file.relative_to(collection).with_suffix(".png"), Image.open(file)
         target.parent.mkdir(parents=True, exist_ok=True)
         image.convert("L" if image.mode == "L" else "RGB").resize((case.side, case.side), Image.Resampling.BICUBIC).save(target)
-    names = sorted(f.name for f in (folder / "train").iterdir())
     x, y, _ = judge.real(collection / "test", names, TEST_IMAGES, case.side)
     torch.save((x, y, judge.features(encoder(), x), names), folder / "test.pt")
 
@@ -122,7 +123,7 @@ def measure(side: Side, case: Case, seed: int, images: int, out: pathlib.Path) -
     if not record.exists():
         shutil.rmtree(folder, ignore_errors=True)
         folder.mkdir(parents=True)
-        seconds = synthesize(side, case, seed, images, data / "train", folder)
+        seconds = synthesize(side, case, seed, images, data, folder)
         (drawn, drawn_names), (test, answers, held, names) = judge.synthetic(folder / "run/share", case.side), torch.load(data / "test.pt")
         x, y = drawn[0], torch.tensor([names.index(name) for name in drawn_names])[drawn[1]]
         judge.sheet([drawn], max(case.side, 64)).save(folder / "sheet.png")
