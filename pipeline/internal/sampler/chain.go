@@ -51,9 +51,9 @@ type Starter interface {
 	Start(c *Compiled, r *diffusion.Request, random *draws.Draws)
 }
 
-// A Targeter gives an image a map of tokens that goes with its start, and toward which a Steerer moves it.
+// A Targeter gives an image the named blocks that go with its start, such as a map of tokens, toward which a Steerer moves it.
 type Targeter interface {
-	Target(c *Compiled, r *diffusion.Request, random *draws.Draws) []float32
+	Target(c *Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32
 }
 
 // A Conditioner then sets what the network is told of the image, or how its estimates are steered.
@@ -85,8 +85,8 @@ type Cohort struct {
 	Class      int
 	Images     [][]float32
 	Random     *draws.Stream
-	Targets    [][]float32      // of each image; nil without a Targeter
-	Attributes []attributes.Row // of each image
+	Targets    map[string][][]float32 // by the name of a Targeter's block, of each image
+	Attributes []attributes.Row       // of each image
 }
 
 // A Supplier makes the first images of a class in place of the network. Later links go first.

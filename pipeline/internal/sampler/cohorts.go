@@ -90,8 +90,11 @@ func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) C
 		cohort.Attributes = append(cohort.Attributes, c.Attributes(int(r.Index)))
 	}
 	if t, ok := First[Targeter](c.Generator); ok {
+		cohort.Targets = map[string][][]float32{}
 		for i := range requests {
-			cohort.Targets = append(cohort.Targets, t.Target(c, &requests[i], draws.New(c.Key)))
+			for name, block := range t.Target(c, &requests[i], draws.New(c.Key)) {
+				cohort.Targets[name] = append(cohort.Targets[name], block)
+			}
 		}
 	}
 	return cohort

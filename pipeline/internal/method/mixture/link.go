@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -100,8 +101,8 @@ func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Dra
 }
 
 // Target repeats the draw of Start.
-func (l jointLink) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) []float32 {
-	return l.model.Target(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
+func (l jointLink) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32 {
+	return map[string][]float32{tokenmap.Name: l.model.Target(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))}
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {

@@ -14,6 +14,9 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
+// Name is that of a map among the blocks of an image's target.
+const Name = "tokens"
+
 // A Shape is that of a whole image's map.
 type Shape struct {
 	Layers   []int  `json:"layers"` // whose tokens are projected together

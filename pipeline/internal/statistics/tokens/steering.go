@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 )
 
 const targetName, pullName = "tokens.target", "tokens.pull"
@@ -33,7 +34,7 @@ func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Val
 // mean token to the pooled features.
 func (k *Kind) Schedule(stream device.Stream, first int, c sampler.Cohort, done float32) (err error) {
 	s, n, size := k.settings, k.settings.Grid[0]*k.settings.Grid[1], len(c.Images)
-	maps, pull := c.Targets, s.Pull*max(0, 1-done/s.Until)
+	maps, pull := c.Targets[tokenmap.Name], s.Pull*max(0, 1-done/s.Until)
 	if maps == nil {
 		maps, pull = slices.Repeat([][]float32{make([]float32, s.Map.Len())}, size), 0
 	}
