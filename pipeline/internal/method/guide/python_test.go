@@ -22,6 +22,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
@@ -121,7 +122,7 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 	}
 	vectors, extracting := e.Extract(t.Context(), 1, func(int) statistics.Example { return statistics.Example{Image: image} })
 	file, encoding := r.encode()
-	cohorts := []sampler.Cohort{{Class: class, Images: finished, Attributes: rows, Targets: targets, Random: phasetest.Random(1)}}
+	cohorts := []sampler.Cohort{{Class: class, Images: finished, Attributes: rows, Targets: map[string][][]float32{tokenmap.Name: targets}, Random: phasetest.Random(1)}}
 	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared, Attributes: rows}}),
 		passes.Finish(t.Context(), cohorts), passes.Enlarge(t.Context(), cohorts))
 	if err != nil {

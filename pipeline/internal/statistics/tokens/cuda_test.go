@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics/statisticstest"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 )
 
 // The tolerances are those of the encoder's own gradient.
@@ -28,7 +29,7 @@ func TestTokensSteerAlikeOnCUDA(t *testing.T) {
 	statisticstest.Random(1).Normals(target)
 	statisticstest.Random(2).Normals(direction)
 	gradient := func(dev device.Device) []float32 {
-		c := sampler.Cohort{Images: statisticstest.Images(image, 1), Targets: [][]float32{linalg.Scaled(0.1, target)}, Random: statisticstest.Random(0)}
+		c := sampler.Cohort{Images: statisticstest.Images(image, 1), Targets: map[string][][]float32{tokenmap.Name: [][]float32{linalg.Scaled(0.1, target)}}, Random: statisticstest.Random(0)}
 		return statisticstest.Gradient(t, dev, k, image, encoder, c, direction)
 	}
 	want := gradient(cpu.New())

@@ -50,7 +50,7 @@ func TestTokensMoveTowardTheirOwnMap(t *testing.T) {
 	statisticstest.Random(1).Normals(target[s.Map.Channels:])
 	wanted := s.Map.Crop(target, k.encoder.Box(statisticstest.Random(0)), s.Grid)
 	for _, sign := range []float32{1, -1} {
-		c := sampler.Cohort{Images: x, Targets: [][]float32{linalg.Scaled(sign, target)}, Random: statisticstest.Random(0)}
+		c := sampler.Cohort{Images: x, Targets: map[string][][]float32{tokenmap.Name: [][]float32{linalg.Scaled(sign, target)}}, Random: statisticstest.Random(0)}
 		gradient := statisticstest.Gradient(t, cpu.New(), k, image, encoder, c, make([]float32, k.Dim()))
 		tokens := statisticstest.Extract(t, view, image, encoder, x[0], statisticstest.Moved(x[0], gradient, 1))
 		moved := linalg.Combine(slices.Concat(tokens...), []float32{-1, 1})
