@@ -3,6 +3,7 @@ package pipeline
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"math"
 	"os"
 	"path/filepath"
@@ -82,9 +83,30 @@ type shiftedLabels struct {
 
 func (s shiftedLabels) Label(i int) int { return (s.Dataset.Label(i) + s.shift[i]) % len(s.Classes()) }
 
-func TestCopiesAcrossThePartsAreCounted(t *testing.T) {
-	train := barred(t, 30, 1)
-	if some, none := copies(first(train, 7), train), copies(barred(t, 30, 2), train); some != 7 || none != 0 {
-		t.Errorf("%d and %d copies, want 7 and 0", some, none)
+func TestAParallelScoreReadsNoTrainingFile(t *testing.T) {
+	named := func(d *dataset.Memory, folder string) *dataset.Opened {
+		o := &dataset.Opened{Memory: d}
+		for i := range d.Len() {
+			o.Names = append(o.Names, fmt.Sprint(folder, i))
+		}
+		return o
+	}
+	r := &run{train: named(barred(t, 30, 1), "train/")}
+	oneCopy := barred(t, 9, 2)
+	copy(oneCopy.Image(0), r.train.Image(0))
+	oneFile := named(oneCopy, "test/")
+	oneFile.Names[0] = "train/0"
+	for name, c := range map[string]struct {
+		test    dataset.Dataset
+		copies  int
+		refused bool
+	}{
+		"others": {barred(t, 9, 2), 0, false}, "a copy": {named(oneCopy, "test/"), 1, false},
+		"a file in both splits": {oneFile, 1, true}, "an array in both splits": {first(r.train, 7), 7, true},
+	} {
+		r.scored = &testSplit{images: c.test}
+		if n, err := copies(c.test, r.train), r.checkDisjoint(); n != c.copies || (err != nil) != c.refused {
+			t.Errorf("%s: %d copies, %v", name, n, err)
+		}
 	}
 }

@@ -88,11 +88,44 @@ func (r *run) checkTestSplit() error {
 		r.remark([]string{fmt.Sprintf("WARNING: units that have training images also have %s: ε holds for them, but the score will be too optimistic", terminal.Count(n, "test image"))})
 	}
 	if slices.ContainsFunc(r.Mechanisms, func(m plan.Mechanism) bool { return m.Parallel }) {
-		if n := copies(r.scored.images, r.train); n > 0 {
-			r.remark([]string{fmt.Sprintf("WARNING: the training images have copies of %s: ε holds for each copy on its own, and for both together only without score.parallel", terminal.Count(n, "test image"))})
+		if err := r.checkDisjoint(); err != nil {
+			return err
 		}
 	}
 	return r.checkShape("test images", r.scored.images)
+}
+
+// checkDisjoint holds the test images to the premise of parallel composition. Images in arrays have no
+// names, so an array that is read for both parts shows only by its pixels.
+func (r *run) checkDisjoint() error {
+	test := r.scored.images
+	n := copies(test, r.train)
+	if n == 0 {
+		return nil
+	}
+	if n >= min(test.Len(), r.train.Len()) || shareAFile(test, r.train) {
+		return errors.New("score.parallel needs test images that are not trained on, and the same files are read for both: keep each in one split, or replace score.test_images by score.held_out")
+	}
+	r.remark([]string{fmt.Sprintf("WARNING: the training images have copies of %s: ε holds for each copy on its own, and for both together only without score.parallel", terminal.Count(n, "test image"))})
+	return nil
+}
+
+// shareAFile can hold after a manifest was edited.
+func shareAFile(a, b dataset.Dataset) bool {
+	known := map[string]bool{}
+	for _, path := range pathsOf(a) {
+		known[path] = true
+	}
+	return slices.ContainsFunc(pathsOf(b), func(path string) bool { return known[path] })
+}
+
+func pathsOf(d dataset.Dataset) (paths []string) {
+	if files, ok := d.(*dataset.Opened); ok {
+		for i := range files.Names {
+			paths = append(paths, files.Path(i))
+		}
+	}
+	return paths
 }
 
 // copies counts the images that another set has too.
