@@ -16,12 +16,13 @@ var (
 	identifyingName = regexp.MustCompile(`(^| )(` +
 		`(sur|last|first|family|given|maiden|full|middle|fore|nick|user|employee|staff|account|author) ?name|initials|` +
 		`physician|doctor|dr|gp|(radio|patho|dermato|onco|cardio|ophthalmo|techno)logist|surgeon|clinician|consultant|attending|referrer|nurse|dentist|` +
-		`(sono|radio|photo)grapher|technician|operator|inspector|annotator|reader|rater|grader|reviewer|examiner|rad|employee|clerk|teller|(signed|read|reviewed|reported|created|checked|referred) by|` +
-		`post(al)? ?code|zip ?(code)?|address|street|city|town|village|birthplace|e ?mail|(tele)?phone|iban|ssn|passport|` +
+		`provider|practitioner|midwife|(thera|endosco)pist|` +
+		`(sono|radio|photo)grapher|technician|operator|inspector|annotator|reader|rater|grader|reviewer|examiner|rad|employee|clerk|teller|(signed|read|reviewed|reported|created|checked|referred|performed|acquired|taken|annotated|labell?ed|approved|entered) by|` +
+		`post(al)? ?code|zip ?(code)?|address|street|city|town|village|county|municipality|neighbou?rhood|birthplace|e ?mail|(tele)?phone|iban|ssn|passport|` +
 		`dob|birth ?(date|day)|date of birth|` +
 		`(nach|vor|familien)name|\pL*(arzt|ärztin)|befunder|prüfer|plz|postleitzahl|wohnort|stra(ß|ss)e|geburtsdatum|` +
 		`pr[ée]nom|nom de famille|m[ée]decin|code postal|apellidos?|m[ée]dico|c[óo]digo postal|cognome|achternaam` +
-		`)s?( (name|id|no|nr|number|code))?$`)
+		`)s?( (on|in|of|at)( \pL+)+| first| last| full)?( (name|id|no|nr|number|code))?$`)
 	// mayIdentify matches names that also other things have.
 	mayIdentify = regexp.MustCompile(`^(name|nom|nombre|naam|cap|cp)$|(^| )(date|datum|time(stamp)?)( |$)`)
 
@@ -30,12 +31,15 @@ var (
 		`[A-Z]{1,2}\d[A-Z\d]? \d[A-Z]{2}|[A-Z]\d[A-Z] \d[A-Z]\d|\d{5}-\d{4}|\d{4} [A-Z]{2})$`) // postcodes
 	mayIdentifyValue = regexp.MustCompile(`^(\d{5}|\d{4}-\d\d-\d\d.*|\d\d?[./]\d\d?[./]\d{4}|\p{Lu}\p{Ll}+, \p{Lu}(\p{Ll}+|\.)|\p{Lu}\. ?\p{Lu}\p{Ll}+)$`)
 
-	// surnames are common ones that mean little else.
-	surnames = strings.Fields(`smith johnson williams jones miller davis wilson anderson taylor thomas moore jackson thompson harris clark lewis robinson
+	// personalNames are common surnames and given names that mean little else.
+	personalNames = strings.Fields(`smith johnson williams jones miller davis wilson anderson taylor thomas moore jackson thompson harris clark lewis robinson
 		walker wright allen scott adams baker nelson evans roberts davies hughes murphy kelly brien garcia garcía rodriguez rodríguez martinez martínez hernandez
 		lopez lópez gonzalez gonzález perez pérez sanchez sánchez fernandez silva santos müller mueller muller schmidt schneider fischer weber meyer meier maier wagner
 		becker schulz hoffmann huber keller martin bernard dubois dupont durand rossi russo bianchi jansen novak nowak kowalski ivanov hansen nielsen andersson
-		wang li zhang liu chen yang huang kim lee nguyen tran sato suzuki tanaka singh kumar patel sharma khan ali ahmed cohen okafor yilmaz`)
+		wang li zhang liu chen yang huang kim lee nguyen tran sato suzuki tanaka singh kumar patel sharma khan ali ahmed cohen okafor yilmaz
+		james john robert michael david richard joseph charles daniel matthew paul andrew peter george william stephen steven kevin brian eric hans klaus jürgen pierre jean luis carlos
+		josé jose juan marco giovanni mohammed muhammad ivan mary patricia jennifer linda elizabeth barbara susan sarah sara karen lisa nancy emily emma laura julia anna ann anne jane maria
+		marie sophie petra fatima priya`)
 )
 
 func wordsOf(text string) []string {
@@ -52,7 +56,7 @@ func identifies(name string, values []string, named bool) bool {
 	doubts, telling := !named && !labelName.MatchString(plain(name)), 0
 	for _, value := range values {
 		if identifyingValue.MatchString(value) ||
-			doubts && (mayIdentifyValue.MatchString(value) || slices.ContainsFunc(wordsOf(value), func(word string) bool { return slices.Contains(surnames, word) })) {
+			doubts && (mayIdentifyValue.MatchString(value) || slices.ContainsFunc(wordsOf(value), func(word string) bool { return slices.Contains(personalNames, word) })) {
 			telling++
 		}
 	}
