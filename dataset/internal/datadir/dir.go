@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dploda/dploda/dataset/internal/table"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -208,7 +209,7 @@ func MayBePlainImage(at string) bool {
 		return true
 	}
 	// The ending decides where there is one, and is matched much faster than a path.
-	return !besideImages.MatchString(cmp.Or(path.Ext(at), at))
+	return !besideImages.MatchString(cmp.Or(path.Ext(at), at)) && !IsTable(at)
 }
 
 // IsBoilerplate reports whether a file is called like one that holds neither an image nor labels.
@@ -231,7 +232,7 @@ type File struct {
 }
 
 // IsTable says whether a file is called like nothing but a table.
-func IsTable(at string) bool { return tableName.MatchString(strings.TrimSuffix(at, ".gz")) }
+func IsTable(at string) bool { return tableName.MatchString(table.Unpacked(at)) }
 
 var tableName = regexp.MustCompile(`(?i)\.(csv|tsv|tab|jsonl|xlsx)$`)
 

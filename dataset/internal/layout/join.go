@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/table"
@@ -37,7 +36,7 @@ func (j Join) Open(t datadir.Dir, version int) (*table.Table, error) {
 		return nil, fmt.Errorf("%s: %w", j.File, err)
 	}
 	for i := 1; j.NoHeader && i < len(rows.Columns); i++ {
-		name := Stem(strings.TrimSuffix(path.Base(slashed(j.File)), ".gz"))
+		name := Stem(table.Unpacked(path.Base(slashed(j.File))))
 		if len(rows.Columns) > 2 {
 			name += "." + rows.Columns[i]
 		}

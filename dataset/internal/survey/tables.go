@@ -17,23 +17,28 @@ import (
 )
 
 // tablesOf are the files that may be tables of labels. Text and JSON files that are called like an
-// image are its sidecars.
+// image are its sidecars. A packed table gives way to the one that was unpacked beside it.
 func tablesOf(all []datadir.File) (tables []string) {
-	stems := map[string]bool{}
+	stems, there := map[string]bool{}, map[string]bool{}
 	for _, f := range all {
+		there[f.Path] = true
 		if datadir.MayBeImage(f.Path) {
 			stems[layout.Stem(path.Base(f.Path))], stems[path.Base(f.Path)] = true, true
 		}
 	}
 	for _, f := range all {
-		if f.Unusable == "" && (datadir.IsTable(f.Path) || maybeTable.MatchString(f.Path) && !stems[layout.Stem(path.Base(f.Path))]) {
+		unpacked := table.Unpacked(f.Path)
+		if unpacked != f.Path && there[unpacked] {
+			continue
+		}
+		if f.Unusable == "" && (datadir.IsTable(f.Path) || maybeTable.MatchString(unpacked) && !stems[layout.Stem(path.Base(f.Path))]) {
 			tables = append(tables, f.Path)
 		}
 	}
 	return tables
 }
 
-var maybeTable = regexp.MustCompile(`(?i)\.(json|txt|lst|parquet|xls|ods|xml)(\.gz)?$`)
+var maybeTable = regexp.MustCompile(`(?i)\.(json|txt|lst|parquet|xls|ods|xml)$`)
 
 // maxTables is how many tables are tried.
 const maxTables = 100

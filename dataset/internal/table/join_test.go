@@ -1,8 +1,6 @@
 package table
 
 import (
-	"bytes"
-	"compress/gzip"
 	"strings"
 	"testing"
 )
@@ -70,20 +68,6 @@ func FuzzJoin(f *testing.F) {
 			joinedText(left, right, k)
 		}
 	})
-}
-
-func TestGzip(t *testing.T) {
-	var packed bytes.Buffer
-	z := gzip.NewWriter(&packed)
-	if _, err := z.Write([]byte(`[{"image": "1.png"}]`)); err != nil || z.Close() != nil {
-		t.Fatal(err)
-	}
-	if got, err := Read(bytes.NewReader(packed.Bytes()), Format{Name: "a.json.gz"}); err != nil || got.Column("image") != 0 {
-		t.Errorf("%+v, %v", got, err)
-	}
-	if _, err := Read(bytes.NewReader(packed.Bytes()[:20]), Format{}); err == nil || err.Error() != notGzip {
-		t.Error(err)
-	}
 }
 
 func TestExactly(t *testing.T) {

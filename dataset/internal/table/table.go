@@ -4,7 +4,6 @@ package table
 import (
 	"bytes"
 	"cmp"
-	"compress/gzip"
 	"encoding/csv"
 	"encoding/json"
 	"errors"
@@ -86,8 +85,6 @@ const (
 	NotText         = `it is not text in UTF-8: save it as "CSV UTF-8" in the spreadsheet, or with the encoding UTF-8 in an editor`
 	OldExcel        = "it is a workbook of Excel 2003 or earlier: save it as .xlsx or as CSV UTF-8"
 	NoSheet         = "it has no such sheet (data.table.sheet)"
-	notGzip         = "it is a damaged gzip file"
-	compressed      = "it is compressed with bzip2, xz or zstd: unpack it, or pack it with gzip"
 	NotParquet      = "it is a damaged Parquet file"
 	noReader        = "it is a workbook or Parquet, which this program was built without (package dataset/formats): save it as CSV UTF-8"
 	NotExcel        = "it is an archive or a damaged workbook: unpack it, or save the table as .xlsx or as CSV UTF-8"
@@ -101,9 +98,9 @@ const (
 // Read reads a whole file, whose rows are then parsed one by one.
 func Read(file io.Reader, f Format) (*Table, error) {
 	content, err := io.ReadAll(io.LimitReader(file, MaxBytes+1))
-	if err == nil && bytes.HasPrefix(content, []byte("\x1f\x8b")) {
-		content, err = gunzip(content)
-		f.Name = strings.TrimSuffix(strings.ToLower(f.Name), ".gz")
+	if err == nil {
+		content, err = unpack(content, f.Name)
+		f.Name = Unpacked(f.Name)
 	}
 	switch {
 	case err != nil:
@@ -112,8 +109,6 @@ func Read(file io.Reader, f Format) (*Table, error) {
 		return nil, &Error{0, TooLong}
 	case bytes.HasPrefix(content, []byte("PK\x03\x04")):
 		return parseExcel(content, f)
-	case slices.ContainsFunc([]string{"BZh91AY&SY", "\xfd7zXZ", "\x28\xb5\x2f\xfd"}, func(magic string) bool { return bytes.HasPrefix(content, []byte(magic)) }):
-		return nil, &Error{0, compressed}
 	case bytes.HasPrefix(content, []byte("\xd0\xcf\x11\xe0")):
 		return nil, &Error{0, OldExcel}
 	case bytes.HasPrefix(content, []byte("PAR1")) && bytes.HasSuffix(content, []byte("PAR1")):
@@ -136,17 +131,6 @@ func Read(file io.Reader, f Format) (*Table, error) {
 		return parseList(text), nil
 	}
 	return parseCSV(text, f)
-}
-
-func gunzip(packed []byte) (content []byte, _ error) {
-	z, err := gzip.NewReader(bytes.NewReader(packed))
-	if err == nil {
-		content, err = io.ReadAll(io.LimitReader(z, MaxBytes+1))
-	}
-	if err != nil {
-		return nil, &Error{0, notGzip}
-	}
-	return content, nil
 }
 
 // utf8Text takes the mark before a text away and knows UTF-16, too, which spreadsheets

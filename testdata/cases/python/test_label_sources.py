@@ -165,3 +165,10 @@ def test_a_second_code_for_missing() -> None:
     table(age=[-1, 30, 70, 999])
     assert "-1,999" in init("--bins", "age=40", "--missing", "age=-1")[1].replace("\\", "")
     assert read(None, "--bins", "age=40", "--missing", "age=-1,NA")[3] == {"age": "40+"}
+
+
+@pytest.mark.parametrize("endings", [["csv.bz2"], ["csv.zip"], ["csv.zip", "csv.gz", "csv"]])
+def test_packed_tables(endings: list[str]) -> None:
+    for ending in endings:
+        rows(sex="FM").to_csv(f"data/labels.{ending}", index=False)
+    assert read("")[:2] == [{"sex": "F"}, {"sex": "M"}]

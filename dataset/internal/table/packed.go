@@ -1,0 +1,60 @@
+package table
+
+import (
+	"archive/zip"
+	"bytes"
+	"compress/bzip2"
+	"compress/gzip"
+	"io"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	badlyPacked = "it is a damaged compressed file"
+	notAlone    = "it is an archive of more or less than one file: unpack it"
+	otherPacker = "it is compressed with xz or zstd: unpack it, or pack it with gzip"
+)
+
+var (
+	packedEnding = regexp.MustCompile(`(?i)\.(gz|bz2|zip|xz|zst)$`)
+	bzip2Magic   = regexp.MustCompile(`^BZh[1-9]1AY&SY`)
+)
+
+// Unpacked is a table's name without the ending of its compression.
+func Unpacked(name string) string { return packedEnding.ReplaceAllString(name, "") }
+
+// unpack returns any other content as it is. A workbook is a zip file too, so that the name must tell these apart.
+func unpack(content []byte, name string) ([]byte, error) {
+	var r io.Reader
+	var err error
+	switch packed := bytes.NewReader(content); {
+	case bytes.HasPrefix(content, []byte("\x1f\x8b")):
+		r, err = gzip.NewReader(packed)
+	case bzip2Magic.Match(content[:min(len(content), 10)]):
+		r = bzip2.NewReader(packed)
+	case strings.EqualFold(path.Ext(name), ".zip"):
+		var z *zip.Reader
+		if z, err = zip.NewReader(packed, packed.Size()); err != nil {
+			break
+		}
+		files := slices.DeleteFunc(slices.Clone(z.File), func(f *zip.File) bool { return f.Mode().IsDir() || strings.HasPrefix(f.Name, "__MACOSX/") })
+		if len(files) != 1 {
+			return nil, &Error{0, notAlone}
+		}
+		r, err = files[0].Open()
+	case bytes.HasPrefix(content, []byte("\xfd7zXZ")), bytes.HasPrefix(content, []byte("\x28\xb5\x2f\xfd")):
+		return nil, &Error{0, otherPacker}
+	default:
+		return content, nil
+	}
+	if err == nil {
+		content, err = io.ReadAll(io.LimitReader(r, MaxBytes+1))
+	}
+	if err != nil {
+		return nil, &Error{0, badlyPacked}
+	}
+	return content, nil
+}
