@@ -109,14 +109,14 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 		case r.Base != base && r.Classifier == nil: // the audit took a base of its own, without conditions
 			r.Base, r.Phases = base, nil
 			must(t, r.Add(prototypes.Method))
-		case m.enlarged && (audit.name == "guide" || audit.name == "mixture"):
+		case m.enlarged && slices.Contains([]string{"guide", "mixture", "format4"}, audit.name):
 			general, err := pretrained.Load(pretrained.General)
 			must(t, err)
 			r.Base, err = general.ForThumbnails(base.Traits.Image[:], []int{modeSide / 2, modeSide / 2})
 			must(t, err)
 			// The guide then has all its statistics, and its first steps take half of the units.
 			r.Spec.Data.NominalSize, r.Spec.Privacy.Epsilon, r.Phases = 3000, 80, nil
-		case audit.name == "format3" || audit.name == "mixture" && !m.latent:
+		case audit.name == "format3" || (audit.name == "mixture" || audit.name == "format4") && !m.latent:
 			r.Spec.Mixture.Components, r.Phases = m.components, nil
 		default:
 			return nil

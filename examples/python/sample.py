@@ -32,7 +32,7 @@ BATCH = 256  # images at once: the network's memory grows with them
 
 
 def settings_of(path: pathlib.Path) -> dict[str, Any]:
-    """Those of a guide, or of a mixture of format 4 or 5. Format 3 has none."""
+    """Those of a guide, or of a mixture of format 4 or later. Format 3 has none."""
     with safe_open(path, framework="pt") as f:
         return json.loads(f.metadata().get("dploda.settings", "{}"))
 
@@ -150,7 +150,7 @@ def main():
     parser.add_argument("share", type=pathlib.Path, help="RUN/share")
     parser.add_argument("--base", required=True, help="the base's folder")
     parser.add_argument("--n", type=int, default=64)
-    parser.add_argument("--steps", type=int, help="default: the run's own with a guide or a mixture of format 4 or 5, else 20")
+    parser.add_argument("--steps", type=int, help="default: the run's own with a guide or a mixture of format 4 or later, else 20")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--out", default="images.npz", help="arr_0: uint8 [n, height, width, channels], arr_1: labels")
     parser.add_argument("--check", help="check.safetensors of `dploda export --format check`")

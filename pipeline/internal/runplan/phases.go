@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/labels"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/format4"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/method/teacher"
@@ -24,6 +25,7 @@ import (
 var Methods = []phase.Method{
 	labels.Method,
 	format3.Method,
+	format4.Method,
 	mixture.After(labels.Method),
 	guide.After(labels.Method),
 	prototypes.Method,

@@ -1,4 +1,4 @@
-"""Diffusion that starts from a dploda run's mixture.safetensors of format 4 or 5, in PyTorch. Images are from -1 to 1."""
+"""Diffusion that starts from a dploda run's mixture.safetensors of format 4 or later, in PyTorch. Images are from -1 to 1."""
 
 import math
 from collections.abc import Callable, Sequence
@@ -11,7 +11,7 @@ from torch.nn import functional as F
 POSE, MAX_AFFINE = 6, 0.45  # the numbers of a pose, and their bound
 LAST_NOISE, VISIBLE_NOISE = 0.15, 0.06  # the last step is at this share of the first one's noise, or at this noise
 LAYOUT_END = 0.3  # that share, where a refinement follows
-STRATA, STRIDE = 16, 7  # in format 5, consecutive images of a class take their components from different strata
+STRATA, STRIDE = 16, 7  # consecutive images of a class take their components from different strata
 MAX_SHIFT = 100  # the factor by which attributes may change a component's share
 BUMP_WIDTH, MIN_BUMP_CELLS = 0.07, 0.55  # the standard deviation of a finding, in sides and in cells of a grid
 
@@ -77,35 +77,69 @@ def findings(mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, 
     return torch.cat([pixels.flatten(1), tokens.flatten(1)], 1)
 
 
-def draw5(
-    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor], attributes: Tensor | None = None,
-) -> tuple[Tensor, Tensor, Tensor]:
-    """Images, their contrasts, and the DCT of their maps of tokens without its trailing zeros."""
-    n, varying, size, order = len(classes), len(mixture["factor"]), math.prod(shape), mixture["terms"].long()
+def means_of(mixture: dict[str, Tensor], classes: Tensor, randn: Callable[..., Tensor], attributes: Tensor | None) -> tuple[Tensor, Tensor]:
+    """Draws each image's component. Returns these, and their means with the effects of all labels."""
     ordinals = F.one_hot(classes).cumsum(0).gather(1, classes[:, None]) - 1
     shares, offsets = mixture["shares"][classes], mixture["offsets"][classes]
     if attributes is not None and "effects" in mixture:
         means = mixture["attribute_means"][classes]
         indicators = torch.zeros_like(means).scatter(1, attributes + mixture["attribute_starts"].long(), 1)
-        effects, shifts = ((indicators - means) @ mixture["attribute_basis"].T @ mixture["effects"]).tensor_split([len(order)], 1)
+        effects, shifts = ((indicators - means) @ mixture["attribute_basis"].T @ mixture["effects"]).tensor_split([offsets.shape[1]], 1)
         shares, offsets = F.normalize((shares + shifts).clamp(shares / MAX_SHIFT, shares * MAX_SHIFT), p=1), offsets + effects
-    components = (shares.cumsum(1)[:, :-1] <= (ordinals * STRIDE % STRATA + torch.special.ndtr(randn(n, 1))) / STRATA).sum(1)
+    components = (shares.cumsum(1)[:, :-1] <= (ordinals * STRIDE % STRATA + torch.special.ndtr(randn(len(classes), 1))) / STRATA).sum(1)
+    return components, mixture["means"][components] + offsets
+
+
+def pixels_of(terms: Tensor, shape: Sequence[int]) -> Tensor:
+    return torch.einsum("npuv,pc,uy,vx->ncyx", terms[:, : math.prod(shape)].reshape(-1, *shape), *map(dct_matrix, shape))
+
+
+def contrast_of(images: Tensor) -> Tensor:
+    return images.var((2, 3), correction=0).mean(1).sqrt()
+
+
+def draw6(
+    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor], attributes: Tensor | None = None,
+) -> tuple[Tensor, Tensor, Tensor | None]:
+    """Images, their contrasts, and the DCT of their maps of tokens without its trailing zeros."""
+    components, codes = means_of(mixture, classes, randn, attributes)
+    z, local = randn(len(classes), len(mixture["factor"])), mixture["locals"].shape[1]
+    z[:, :local] = (z[:, None, :local] @ mixture["locals"][mixture["groups"][components].long()])[:, 0]
+    codes[:, mixture["varying"].long()] += mixture["spreads"][components, None] * z @ mixture["factor"]
+    thumbnails, tokens = codes.tensor_split([len(mixture["weights"])], 1)
+    images, targets = images_of(mixture, shape, thumbnails)[0], None
+    if "token_order" in mixture:
+        order = mixture["token_order"].long()
+        targets = torch.zeros(len(classes), int(order.max()) + 1)
+        targets[:, order] = tokens[:, : len(order)] * mixture["grid"].prod().sqrt()
+        if "findings" in mixture:
+            pixels, found = findings(mixture, shape, classes, randn).tensor_split([math.prod(shape)], 1)
+            images, targets = (images + pixels_of(pixels, shape)).clamp(-1, 1), found + F.pad(targets, (0, found.shape[1] - targets.shape[1]))
+    return images, contrast_of(images), targets
+
+
+def draw5(
+    mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor], attributes: Tensor | None = None,
+) -> tuple[Tensor, Tensor, Tensor]:
+    n, varying, size, order = len(classes), len(mixture["factor"]), math.prod(shape), mixture["terms"].long()
+    components, means = means_of(mixture, classes, randn, attributes)
     terms = torch.zeros(n, max(size, int(order.max()) + 1))
-    terms[:, order] = mixture["means"][components] + offsets
+    terms[:, order] = means
     terms[:, order[:varying]] += mixture["spreads"][components, None] * randn(n, varying) @ mixture["factor"]
     if "findings" in mixture:
         found = findings(mixture, shape, classes, randn)
         terms = found + F.pad(terms, (0, found.shape[1] - terms.shape[1]))
-    images = torch.einsum("npuv,pc,uy,vx->ncyx", terms[:, :size].reshape(n, *shape), *map(dct_matrix, shape))
-    return images.clamp(-1, 1), images.var((2, 3), correction=0).mean(1).sqrt(), terms[:, size:]
+    images = pixels_of(terms, shape)
+    return images.clamp(-1, 1), contrast_of(images), terms[:, size:]
 
 
 def draw(
     mixture: dict[str, Tensor], shape: Sequence[int], classes: Tensor, randn: Callable[..., Tensor],
     alpha_bar: Tensor, noise: float, end: int, replicated: bool, attributes: Tensor | None = None,
 ) -> tuple[Tensor, Tensor, Tensor | None]:
-    """Samples, the timestep below end to which each is noised (-1 where it stays as it is), and in format 5 their targets for the guide."""
-    images, contrast, targets = draw5(mixture, shape, classes, randn, attributes) if "terms" in mixture else draw4(mixture, shape, classes, randn)
+    """Samples, the timestep below end to which each is noised (-1 where it stays as it is), and any targets for the guide."""
+    shared = draw5 if "terms" in mixture else draw6
+    images, contrast, targets = shared(mixture, shape, classes, randn, attributes) if "offsets" in mixture else draw4(mixture, shape, classes, randn)
     first = first_timesteps(alpha_bar, noise * contrast, end, replicated)
     return images, first if noise else torch.full_like(first, -1), targets
 
@@ -139,7 +173,7 @@ def refine(
     predict: Callable[[Tensor, Tensor], Tensor], images: Tensor, noise: Tensor, alpha_bar: Tensor, strength: float, end: int, replicated: bool, prediction_type: str,
 ) -> Tensor:
     """Noises steered images by strength times their contrast, and denoises them in one step."""
-    first = first_timesteps(alpha_bar, strength * images.var((2, 3), correction=0).mean(1).sqrt().cpu(), end, replicated)
+    first = first_timesteps(alpha_bar, strength * contrast_of(images).cpu(), end, replicated)
     x = F.pixel_shuffle(denoise(predict, images, first, noise, alpha_bar, 1, prediction_type), images.shape[2] // noise.shape[2])
     return (x.mean(1, keepdim=True) if replicated else x).to(images)
 

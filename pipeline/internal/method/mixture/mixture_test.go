@@ -1,166 +1,298 @@
 package mixture
 
 import (
+	"bytes"
+	"encoding/json"
 	"math"
 	"slices"
 	"testing"
 
-	"gonum.org/v1/gonum/stat"
-
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
+	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 )
 
-var square = device.Shape{C: 1, H: 16, W: 16}
+var square = device.Shape{C: 1, H: 12, W: 12}
 
-func at(epsilon float64, components int) config.RunSpec {
-	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Format: config.LayoutFormat, Share: 0.5, Components: components}}
+func mixtureAt(epsilon float64, components int) config.RunSpec {
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Mixture: &config.Mixture{Format: config.Format, Share: 0.5, Components: components}}
 }
 
-func decoded(t *testing.T, file []byte) *model {
+func fitted(t testing.TB, epsilon float64, components int, data dataset.Dataset, after func(*phase.Fit)) ([]byte, *model) {
 	t.Helper()
+	file := phasetest.Fit(t, phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+		r.Encoder = vit.Random(1)
+		return newPhase(r)
+	}}, mixtureAt(epsilon, components), data, after)
 	m, err := decode(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return m
+	return file, m
 }
 
-// blob is a bright spot, so many pixels to the right of the centre.
-func blob(light, shift float64) []float32 {
-	image := make([]float32, square.Len())
-	for i := range image {
-		x, y := float64(i%square.W)-7.5-shift, float64(i/square.W)-7.5
-		image[i] = float32(light + 0.8*math.Exp(-(x*x+y*y)/10))
-	}
-	return image
-}
-
-// lightAndShift is the inverse of blob.
-func lightAndShift(image []float32) (light, shift float64) {
-	light = float64(linalg.Sum(image[:square.W])) / float64(square.W)
-	var xs, weights []float64
-	for i, v := range image {
-		xs, weights = append(xs, float64(i%square.W)-7.5), append(weights, max(float64(v)-light-0.2, 0))
-	}
-	return light, stat.Mean(xs, weights)
-}
-
-func rmsDifference(a, b []float32) float32 {
-	d := slices.Clone(a)
-	linalg.AddScaled(d, -1, b)
-	return linalg.Norm(d) / linalg.Sqrt(float32(len(d)))
-}
-
-func lossless(s device.Shape) *transform {
-	return newTransform(s, spec{Shape: [3]int{s.C, s.H, s.W}}.allFeatures())
-}
-
-func TestFeaturesRoundTrip(t *testing.T) {
-	for _, shape := range []device.Shape{square, {C: 3, H: 7, W: 18}, {C: 3, H: 1, W: 1}} {
-		tr, image := lossless(shape), make([]float32, shape.Len())
-		phasetest.Random(1).Normals(image)
-		linalg.Scale(image, 0.2)
-		if back, _ := tr.image(tr.features(image, pose.NewTemplate(make([]float32, pose.ThumbnailArea)))); !(rmsDifference(back, image) < 1e-5) {
-			t.Errorf("%v: the image comes back off by %v", shape, rmsDifference(back, image))
+// twoViews are bright on the left, as a quarter of class 0 and three quarters of class 1 are, or else on the right.
+// Class 1 has a brighter first row.
+func twoViews(t testing.TB, n int) dataset.Dataset {
+	random, drawn := phasetest.Random(1), 0
+	return phasetest.Images(t, square, 2, n, func(class int) []float32 {
+		image, left := make([]float32, square.Len()), drawn/2%4 < 1+2*class
+		for i := range image {
+			if image[i] = 0.1*float32(random.Normal()) - 0.5; left == (i%square.W < square.W/2) {
+				image[i]++
+			}
+			if i < square.W {
+				image[i] += 0.15 * float32(class)
+			}
 		}
-	}
-}
-
-func TestAShiftGoesIntoThePoseAndComesBack(t *testing.T) {
-	tr, centred, shifted := lossless(square), blob(0, 0), blob(0, 1.5)
-	features := tr.features(shifted, pose.NewTemplate(pose.Centred(tr.outlines(tr.dct.Apply(centred)))))
-	back, _ := tr.image(features)
-	clear(features[square.C+1:][:pose.Size])
-	unposed, _ := tr.image(features)
-	if limit := rmsDifference(centred, shifted) / 4; !(max(rmsDifference(back, shifted), rmsDifference(unposed, centred)) < limit) {
-		t.Errorf("the image is off by %v, and without its pose by %v; the limit is %v", rmsDifference(back, shifted), rmsDifference(unposed, centred), limit)
-	}
-}
-
-// The light varies. One class is a blob in varying places, and the other a checkerboard of 2x2 pixels.
-func TestSamplesHaveTheLightThePosesAndAFineMean(t *testing.T) {
-	random, board := phasetest.Random(1), make([]float32, square.Len())
-	for i := range board {
-		board[i] = 0.2 + 0.2*float32((i/2+i/square.W/2)%2)
-	}
-	data := phasetest.Images(t, square, 2, 1000, func(class int) []float32 {
-		light := 0.15 * random.Normal()
-		if class == 0 {
-			return blob(light-0.4, random.Normal())
-		}
-		image := slices.Repeat([]float32{float32(light)}, len(board))
-		linalg.AddScaled(image, 1, board)
+		drawn++
 		return image
 	})
-	m := decoded(t, phasetest.Fit(t, Method, at(20, 1), data, nil))
-	const n = 200
-	lights, shifts, mean := make([]float64, n), make([]float64, n), make([]float32, len(board))
-	for i := range n {
-		image, _ := m.sample(0, random)
-		lights[i], shifts[i] = lightAndShift(image)
-		image, _ = m.sample(1, random)
-		linalg.AddScaled(mean, 1.0/n, image)
+}
+
+// leaning is 1 for the left view, and -1 for the right one.
+func leaning(image []float32) (sum float32) {
+	for row := range slices.Chunk(image, square.W) {
+		sum += 2 * (linalg.Sum(row[:square.W/2]) - linalg.Sum(row[square.W/2:])) / float32(len(image))
 	}
-	for name, ratio := range map[string]float64{
-		"the mean light": stat.Mean(lights, nil) / -0.4, "the light's deviation": stat.StdDev(lights, nil) / 0.15, "the shifts' deviation": stat.StdDev(shifts, nil),
-	} {
-		if !(math.Abs(ratio-1) < 0.3) {
-			t.Errorf("%s is %.2f times the images'", name, ratio)
+	return sum
+}
+
+// The seeds are fixed. One component shows what blending looks like.
+func TestClassesShareViewsThatDoNotBlend(t *testing.T) {
+	const samples = 64
+	data := twoViews(t, 800)
+	for _, components := range []int{4, 1} {
+		_, m := fitted(t, 20, components, data, nil)
+		var blended int
+		var left, firstRow [2]float32
+		targets := map[bool][][]float32{}
+		for i := range 2 * samples {
+			x := m.draw(i%2, i/2, nil, phasetest.Random(i))
+			image := x[thumbnailName]
+			side := leaning(image)
+			if linalg.Abs(side) < 0.6 {
+				blended++
+			}
+			if side > 0 {
+				left[i%2] += 1.0 / samples
+			}
+			firstRow[i%2] += linalg.Sum(image[:square.W]) / float32(samples*square.W)
+			targets[side > 0] = append(targets[side > 0], x[tokenmap.Name])
 		}
-	}
-	if d := rmsDifference(mean, board); !(d < 0.04) { // flat grey is off by 0.1
-		t.Errorf("the checkerboard is off by %v", d)
+		if (blended > samples/8) != (components == 1) {
+			t.Errorf("with %d components, %d of %d samples blend the views", components, blended, 2*samples)
+		}
+		if components == 1 {
+			continue
+		}
+		if linalg.Abs(left[0]-0.25) > 0.1 || linalg.Abs(left[1]-0.75) > 0.1 || linalg.Abs(firstRow[1]-firstRow[0]-0.15) > 0.06 {
+			t.Errorf("the classes have the left view in %v, and first rows of %v", left, firstRow)
+		}
+		distance := func(a, b []float32) float32 {
+			return linalg.Norm(linalg.Combine(slices.Concat(a, b), []float32{1, -1}))
+		}
+		for side, maps := range targets {
+			if slices.ContainsFunc(maps, func(m []float32) bool { return distance(m, maps[0]) > distance(m, targets[!side][0]) }) {
+				t.Error("a start has the other view's target")
+			}
+		}
 	}
 }
 
-// A phase may end after any step, and is usable from its first covariance on.
+// There is no encoder. One attribute is the view, and is often unknown. Two brighten a row each, and never occur together.
+func TestEffectsAddUpToACombinationThatNoImageHas(t *testing.T) {
+	const samples, brighter = 64, 0.2
+	views, drawn := twoViews(t, 2400), 0
+	rows := make([]attributes.Row, views.Len())
+	images := phasetest.Images(t, square, 1, views.Len(), func(int) []float32 {
+		image, row := phase.Levels(views.Image(drawn)), make(attributes.Row, 3)
+		if drawn%7 < 2 {
+			row[0] = attributes.Unknown
+		} else if leaning(image) > 0 {
+			row[0] = 1
+		}
+		if j := drawn % 9; j == 1 || j == 2 {
+			row[j] = 1
+			linalg.AddScaled(image[4*j*square.W:][:square.W], brighter, slices.Repeat([]float32{1}, square.W))
+		}
+		rows[drawn], drawn = row, drawn+1
+		return image
+	})
+	m, err := decode(phasetest.Fit(t, Method, mixtureAt(20, 2), phasetest.Labelled{Dataset: images, Schema: phasetest.Binary(3), Row: func(i int) attributes.Row { return rows[i] }}, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range []attributes.Row{{0, 0, 0}, {1, 1, 0}, {0, 1, 1}} {
+		var shown [3]float32
+		for i := range samples {
+			image := m.draw(0, i, row, phasetest.Random(i))[thumbnailName]
+			if leaning(image) > 0 {
+				shown[0] += 1.0 / samples
+			}
+			for j := 1; j < 3; j++ {
+				shown[j] += linalg.Sum(image[4*j*square.W:][:square.W]) / float32(square.W) / (brighter * samples)
+			}
+		}
+		for j, value := range row {
+			if linalg.Abs(shown[j]-float32(value)) > 0.25 {
+				t.Errorf("samples with the attributes %v show %v", row, shown)
+			}
+		}
+	}
+}
+
+// A toy block holds which way an image leans.
+func TestANewKindOfBlockIsFittedStoredResumedAndDrawn(t *testing.T) {
+	defer func(before []kind) { kinds = before }(kinds)
+	kinds = append(slices.Clip(kinds), kind{name: "toy", choose: func(*phase.Run, spec, float64) any { return 1 }, open: func(spec, json.RawMessage) *block {
+		return &block{subject: "toys", terms: 1, weight: 0.1, decode: slices.Clone[[]float32], read: func(_ *phase.Run, w *phase.Worker) reader {
+			return reader{terms: func(i int, _ []float32) []float32 { return []float32{leaning(phase.Levels(w.Data.Image(i)))} }}
+		}}
+	}})
+	data := phasetest.Labelled{Dataset: twoViews(t, 400), Schema: phasetest.Binary(1), Row: func(i int) attributes.Row { return attributes.Row{int16(i%3 - 1)} }}
+	want, m := fitted(t, 60, 4, data, nil)
+	got, _ := fitted(t, 60, 4, data, func(f *phase.Fit) {
+		restored := newFit(f.Estimator.(*fit).spec, f.Mechanism)
+		restored.coordinator = data.Coordinator()
+		if err := restored.SetState(f.State()); err != nil {
+			t.Fatal(err)
+		}
+		f.Estimator, f.Broadcast = restored, restored.broadcast
+	})
+	if !bytes.Equal(got, want) {
+		t.Error("a fit that is restored after every step has another file")
+	}
+	if !m.Findings || m.Covariances < 2 || len(m.blocks) != 3 {
+		t.Errorf("some stages are left out: %+v", m.spec)
+	}
+	d := m.distribution()
+	for i := range 32 {
+		image, _ := d.start(i%2, i/2, attributes.Row{0}, phasetest.Random(i))
+		if toy := d.targets(i%2, i/2, attributes.Row{0}, phasetest.Random(i))["toy"][0]; toy*leaning(image) < 0.5 {
+			t.Errorf("a start leans by %v, and its target by %v", leaning(image), toy)
+		}
+	}
+	if kinds = kinds[:len(kinds)-1]; !damaged(want) {
+		t.Error("a file with an unknown block is read")
+	}
+}
+
+func damaged(file []byte) bool {
+	_, err := decode(file)
+	return err != nil
+}
+
+// A narrow spot lies in varying places. Without registration, samples would be blurred and have troughs.
+func TestSamplesHaveThePosesAndStaySharp(t *testing.T) {
+	const samples, height, shifts = 200, 1.2, 1
+	random := phasetest.Random(1)
+	data := phasetest.Images(t, square, 1, 600, func(int) []float32 {
+		image, dx, dy := make([]float32, square.Len()), shifts*random.Normal(), shifts*random.Normal()
+		for i := range image {
+			x, y := float64(i%square.W)-5.5-dx, float64(i/square.W)-5.5-dy
+			image[i] = float32(height*math.Exp(-(x*x+y*y)/4) - 0.6)
+		}
+		return image
+	})
+	m, err := decode(phasetest.Fit(t, Method, mixtureAt(8, 1), data, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var peak, trough, squares float32
+	for i := range samples {
+		image := m.draw(0, i, nil, random)[thumbnailName]
+		x := float32(slices.Index(image, slices.Max(image))%square.W) - 5.5
+		peak, trough, squares = peak+(slices.Max(image)+0.6)/samples, trough+(slices.Min(image)+0.6)/samples, squares+x*x/samples
+	}
+	if peak < 0.8*height || trough < -0.12*height || linalg.Abs(linalg.Sqrt(squares)-shifts) > 0.3 {
+		t.Errorf("samples reach from %v to %v, and are shifted by %v", trough, peak, linalg.Sqrt(squares))
+	}
+}
+
+// Each class has a faint pattern of its own and both views, so a component holds several classes, and a class several components.
+func TestClassesThatOutnumberTheComponentsKeepTheirPatterns(t *testing.T) {
+	const classes, faint = 12, 0.12
+	patterns, random := make([]float32, classes*square.Len()), phasetest.Random(1)
+	random.Normals(patterns)
+	imageOf := func(class int, left bool) []float32 {
+		image := linalg.Scaled(faint, row(patterns, class, square.Len()))
+		for i := range image {
+			if image[i] -= 0.3; left == (i%square.W < square.W/2) {
+				image[i] += 0.6
+			}
+		}
+		return image
+	}
+	data := phasetest.Images(t, square, classes, 600, func(class int) []float32 { return imageOf(class, random.Intn(4) < 1+class%3) })
+	m, err := decode(phasetest.Fit(t, Method, mixtureAt(400, 4), data, nil))
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(m.factor)
+	var off float32
+	for i := range strata * classes {
+		image := m.draw(i%classes, i/classes, nil, random)[thumbnailName]
+		linalg.AddScaled(image, -1, imageOf(i%classes, leaning(image) > 0))
+		off += linalg.Norm(image) / (faint * float32(square.W) * strata * classes)
+	}
+	if off > 1.0/3 { // another class's is off by 1.4
+		t.Errorf("a mean is off by %v of its pattern", off)
+	}
+}
+
+func planned(t *testing.T, classes, units int, epsilon float64, encoder *vit.Model) *mixturePhase {
+	t.Helper()
+	s := mixtureAt(2*epsilon, 0)
+	s.Data.NominalSize, s.Privacy.Delta = units, 1e-7
+	p, err := newPhase(&phase.Run{Spec: &s, Classes: make([]string, classes), Encoder: encoder, Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{3, 32, 32}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.(*mixturePhase)
+}
+
+func TestLittleSignalGoesToTheClassesMeans(t *testing.T) {
+	s := planned(t, 4, 400, 4, vit.Random(1)).spec
+	steps := map[stage]int{}
+	for _, step := range s.schedule() {
+		steps[step.stage]++
+	}
+	if len(s.blocks) != 1 || steps[principalStage]+steps[clusterStage]+steps[componentStage]+steps[localStage] > 0 || 2*steps[offsetStage] < len(s.schedule()) {
+		t.Errorf("%v has the steps %v", s, steps)
+	}
+}
+
+func TestAnEncoderReadsABoundedNumberOfUnits(t *testing.T) {
+	for _, units := range []int{100, 50_000, 3_000_000} {
+		p := planned(t, 500, units, 2, vit.Random(1))
+		if _, read := Capacity(500, units, true); math.Abs(p.fraction*float64(units)-float64(read)) > 1 || read > 32_000 {
+			t.Errorf("of %d units it reads %v, and Capacity says %d", units, p.fraction, read)
+		}
+	}
+}
+
 func TestDegenerateImagesGiveNumbers(t *testing.T) {
 	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
-		step := 0
-		phasetest.Fit(t, Method, at(epsilon, 2), data, func(f *phase.Fit) {
+		check := func(f *phase.Fit) {
 			file, err := f.Encode()
-			if step++; err != nil || f.Finish() != (step > 13) {
-				t.Fatalf("after step %d it is usable: %v (%v)", step, f.Finish(), err)
+			m, damaged := decode(file)
+			if err != nil || damaged != nil {
+				t.Fatal(err, damaged)
 			}
-			if image, contrast := decoded(t, file).sample(len(data.Classes())-1, phasetest.Random(1)); !linalg.Clamp(image, 1) || !(contrast > 0) {
-				t.Fatalf("after step %d a sample is %v", step, image)
+			if image, contrast := m.distribution().start(0, 0, make(attributes.Row, len(m.Attributes)), phasetest.Random(1)); !linalg.Clamp(append(image, contrast), 1) {
+				t.Fatalf("a sample is %v", image)
 			}
-		})
-	})
-}
-
-func FuzzDecode(f *testing.F) {
-	m := newModel(choose(device.Shape{C: 1, H: 2, W: 3}, 2, 2, 1))
-	for i, damage := range []func(){func() {}, func() { m.order[0] = m.Len() }, func() { m.order[0], m.weights[0] = 1, 0 }} {
-		damage()
-		file, _ := m.Encode()
-		if _, err := decode(file); (err == nil) != (i == 0) {
-			f.Errorf("file %d: %v", i, err)
 		}
-		f.Add(file)
-	}
-	f.Fuzz(func(_ *testing.T, file []byte) {
-		if m, err := decode(file); err == nil {
-			m.sample(m.Classes-1, phasetest.Random(1))
-		}
+		fitted(t, epsilon, 5, data, check)
+		unknown := phasetest.Labelled{Dataset: data, Schema: phasetest.Binary(2), Row: func(int) attributes.Row { return attributes.Row{0, attributes.Unknown} }}
+		phasetest.Fit(t, Method, mixtureAt(epsilon, 5), unknown, check)
 	})
-}
-
-func TestAClassOfOneColourDoesNotBorrowTheVarianceOfOthers(t *testing.T) {
-	const d, noise = 64, 0.1
-	prior := make([]float32, d*d)
-	for i := range d {
-		prior[i*d+i] = 1
-	}
-	estimate := slices.Clone(prior)
-	estimate[0] = 0
-	if nested, whole := shrinkNested(estimate, prior, d, 4, noise)[0], linalg.Shrink(estimate, prior, d, noise)[0]; nested > 0.1 || whole < 0.9 {
-		t.Errorf("a variance of 0 becomes %v, and %v if the matrix is shrunk whole", nested, whole)
-	}
 }

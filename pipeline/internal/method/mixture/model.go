@@ -1,133 +1,124 @@
 package mixture
 
 import (
-	"cmp"
 	"errors"
-	"math"
 	"slices"
+	"strconv"
 
-	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/numeric/dct"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/finding"
+	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
-// spec is the public shape of a mixture.
-type spec struct {
-	Shape      [3]int `json:"shape"`
-	Classes    int    `json:"classes"`
-	Components int    `json:"components"` // of each class
-	Features   int    `json:"features"`   // of a mean
-	Varying    int    `json:"varying"`    // the first features, which have a covariance
-}
-
-// choose returns the largest mixture that a signal pays for: the units over the noise of all steps together.
-// components is taken as it is, unless it is 0.
-func choose(shape device.Shape, classes, components int, signal float64) spec {
-	const (
-		signalPerComponent, maxComponents = 600, 8
-		featuresPerSignal, maxFeatures    = 4, 1024
-		signalPerVarying, maxVarying      = 8, 112
-		minFeatures                       = 24
-		maxMoments                        = 1 << 21
-	)
-	s, perClass := spec{Shape: [3]int{shape.C, shape.H, shape.W}, Classes: classes}, signal/float64(classes)
-	s.Components = cmp.Or(components, min(max(int(perClass/signalPerComponent), 1), maxComponents))
-	s.Features = min(max(int(featuresPerSignal*perClass), minFeatures), maxFeatures, s.allFeatures())
-	varying := min(signal/signalPerVarying, math.Sqrt(2*maxMoments)) / math.Sqrt(float64(s.total()))
-	s.Varying = min(max(int(varying), minFeatures), maxVarying, s.Features)
-	return s
-}
-
-func (s spec) shape() device.Shape { return device.Shape{C: s.Shape[0], H: s.Shape[1], W: s.Shape[2]} }
-func (s spec) allFeatures() int    { return leading(s.Shape[0]) + s.shape().Len() - s.Shape[0] }
-
-// total is the number of components of all classes.
-func (s spec) total() int { return s.Classes * s.Components }
-
-func (s spec) valid() bool {
-	within := func(v, least, most int) bool { return least <= v && v <= most }
-	i := s.shape()
-	return (i.C == 1 || i.C == 3) && within(i.H, 1, 512) && within(i.W, 1, 512) && within(s.Classes, 1, 1<<16) && within(s.Components, 1, 64) &&
-		within(s.Features, leading(i.C), s.allFeatures()) && within(s.Varying, 1, s.Features)
-}
-
-// model is a mixture of Gaussians for each class.
+// A model draws a code as a component's mean, plus its class's offset, its attributes' effects and a Gaussian residual.
 type model struct {
 	spec
-	*transform
-	shares  []float32 // [class][component]
-	means   []float32 // [class][component][feature]
-	factors []float32 // [class][component][varying][varying]: square roots of the covariances
+	dct     *dct.Transform
+	shares  []float32      // [class][component]
+	means   []float32      // [component][term]
+	offsets []float32      // [class][term]
+	effects *effects.Model // on the terms, and then on the shares
+	search  finding.Search
+
+	// A residual is normal numbers times the component's spread, the first of them times its group's local factor, and all times the factor.
+	varying []float32 // the terms that have one
+	spreads []float32 // [component]
+	groups  []float32 // [component]
+	locals  []float32 // [group][local][local]
+	factor  []float32 // [varying][varying]
 }
 
 func newModel(s spec) *model {
+	floats := func(n int, value float32) []float32 { return slices.Repeat([]float32{value}, n) }
 	return &model{
-		spec: s, transform: newTransform(s.shape(), s.Features), shares: slices.Repeat([]float32{1 / float32(s.Components)}, s.total()),
-		means: make([]float32, s.total()*s.Features), factors: make([]float32, s.total()*s.Varying*s.Varying),
+		spec: s, dct: dct.New(s.shape()), shares: floats(s.Classes*s.Components, 1/float32(s.Components)), means: floats(s.Components*s.terms, 0),
+		offsets: floats(s.Classes*s.terms, 0), effects: effects.New(s.Attributes, s.Classes, s.terms+s.Components), search: s.newSearch(),
+		varying: floats(s.Varying, 0), spreads: floats(s.Components, 1), groups: floats(s.Components, 0),
+		locals: floats(s.Covariances*s.Local*s.Local, 0), factor: floats(s.Varying*s.Varying, 0),
 	}
 }
 
-func (m *model) mean(k int) []float32 { return m.means[k*m.Features:][:m.Features] }
-
-func (m *model) factor(k int) []float32 {
-	return m.factors[k*m.Varying*m.Varying:][:m.Varying*m.Varying]
+// addMean adds that of a component in a class, times a sign.
+func (m *model) addMean(code []float32, sign float32, component, class int) {
+	linalg.AddScaled(code, sign, row(m.means, component, m.terms))
+	linalg.AddScaled(code, sign, row(m.offsets, class, m.terms))
 }
 
-// sample draws an image of a class.
-func (m *model) sample(class int, random *draws.Stream) (image []float32, contrast float32) {
-	k := class * m.Components
-	for u := float32(random.Float64()); k < (class+1)*m.Components-1 && u >= m.shares[k]; k++ {
-		u -= m.shares[k]
+// Any strata consecutive images of a class have about its shares of the components, since a cohort is steered to the
+// class's mean. The stride mixes their order.
+const strata, stride = 16, 7
+
+// maxShift is the factor by which attributes may change a component's share.
+const maxShift = 100
+
+// draw takes an image's ordinal among those of its class.
+func (m *model) draw(class, ordinal int, labels attributes.Row, random *draws.Stream) sample {
+	k, effect, shares := 0, m.effects.Predict(class, labels), slices.Clone(row(m.shares, class, m.Components))
+	for i, share := range shares {
+		shares[i] = min(max(share+effect[m.terms+i], share/maxShift), share*maxShift)
 	}
-	features, z := slices.Clone(m.mean(k)), make([]float32, m.Varying)
+	linalg.Scale(shares, 1/linalg.Sum(shares))
+	for u := float32((float32(ordinal*stride%strata) + float32(random.Float64())) / strata); k < m.Components-1 && u >= shares[k]; k++ {
+		u -= shares[k]
+	}
+	code, z := effect[:m.terms], make([]float32, m.Varying)
+	m.addMean(code, 1, k, class)
 	random.Normals(z)
-	linalg.AddRows(features[:m.Varying], z, m.factor(k))
-	return m.image(features)
+	copy(z, linalg.Combine(row(m.locals, int(m.groups[k]), m.Local*m.Local), z[:m.Local]))
+	for j, v := range linalg.Combine(m.factor, z) {
+		code[int(m.varying[j])] += float32(m.spreads[k] * v)
+	}
+	x := m.decode(code)
+	if m.Findings {
+		m.addFinding(x, class, random)
+	}
+	return x
 }
 
-var container = sampler.Container{Kind: "mixture", Version: "4"}
+var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}
 
-// tensors share the model's memory, and that of order.
-func (m *model) tensors(order []float32) []safetensors.Tensor {
-	return []safetensors.Tensor{
-		{Name: "order", Dims: []int{len(order)}, Data: order},
-		{Name: "weights", Dims: []int{m.Features}, Data: m.weights},
-		{Name: "shares", Dims: []int{m.Classes, m.Components}, Data: m.shares},
-		{Name: "means", Dims: []int{m.Classes, m.Components, m.Features}, Data: m.means},
-		{Name: "factors", Dims: []int{m.Classes, m.Components, m.Varying, m.Varying}, Data: m.factors},
+// tensors share the model's memory.
+func (m *model) tensors() []safetensors.Tensor {
+	tensors := append(m.effects.Tensors(""),
+		tensor("shares", m.shares, m.Classes), tensor("means", m.means, m.Components), tensor("offsets", m.offsets, m.Classes),
+		tensor("varying", m.varying), tensor("spreads", m.spreads), tensor("groups", m.groups),
+		tensor("locals", m.locals, m.Covariances, m.Local), tensor("factor", m.factor, m.Varying),
+	)
+	if m.Findings {
+		tensors = append(tensors, tensor("findings", m.search.Findings, m.Classes))
 	}
+	return tensors
 }
 
-// Encode implements phase.Estimator.
-func (m *model) Encode() ([]byte, error) {
-	order := make([]float32, len(m.order))
-	for j, i := range m.order {
-		order[j] = float32(i)
+func (m *model) encode() ([]byte, error) {
+	tensors := m.tensors()
+	for _, b := range m.blocks {
+		tensors = append(tensors, b.tensors...)
 	}
-	return container.Encode(m.spec, m.tensors(order))
+	return container.Encode(m.spec, tensors)
 }
 
 func decode(content []byte) (m *model, _ error) {
 	var s spec
-	var order []float32
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
-		if !s.valid() || s.total()*(s.Features+s.Varying*s.Varying) > values {
+		if !s.open() || !s.valid() || (s.Classes+s.Components)*s.terms > values || !effects.Fits(s.Attributes, s.Classes, s.terms, values) {
 			return nil
 		}
 		m = newModel(s)
-		order = make([]float32, len(m.order))
-		return m.tensors(order)
+		return m.tensors()
 	})
 	if err != nil {
 		return nil, err
 	}
-	if slices.Min(m.weights) <= 0 || slices.ContainsFunc(order, func(i float32) bool { return i < 0 || int(i) >= m.Len() }) {
-		return nil, errors.New("it is damaged: its features are impossible")
-	}
-	for j, i := range order {
-		m.order[j] = int(i)
+	below := func(indices []float32, n int) bool { return slices.Min(indices) >= 0 && int(slices.Max(indices)) < n }
+	if !below(m.varying, s.terms) || !below(m.groups, s.Covariances) {
+		return nil, errors.New("it is damaged: its indices are impossible")
 	}
 	return m, nil
 }

@@ -1,112 +1,108 @@
-// Package mixture is the phase that releases a mixture of Gaussians over the layout of each class's images,
-// once their light, contrast and pose are taken out. It knows no textures: those are the guide's.
-// It writes format 4 of the file. Package format3 is the frozen earlier method, and package joint writes format 5.
+// Package mixture is the phase that releases a mixture of Gaussians over the images' codes. A code is a list of named blocks,
+// such as a thumbnail and a map of tokens. All classes share the components, and each label adds an offset.
+// One draw gives an image its start and its targets. See docs/mixture.md.
 package mixture
 
 import (
 	"context"
 	"fmt"
-	"math"
+	"slices"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/worker"
-	"github.com/dploda/dploda/worker/task"
 )
 
-const (
-	name = "mixture"
-	file = "mixture.safetensors"
-	// maxBatch units are in a step: more would add time and little else.
-	maxBatch = 16_000
-)
+const name, file = "mixture", "mixture.safetensors"
 
 // Method registers the phase, and the file of all formats.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "layout mixture", Design: audit.EveryStage}, Variants: []phase.Method{joint.Method}}
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
+	{Audit: auditedWithTokens, Attack: audit.Attack{Name: "mixture-tokens", Design: audit.EveryStage}},
+}}
 
 // After is Method, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return effects.Audited(Method, labels, name, joint.AuditedOnPixels)
+	return withFormat5(effects.Audited(Method, labels, name, audited), labels)
 }
 
 type mixturePhase struct {
 	phase.Info
-	spec spec
-	run  *phase.Run
+	spec     spec
+	run      *phase.Run
+	fraction float64 // of the units, which is read
+}
+
+// Capacity is the most signal that the mixture can use, and how many of a run's units it reads. Its signal is these units over
+// the noise multiplier of one release at its ε, so it needs no more ε than a multiplier of read/signal costs.
+func Capacity(classes, units int, encoder bool) (signal float64, read int) {
+	const ample, perClass, maxEncoded = 12_000, 600, 32_000
+	if encoder { // which gains more from ε in the guide
+		return float64(max(ample, perClass*classes)), min(units, maxEncoded)
+	}
+	return float64(max(2*ample, perClass*classes)), units
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
-	if c != nil && c.Format == config.TokenFormat {
-		return joint.Method.New(r)
-	}
-	if c == nil || c.Format != config.LayoutFormat {
+	if c == nil || c.Format != config.Format {
 		return nil, nil
 	}
-	if !phase.DrawsPixels(r.Base) {
-		return nil, fmt.Errorf("mixture.format 4 is for grey or RGB pixels, and base %s draws latents or other channels: leave the key out", r.Base.Source)
+	noise, err := r.Calibrate(c.Share*r.Spec.Privacy.Epsilon, 1)
+	if err != nil {
+		return nil, fmt.Errorf("%s: calibrate the noise: %w", name, err)
 	}
-	return calibrate(r)
+	if !phase.DrawsPixels(r.Base) {
+		return nil, fmt.Errorf("mixture.format %d is for grey or RGB pixels, and base %s draws latents or other channels: leave the key out", c.Format, r.Base.Source)
+	}
+	_, read := Capacity(len(r.Classes), r.Spec.Nominal(), r.Encoder != nil)
+	return calibrate(r, float64(read)/noise)
 }
 
-func calibrate(r *phase.Run) (phase.Phase, error) {
-	p, c := &mixturePhase{run: r}, r.Spec.Mixture
-	epsilon := c.Share * r.Spec.Privacy.Epsilon
-	m, err := r.Subsampled(name, epsilon, steps, maxBatch, func(signal float64) int {
-		p.spec = choose(r.Base.Thumbnails().Codec().Image, len(r.Classes), c.Components, signal*math.Sqrt(steps))
-		return p.spec.dim()
-	})
-	if err == nil && !p.spec.valid() {
-		err = fmt.Errorf("a mixture cannot have %d classes of images of %v", p.spec.Classes, p.spec.Shape)
+func calibrate(r *phase.Run, signal float64) (phase.Phase, error) {
+	s, ok := choose(r, signal)
+	if !ok {
+		return nil, fmt.Errorf("a mixture takes sides of at most %d and up to %d components, not images of %v and %d", statistics.MaxSide, maxComponents, s.Shape, s.Components)
 	}
+	p, epsilon := &mixturePhase{spec: s, run: r}, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon
+	batch := p.thin()
+	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: file,
-		Releases: file + " holds, for each component of a class, its noised share of the class and the noised mean and covariance of the private images' light, contrast, poses and low frequencies; drawn images start from these",
+		Releases: file + " holds noised means, by component and by class, and noised covariances of the private images' " + s.subject() +
+			", and each component's noised share of each class; drawn images start from these",
+	}
+	if s.Findings {
+		p.Releases += ". It also holds the noised mean appearance and place of each class's most telling region"
+	}
+	if len(r.Attributes) > 0 {
+		p.Releases += ". Each further label has a noised effect on the means and shares"
 	}
 	return p, err
 }
 
-// scales reports that the images are larger than the thumbnails which the mixture sees.
-func (p *mixturePhase) scales() bool { return p.run.Base.Codec().Image != p.spec.shape() }
-
-func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	f, data := newFit(p.spec, m), w.Thumbnails(p.run.Base)
-	cache := phase.NewCache[float32](data.Len(), 4*f.Features)
-	caches, thumbnail := []worker.Dropper{cache}, data.Image
-	if p.scales() { // which takes longer than the features, and would be repeated for each template
-		thumbnails := phase.NewCache[uint8](data.Len(), f.Len())
-		caches = append(caches, thumbnails)
-		thumbnail = func(i int) []uint8 { return thumbnails.Get(i, func() []uint8 { return data.Image(i) }) }
+// thin sets the fraction, and returns the size of a step's Poisson sample: more would add time and little else. A network
+// reads a fixed part of the units, since fresh samples in all steps would take it longer and cost more ε for the same signal.
+func (p *mixturePhase) thin() (batch int) {
+	const maxBatch, maxThinnedBatch, minRead = 16_000, 256_000, 2000.0
+	units := p.run.Spec.Nominal()
+	_, read := Capacity(p.spec.Classes, units, p.spec.onDevice() >= 0)
+	if p.fraction = max(float64(read)/float64(units), minRead/maxThinnedBatch); p.spec.onDevice() < 0 {
+		return maxBatch
 	}
-	templates := f.poseTemplates()
-	observe := func(i int) ([]float32, int) {
-		class := data.Label(i)
-		return cache.Get(i, func() []float32 { return f.features(phase.Levels(thumbnail(i)), templates[class]) }), class
-	}
-	return phase.CachedTask{Caches: caches, Blocks: &task.Blocks{
-		Mechanism: m, Units: w.Units, Threads: w.Threads,
-		SetState: func(state []byte) error {
-			err := f.broadcast().SetState(state)
-			cache.SetKey(f.templates)
-			templates = f.poseTemplates()
-			return err
-		},
-		Unit: func(dst []float32, images []uint32, touch func(from, to int)) {
-			f.contribute(dst, images, touch, observe)
-		},
-	}}, nil
+	return maxThinnedBatch
 }
 
-func (p *mixturePhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
+func (p *mixturePhase) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
+	f.coordinator = c
 	return learner{&phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
 	}}}, nil
@@ -114,17 +110,20 @@ func (p *mixturePhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Le
 
 type learner struct{ *phase.Fit }
 
-// Starts draws thumbnails from -1 to 1 from the mixture as it is now. Goroutines may share draw.
+// Starts draws thumbnails from -1 to 1 from the mixture as it is now, without the attributes' effects. Goroutines may share draw.
 func (l learner) Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error) {
 	content, err := l.Encode()
 	if err != nil {
 		return nil, err
 	}
 	m, err := decode(content)
-	return func(class, _ int, random *draws.Stream) []float32 {
-		image, _ := m.sample(class, random)
-		return image
-	}, err
+	if err != nil {
+		return nil, err
+	}
+	unknown := slices.Repeat(attributes.Row{attributes.Unknown}, len(m.Attributes))
+	return func(class, ordinal int, random *draws.Stream) []float32 {
+		return m.draw(class, ordinal, unknown, random)[thumbnailName]
+	}, nil
 }
 
 func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {
@@ -132,39 +131,45 @@ func (p *mixturePhase) Report(_ context.Context, o *phase.Outcome) error {
 	return nil
 }
 
-func (s spec) String() string {
-	return fmt.Sprintf("a mixture of %s for each of %d classes", terminal.Count(s.Components, "Gaussian"), s.Classes)
-}
-
-// details is what `dploda plan --json` says.
-type details struct {
-	spec
-	Epsilon float64 `json:"epsilon"` // alone, its reserve included
-	Sigma   float64 `json:"noise_multiplier"`
-}
-
 func (p *mixturePhase) Forecast() phase.Forecast {
-	m, s := p.Mechanisms[0], p.run.Spec
-	cached := p.run.CacheSize(4 * p.spec.Features)
-	if p.scales() {
-		cached += p.run.CacheSize(p.spec.shape().Len())
+	m, cached := p.Mechanisms[0], int64(0)
+	// The first step is timed. Later ones sum more, but find the terms cached.
+	work := phase.Work{Name: name, Images: int(float64(m.Steps) * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+		t, err := p.Task(m, w)
+		return phase.Step(t, m, w.Data.Len()/4), err
+	}}
+	for _, b := range p.spec.blocks {
+		if cached += p.run.CacheSize(termBytes*b.terms) + p.run.CacheSize(b.cacheBytes); b.network != nil {
+			work.Images, work.Step = int(p.run.Misses(m, p.fraction, termBytes*b.terms)), func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+				network, _ := b.network(p.run, false) // only fitting fails
+				e, err := p.extractor(network, w)
+				if err != nil {
+					return nil, err
+				}
+				return e.Step(w.Data), nil
+			}
+		}
 	}
 	return phase.Forecast{
-		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %s a class in %d directions",
-			s.Mixture.Share, s.Privacy.Epsilon, terminal.Count(p.spec.Components, "Gaussian"), p.spec.Varying),
-		Details:     details{p.spec, p.Epsilon, m.NoiseMultiplier()},
-		ClassSignal: p.run.ClassSignal(m),
-		CacheBytes:  cached,
-		// The first step is timed. Later ones sum more, but find the features cached.
-		Work: []phase.Work{{Name: name, Images: int(steps * p.run.Batch(m)), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
-			t, err := p.Task(m, w)
-			return phase.Step(t, m, w.Data.Len()/4), err
-		}}},
+		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %v", p.run.Spec.Mixture.Share, p.run.Spec.Privacy.Epsilon, p.spec),
+		Details: struct {
+			spec
+			Epsilon float64 `json:"epsilon"`
+			Sigma   float64 `json:"noise_multiplier"`
+		}{p.spec, p.Epsilon, m.NoiseMultiplier()},
+		ClassSignal: p.fraction * p.run.ClassSignal(m), CacheBytes: cached, Work: []phase.Work{work},
 	}
 }
 
-// audited keeps all steps, since each stage sums another vector.
+// audited is as large as for a signal that pays for every stage, and has enough components for a step of k-means to tell canaries apart.
 func audited(r *phase.Run, _ int) error {
-	r.Spec.Mixture = &config.Mixture{Format: config.LayoutFormat, Share: 0.3, Components: 2}
-	return r.Add(phase.Method{New: calibrate})
+	const signal = 1200
+	r.Spec.Mixture = &config.Mixture{Format: config.Format, Share: 0.3, Components: 16}
+	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) { return calibrate(r, signal) }})
+}
+
+// auditedWithTokens has a tiny encoder of random weights, and few enough classes for findings.
+func auditedWithTokens(r *phase.Run, steps int) error {
+	r.Encoder, r.Classes = vit.Random(1), r.Classes[:3]
+	return audited(r, steps)
 }

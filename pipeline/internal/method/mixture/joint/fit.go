@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/finding"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
@@ -91,7 +92,7 @@ type fit struct {
 	means, offsets       []float32 // of the features: [component][term], [class][term]
 	shares, spreads      []float32 // as in a Model
 	effects              *effects.Model
-	search               search
+	search               finding.Search
 }
 
 func newFit(s spec, m plan.Mechanism) *fit {
@@ -100,12 +101,12 @@ func newFit(s spec, m plan.Mechanism) *fit {
 		spec: s, coder: newCoder(s), mechanism: m, totals: clipped.Totals{Radius: 1.3, Rows: floats(s.dim())},
 		centre: floats(n), gains: slices.Repeat([]float32{1}, n), order: floats(n), axes: floats(s.latentDim() * s.Varying), centroids: floats(s.Components * s.latentDim()),
 		means: floats(s.Components * n), offsets: floats(s.Classes * n), shares: floats(s.Classes * s.Components), spreads: floats(s.Components),
-		schedule: s.stages(), effects: s.newEffects(), search: newSearch(s),
+		schedule: s.stages(), effects: s.newEffects(), search: finding.NewSearch(s.finding(), s.findingClasses()),
 	}
 	for i := range f.order {
 		f.order[i] = float32(i)
 	}
-	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.spreads, f.search.zScores, f.search.findings})
+	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.spreads, f.search.ZScores, f.search.Findings})
 	return f
 }
 
@@ -113,7 +114,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 func (f *fit) broadcast() phase.Fields {
 	return phase.Fields{
 		&f.step, &f.totals.Radius, &f.norm, f.centre, f.gains, f.order, f.axes, f.centroids, f.means, f.offsets, f.shares,
-		f.search.detectors, f.search.shares, f.effects.Means, f.effects.Basis, f.effects.Weights,
+		f.search.Detectors, f.search.Shares, f.effects.Means, f.effects.Basis, f.effects.Weights,
 	}
 }
 
@@ -131,7 +132,7 @@ func (s spec) layout(k kind) (groups, width int) {
 	case detectorStage:
 		return 1, s.Classes * s.Map.Channels
 	case findingStage:
-		return s.Classes, s.findingLen() + 1
+		return s.Classes, s.finding().Len() + 1
 	case effectStage:
 		return 1, effects.Width(s.Attributes, s.codeLen()+s.Components)
 	}
@@ -208,9 +209,9 @@ func (f *fit) contribute(code []float32, class int, labels attributes.Row, row f
 		linalg.AddScaled(values[:n], 1, x)
 		values[n+k] += float32(membershipWeight * f.norm)
 	case detectorStage:
-		f.search.addDetections(row(0), f.termsOf(x), class)
+		f.search.AddDetections(row(0), f.termsOf(x), class)
 	case findingStage:
-		f.search.addFinding(row(class), f.termsOf(x), class)
+		f.search.AddFinding(row(class), f.termsOf(x), class)
 	case effectStage:
 		membership := linalg.Scaled(-membershipWeight*f.norm, f.shares[class*f.Components:][:f.Components])
 		membership[k] += float32(membershipWeight * f.norm)

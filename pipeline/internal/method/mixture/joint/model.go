@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/finding"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
@@ -61,6 +62,16 @@ func (s spec) subject() string {
 	return "thumbnails"
 }
 
+func (s spec) finding() finding.Shape { return finding.Shape{Image: s.shape(), Map: s.Map} }
+
+// findingClasses is the number of classes that have room for a finding.
+func (s spec) findingClasses() int {
+	if s.Findings {
+		return s.Classes
+	}
+	return 0
+}
+
 // newEffects are those on a code, and then on the components' shares.
 func (s spec) newEffects() *effects.Model {
 	return effects.New(s.Attributes, s.Classes, s.codeLen()+s.Components)
@@ -89,7 +100,7 @@ func newModel(s spec) *Model {
 	return &Model{
 		spec: s, dct: dct.New(s.shape()), terms: floats(1, s.codeLen()), shares: floats(s.Classes, s.Components), spreads: floats(1, s.Components),
 		means: floats(s.Components, s.codeLen()), offsets: floats(s.Classes, s.codeLen()), factor: floats(s.Varying, s.Varying),
-		findings: floats(s.findingClasses(), s.findingLen()), effects: s.newEffects(),
+		findings: floats(s.findingClasses(), s.finding().Len()), effects: s.newEffects(),
 	}
 }
 
@@ -120,7 +131,7 @@ func (m *Model) draw(class, ordinal int, row attributes.Row, random *draws.Strea
 		terms[int(i)] = code[j]
 	}
 	if m.Findings {
-		m.addFinding(terms, class, random)
+		m.finding().Add(terms, m.findings, class, random)
 	}
 	return terms
 }
@@ -158,7 +169,7 @@ func (m *Model) tensors() []safetensors.Tensor {
 	}
 	if m.Findings {
 		tensors = append(tensors,
-			safetensors.Tensor{Name: "findings", Dims: []int{m.Classes, m.findingLen()}, Data: m.findings},
+			safetensors.Tensor{Name: "findings", Dims: []int{m.Classes, m.finding().Len()}, Data: m.findings},
 			safetensors.Tensor{Name: "grid", Dims: []int{2}, Data: []float32{float32(m.Map.Grid[0]), float32(m.Map.Grid[1])}}, // for readers of the tensors alone
 		)
 	}

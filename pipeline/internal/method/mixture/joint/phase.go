@@ -1,5 +1,5 @@
-// Package joint is the mixture's format 5: a distribution over an image's thumbnail and, given an encoder, its map of tokens.
-// All classes share its components, and each label adds an offset. One draw gives an image its start and its target.
+// Package joint is the frozen mixture of format 5, which has no registration and one covariance for all components.
+// Stored runs and files depend on its bits.
 package joint
 
 import (

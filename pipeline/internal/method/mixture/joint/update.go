@@ -6,6 +6,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/finding"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
@@ -56,9 +57,9 @@ func (f *fit) Update(step int, sum []float32) error {
 			return err
 		}
 	case detectorStage:
-		f.search.moveDetectors(e.Mean(0, 1))
+		f.search.MoveDetectors(e.Mean(0, 1))
 	case findingStage:
-		f.search.setFindings(e)
+		f.search.SetFindings(e)
 	case effectStage:
 		mean, noise := e.Mean(0, 1)
 		f.effects.Solve(mean, noise, f.norm, shrinkage.Structure{Ends: append(f.bands().Ends, f.codeLen()+f.Components)})
@@ -66,9 +67,9 @@ func (f *fit) Update(step int, sum []float32) error {
 	switch next := f.stage().kind; {
 	case next == s.kind:
 	case next == detectorStage:
-		radius = detectionRadius
+		radius = finding.DetectionRadius
 	case next == findingStage:
-		radius = findingRadius
+		radius = finding.Radius
 	case next == effectStage:
 		radius = f.norm
 	case next == covarianceStage:
@@ -176,10 +177,10 @@ func (f *fit) setComponents(e clipped.Means) {
 func (f *fit) setOffsets(e clipped.Means) {
 	offsets, memberships, noises := f.denoised(e)
 	copy(f.offsets, slices.Concat(offsets...))
-	for class := range f.search.shares {
-		f.search.shares[class] = max(e.Units(class), 1)
+	for class := range f.search.Shares {
+		f.search.Shares[class] = max(e.Units(class), 1)
 	}
-	linalg.Scale(f.search.shares, 1/linalg.Sum(f.search.shares))
+	linalg.Scale(f.search.Shares, 1/linalg.Sum(f.search.Shares))
 	z := significantZ(memberships, noises)
 	for class, m := range memberships {
 		shares, least := f.shares[class*f.Components:][:f.Components], min(z*noises[class], slices.Max(m))
@@ -226,7 +227,7 @@ func (f *fit) Encode() ([]byte, error) {
 	for _, mean := range f.rows(m.means) {
 		linalg.AddScaled(mean, 1, centre)
 	}
-	m.findings, m.effects.Means, m.effects.Basis = f.search.findings, f.effects.Means, f.effects.Basis
+	m.findings, m.effects.Means, m.effects.Basis = f.search.Findings, f.effects.Means, f.effects.Basis
 	copy(m.effects.Weights, f.effects.Weights)
 	for row := range slices.Chunk(m.effects.Weights, len(restore)+f.Components) {
 		linalg.Multiply(row[:len(restore)], row[:len(restore)], restore)

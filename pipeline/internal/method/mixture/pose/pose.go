@@ -64,6 +64,10 @@ func jacobian(thumb []float32) []float32 {
 
 // A Template is a centred thumbnail, with what all registrations to it share.
 type Template struct {
+	// Stiffness adds to the prior the image's energy over the share of it that the template explains. That holds still
+	// an image that is unlike the template, and what the template does not determine, such as a shift along an edge.
+	Stiffness float32
+
 	pixels, jacobian []float32
 	energy           float32
 	hessian          [Size][Size]float32
@@ -100,6 +104,8 @@ func (t *Template) Register(thumb []float32) (a Affine, explained float32) {
 			first = prior
 		}
 		explained = max(1-prior/first, 0)
+		matched := float32(gain*gain*t.energy) + 1e-6
+		prior += t.Stiffness * (prior + matched) * (prior + matched) / matched
 		system, gradient := t.hessian, Affine(linalg.Apply(t.jacobian, residual))
 		for j := range a {
 			linalg.Scale(system[j][:], gain*gain)

@@ -1,4 +1,4 @@
-package mixture
+package format4
 
 import (
 	"bytes"
@@ -35,7 +35,7 @@ func TestPyTorchSamplesAlike(t *testing.T) {
 			stream(uint16(1 + k)).Normals(values)
 			linalg.Scale(values, 0.03)
 		}
-		image, _ := m.sample(1, stream(0))
+		image, _ := m.Start(1, stream(0))
 		again := stream(0)
 		uniform, z := again.Float64(), make([]float32, m.Varying)
 		again.Normals(z)
@@ -50,7 +50,7 @@ func TestPyTorchSamplesAlike(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(python, "-B", "-c", sampledInPyTorch)
-	cmd.Stdin = bytes.NewReader(input)
+	cmd.Dir, cmd.Stdin = "..", bytes.NewReader(input)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)
 	}

@@ -1,4 +1,6 @@
-package mixture
+// Package layout takes light, contrast and pose out of a thumbnail, since a Gaussian over pixels would blur them.
+// Stored mixtures depend on its bits.
+package layout
 
 import (
 	"cmp"
@@ -22,20 +24,24 @@ const (
 	minContrast                             = 0.02
 )
 
-// A transform maps images to features and back. Goroutines may share it.
-type transform struct {
+// A Transform maps images to features and back. Goroutines may share it.
+type Transform struct {
 	device.Shape
 	dct, idct, thumbnail *dct.Separable
 	highPass             []float32
-	order                []int     // the coefficients that are features
-	weights              []float32 // of all features
+	Order                []int     // the coefficients that are features
+	Weights              []float32 // of all features
 }
 
-// leading is the number of features before the coefficients.
-func leading(channels int) int { return channels + 1 + pose.Size }
+// Leading is the number of features before the coefficients.
+func Leading(channels int) int { return channels + 1 + pose.Size }
 
-func newTransform(s device.Shape, features int) *transform {
-	t := &transform{Shape: s, thumbnail: pose.NewThumbnail(s.H, s.W)}
+// All is the number of features that lose nothing.
+func All(s device.Shape) int { return Leading(s.C) + s.Len() - s.C }
+
+// New keeps so many features, from Leading to All.
+func New(s device.Shape, features int) *Transform {
+	t := &Transform{Shape: s, thumbnail: pose.NewThumbnail(s.H, s.W)}
 	t.dct, t.idct = dct.Planes(s.H, s.W)
 	rank, weights := make([]float32, s.Len()), make([]float32, s.Len())
 	for i := range rank {
@@ -46,24 +52,24 @@ func newTransform(s device.Shape, features int) *transform {
 			rank[i], weights[i] = chromaRank*rank[i], chromaWeight*weights[i]
 		}
 		if rank[i] > 0 {
-			t.order = append(t.order, i)
+			t.Order = append(t.Order, i)
 		}
 	}
 	t.highPass = weights[:t.area()]
-	slices.SortStableFunc(t.order, func(a, b int) int { return cmp.Compare(rank[a], rank[b]) })
-	t.order = t.order[:features-leading(s.C)]
+	slices.SortStableFunc(t.Order, func(a, b int) int { return cmp.Compare(rank[a], rank[b]) })
+	t.Order = t.Order[:features-Leading(s.C)]
 	light := []float32{lightWeight, chromaWeight * lightWeight, chromaWeight * lightWeight}
-	t.weights = slices.Concat(light[:s.C], []float32{contrastWeight}, slices.Repeat([]float32{poseWeight}, pose.Size))
-	for _, i := range t.order {
-		t.weights = append(t.weights, weights[i])
+	t.Weights = slices.Concat(light[:s.C], []float32{contrastWeight}, slices.Repeat([]float32{poseWeight}, pose.Size))
+	for _, i := range t.Order {
+		t.Weights = append(t.Weights, weights[i])
 	}
 	return t
 }
 
-func (t *transform) area() int { return t.H * t.W }
+func (t *Transform) area() int { return t.H * t.W }
 
-// features are those of an image from -1 to 1, which is registered to a template unless that is blank.
-func (t *transform) features(image []float32, template *pose.Template) []float32 {
+// Measure returns the features of an image from -1 to 1, which is registered to a template unless that is blank.
+func (t *Transform) Measure(image []float32, template *pose.Template) []float32 {
 	planes := dct.MixChannels(image, t.C, func(i, j int) float32 { return dct.Basis(i, j, t.C) / linalg.Sqrt(float32(t.C)) })
 	var a pose.Affine
 	if !template.Blank() {
@@ -72,21 +78,21 @@ func (t *transform) features(image []float32, template *pose.Template) []float32
 	if a != (pose.Affine{}) {
 		planes = t.warp(a, planes)
 	}
-	coefficients, features := t.dct.InPlace(planes), make([]float32, 0, len(t.weights))
+	coefficients, features := t.dct.InPlace(planes), make([]float32, 0, len(t.Weights))
 	for plane := range slices.Chunk(coefficients, t.area()) {
 		features, plane[0] = append(features, plane[0]/linalg.Sqrt(float32(t.area()))), 0
 	}
 	contrast := linalg.Sqrt(linalg.Inner(coefficients, coefficients)/float32(t.area()) + minContrast*minContrast)
 	features = append(append(features, linalg.Log(contrast)), a[:]...)
-	for _, i := range t.order {
+	for _, i := range t.Order {
 		features = append(features, coefficients[i]/contrast)
 	}
-	linalg.Multiply(features, features, t.weights)
+	linalg.Multiply(features, features, t.Weights)
 	return features
 }
 
 // warp works in place, and fills what lies beyond each side with that side's median. Repeating its pixels would smear an object that touches it.
-func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
+func (t *Transform) warp(a pose.Affine, planes []float32) []float32 {
 	side := make([]float32, max(t.H, t.W))
 	median := func(plane []float32, n, step int) float32 {
 		for i := range n {
@@ -112,30 +118,36 @@ func (t *transform) warp(a pose.Affine, planes []float32) []float32 {
 }
 
 // outlines is a thumbnail of the luma without its lowest frequencies, whose shadows would mislead registration.
-func (t *transform) outlines(coefficients []float32) []float32 {
+func (t *Transform) outlines(coefficients []float32) []float32 {
 	luma := make([]float32, t.area())
 	linalg.Multiply(luma, coefficients[:len(luma)], t.highPass)
 	return t.thumbnail.Apply(t.idct.InPlace(luma))
 }
 
 // coefficients are those of features before their pose is applied.
-func (t *transform) coefficients(features []float32) (_ []float32, contrast float32) {
-	coefficients, first := make([]float32, t.Len()), leading(t.C)
-	contrast = linalg.Exp(min(features[t.C]/t.weights[t.C], 0))
+func (t *Transform) coefficients(features []float32) (_ []float32, contrast float32) {
+	coefficients, first := make([]float32, t.Len()), Leading(t.C)
+	contrast = linalg.Exp(min(features[t.C]/t.Weights[t.C], 0))
 	for c := range t.C {
-		coefficients[c*t.area()] = features[c] / t.weights[c] * linalg.Sqrt(float32(t.area()))
+		coefficients[c*t.area()] = features[c] / t.Weights[c] * linalg.Sqrt(float32(t.area()))
 	}
-	for j, i := range t.order {
-		coefficients[i] = contrast * features[first+j] / t.weights[first+j]
+	for j, i := range t.Order {
+		coefficients[i] = contrast * features[first+j] / t.Weights[first+j]
 	}
 	return coefficients, contrast
 }
 
-// image is the inverse of features.
-func (t *transform) image(features []float32) (image []float32, contrast float32) {
+// Template is what pose.NewTemplate takes, to register images to one with these features.
+func (t *Transform) Template(features []float32) []float32 {
+	coefficients, _ := t.coefficients(features)
+	return pose.Centred(t.outlines(coefficients))
+}
+
+// Image is the inverse of Measure.
+func (t *Transform) Image(features []float32) (image []float32, contrast float32) {
 	var a pose.Affine
 	for j := range a {
-		a[j] = min(max(features[t.C+1+j]/t.weights[t.C+1+j], -pose.Limit), pose.Limit)
+		a[j] = min(max(features[t.C+1+j]/t.Weights[t.C+1+j], -pose.Limit), pose.Limit)
 	}
 	coefficients, contrast := t.coefficients(features)
 	image = dct.MixChannels(t.warp(a.Inverse(), t.idct.InPlace(coefficients)), t.C, func(i, j int) float32 { return dct.Basis(j, i, t.C) * linalg.Sqrt(float32(t.C)) })

@@ -1,23 +1,23 @@
-package joint
+// Package finding learns and draws what lies elsewhere in each image of a class, such as a tumour, so that no mean shows it.
+// It works on terms: the DCT of a thumbnail, and then that of a map of tokens. Stored mixtures depend on its bits.
+package finding
 
 import (
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/dct"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
 )
 
-// A finding, such as a tumour, lies elsewhere in each image, so no mean map shows it. It is modelled as a Gaussian
-// bump in the thumbnail and the map. Its values are the bump's token, its colour, and the mean and the range of its place.
-
-func (s spec) findingLen() int { return s.Map.Channels + s.Shape[0] + 4 }
-
-// findingClasses is the number of classes that have room for a finding.
-func (s spec) findingClasses() int {
-	if s.Findings {
-		return s.Classes
-	}
-	return 0
+// A Shape is that of the terms.
+type Shape struct {
+	Image device.Shape
+	Map   tokenmap.Shape
 }
+
+// Len is the number of a finding's values. It is a Gaussian bump, and has a token, a colour, and the mean and the range of its place.
+func (s Shape) Len() int { return s.Map.Channels + s.Image.C + 4 }
 
 // A bump's standard deviation is bumpWidth of a side, and at least minBumpCells of a grid.
 const bumpWidth, minBumpCells = 0.07, 0.55
@@ -42,10 +42,10 @@ func bump(grid [2]int, place [2]float32) (terms []float32) {
 	return terms
 }
 
-// addFinding draws a place, and adds the class's finding to a sample's terms.
-func (m *Model) addFinding(terms []float32, class int, random *draws.Stream) {
-	channels, image := m.Map.Channels, m.shape()
-	finding := m.findings[class*m.findingLen():][:m.findingLen()]
+// Add draws a place, and adds a class's finding to a sample's terms.
+func (s Shape) Add(terms, findings []float32, class int, random *draws.Stream) {
+	channels, image := s.Map.Channels, s.Image
+	finding := findings[class*s.Len():][:s.Len()]
 	token, colour, places := finding[:channels], finding[channels:][:image.C], finding[channels+image.C:]
 	var place [2]float32
 	for axis := range place {
@@ -55,7 +55,7 @@ func (m *Model) addFinding(terms []float32, class int, random *draws.Stream) {
 	for c, height := range colour {
 		linalg.AddScaled(terms[c*len(plane):][:len(plane)], height, plane)
 	}
-	for i, v := range bump(m.Map.Grid, place) {
+	for i, v := range bump(s.Map.Grid, place) {
 		linalg.AddScaled(terms[image.Len()+i*channels:][:channels], v, token)
 	}
 }

@@ -1,0 +1,1 @@
+mixture: {format: 4, components: 2}

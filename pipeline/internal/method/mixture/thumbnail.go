@@ -1,0 +1,66 @@
+package mixture
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/layout"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/worker"
+)
+
+const thumbnailName = "thumbnail"
+
+// A thumbnail's terms are its light, contrast and pose, and the lowest frequencies of what these leave. Its settings are their number.
+var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(_ *phase.Run, s spec, signal float64) any {
+	// A term that noise drowns would still take its part of the clipped norm.
+	const termsPerSignal, fewClasses, minTerms, maxTerms = 4, 8, 48, 1024
+	return min(max(int(termsPerSignal*signal/float64(max(s.Classes, fewClasses))), minTerms), maxTerms, layout.All(s.shape()))
+}}
+
+func openThumbnail(s spec, settings json.RawMessage) *block {
+	const stiffness = 0.4
+	var terms int
+	shape, leading := s.shape(), layout.Leading(s.Shape[0])
+	if json.Unmarshal(settings, &terms) != nil || terms < leading || terms > layout.All(shape) {
+		return nil
+	}
+	t := layout.New(shape, terms)
+	linalg.Scale(t.Weights[:leading], 3)
+	for j, i := range t.Order { // these grow with the root of the frequency, which spreads a norm over the terms with the least error in the pixels
+		f := frequency(i, shape.H, shape.W)
+		t.Weights[leading+j] *= 1.7 * linalg.Sqrt(f+0.03) / (f + 0.1)
+	}
+	b := &block{
+		subject: "thumbnails", terms: terms, weight: 0.35,
+		tensors: []safetensors.Tensor{tensor("order", floatsOf(t.Order)), tensor("weights", t.Weights)},
+		decode: func(terms []float32) []float32 {
+			image, _ := t.Image(terms)
+			return image
+		},
+		cacheBytes: shape.Len(),
+	}
+	b.read = func(r *phase.Run, w *phase.Worker) reader {
+		// Scaling takes longer than the terms, and would be repeated for each template.
+		data, scaled, templates := w.Thumbnails(r.Base), phase.NewCache[uint8](w.Data.Len(), shape.Len()), make([]*pose.Template, s.Classes)
+		register := func(means [][]float32) {
+			for class, mean := range means {
+				templates[class] = pose.NewTemplate(t.Template(mean))
+				templates[class].Stiffness = stiffness
+			}
+		}
+		return reader{register: register, caches: []worker.Dropper{scaled}, terms: func(i int, _ []float32) []float32 {
+			return t.Measure(phase.Levels(scaled.Get(i, func() []uint8 { return slices.Clone(data.Image(i)) })), templates[data.Label(i)])
+		}}
+	}
+	return b
+}
+
+// frequency is that of a term of a plane's DCT, where Nyquist's is 1.
+func frequency(i, rows, columns int) float32 {
+	u, v := float32(i/columns%rows)/float32(rows), float32(i%columns)/float32(columns)
+	return linalg.Sqrt(float32(u*u) + float32(v*v))
+}
