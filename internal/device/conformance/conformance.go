@@ -4,6 +4,7 @@ package conformance
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"testing"
@@ -214,8 +215,9 @@ func (f *fixture) forward(t T) {
 func (f *fixture) compareOutputs(t T, s device.Stream) {
 	t.Helper()
 	for lane, e := range f.examples {
-		for name, want := range f.evaluate(e, nil) {
-			compare(t, fmt.Sprintf("output %q of lane %d", name, lane), f.output(t, s, name, lane), want, f.within.Forward)
+		want := f.evaluate(e, nil)
+		for _, name := range slices.Sorted(maps.Keys(want)) { // the pinned hash depends on the order
+			compare(t, fmt.Sprintf("output %q of lane %d", name, lane), f.output(t, s, name, lane), want[name], f.within.Forward)
 		}
 	}
 }

@@ -2,7 +2,9 @@ package conformance
 
 import (
 	"errors"
+	"maps"
 	"math"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 )
@@ -53,8 +55,8 @@ func checkOptimizer(t T, dev device.Device, step device.AdamStep) {
 			must(t, s.Reduce(o, part))
 		}
 		must(t, errors.Join(o.Step(into[len(into)-1]+1, step), o.Download(state)))
-		for name, got := range vectors {
-			compare(t, name, got, want[name], Float32.Forward)
+		for _, name := range slices.Sorted(maps.Keys(vectors)) {
+			compare(t, name, vectors[name], want[name], Float32.Forward)
 		}
 	}
 	stepped := gradient()

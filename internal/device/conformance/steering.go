@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -249,7 +250,8 @@ func checkMatch(t T, dev device.Device, name string, statistics, features int, m
 				k := target(lane)
 				lanes[k], statistics[k] = append(lanes[k], lane), append(statistics[k], widen(f.examples[lane].inputs)["x"])
 			}
-			for k, members := range lanes {
+			for _, k := range slices.Sorted(maps.Keys(lanes)) {
+				members := lanes[k]
 				for i, want := range matched(m, widen(f.params), class(first), k, statistics[k]) {
 					compare(t, fmt.Sprintf("lane %d in class %d", members[i], class(first)), f.output(t, s, "d", members[i]), want, Float32.Forward)
 				}
