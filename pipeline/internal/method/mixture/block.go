@@ -8,7 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
-	"github.com/dploda/dploda/worker"
 )
 
 // kinds are the blocks that a code may have, in its order. Images start from the thumbnail, and the others are their targets.
@@ -23,7 +22,7 @@ type kind struct {
 	open func(s spec, settings json.RawMessage) *block
 }
 
-// A block is a run of a code's terms. Together they vary by a norm of about 1, and the first vary most.
+// A block is a part of a code's terms. Together they vary by a norm of about 1, and the first vary most.
 type block struct {
 	name     string
 	from, to int // in a code
@@ -36,9 +35,9 @@ type block struct {
 	tensors []safetensors.Tensor // for readers of the tensors alone
 	// network, unless nil, computes a vector of each image on the device. At most one block of a code has it.
 	// Unless fitted, it serves only to be timed.
-	network    func(r *phase.Run, fitted bool) (statistics.Network, error)
-	read       func(*phase.Run, *phase.Worker) reader
-	cacheBytes int // that a reader holds for an image
+	network func(r *phase.Run, fitted bool) (statistics.Network, error)
+	// read is a method named Reader, by which the conformance suite knows that it sees private images.
+	read func(*phase.Run, *phase.Worker) reader
 }
 
 // A reader measures private images on a worker.
@@ -47,7 +46,6 @@ type reader struct {
 	terms func(image int, vector []float32) []float32
 	// register, unless nil, takes each class's mean terms, on which an image's then depend.
 	register func(means [][]float32)
-	caches   []worker.Dropper
 }
 
 func (b *block) of(code []float32) []float32 { return code[b.from:b.to] }

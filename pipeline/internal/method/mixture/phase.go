@@ -24,7 +24,7 @@ import (
 const name, file = "mixture", "mixture.safetensors"
 
 // Method registers the phase, and the file of all formats.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
+var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "block mixture", Design: audit.EveryStage}, Variants: []phase.Method{
 	{Audit: auditedWithTokens, Attack: audit.Attack{Name: "mixture-tokens", Design: audit.EveryStage}},
 }}
 
@@ -139,7 +139,7 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 		return phase.Step(t, m, w.Data.Len()/4), err
 	}}
 	for _, b := range p.spec.blocks {
-		if cached += p.run.CacheSize(termBytes*b.terms) + p.run.CacheSize(b.cacheBytes); b.network != nil {
+		if cached += p.run.CacheSize(termBytes * b.terms); b.network != nil {
 			work.Images, work.Step = int(p.run.Misses(m, p.fraction, termBytes*b.terms)), func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
 				network, _ := b.network(p.run, false) // only fitting fails
 				e, err := p.extractor(network, w)

@@ -36,8 +36,8 @@ type mixtureTask struct {
 func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	t := &mixtureTask{fit: newFit(p.spec, m), row: w.Row}
 	for _, b := range p.spec.blocks {
-		r, cache := b.read(p.run, w), phase.NewCache[byte](w.Data.Len(), termBytes*b.terms)
-		t.readers, t.terms, t.caches = append(t.readers, r), append(t.terms, cache), append(append(t.caches, cache), r.caches...)
+		cache := phase.NewCache[byte](w.Data.Len(), termBytes*b.terms)
+		t.readers, t.terms, t.caches = append(t.readers, b.read(p.run, w)), append(t.terms, cache), append(t.caches, cache)
 	}
 	t.Prefetcher = phase.Prefetcher{Data: w.Data, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.setState}}
 	t.codes.New = func() any { return new(make([]float32, p.spec.terms)) }

@@ -2,14 +2,12 @@ package mixture
 
 import (
 	"encoding/json"
-	"slices"
 
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/layout"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/worker"
 )
 
 const thumbnailName = "thumbnail"
@@ -22,7 +20,6 @@ var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(_ *
 }}
 
 func openThumbnail(s spec, settings json.RawMessage) *block {
-	const stiffness = 0.4
 	var terms int
 	shape, leading := s.shape(), layout.Leading(s.Shape[0])
 	if json.Unmarshal(settings, &terms) != nil || terms < leading || terms > layout.All(shape) {
@@ -34,29 +31,33 @@ func openThumbnail(s spec, settings json.RawMessage) *block {
 		f := frequency(i, shape.H, shape.W)
 		t.Weights[leading+j] *= 1.7 * linalg.Sqrt(f+0.03) / (f + 0.1)
 	}
-	b := &block{
-		subject: "thumbnails", terms: terms, weight: 0.35,
+	return &block{
+		subject: "thumbnails", terms: terms, weight: 0.35, read: thumbnail{t}.Reader,
 		tensors: []safetensors.Tensor{tensor("order", floatsOf(t.Order)), tensor("weights", t.Weights)},
 		decode: func(terms []float32) []float32 {
 			image, _ := t.Image(terms)
 			return image
 		},
-		cacheBytes: shape.Len(),
 	}
-	b.read = func(r *phase.Run, w *phase.Worker) reader {
-		// Scaling takes longer than the terms, and would be repeated for each template.
-		data, scaled, templates := w.Thumbnails(r.Base), phase.NewCache[uint8](w.Data.Len(), shape.Len()), make([]*pose.Template, s.Classes)
-		register := func(means [][]float32) {
+}
+
+type thumbnail struct{ *layout.Transform }
+
+// Reader registers each image to its class's mean.
+func (t thumbnail) Reader(r *phase.Run, w *phase.Worker) reader {
+	const stiffness = 0.4
+	data, templates := w.Thumbnails(r.Base), make([]*pose.Template, len(r.Classes))
+	return reader{
+		terms: func(i int, _ []float32) []float32 {
+			return t.Measure(phase.Levels(data.Image(i)), templates[data.Label(i)])
+		},
+		register: func(means [][]float32) {
 			for class, mean := range means {
 				templates[class] = pose.NewTemplate(t.Template(mean))
 				templates[class].Stiffness = stiffness
 			}
-		}
-		return reader{register: register, caches: []worker.Dropper{scaled}, terms: func(i int, _ []float32) []float32 {
-			return t.Measure(phase.Levels(scaled.Get(i, func() []uint8 { return slices.Clone(data.Image(i)) })), templates[data.Label(i)])
-		}}
+		},
 	}
-	return b
 }
 
 // frequency is that of a term of a plane's DCT, where Nyquist's is 1.

@@ -54,8 +54,16 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 				return s.Transform(g, p.Project(g, net))
 			}}, err
 		},
-		read: func(*phase.Run, *phase.Worker) reader {
-			return reader{terms: func(_ int, tokenMap []float32) []float32 { return linalg.Scaled(1/side, gather(tokenMap, order)) }}
-		},
+		read: tokens{order, side}.Reader,
 	}
+}
+
+type tokens struct {
+	order []float32
+	side  float32 // the root of a map's tokens: its terms have the norm of one
+}
+
+// Reader takes the network's map.
+func (t tokens) Reader(*phase.Run, *phase.Worker) reader {
+	return reader{terms: func(_ int, tokenMap []float32) []float32 { return linalg.Scaled(1/t.side, gather(tokenMap, t.order)) }}
 }
