@@ -37,6 +37,7 @@ func (f *fit) moveCentroids(e clipped.Means) {
 	sizes, random, centroids := make([]float32, f.Components), f.random(), rows(f.centroids, 2*f.latent())
 	for k, centroid := range centroids {
 		shift, noise := e.Mean(k, k+1)
+		linalg.JamesStein(shift, make([]float32, len(shift)), noise) // or a small cluster would wander off and die
 		linalg.AddScaled(centroid, 1, shift)
 		sizes[k] = 1 / noise // in proportion to its units
 	}

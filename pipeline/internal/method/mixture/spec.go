@@ -35,7 +35,7 @@ const maxComponents, maxVarying = 64, 192
 // choose returns the largest mixture that a signal pays for: the units over the noise of all steps together.
 func choose(r *phase.Run, signal float64) (s spec, ok bool) {
 	// The signal that each of these takes. The first component needs more, since a second costs the steps of k-means too.
-	const firstComponent, component, covariance, varying, local, finding = 500, 120, 600, 16, 150, 300
+	const firstComponent, component, covariance, varying, local, finding = 500, 150, 600, 16, 150, 300
 	paid := func(n float64, least, most int) int { return min(max(int(n), least), most) }
 	s = spec{Shape: r.Base.Thumbnails().Traits.Image, Blocks: map[string]json.RawMessage{}, Classes: len(r.Classes), Attributes: r.Attributes}
 	s.Components = cmp.Or(r.Spec.Mixture.Components, paid((signal-firstComponent)/component, 1, maxComponents))

@@ -165,14 +165,18 @@ func smooth(values []float32, noise float32) {
 	}
 }
 
+// setComponents moves those that may have no units to the centre, lest a share that is noise should draw from them.
 func (f *fit) setComponents(e clipped.Means) {
 	const minSpread, maxSpread = 0.3, 2
 	means := rows(f.means, f.terms)
-	linalg.AddScaled(f.means, 1, slices.Repeat(f.refine(means, make([]float32, f.terms), e), f.Components))
+	centre := f.refine(means, make([]float32, f.terms), e)
 	pooled, noise := e.Mean(0, e.Groups)
-	for k := range f.spreads {
-		mean, _ := e.Mean(k, k+1)
-		f.spreads[k] = min(max(mean[f.terms]/max(pooled[f.terms], noise, 1e-12), minSpread), maxSpread)
+	for k, mean := range means {
+		own, _ := e.Mean(k, k+1)
+		doubt := min(2*e.UnitsNoise()/max(e.Units(k), 1e-6), 1)
+		trust, spread := 1-float32(doubt*doubt), min(max(own[f.terms]/max(pooled[f.terms], noise, 1e-12), minSpread), maxSpread)
+		linalg.WeightedSum(mean, trust, mean, 1, centre)
+		f.spreads[k] = 1 + float32(trust*(spread-1))
 	}
 }
 
