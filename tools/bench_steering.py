@@ -1,4 +1,4 @@
-"""bench_steering.py SHARE: processor time of `dploda sample` beside that of its steering alone in PyTorch, in turns on one thread.
+"""bench_steering.py SHARE [TURNS]: processor time of `dploda sample` beside that of its steering alone in PyTorch, in turns on one thread.
 
 SHARE is that of a run with a guide. It needs torch and safetensors, transformers if the guide has the default encoder, and dploda on the PATH.
 """
@@ -19,8 +19,6 @@ from safetensors.torch import load_file
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "pipeline/internal/method/guide"))
 from guide import Guide
 
-TURNS = 3
-
 
 def ours(share: pathlib.Path, images: int) -> float:
     """Seconds an image, with the start of the program, the mixture and the network."""
@@ -38,17 +36,17 @@ def theirs(guide: Guide, shape: list[int]) -> float:
     return (time.process_time() - before) / len(starts)
 
 
-def main(share: pathlib.Path) -> None:
+def main(share: pathlib.Path, turns: int) -> None:
     torch.set_num_threads(1)
     settings = json.loads(safe_open(share / "guide.safetensors", "pt").metadata()["dploda.settings"])
     guide = Guide(load_file(share / "guide.safetensors"), settings, encoder="facebook/dinov2-small")
     shape = [settings["steering"]["cohort"], settings["image"][0], *settings["thumbnail"]]
-    theirs(guide, shape)  # warm-up
-    pairs = [(ours(share, shape[0] * settings["classes"]), theirs(guide, shape)) for _ in range(TURNS)]  # a cohort of each class
+    theirs(guide, [2, *shape[1:]])  # warm-up
+    pairs = [(ours(share, shape[0] * settings["classes"]), theirs(guide, shape)) for _ in range(turns)]  # a cohort of each class
     dploda, pytorch, ratio = (statistics.median(values) for values in zip(*((a, b, b / a) for a, b in pairs), strict=True))
     print(f"an image takes {1000 * dploda:.0f} ms in dploda, and its steering {1000 * pytorch:.0f} ms in PyTorch {torch.__version__}: {ratio:.1f} times as long")
 
 
-if len(sys.argv) != 2:
+if len(sys.argv) not in (2, 3):
     sys.exit(__doc__)
-main(pathlib.Path(sys.argv[1]))
+main(pathlib.Path(sys.argv[1]), int(sys.argv[2]) if sys.argv[2:] else 3)

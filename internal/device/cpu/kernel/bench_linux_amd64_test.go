@@ -2,6 +2,7 @@ package kernel
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"runtime"
 	"testing"
 
@@ -223,4 +224,19 @@ func BenchmarkPackWinograd(b *testing.B) {
 	const ch = 64
 	w, packed := make([]float32, ch*ch*9), make([]float32, WinogradPackedLen(ch, ch))
 	b.ReportMetric(1e9*timed(b, func() { PackWinograd(packed, w, ch, ch, true, true) })/(ch*ch), "ns/kernel")
+}
+
+// BenchmarkInt8Dense quantizes and multiplies as in an MLP of DINOv2-small. The peak is that of float32.
+func BenchmarkInt8Dense(b *testing.B) {
+	for _, d := range []Int8Dense{{384, 1536, 128}, {1536, 384, 128}, {384, 1536, 384}, {1536, 384, 384}} {
+		b.Run(fmt.Sprintf("%dto%d_chain%d", d.In, d.Out, d.Chain), func(b *testing.B) {
+			benchLevels(b, func(b *testing.B) {
+				r := rand.New(rand.NewPCG(1, 2))
+				x, y, w, scratch := aligned(Int8Tokens*d.In*Lanes), aligned(Int8Tokens*d.Out*Lanes), aligned(d.PackedLen()), aligned(d.ScratchLen())
+				copy(x, drawn(r, len(x), normal))
+				d.Pack(w, drawn(r, d.In*d.Out, normal), false)
+				benchFLOP(b, float64(2*len(x)*d.Out), func() { d.Run(DenseResult{Y: y}, x, w, scratch, nil) })
+			})
+		})
+	}
 }
