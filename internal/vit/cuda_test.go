@@ -20,6 +20,7 @@ func TestEqualsTransformersOnCUDA(t *testing.T) {
 		dev := must(cuda.New(table, cuda.Options{Precision: precision, Lanes: 2}))(t)
 		compareWithGolden(t, dev, filepath.Join("testdata", "plain"), within)
 		compareWithGolden(t, dev, filepath.Join("testdata", "giant"), within)
+		compareWithGolden(t, withInt8{dev}, filepath.Join("testdata", "plain"), within) // a GPU keeps its precision
 	}
 }
 
