@@ -12,7 +12,7 @@ type Guide struct {
 	Encoder string `yaml:"encoder,omitempty"`
 	// EncoderSteps is how many steps of steering each image takes with the encoder. They cost time but no privacy. 0 means 24.
 	EncoderSteps int `yaml:"encoder_steps"`
-	// FastSteering lets processors steer with the encoder in 8-bit integers, which takes less than half of the time. The private phases are the same.
+	// FastSteering lets processors steer with the encoder in 8-bit integers, which saves about a third of the time. The private phases are the same.
 	FastSteering bool `yaml:"fast_steering"`
 }
 
