@@ -17,6 +17,8 @@ type Structure struct {
 	// Reflections may leave the true vectors nearly unchanged. Each must map the vectors that all
 	// earlier ones fix to such vectors, as a transposition does after both mirrors.
 	Reflections []Reflection
+
+	axes []axes // of each part; see Along
 }
 
 // maxRows are denoised together, since the time grows with their square.
@@ -42,7 +44,12 @@ func (s Structure) Denoise(rows [][]float32, noises []float32) {
 		if linalg.Sum(variances) == 0 {
 			continue
 		}
-		for i, part := range s.denoisePart(parts[p], variances) {
+		if s.axes == nil || s.axes[p].directions == nil {
+			parts[p] = s.denoisePart(parts[p], variances)
+		} else {
+			parts[p] = s.denoiseAlong(s.axes[p], parts[p], variances, noises)
+		}
+		for i, part := range parts[p] {
 			kernel.AddScaled(rows[i], noises[i], part)
 		}
 	}
@@ -52,7 +59,7 @@ func (s Structure) Denoise(rows [][]float32, noises []float32) {
 // principal components, a value's prior variance is its component's signal times its column's scale.
 func (s Structure) denoisePart(rows [][]float32, variances []float32) [][]float32 {
 	n, freedom := len(rows), linalg.Sum(variances)
-	covariance, inverse := make([]float32, n*n), make([]float32, n*n)
+	covariance := make([]float32, n*n)
 	for i := range n {
 		for j := range i + 1 {
 			v := linalg.Inner(rows[i], rows[j]) / freedom
@@ -72,10 +79,15 @@ func (s Structure) denoisePart(rows [][]float32, variances []float32) [][]float3
 		wiener(block, signals, variances[from:to])
 		from = to
 	}
-	for i, v := range basis {
-		inverse[i%n*n+i/n] = v
+	return multiply(transposed(basis, n), components)
+}
+
+func transposed(matrix []float32, n int) []float32 {
+	t := make([]float32, n*n)
+	for i, v := range matrix {
+		t[i%n*n+i/n] = v
 	}
-	return multiply(inverse, components)
+	return t
 }
 
 // signal is the variance that an eigenvalue shows beyond the Marchenko-Pastur law of unit noise, for a ratio of

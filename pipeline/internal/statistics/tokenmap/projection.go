@@ -129,9 +129,12 @@ func wholeProjection(s Shape, encoder *vit.Model, image device.Shape) (*Projecti
 			}
 		}
 	}
-	axes, variances := principalAxes(rows, len(s.Layers)*width, s.Channels)
+	dim := len(s.Layers) * width
+	axes := make([]float32, s.Channels*dim)
+	draws.New(draws.SeedKey(1, "token map")).Stream(0, 0, draws.Init).Normals(axes)
+	variances := linalg.PrincipalAxes(axes, rows, dim)
 	p, scale := NewProjection(s, width, [2]int{}), 1/linalg.Sqrt(linalg.Sum(variances))
-	for c, axis := range axes {
+	for c, axis := range slices.Collect(slices.Chunk(axes, dim)) {
 		p.Deviations[c] = scale * linalg.Sqrt(variances[c])
 		for layer := range s.Layers {
 			copy(p.Basis[(layer*s.Channels+c)*width:], linalg.Scaled(scale, axis[layer*width:][:width]))
@@ -139,29 +142,4 @@ func wholeProjection(s Shape, encoder *vit.Model, image device.Shape) (*Projecti
 	}
 	last.key, last.projection = key, p
 	return p, nil
-}
-
-// principalAxes returns about the first n of some centred rows, by orthogonal iteration (Golub and Van Loan, section 8.2.4).
-func principalAxes(rows []float32, dim, n int) (axes [][]float32, variances []float32) {
-	const iterations, blockRows, ridge = 6, 64, 1e-3 // a block stays in the cache; the ridge keeps the rank full
-	flat := make([]float32, n*dim)
-	draws.New(draws.SeedKey(1, "token map")).Stream(0, 0, draws.Init).Normals(flat)
-	axes, variances = slices.Collect(slices.Chunk(flat, dim)), make([]float32, n)
-	for range iterations {
-		previous := linalg.Scaled(float32(dim)/float32(len(rows)), flat)
-		linalg.Scale(flat, ridge)
-		for block := range slices.Chunk(rows, blockRows*dim) {
-			for i, axis := range axes {
-				linalg.AddRows(axis, linalg.MatVec(block, previous[i*dim:][:dim]), block)
-			}
-		}
-		for i, axis := range axes {
-			for _, earlier := range axes[:i] {
-				linalg.AddScaled(axis, -linalg.Inner(axis, earlier), earlier)
-			}
-			variances[i] = linalg.Norm(axis)
-			linalg.Scale(axis, 1/variances[i])
-		}
-	}
-	return axes, variances
 }

@@ -27,14 +27,3 @@ func TestACropOfAMapHasTheTokensAtItsPlaces(t *testing.T) {
 		t.Errorf("tokens of norm %v are off by %v", linalg.Norm(want), linalg.Norm(got))
 	}
 }
-
-// The rows span only two directions, so the third axis has the ridge alone.
-func TestPrincipalAxes(t *testing.T) {
-	const dim = 16
-	rows := make([]float32, 2*dim)
-	rows[5], rows[dim+9] = 1, 3
-	axes, variances := principalAxes(rows, dim, 3)
-	if linalg.Abs(axes[0][9]*axes[1][5]) < 0.999 || linalg.Abs(variances[0]-4.5)+linalg.Abs(variances[1]-0.5)+variances[2] > 0.01 || !(linalg.Norm(axes[2]) > 0.999) {
-		t.Errorf("axes %v with the variances %v", axes, variances)
-	}
-}
