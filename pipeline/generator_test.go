@@ -66,7 +66,7 @@ func (r *run) saveModel(m *model) error {
 	if err := descent.Apply(0, make([]int32, mechanisms[r.TrainerIndex].Dim)); err != nil { // moves no weight
 		return err
 	}
-	return r.save(learners)
+	return r.save(context.Background(), learners)
 }
 
 func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {

@@ -61,15 +61,15 @@ func (r *run) privateStage(ctx context.Context, stage string, classifier []byte)
 	if err := r.takePhases(ctx, c, phases, learners); err != nil {
 		return err
 	}
-	if err := r.save(learners); err != nil {
+	if err := r.save(ctx, learners); err != nil {
 		return err
 	}
 	return r.endPhases(c, stage)
 }
 
 // save writes the learners' results.
-func (r *run) save(learners []phase.Learner) error {
-	out := &phase.Output{Folder: r.folder, Recipe: r.recipe(), Device: r.drawnOn()}
+func (r *run) save(ctx context.Context, learners []phase.Learner) error {
+	out := &phase.Output{Context: ctx, Folder: r.folder, Recipe: r.recipe(), Device: r.drawnOn()}
 	for _, l := range learners {
 		if err := l.Save(out); err != nil {
 			return err

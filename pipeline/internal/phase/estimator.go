@@ -1,6 +1,7 @@
 package phase
 
 import (
+	"context"
 	"crypto/sha256"
 
 	"github.com/dploda/dploda/checkpoint"
@@ -32,6 +33,9 @@ type Fit struct {
 	Describe func(recipe *results.Recipe, hash string)
 	// Broadcast returns the part of the state that the workers need next; nil: all of it.
 	Broadcast func() Fields
+	// PostProcess, unless nil, returns the file in the place of Encode. It runs once, after all phases, and so may
+	// take longer than replicas wait for a step. It leaves the state as it is.
+	PostProcess func(context.Context) ([]byte, error)
 
 	encoded     []byte
 	encodedFrom [sha256.Size]byte // the state's hash
@@ -84,9 +88,17 @@ func (f *Fit) Tensors() ([]checkpoint.Section, error) {
 	return []checkpoint.Section{{Name: f.File, Data: content}}, err
 }
 
+// Result is the file that Save writes.
+func (f *Fit) Result(ctx context.Context) ([]byte, error) {
+	if f.PostProcess != nil {
+		return f.PostProcess(ctx)
+	}
+	return f.Encode()
+}
+
 // Save implements Learner.
 func (f *Fit) Save(out *Output) error {
-	content, err := f.Encode()
+	content, err := f.Result(out.Context)
 	if err != nil {
 		return err
 	}

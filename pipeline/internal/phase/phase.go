@@ -32,6 +32,8 @@ type Method struct {
 	// New checks the config's section against the base and calibrates the noise. It returns nil
 	// if the config does not ask for the phase.
 	New func(*Run) (Phase, error)
+	// Fixed, unless nil, is the ε that the phase takes from the others before they divide the rest; 0 if none.
+	Fixed func(*Run) float64
 	// Format, unless nil, reads the file by which the method takes part in sampling.
 	Format *sampler.Format
 	// Unused, unless nil, says what a config without the phase forgoes; "" if nothing.
@@ -186,9 +188,10 @@ type AttributeLearner interface {
 
 // Output is where learners save, in their order.
 type Output struct {
-	Folder *rundir.Folder
-	Recipe *results.Recipe // goes into the adapter's file
-	Device string          // the kind that draws the run's own images
+	Context context.Context // of the one call of each Save
+	Folder  *rundir.Folder
+	Recipe  *results.Recipe // goes into the adapter's file
+	Device  string          // the kind that draws the run's own images
 }
 
 // Share writes a file into share/ and returns its SHA-256.
@@ -205,8 +208,9 @@ type Forecast struct {
 	// ClassSignal, of a phase that decides what the images show, is the units of an average class
 	// over the noise multiplier. The verdict then follows from it.
 	ClassSignal float64
-	NotDrawn    int   // images of the run that the phase makes in place of the network
-	CacheBytes  int64 // that each worker holds while the phase lasts
+	Thinned     float64 // the fraction of its μ² that is lost since it does not read all units
+	NotDrawn    int     // images of the run that the phase makes in place of the network
+	CacheBytes  int64   // that each worker holds while the phase lasts
 }
 
 // Work is a computation whose time is forecast.

@@ -30,6 +30,7 @@ type Run struct {
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
+	Fixed      []float64          // the ε of each phase that Method.Fixed names
 	// LegacySelection makes a guide thin and validate its units as releases up to 2e45fd8 do, for the runs that these began.
 	LegacySelection bool
 	EndedAt         int // the images of a sampling that was ended early; else 0

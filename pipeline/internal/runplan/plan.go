@@ -76,6 +76,11 @@ func newPlan(spec *config.RunSpec, base *pretrained.Base, encoder *vit.Model) (*
 		return nil, errors.New("data.class_names must list the classes of the images")
 	}
 	for _, m := range Methods {
+		if m.Fixed != nil && m.Fixed(&r.Run) > 0 {
+			r.Fixed = append(r.Fixed, m.Fixed(&r.Run))
+		}
+	}
+	for _, m := range Methods {
 		if err := r.Add(m); err != nil {
 			return nil, err
 		}

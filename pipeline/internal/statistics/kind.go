@@ -20,6 +20,15 @@ type Network interface {
 	Augment(s device.Stream, lane int, random *draws.Stream) error
 }
 
+// Settings describe a Kind, and are stored in a guide's file as JSON.
+type Settings interface {
+	// Valid checks settings that were read from a file.
+	Valid() bool
+	// Dims are the numbers of statistics, and of the values in the kind's own tensors.
+	Dims() (dim, constants int)
+	Kind(image device.Shape) Kind
+}
+
 // A Kind is statistics of which a guide releases class means and a classifier, and by which it steers.
 type Kind interface {
 	Network
@@ -35,27 +44,37 @@ type Kind interface {
 	Gradient(g *Graph, match func(device.Value) device.Value) device.Value
 	// Schedule sets its inputs for a cohort, whose lanes begin at first, when a fraction of a pass is done.
 	Schedule(s device.Stream, first int, c sampler.Cohort, done float32) error
+	// LastPass, unless it has no steps, steers images at their full size by this kind and those before it.
+	LastPass() Pass
 	Cost(Load) Cost
 }
 
 // Info is what training must know of a Kind. Kinds embed it.
 type Info struct {
-	Name   string // for people
-	Prefix string // of its tensors, in the file and on a device
-	Blocks []texture.Block
+	Name, Short string // for people
+	Prefix      string // of its tensors, in the file and on a device
+	Blocks      []texture.Block
+	Encoder     string // the SHA-256 of the one that it needs, or ""
+	Int8        bool   // it steers in another arithmetic than it reads private images in
+	Targets     bool   // it pulls each image toward a target of its own
 	// Structure is what denoising may assume.
 	Structure func() shrinkage.Structure
 	// Constant and Fitted are its own tensors, which share its memory. Fitted ones are parameters of its ops.
 	Constant, Fitted []safetensors.Tensor
 	Share            int     // of the private steps, relative to the other kinds'
 	MinDeviation     float32 // added to a statistic's deviation before that is inverted to its gain
-	RawMetric        bool    // errors count without the gains
+	// Emphasis, unless nil, weights each block in the sums of the means. The blocks that tell classes apart then get more of the norm, and less noise.
+	Emphasis  []float32
+	RawMetric bool // errors count without the gains
 	// Slow statistics are computed once, for a few images of some units. They have no Fitted tensors.
 	Slow bool
 }
 
 // About implements Kind.
 func (i Info) About() Info { return i }
+
+// LastPass implements Kind, for one that only takes part in the passes of others.
+func (Info) LastPass() Pass { return Pass{} }
 
 // Dim is the number of statistics.
 func (i Info) Dim() int { return i.Blocks[len(i.Blocks)-1].To }

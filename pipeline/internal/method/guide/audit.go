@@ -13,56 +13,31 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
-	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
-	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
-// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
-func audited(r *phase.Run, _ int) error {
-	r.Classes = r.Classes[:3]
-	r.Spec.Guide = &config.Guide{Share: 0.1, Steps: 7}
-	return r.Add(phase.Method{New: calibrate})
+// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short. With an encoder,
+// which is tiny and has random weights, all steps are its block's. Components add a step that sums by them.
+func audited(format int, encoder bool, components int) func(*phase.Run, int) error {
+	return func(r *phase.Run, _ int) error {
+		r.Classes = r.Classes[:3]
+		r.Spec.Guide = &config.Guide{Format: format, Share: 0.1, Steps: 7}
+		if encoder {
+			r.Encoder = vit.Random(1)
+		}
+		return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+			p := &guide{run: r, settings: settingsOf(r), lastOnly: encoder}
+			err := p.calibrate()
+			p.trust, p.settings.Components = 1, components
+			models := newRelease(p.settings).models
+			p.Mechanisms[0].Dim = max(p.Mechanisms[0].Dim, models[len(models)-1].sumDim())
+			return p, err
+		}})
+	}
 }
 
 // After is Method, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return effects.Audited(Method, labels, name, func(r *phase.Run, _ int) error {
-		r.Spec.Guide = &config.Guide{Format: config.TokenFormat, Share: 0.1, Steps: 7}
-		return r.Add(phase.Method{New: calibrate})
-	})
-}
-
-// auditedComponents has a step that sums by component.
-func auditedComponents(r *phase.Run, steps int) error {
-	if err := audited(r, steps); err != nil {
-		return err
-	}
-	p, _ := phase.Find[*guide](r.Phases)
-	p.settings.format3, p.settings.Components = false, 2
-	p.Mechanisms[0].Dim = newRelease(p.settings).texture().sumDim()
-	return nil
-}
-
-// auditedEncoder has a tiny encoder of random weights, and a step that sums by component.
-func auditedEncoder(r *phase.Run, steps int) error {
-	if err := audited(r, steps); err != nil {
-		return err
-	}
-	p, _ := phase.Find[*guide](r.Phases)
-	r.Encoder = vit.Random(1)
-	p.settings.format3, p.settings.Components = false, 2
-	p.settings.Encoder, p.encoderOnly = pooled.NewSettings(r.Encoder, p.settings.image()), true
-	return nil
-}
-
-// auditedTokens has the covariance of that encoder's tokens too.
-func auditedTokens(r *phase.Run, steps int) error {
-	if err := auditedEncoder(r, steps); err != nil {
-		return err
-	}
-	p, _ := phase.Find[*guide](r.Phases)
-	p.settings.Components, p.settings.Tokens = 0, tokens.NewSettings(r.Encoder, p.settings.image(), p.settings.Encoder.Size)
-	return nil
+	return effects.Audited(Method, labels, name, audited(config.TokenFormat, false, 0))
 }
 
 // membership writes each class's released means as a combination of the candidates' features, by ridge regression.

@@ -28,14 +28,14 @@ const (
 func newDirect(r *phase.Run) (phase.Phase, error) {
 	image := [3]int(r.Spec.Direct.Image)
 	s := newSettings(r, image, [2]int(image[1:]))
-	s.Direct, s.format3 = true, r.Encoder == nil
+	s.Direct = true
 	if !s.valid() || s.Classes < 2 || s.Classes > maxClasses {
 		return nil, fmt.Errorf("direct.kind guide takes sides of 1 to %d pixels and 2 to %d classes, not %dx%d and %d", statistics.MaxSide, maxClasses, image[1], image[2], s.Classes)
 	}
 	for t := &s.Thumbnail; t[0]*t[1] > maxMappedArea; {
 		t[0], t[1] = (t[0]+1)/2, (t[1]+1)/2
 	}
-	p := &direct{&guide{run: r, settings: s, descent: directDescentShare}}
+	p := &direct{&guide{run: r, settings: s, descent: directDescentShare, trust: 1}}
 	// This mechanism only sizes the statistics and the forecast. The run calibrates the one that it charges.
 	m, err := p.subsampled(privacy.PhaseDirect, r.Spec.Privacy.Epsilon, r.Spec.Finetune.Steps, r.Spec.Finetune.Batch)
 	if err != nil {
@@ -45,7 +45,7 @@ func newDirect(r *phase.Run) (phase.Phase, error) {
 		Name: "direct", Mechanisms: []plan.Mechanism{m},
 		Releases: results.ClassifierFile + " also holds each class's noised count, and noised means of the private images' texture statistics and edge maps",
 	}
-	p.mentionEncoder()
+	p.mentionBlocks()
 	filters, err := safetensors.Encode(newRelease(s).tensors()[:1], nil)
 	r.SetDirect(p, filters, "its filters are fixed")
 	return p, err

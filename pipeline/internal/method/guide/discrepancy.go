@@ -15,13 +15,13 @@ import (
 )
 
 // SeesLayouts implements sampler.Judge.
-func (l link) SeesLayouts() bool { return l.Encoder != nil }
+func (l link) SeesLayouts() bool { return l.models[len(l.models)-1].Slow }
 
-// Discrepancies implements sampler.Judge, by the encoder's statistics if there are any, and in the metric of steering.
+// Discrepancies implements sampler.Judge, by the last slow statistics if there are any, and in the metric of steering.
 func (l link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnails dataset.Dataset) ([]float64, error) {
 	m, shape := l.texture(), l.thumbnail()
 	if l.SeesLayouts() {
-		m, shape = l.models[1], l.image()
+		m, shape = l.models[len(l.models)-1], l.image()
 	}
 	residuals, err := l.extractAt(ctx, g, m, shape, thumbnails)
 	if err != nil {

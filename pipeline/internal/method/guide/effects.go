@@ -6,6 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
@@ -37,12 +38,14 @@ func (t *training) contributeEffects(dst []float32, images []uint32, touch func(
 }
 
 func (t *training) updateEffects(sum []float32) {
-	e := t.productMeans()
-	if e.Add(sum); int(t.step)+1 < t.ends[effectStage] {
-		return
+	if t.productMeans().Add(sum); int(t.step)+1 == t.ends[effectStage] {
+		t.setEffects(t.Structure())
 	}
-	mean, noise := e.Mean(0, 1)
-	t.effects.Solve(mean, noise, t.typicalNorm(), t.Structure())
+}
+
+func (t *training) setEffects(s shrinkage.Structure) {
+	mean, noise := t.productMeans().Mean(0, 1)
+	t.effects.Solve(mean, noise, t.typicalNorm(), s)
 	restore := t.inverseEmphasis()
 	for row := range slices.Chunk(t.effects.Weights, t.dim) {
 		linalg.Multiply(row, row, restore)

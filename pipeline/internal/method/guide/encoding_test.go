@@ -34,7 +34,7 @@ func threeTextures(t *testing.T) dataset.Dataset {
 func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 	encoder, data := vit.Random(1), threeTextures(t)
 	r := decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), data, nil))
-	if r.Encoder == nil {
+	if r.Blocks == nil {
 		t.Fatal("the encoder was left aside")
 	}
 	m := r.models[1]
@@ -46,7 +46,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 		t.Fatal(err)
 	}
 	mismatch := func(gain float32) float32 {
-		r.Encoder.Gain = gain
+		r.Blocks[0].Settings.(*pooled.Settings).Gain = gain
 		random := phasetest.Random(2)
 		c := sampler.Cohort{Class: spotted, Random: random}
 		for range r.Steering.Cohort {
@@ -74,8 +74,8 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 func TestAnEncoderThatKnowsNoClassIsLeftAside(t *testing.T) {
 	random := phasetest.Random(1)
 	data := phasetest.Images(t, square, 2, 300, func(int) []float32 { return textured(plain, random) })
-	if r := decoded(t, phasetest.Fit(t, withEncoder(vit.Random(1)), guideAt(20, 21), data, nil)); r.Encoder != nil || len(r.models) != 1 {
-		t.Errorf("the guide has the encoder %+v", r.Encoder)
+	if r := decoded(t, phasetest.Fit(t, withEncoder(vit.Random(1)), guideAt(20, 21), data, nil)); r.Blocks != nil || len(r.models) != 1 {
+		t.Errorf("the guide has the blocks %+v", r.Blocks)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestBothTrainingsGoOnFromAnyStep(t *testing.T) {
 	var states [][]byte
 	want := phasetest.Fit(t, method, guideAt(100, 30), data, func(f *phase.Fit) {
 		file, err := f.Encode()
-		if step++; err != nil || step <= 24 && decoded(t, file).Encoder != nil {
+		if step++; err != nil || step <= 24 && decoded(t, file).Blocks != nil {
 			t.Fatalf("after step %d the guide has an encoder, or fails: %v", step, err)
 		}
 		states = append(states, f.State())
@@ -99,13 +99,13 @@ func TestBothTrainingsGoOnFromAnyStep(t *testing.T) {
 		}
 		states = states[1:]
 	})
-	if !bytes.Equal(got, want) || decoded(t, got).Encoder == nil {
+	if !bytes.Equal(got, want) || decoded(t, got).Blocks == nil {
 		t.Error("the restored learner has another guide, or none with an encoder")
 	}
 }
 
 func TestAGuideRefusesAnotherEncoder(t *testing.T) {
-	s := settings{Image: [3]int{1, 12, 12}, Thumbnail: [2]int{12, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0), Encoder: pooled.NewSettings(vit.Random(1), square)}
+	s := settings{Image: [3]int{1, 12, 12}, Thumbnail: [2]int{12, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0), Blocks: []block{{"pooled", pooled.NewSettings(vit.Random(1), square)}}}
 	for _, encoder := range []*vit.Model{nil, vit.Random(2)} {
 		if _, err := (link{newRelease(s)}).Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder}); err == nil {
 			t.Error("it steers without its encoder")
@@ -117,8 +117,9 @@ func TestAGuideRefusesAnotherEncoder(t *testing.T) {
 func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
 	encoder := vit.Random(1)
 	s := settings{Image: [3]int{1, 48, 12}, Thumbnail: [2]int{48, 12}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0)}
-	s.Encoder = pooled.NewSettings(encoder, s.image())
-	s.Encoder.Pass.Steps, s.Encoder.Pass.Rate, s.Encoder.Gain = 4, 1e-4, 1000 // the textures hardly count
+	own := pooled.NewSettings(encoder, s.image())
+	own.Pass.Steps, own.Pass.Rate, own.Gain = 4, 1e-4, 1000 // the textures hardly count
+	s.Blocks = []block{{"pooled", own}}
 	r, third := randomRelease(t, s, encoder, phasetest.Random(0)), s.image().Len()/3
 	groundOverThing := func() float32 {
 		start, c := make([]float32, 3*third), sampler.Cohort{Random: phasetest.Random(1)}
@@ -138,7 +139,7 @@ func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
 		return ground / thing
 	}
 	masked := groundOverThing()
-	r.Encoder.Smoothing.Masking = 0
+	own.Smoothing.Masking = 0
 	if unmasked := groundOverThing(); !(masked < 0.1 && unmasked > 0.5) {
 		t.Errorf("flat ground changes %.3f times as much as a thing, and %.3f times without the mask", masked, unmasked)
 	}

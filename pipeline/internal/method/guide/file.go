@@ -1,131 +1,132 @@
 package guide
 
 import (
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/device/texture"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
-	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
-	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
-// settings are the metadata of a guide's file.
-type settings struct {
-	Image     [3]int `json:"image"`
-	Thumbnail [2]int `json:"thumbnail"`
-	texture.Depth
-	Classes int `json:"classes"`
-	// Components are those of each class that have means of their own; 0 if it has only one mean.
-	Components int               `json:"components,omitempty"`
-	Steering   textures.Steering `json:"steering"`
-	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
-	Direct     bool              `json:"direct,omitempty"`
-	Encoder    *pooled.Settings  `json:"encoder,omitempty"`
-	Tokens     *tokens.Settings  `json:"tokens,omitempty"` // of the same encoder
-	Attributes attributes.Schema `json:"attributes,omitempty"`
-	Effects    effectSettings    `json:"effects,omitzero"`
-
-	format3 bool // a stopped run of release 43d9c5f must resume to the same bytes
+// A version is what a config's or a file's format means. Stopped runs of earlier releases must resume to the same bytes.
+// The texture statistics' channels and levels belong to every format.
+type version struct {
+	coarse   bool // steering weights low frequencies up
+	clusters bool // a class may have components
+	targets  bool // an encoder's block has its tokens
+	additive bool // the config's share is one of μ², and not of ε
+	piloted  bool // the means are denoised along a pilot's axes
 }
 
-func (s settings) image() device.Shape {
-	return device.Shape{C: s.Image[0], H: s.Image[1], W: s.Image[2]}
+const firstFormat = 3
+
+func versionOf(r *phase.Run) version {
+	format := firstFormat
+	if r.Spec.Guide != nil {
+		format = max(format, r.Spec.Guide.Format)
+	}
+	if r.Encoder != nil {
+		format = max(format, config.LayoutFormat)
+	}
+	v := versionIn(format)
+	v.clusters = v.clusters && r.Spec.Guide != nil && len(r.Attributes) == 0 && !(v.targets && r.Encoder != nil)
+	return v
 }
 
-func (s settings) thumbnail() device.Shape {
-	return device.Shape{C: s.Image[0], H: s.Thumbnail[0], W: s.Thumbnail[1]}
+func versionIn(format int) version {
+	return version{coarse: format == firstFormat, clusters: firstFormat < format && format < config.Format, targets: format >= config.TokenFormat, additive: format >= config.Format, piloted: format >= config.Format}
 }
 
-func (s settings) enlarges() bool { return s.image() != s.thumbnail() }
-
-func (s settings) valid() bool {
-	const maxLevels = 8
-	i, t := s.image(), s.thumbnail()
-	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= statistics.MaxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
-		s.Components >= 0 && s.Components <= textures.MaxCohort && s.Steering.Valid() && (s.Encoder == nil || s.Encoder.Valid())
+func container(format int) sampler.Container {
+	return sampler.Container{Kind: name, Version: strconv.Itoa(format)}
 }
 
-// A release is what a guide's file holds.
-type release struct {
-	settings
-	models []*model // one for each kind
+// earlierBlocks are how formats 4 and 5 store their one block. They are nil outside a file.
+type earlierBlocks struct {
+	Encoder *pooled.Settings `json:"encoder,omitempty"`
+	Tokens  *tokens.Settings `json:"tokens,omitempty"`
 }
 
-// kinds are the guide's kinds of statistics, in the order of their training. The first is required.
-func (s *settings) kinds() []statistics.Kind {
-	kinds := []statistics.Kind{textures.New(s.image(), s.thumbnail(), s.Depth, &s.Steering)}
+// stored returns the settings as a file has them, and the earliest format that can hold them.
+func (s settings) stored() (_ settings, format int) {
+	if s.piloted {
+		return s, config.Format
+	}
+	for _, b := range s.Blocks {
+		switch own := b.Settings.(type) {
+		case *pooled.Settings:
+			s.Encoder = own
+		case *tokens.Block:
+			s.Encoder, s.Tokens = own.Encoder, own.Tokens
+		}
+	}
+	switch s.Blocks = nil; {
+	case s.coarse:
+		return s, firstFormat
+	case s.Tokens != nil || len(s.Attributes) > 0:
+		return s, config.TokenFormat
+	}
+	return s, config.LayoutFormat
+}
+
+// restore is the inverse of stored.
+func (s *settings) restore() {
 	if s.Tokens != nil {
-		kinds = append(kinds, tokens.New(s.Tokens, s.Encoder, s.image()))
+		s.Blocks = []block{{"tokens", &tokens.Block{Encoder: s.Encoder, Tokens: s.Tokens}}}
 	} else if s.Encoder != nil {
-		kinds = append(kinds, pooled.New(s.Encoder))
+		s.Blocks = []block{{"pooled", s.Encoder}}
 	}
-	return kinds
+	s.earlierBlocks = earlierBlocks{}
 }
 
-func newRelease(s settings) *release {
-	r := &release{settings: s}
-	for _, k := range r.kinds() {
-		r.models = append(r.models, newModel(k, s.Classes, s.Components, s.Attributes))
+// UnmarshalJSON reads the settings of the type that the name has.
+func (b *block) UnmarshalJSON(text []byte) error {
+	var raw struct {
+		Name     string          `json:"name"`
+		Settings json.RawMessage `json:"settings"`
 	}
-	return r
-}
-
-func (r *release) texture() *model { return r.models[0] }
-
-func (r *release) tensors() (tensors []safetensors.Tensor) {
-	for _, m := range r.models {
-		tensors = append(tensors, m.tensors()...)
+	if err := jsonfile.DecodeStrict(text, &raw); err != nil {
+		return err
 	}
-	return tensors
+	i := slices.IndexFunc(blockTypes, func(t blockType) bool { return t.name == raw.Name })
+	if i < 0 {
+		return fmt.Errorf("there is no block %q", raw.Name)
+	}
+	*b = block{raw.Name, blockTypes[i].blank()}
+	return jsonfile.DecodeStrict(raw.Settings, b.Settings)
 }
-
-// Format 4 is format 3 with components and an encoder, and format 5 has tokens or attributes too. The texture statistics' channels and
-// levels belong to the format.
-var (
-	format3 = sampler.Container{Kind: name, Version: "3"}
-	format4 = sampler.Container{Kind: name, Version: "4"}
-	format5 = sampler.Container{Kind: name, Version: "5"}
-)
 
 func (r *release) encode() ([]byte, error) {
-	container := format4
-	if r.format3 {
-		container = format3
-	} else if r.Tokens != nil || len(r.Attributes) > 0 {
-		container = format5
-	}
-	return container.Encode(r.settings, r.tensors())
+	s, format := r.stored()
+	return container(format).Encode(s, r.tensors())
 }
 
 // fit reports that a file of this many values has room for the tensors, which are about to be allocated.
 func (s settings) fit(values int) bool {
-	dim := 1000 // the textures have more
-	if s.Encoder != nil {
-		dim += s.Encoder.Dim()
+	dim, constants := 1000, 0 // the textures have more
+	for _, b := range s.Blocks {
+		d, c := b.Settings.Dims()
+		dim, constants = dim+d, constants+c
 	}
-	if s.Tokens != nil {
-		if !s.Tokens.Valid(s.Encoder, values) {
-			return false
-		}
-		dim += s.Tokens.Pairs()
-	}
-	return s.Classes <= values/dim/(1+s.Components) && effects.Fits(s.Attributes, s.Classes, dim, values)
+	return constants <= values && s.Classes <= values/dim/(1+s.Components) && effects.Fits(s.Attributes, s.Classes, dim, values)
 }
 
 func decode(content []byte) (r *release, _ error) {
-	container := format3
-	for _, later := range []sampler.Container{format4, format5} {
-		if later.Holds(content) {
-			container = later
-		}
+	format := firstFormat
+	for format < config.Format && !container(format).Holds(content) {
+		format++
 	}
-	s := settings{format3: container == format3}
-	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
-		if !s.valid() || !s.fit(values) {
+	s := settings{version: versionIn(format)}
+	err := container(format).Decode(content, &s, func(values int) []safetensors.Tensor {
+		if s.restore(); !s.valid() || !s.fit(values) {
 			return nil
 		}
 		r = newRelease(s)

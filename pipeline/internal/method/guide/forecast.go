@@ -18,7 +18,7 @@ type details struct {
 
 func (p *guide) Forecast() phase.Forecast {
 	f := p.cost()
-	f.Summary = fmt.Sprintf("guide: %g of each ε below by itself; %s and a classifier, which steer the images", p.run.Spec.Guide.Share, p.settings.statistics())
+	f.Summary = fmt.Sprintf("guide: ε %.3g by itself at ε %g; %s and a classifier, which steer the images", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
 	f.Details = details{p.Epsilon, p.Mechanisms[0].NoiseMultiplier()}
 	f.ClassSignal = p.run.ClassSignal(p.Mechanisms[0])
 	return f
@@ -27,32 +27,39 @@ func (p *guide) Forecast() phase.Forecast {
 // cost forecasts time and memory.
 func (p *guide) cost() (f phase.Forecast) {
 	var deviceBytes int64
-	for _, t := range p.plan(p.Mechanisms[0]) {
-		cost, entry := t.kind.Cost(p.load(t.model)), t.dim
+	for i, t := range p.plan(p.Mechanisms[0]) {
+		cost, entry := t.kind.Cost(p.load(i)), t.dim
 		if t.Slow {
 			entry += 4 * t.dim
 		}
 		f.CacheBytes, deviceBytes = max(f.CacheBytes, p.run.CacheSize(entry)), deviceBytes+cost.DeviceBytes
 		work := phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.timeStatistics(t.kind)}
-		if t.Slow && p.settings.Encoder.Int8 { // steering has a rate of its own
+		if p.settings.piloted { // at most
+			work.Images += pilotCohorts * p.settings.Steering.Cohort * (pilotVariations + work.PerSample)
+		}
+		if t.Int8 { // steering has a rate of its own
 			f.Work = append(f.Work, phase.Work{Name: work.Name, Images: work.Images, Step: work.Step})
 			work = phase.Work{Name: work.Name + " in 8 bits", PerSample: work.PerSample, Step: p.timeStatistics(asInSteering{t.kind})}
 		}
-		f.Work = append(f.Work, work)
+		thinned := t.ends[deviationStage]
+		if t.Slow {
+			thinned = t.mechanism.Steps
+		}
+		f.Work, f.Thinned = append(f.Work, work), f.Thinned+(1-float64(t.fraction*t.fraction))*float64(thinned)/float64(p.Mechanisms[0].Steps)
 	}
 	f.CacheBytes += deviceBytes
 	return f
 }
 
-// load counts the steps of steering in which a model takes part.
-func (p *guide) load(m *model) statistics.Load {
-	s, l := p.settings, statistics.Load{Encoder: p.run.Encoder}
-	if s.Encoder != nil {
+// load counts the steps of steering in which the i-th kind takes part.
+func (p *guide) load(i int) statistics.Load {
+	s, l := newRelease(p.settings), statistics.Load{Encoder: p.run.Encoder}
+	if len(s.Blocks) > 0 {
 		s.Steering.Enlarge = warmup
 	}
 	for _, pass := range s.passes() {
 		switch {
-		case !pass.takes(m):
+		case !pass.takes(s.models[i]):
 		case pass.shape == s.image():
 			l.Steps += pass.Steps
 		default:

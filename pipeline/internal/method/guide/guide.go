@@ -11,14 +11,10 @@ import (
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
-	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
-	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
-	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/worker"
 )
@@ -26,11 +22,11 @@ import (
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
-	{Audit: auditedComponents, Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
-	{Audit: auditedTokens, Attack: audit.Attack{Name: name + "-tokens", Design: audit.EveryStage}},
+var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited(config.Format, false, 0), Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
+	{Audit: audited(config.LayoutFormat, false, 2), Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
+	{Audit: audited(config.TokenFormat, true, 0), Attack: audit.Attack{Name: name + "-tokens", Design: audit.EveryStage}},
 	// The tiny encoder has too few features to tell many canaries apart in one sum.
-	{Audit: auditedEncoder, Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
+	{Audit: audited(config.LayoutFormat, true, 2), Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
 }}
 
 type guide struct {
@@ -38,9 +34,10 @@ type guide struct {
 	run      *phase.Run
 	settings settings
 	descent  float64 // the classifier's share of the steps
+	trust    float64 // in a piloted guide, the descent has only this part of that share
 	priors   priors
-	// encoderOnly gives the encoder all steps, so that an audit's few reach it.
-	encoderOnly bool
+	// lastOnly gives the last block all steps, so that an audit's few reach it.
+	lastOnly bool
 }
 
 const (
@@ -56,35 +53,9 @@ const (
 // noise multiplier of all steps together, the statistics are less than half as many.
 const minFullSignal = 600
 
-var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
-
-func settingsOf(r *phase.Run) settings {
-	return newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:]))
-}
-
-func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0)}
-	if len(r.Attributes) > 0 {
-		s.Attributes, s.Effects = r.Attributes, defaultEffects
-	}
-	if r.Encoder != nil {
-		s.Encoder = pooled.NewSettings(r.Encoder, s.image())
-		s.Encoder.Int8 = r.Spec.Guide != nil && r.Spec.Guide.FastSteering
-		if g := r.Spec.Guide; g != nil && g.EncoderSteps > 0 {
-			s.Encoder.Pass = pooled.PassOf(g.EncoderSteps)
-		}
-		if g := r.Spec.Guide; g != nil && g.Format >= config.TokenFormat {
-			s.Tokens = tokens.NewSettings(r.Encoder, s.image(), s.Encoder.Size)
-			// More statistics hold an image in place, so its steps may be longer and sharper.
-			s.Encoder.Pass.Rate, s.Encoder.Smoothing.Blur, s.Encoder.Smoothing.Masking = 1.2*s.Encoder.Pass.Rate, 0.9, 4
-		}
-	}
-	return s
-}
-
 // Fits reports whether a run's base and classes allow a guide.
 func Fits(r *phase.Run) bool {
-	return phase.DrawsPixels(r.Base) && settingsOf(r).valid() && len(r.Classes) <= maxClasses
+	return phase.DrawsPixels(r.Base) && max(r.Base.Traits.Image[1], r.Base.Traits.Image[2]) <= statistics.MaxSide && len(r.Classes) <= maxClasses
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
@@ -94,47 +65,57 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if r.Spec.Guide == nil {
 		return nil, nil
 	}
-	if !Fits(r) {
+	if !Fits(r) || !settingsOf(r).valid() {
 		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", statistics.MaxSide, maxClasses)
 	}
-	return calibrate(r)
+	p := &guide{run: r, settings: settingsOf(r), trust: 1}
+	return p, p.calibrate()
 }
 
-func calibrate(r *phase.Run) (phase.Phase, error) {
-	p, epsilon := &guide{run: r, settings: settingsOf(r)}, r.Spec.Guide.Share*r.Spec.Privacy.Epsilon
-	p.settings.format3 = r.Encoder == nil && r.Spec.Guide.Format < config.LayoutFormat
+func (p *guide) calibrate() error {
+	r := p.run
+	epsilon := r.Spec.Guide.Share * r.Spec.Privacy.Epsilon
+	if p.settings.additive {
+		var err error
+		if epsilon, err = r.ShareEpsilon(r.Spec.Guide.Share); err != nil {
+			return fmt.Errorf("%s: calibrate the noise: %w", name, err)
+		}
+	}
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
 	m, err := p.subsampled(name, epsilon, r.Spec.Guide.Steps, maxBatch)
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower guide.share", File: file,
-		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised gradients; these steer the drawn images",
+		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer the drawn images",
 	}
-	p.mentionEncoder()
+	p.mentionBlocks()
 	if len(r.Attributes) > 0 {
 		p.Releases += ". Each further label has a noised effect on the means"
 	}
-	return p, err
+	return err
 }
 
-func (p *guide) mentionEncoder() {
-	if p.settings.Encoder != nil {
-		p.Releases += ". It holds such means and such a classifier of the encoder's features too"
+func (p *guide) mentionBlocks() {
+	for _, k := range p.settings.kinds()[1:] {
+		p.Releases += ". It holds such means and such a classifier of " + k.About().Short + " too"
 	}
 }
 
 // subsampled calibrates a mechanism, and sets the depth that its noise allows.
 func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan.Mechanism, error) {
-	if p.settings.Encoder != nil && slices.Min(p.divideSteps(steps)) < config.MinGuideSteps {
-		return plan.Mechanism{}, fmt.Errorf("a guide with an encoder needs at least %d steps, not %d", 3*config.MinGuideSteps, steps)
+	if parts := p.divideSteps(steps); len(parts) > 1 && !p.lastOnly && slices.Min(parts) < config.MinGuideSteps {
+		return plan.Mechanism{}, fmt.Errorf("a guide of %s needs at least %d steps, not %d", p.settings.statistics(), (len(parts)+1)*config.MinGuideSteps, steps)
 	}
 	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) (dim int) {
 		total := signal * math.Sqrt(float64(steps))
 		if total < minFullSignal {
 			p.settings.Depth = compactDepth
 		}
-		if !p.settings.format3 && !p.settings.Direct && p.settings.Tokens == nil && len(p.settings.Attributes) == 0 { // in format 5, the mixture keeps modes apart
+		if p.settings.piloted {
+			p.trust = trust(total / float64(p.settings.Classes))
+		}
+		if p.settings.clusters {
 			p.settings.Components = componentsFor(total / float64(p.settings.Classes))
 		}
 		for _, m := range newRelease(p.settings).models {
@@ -158,16 +139,22 @@ func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, 
 		return nil, err
 	}
 	s.coordinator = c
-	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	fit := &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
-	}}, nil
+	}}
+	if p.settings.piloted {
+		fit.PostProcess = func(ctx context.Context) ([]byte, error) { return p.piloted(ctx, s) }
+	}
+	return fit, nil
 }
 
 func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 	l, _ := sampler.First[link](o.Generator)
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
-	if p.settings.Encoder != nil && l.Encoder == nil {
-		section.Summary += " The encoder was left aside, since a classifier of its features knew no class better than chance."
+	for _, k := range p.settings.kinds() {
+		if !slices.ContainsFunc(l.models, func(m *model) bool { return m.Name == k.About().Name }) {
+			section.Summary += " The guide leaves " + k.About().Short + " aside, since a classifier of them knew no class better than chance."
+		}
 	}
 	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)

@@ -275,6 +275,8 @@ class Guide(Model):
     def __init__(self, tensors: dict[str, Tensor], settings: dict[str, Any], device: torch.device | str = "cpu", encoder: str = "",
                  encoder_settings: str = "") -> None:
         super().__init__({name: tensor.to(device) for name, tensor in tensors.items()}, settings["steering"])
+        for block in settings.get("blocks", []):  # before format 6, a block's settings lie beside the others
+            settings = settings | block["settings"]
         self.mapped, self.effects = settings["mapped"], settings.get("effects", {})
         self.attributes: Tensor | None = None  # [image, attribute] of those to be steered; without, they are their class's average
         self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid

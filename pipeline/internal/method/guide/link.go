@@ -3,6 +3,7 @@ package guide
 import (
 	_ "embed"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/internal/network/hub"
@@ -41,8 +42,11 @@ func describe(content []byte) (string, error) {
 		return fmt.Sprintf("a direct classifier of %s, for %d classes and images of %v", r.statistics(), r.Classes, r.Image), nil
 	}
 	text := fmt.Sprintf("a guide whose classifier knows %d of %d classes", r.texture().steered(), r.Classes)
-	if r.Encoder != nil {
-		text += fmt.Sprintf(" by their textures, and %d by an encoder's features", r.models[1].steered())
+	for i, m := range r.models[1:] {
+		if i == 0 {
+			text += " by their textures"
+		}
+		text += fmt.Sprintf(", and %d by %s", m.steered(), m.Short)
 	}
 	return text, nil
 }
@@ -69,11 +73,12 @@ func (l link) Export(g *sampler.Generator) sampler.Export {
 	if l.enlarges() {
 		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail[0], l.Thumbnail[1])
 	}
-	settings := map[string]any{"guide": l.settings}
-	if l.Encoder != nil {
+	stored, _ := l.stored()
+	settings := map[string]any{"guide": stored}
+	if i := slices.IndexFunc(l.models, func(m *model) bool { return m.Encoder != "" }); i >= 0 {
 		settings["encoder_settings"] = g.Encoder.Settings()
 		card += ". The pipeline needs transformers for the encoder, and takes it from the folder in DPLODA_ENCODER"
-		if l.Encoder.Hash == vit.DefaultHash {
+		if l.models[i].Encoder == vit.DefaultHash {
 			settings["encoder"], _, _ = strings.Cut(strings.TrimPrefix(vit.Default, hub.Prefix), "#")
 			card += " or else from the hub"
 		}

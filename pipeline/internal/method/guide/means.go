@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
 
@@ -12,7 +13,7 @@ const minUnits = 1e-3
 
 // setMeans denoises the released means. Noise that is left in a class's mean shows in all its images, and a
 // classifier that learns from these takes it for a mark of the class.
-func (t *training) setMeans(e clipped.Means) {
+func (t *training) setMeans(e clipped.Means, s shrinkage.Structure) {
 	pooled, pooledNoise := e.Mean(0, t.classes)
 	for k := range t.classes {
 		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), minUnits)
@@ -24,19 +25,21 @@ func (t *training) setMeans(e clipped.Means) {
 		mean, noises[k] = e.Mean(k, k+1)
 		linalg.WeightedSum(difference, 1, mean, -1, pooled)
 	}
-	t.denoiseUnbiased(differences, noises)
-	t.Structure().Denoise([][]float32{pooled}, []float32{pooledNoise})
+	t.denoiseUnbiased(differences, noises, s)
+	s.Denoise([][]float32{pooled}, []float32{pooledNoise})
 
-	restore := t.inverseEmphasis()
+	restore, between := t.inverseEmphasis(), make([]float32, t.dim)
 	linalg.Multiply(t.Pooled, pooled, restore)
-	clear(t.Relevance)
 	for k, mean := range differences {
 		linalg.Multiply(mean, mean, restore)
-		linalg.AddMultiplied(t.Relevance, linalg.Scaled(t.shares[k], mean), mean)
+		linalg.AddMultiplied(between, linalg.Scaled(t.shares[k], mean), mean)
 		linalg.AddScaled(mean, 1, t.Pooled)
 		t.noise[k] = noises[k] * linalg.Sum(restore) / float32(t.dim)
 	}
-	t.setRelevance()
+	if t.stage() == meanStage { // a trained classifier keeps its inputs
+		copy(t.Relevance, between)
+		t.setRelevance()
+	}
 	t.setComponents(restore)
 }
 
@@ -44,6 +47,10 @@ func (t *training) inverseEmphasis() []float32 {
 	inverse := slices.Clone(t.emphasis)
 	if t.RawMetric {
 		linalg.Multiply(inverse, t.gains, t.emphasis)
+		return inverse
+	}
+	for j, v := range inverse {
+		inverse[j] = 1 / v
 	}
 	return inverse
 }
@@ -65,7 +72,7 @@ func (t *training) setRelevance() {
 
 // denoiseUnbiased stretches each denoised difference until its projection on the true one is as long as that.
 // Shrinkage alone would draw the classes together, which does more harm than noise.
-func (t *training) denoiseUnbiased(differences [][]float32, noises []float32) {
+func (t *training) denoiseUnbiased(differences [][]float32, noises []float32, s shrinkage.Structure) {
 	const maxStretch = 2
 	var pooled float32 // the variance of the pooled mean's noise
 	for k, noise := range noises {
@@ -76,7 +83,7 @@ func (t *training) denoiseUnbiased(differences [][]float32, noises []float32) {
 		variance := float32((1-float32(2*t.shares[k]))*noises[k]*noises[k]) + pooled
 		signals[k] = linalg.Inner(d, d) - float32(float32(len(d))*variance)
 	}
-	t.Structure().Denoise(differences, noises)
+	s.Denoise(differences, noises)
 	for k, d := range differences {
 		linalg.Scale(d, min(max(signals[k]/(linalg.Inner(d, d)+1e-20), 1), maxStretch))
 	}

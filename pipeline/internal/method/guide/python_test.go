@@ -79,8 +79,8 @@ func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.S
 func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]any {
 	s.Classes, s.Steering = 3, textures.SteeringFor(1)
 	s.Steering.Cohort, s.Steering.Prepare.Steps, s.Steering.Finish.Steps, s.Steering.Enlarge.Steps = 3, 2, 1, 1
-	if s.format3 {
-		s.Steering = s.Steering.InFormat3()
+	if s.coarse {
+		s.Steering = s.Steering.Coarsened()
 	}
 	s.Steering.Classifier = 1 // so that its weight is not clipped
 	var encoder *vit.Model
@@ -98,7 +98,9 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 			linalg.Scale(targets[i], 0.2)
 		}
 	}
-	r, rows := randomRelease(t, s, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
+	blocks := s
+	blocks.restore()
+	r, rows := randomRelease(t, blocks, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
 		image := make([]float32, shape.Len())
@@ -129,8 +131,9 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 		t.Fatal(err)
 	}
 	features := m.standardise(vectors[0], vectors[0])
+	stored, _ := r.stored()
 	return map[string]any{
-		"file": file, "settings": s, "class": class, "attributes": rows, "encoder": folder, "image": image, "features": features,
+		"file": file, "settings": stored, "class": class, "attributes": rows, "encoder": folder, "image": image, "features": features,
 		"logits": m.Logits(make([]float32, logistic.Inputs(m.dim)), features),
 		"starts": starts, "targets": targets, "grain": grain, "boxes": append(boxes, make([]float32, 4)), "prepared": prepared, "finished": finished,
 	}
@@ -150,13 +153,14 @@ func TestPyTorchSteersAlike(t *testing.T) {
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with torch, transformers and safetensors to run this test")
 	}
+	withTokens := earlierBlocks{Tokens: new(tokens.Settings)}
 	cases, err := json.Marshal([]any{
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth, format3: true}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth, version: versionIn(3)}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth, Components: 2}, 0, ""),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth, Components: 2}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Components: 2}, 1, vittest.WithOwnPixels(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Tokens: new(tokens.Settings)}, 1, vittest.Write(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Tokens: new(tokens.Settings), Attributes: phasetest.Binary(2), Effects: defaultEffects}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens, version: versionIn(6), Attributes: phasetest.Binary(2), Effects: defaultEffects}, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

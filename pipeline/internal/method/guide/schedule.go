@@ -2,6 +2,7 @@ package guide
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
 
 	"github.com/dploda/dploda/dp/plan"
@@ -23,7 +24,7 @@ type schedule struct {
 func (p *guide) divideSteps(steps int) []int {
 	kinds, total := p.settings.kinds(), 0
 	parts := make([]int, len(kinds))
-	if p.encoderOnly {
+	if p.lastOnly {
 		parts[len(parts)-1] = steps
 		return parts
 	}
@@ -110,21 +111,26 @@ func (s *schedule) Update(step int, sum []float32) error {
 	return nil
 }
 
-// Encode implements phase.Estimator. It leaves out an encoder that has learnt nothing.
-func (s *schedule) Encode() ([]byte, error) {
-	first, last := s.trainings[0], s.trainings[len(s.trainings)-1]
-	r := &release{s.settings, []*model{first.model}}
-	r.Steering = textures.SteeringFor(linalg.Dot(first.shares, first.noise))
-	if r.format3 {
-		r.Steering = r.Steering.InFormat3()
+// Encode implements phase.Estimator.
+func (s *schedule) Encode() ([]byte, error) { return s.release().encode() }
+
+// release shares the models of the trainings, and leaves out the blocks that have learnt nothing.
+func (s *schedule) release() *release {
+	first := s.trainings[0]
+	r, skill := &release{s.settings, []*model{first.model}}, float32(-math.MaxFloat32)
+	r.Blocks, r.Steering = nil, textures.SteeringFor(linalg.Dot(first.shares, first.noise))
+	if r.coarse {
+		r.Steering = r.Steering.Coarsened()
 	}
-	if r.Encoder != nil && last.informative() {
-		r.models = append(r.models, last.model)
-		r.weighKinds(first.skill(), last.skill())
-	} else {
-		r.Encoder, r.Tokens = nil, nil
+	for i, t := range s.trainings[1:] {
+		if t.informative() {
+			r.Blocks, r.models, skill = append(r.Blocks, s.Blocks[i]), append(r.models, t.model), max(skill, t.skill())
+		}
 	}
-	return r.encode()
+	if len(r.Blocks) > 0 {
+		r.weighKinds(first.skill(), skill)
+	}
+	return r
 }
 
 // Finish implements phase.Finisher. Without means of the textures there is nothing to steer toward.
@@ -132,7 +138,7 @@ func (s *schedule) Finish() (usable bool) {
 	t := s.trainings[0]
 	usable = int(t.step) > t.ends[deviationStage]
 	if usable && t.stage() == meanStage {
-		t.setMeans(t.estimator())
+		t.setMeans(t.estimator(), t.Structure())
 	}
 	return usable
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
-	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
 // Volumes begin with a black slice. By its hash, all units validate or none does.
@@ -99,17 +98,17 @@ func TestSkillsAreComparedOverWholeBatches(t *testing.T) {
 func TestTexturesThatTrailTheEncoderSteerLess(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		tokens              *tokens.Settings
+		targets             bool
 		side                int
 		encoderSkill        float32
 		warmsUp, classifies bool
 	}{
-		{new(tokens.Settings), 32, 105, true, true},
-		{new(tokens.Settings), 32, 130, false, false},
-		{new(tokens.Settings), 128, 130, false, true},
-		{nil, 32, 130, false, true},
+		{true, 32, 105, true, true},
+		{true, 32, 130, false, false},
+		{true, 128, 130, false, true},
+		{false, 32, 130, false, true},
 	} {
-		s := settings{Image: [3]int{3, c.side, c.side}, Thumbnail: [2]int{32, 32}, Steering: textures.SteeringFor(0), Tokens: c.tokens}
+		s := &release{settings{Image: [3]int{3, c.side, c.side}, Thumbnail: [2]int{32, 32}, Steering: textures.SteeringFor(0)}, []*model{{Info: statistics.Info{Targets: c.targets}}}}
 		if s.weighKinds(100, c.encoderSkill); s.Steering.Enlarge.Steps > 0 != c.warmsUp || s.Steering.Classifier > 0 != c.classifies {
 			t.Errorf("%+v steers by %+v", c, s.Steering)
 		}

@@ -25,19 +25,20 @@ type pass struct {
 	statistics.Pass
 	hook  hook
 	shape device.Shape
-	slow  bool // slow statistics steer too
+	// Slow kinds steer only in their own pass, and those after it.
+	slow []*model
 }
 
-func (p pass) takes(m *model) bool { return p.slow || !m.Slow }
+func (p pass) takes(m *model) bool { return !m.Slow || slices.Contains(p.slow, m) }
 
 // passes are the guide's, in their order.
-func (s settings) passes() []pass {
-	passes := []pass{{s.Steering.Prepare, prepare, s.thumbnail(), false}, {s.Steering.Finish, finish, s.thumbnail(), false}}
-	if s.enlarges() {
-		passes = append(passes, pass{s.Steering.Enlarge, enlarge, s.image(), false})
+func (r *release) passes() []pass {
+	passes := []pass{{r.Steering.Prepare, prepare, r.thumbnail(), nil}, {r.Steering.Finish, finish, r.thumbnail(), nil}}
+	if r.enlarges() {
+		passes = append(passes, pass{r.Steering.Enlarge, enlarge, r.image(), nil})
 	}
-	if s.Encoder != nil {
-		passes = append(passes, pass{s.Encoder.Pass, enlarge, s.image(), true})
+	for i, m := range r.models {
+		passes = append(passes, pass{m.kind.LastPass(), enlarge, r.image(), r.models[:i+1]})
 	}
 	return slices.DeleteFunc(passes, func(p pass) bool { return p.Steps <= 0 })
 }
@@ -47,20 +48,20 @@ var warmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
 
 // weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
 // clearly less would fix the wrong outlines. Their classifier then makes small images teach less, though enlarged ones more.
-func (s *settings) weighKinds(textures, encoder float32) {
+func (r *release) weighKinds(textures, encoder float32) {
 	const clearly = 1.1
 	trails := encoder > clearly*textures
-	if s.Steering.Enlarge = warmup; trails {
-		s.Steering.Enlarge = statistics.Pass{}
+	if r.Steering.Enlarge = warmup; trails {
+		r.Steering.Enlarge = statistics.Pass{}
 	}
-	if s.Tokens == nil { // format 4 keeps its bytes
+	if !slices.ContainsFunc(r.models, func(m *model) bool { return m.Targets }) {
 		return
 	}
 	// Textures alone must not move a start far from its map.
-	s.Steering.Prepare.Rate /= 2
-	s.Steering.Enlarge.Rate /= 2
-	if trails && !s.enlarges() {
-		s.Steering.Classifier = 0
+	r.Steering.Prepare.Rate /= 2
+	r.Steering.Enlarge.Rate /= 2
+	if trails && !r.enlarges() {
+		r.Steering.Classifier = 0
 	}
 }
 
@@ -71,9 +72,13 @@ type steering struct {
 }
 
 func (l link) Compile(g *sampler.Generator) (sampler.Steering, error) {
-	s := &steering{release: l.release}
-	for _, p := range l.passes() {
-		o, err := l.newOptimizer(g, p)
+	return l.compile(g, l.passes())
+}
+
+func (r *release) compile(g *sampler.Generator, passes []pass) (sampler.Steering, error) {
+	s := &steering{release: r}
+	for _, p := range passes {
+		o, err := r.newOptimizer(g, p)
 		if err != nil {
 			s.Close()
 			return nil, err

@@ -173,7 +173,7 @@ func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
 	for format, spec := range map[int]config.RunSpec{3: guideAt(400, 7), 4: format4At(400, 7)} {
 		file := phasetest.Fit(t, Method, spec, data, nil)
 		for key, of := range map[string]int{"coarse": 3, "window": 4, "components": 4} {
-			if bytes.Contains(file, []byte(key)) != (of == format) || format4.Holds(file) != (format == 4) {
+			if bytes.Contains(file, []byte(key)) != (of == format) || container(4).Holds(file) != (format == 4) {
 				t.Errorf("format %d is wrong about the key %s", format, key)
 			}
 		}
@@ -191,7 +191,7 @@ func FuzzDecode(f *testing.F) {
 	m := newRelease(s)
 	linalg.Fill(m.texture().gains, 1)
 	open := func(text []byte) (*release, error) {
-		file, _ := format4.Encode(json.RawMessage(text), m.tensors())
+		file, _ := container(4).Encode(json.RawMessage(text), m.tensors())
 		return decode(file)
 	}
 	for _, s.Classes = range []int{2, 0, 3, 1 << 40} {

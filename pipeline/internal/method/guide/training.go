@@ -24,6 +24,7 @@ const (
 type training struct {
 	*model
 	direct    bool
+	piloted   bool
 	mechanism plan.Mechanism    // with its own steps alone
 	ends      [descentStage]int // the step after each stage's last
 	margin    float32
@@ -51,12 +52,12 @@ func (m *model) sumDim() int {
 func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *training {
 	floats := func(n int) []float32 { return make([]float32, n) }
 	t := &training{
-		model: m, direct: p.settings.Direct, mechanism: part, margin: p.margin(part, s.scale(m)), selection: s,
+		model: m, direct: p.settings.Direct, piloted: p.settings.piloted, mechanism: part, margin: p.margin(part, s.scale(m)), selection: s,
 		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
 	centred := p.centreSteps(m, part)
-	descent := max(centred+2, part.Steps-int(p.descent*float64(part.Steps-centred)))
+	descent := max(centred+2, part.Steps-int(p.trust*p.descent*float64(part.Steps-centred)))
 	t.ends = [...]int{centred, centred + 1, descent, descent}
 	if !m.effects.Empty() { // they take half of the means' steps, and a third of the classifier's
 		t.ends[meanStage], t.ends[effectStage] = (centred+2+descent)/2, descent+(part.Steps-descent)/3
@@ -83,7 +84,11 @@ func (t *training) fields() phase.Fields {
 func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
 	const least, perNoise = 3, 4
 	signal := p.run.Batch(part) / part.NoiseMultiplier()
-	return max(1, min(least+int(perNoise*float64(m.classDim()/m.classes)/(signal*signal)), part.Steps/least))
+	most := part.Steps / least
+	if p.settings.piloted { // the pooled mean is denoised again
+		most = max(most/2, min(most, least))
+	}
+	return max(1, min(least+int(perNoise*float64(m.classDim()/m.classes)/(signal*signal)), most))
 }
 
 // margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
@@ -99,9 +104,9 @@ func (t *training) stage() stage {
 
 func (t *training) done() bool { return int(t.step) >= t.mechanism.Steps }
 
-// informative reports that the means are there and, unless nothing validates it or attributes need them, that the classifier knows a class.
+// informative reports that the means are there and, unless nothing validates it or attributes or a discriminant need them, that the classifier knows a class.
 func (t *training) informative() bool {
-	return t.stage() == descentStage && (t.direct || t.classes == 1 || !t.effects.Empty() || t.steered() > 0)
+	return t.stage() == descentStage && (t.direct || t.piloted || t.classes == 1 || !t.effects.Empty() || t.steered() > 0)
 }
 
 func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
@@ -172,7 +177,7 @@ func (t *training) update(sum []float32) {
 			e.Add(sum)
 		}
 		if int(t.step)+1 == t.ends[meanStage] {
-			t.setMeans(e)
+			t.setMeans(e, t.Structure())
 			t.products.Radius = e.Radius
 		} else if int(t.step)+1 == t.clustering.from {
 			t.split()

@@ -27,12 +27,19 @@ const (
 )
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "table of labels", Design: audit.EveryStage}}
+var Method = phase.Method{New: newPhase, Fixed: epsilonOf, Format: &format, Audit: audited, Attack: audit.Attack{Name: "table of labels", Design: audit.EveryStage}}
 
 type labelsPhase struct {
 	phase.Info
 	layout
 	run *phase.Run
+}
+
+func epsilonOf(r *phase.Run) float64 {
+	if len(r.Attributes) == 0 {
+		return 0
+	}
+	return cmp.Or(r.Spec.Labels, config.DefaultLabelStatistics()).Share * r.Spec.Privacy.Epsilon
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
@@ -41,7 +48,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	table := attributes.Table{ClassColumn: r.Spec.Data.Table.Label, Classes: r.Classes, Schema: r.Attributes}
 	p := &labelsPhase{run: r, layout: newLayout(table)}
-	epsilon := cmp.Or(r.Spec.Labels, config.DefaultLabelStatistics()).Share * r.Spec.Privacy.Epsilon
+	epsilon := epsilonOf(r)
 	m, err := r.Subsampled(name, epsilon, steps, maxBatch, func(float64) int { return p.dim() })
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower labels.share", File: file,

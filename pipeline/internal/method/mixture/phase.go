@@ -1,9 +1,10 @@
 // Package mixture is the phase that releases a mixture of Gaussians over the images' codes. A code is a list of named blocks,
 // such as a thumbnail and a map of tokens. All classes share the components, and each label adds an offset.
-// One draw gives an image its start and its targets. See docs/mixture.md.
+// One draw gives an image its start and its targets. See docs/method.md.
 package mixture
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -55,23 +56,24 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if c == nil || c.Format != config.Format {
 		return nil, nil
 	}
-	noise, err := r.Calibrate(c.Share*r.Spec.Privacy.Epsilon, 1)
-	if err != nil {
+	epsilon, err := r.ShareEpsilon(c.Share)
+	noise, calibrating := r.Calibrate(epsilon, 1)
+	if err = cmp.Or(err, calibrating); err != nil {
 		return nil, fmt.Errorf("%s: calibrate the noise: %w", name, err)
 	}
 	if !phase.DrawsPixels(r.Base) {
 		return nil, fmt.Errorf("mixture.format %d is for grey or RGB pixels, and base %s draws latents or other channels: leave the key out", c.Format, r.Base.Source)
 	}
 	_, read := Capacity(len(r.Classes), r.Spec.Nominal(), r.Encoder != nil)
-	return calibrate(r, float64(read)/noise)
+	return calibrate(r, epsilon, float64(read)/noise)
 }
 
-func calibrate(r *phase.Run, signal float64) (phase.Phase, error) {
+func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	s, ok := choose(r, signal)
 	if !ok {
 		return nil, fmt.Errorf("a mixture takes sides of at most %d and up to %d components, not images of %v and %d", statistics.MaxSide, maxComponents, s.Shape, s.Components)
 	}
-	p, epsilon := &mixturePhase{spec: s, run: r}, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon
+	p := &mixturePhase{spec: s, run: r}
 	batch := p.thin()
 	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
@@ -151,13 +153,13 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 		}
 	}
 	return phase.Forecast{
-		Summary: fmt.Sprintf("mixture: %g of each ε below by itself; at ε %g, %v", p.run.Spec.Mixture.Share, p.run.Spec.Privacy.Epsilon, p.spec),
+		Summary: fmt.Sprintf("mixture: ε %.3g by itself at ε %g; %v", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.spec),
 		Details: struct {
 			spec
 			Epsilon float64 `json:"epsilon"`
 			Sigma   float64 `json:"noise_multiplier"`
 		}{p.spec, p.Epsilon, m.NoiseMultiplier()},
-		ClassSignal: p.fraction * p.run.ClassSignal(m), CacheBytes: cached, Work: []phase.Work{work},
+		ClassSignal: p.fraction * p.run.ClassSignal(m), Thinned: 1 - float64(p.fraction*p.fraction), CacheBytes: cached, Work: []phase.Work{work},
 	}
 }
 
@@ -165,7 +167,9 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 func audited(r *phase.Run, _ int) error {
 	const signal = 1200
 	r.Spec.Mixture = &config.Mixture{Format: config.Format, Share: 0.3, Components: 16}
-	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) { return calibrate(r, signal) }})
+	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+		return calibrate(r, r.Spec.Mixture.Share*r.Spec.Privacy.Epsilon, signal)
+	}})
 }
 
 // auditedWithTokens has a tiny encoder of random weights, and few enough classes for findings.

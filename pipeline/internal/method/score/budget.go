@@ -31,6 +31,14 @@ func budgetOf(r *phase.Run) budget {
 	return inSequence(r.Spec.Score)
 }
 
+// inSequenceEpsilon is what the score takes from the other phases.
+func inSequenceEpsilon(r *phase.Run) float64 {
+	if r.Spec.Score == nil || budgetOf(r).parallel {
+		return 0
+	}
+	return r.Spec.Score.Epsilon
+}
+
 // obstacle says why neighbouring data sets can differ in both the scored units and the others; "" if they cannot.
 func obstacle(r *phase.Run) string {
 	switch {

@@ -22,7 +22,7 @@ import (
 
 // AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
 func AuditedOn(trainer phase.Method) phase.Method {
-	return phase.Method{New: newPhase, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
+	return phase.Method{New: newPhase, Fixed: inSequenceEpsilon, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
 		Audit:    func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
 		Variants: []phase.Method{auditedLabels("score of several labels", trainer, true), auditedLabels("score of labels without a class", trainer, false)}}
 }

@@ -76,7 +76,7 @@ func FitUnits(t testing.TB, method phase.Method, spec config.RunSpec, data datas
 			after(fit)
 		}
 	}
-	file, err := fit.Encode()
+	file, err := fit.Result(t.Context())
 	must(t, err)
 	return file
 }

@@ -27,15 +27,21 @@ type Kind struct {
 func New(s *Settings) *Kind {
 	var structure shrinkage.Structure
 	k := &Kind{settings: s, Info: statistics.Info{
-		Name: "features of a pre-trained encoder", Prefix: "encoder.", Structure: func() shrinkage.Structure { return structure }, Slow: true,
+		Name: "features of a pre-trained encoder", Short: "an encoder's features", Prefix: "encoder.", Encoder: s.Hash, Int8: s.Int8,
+		Structure: func() shrinkage.Structure { return structure }, Slow: true,
 		Share:        1,   // they are fewer than the textures', and need less of ε
 		MinDeviation: 0.1, // those that hardly vary are not the telling ones
 	}}
 	for end := s.Width; end <= s.Dim(); end += s.Width {
 		k.Blocks, structure.Ends = append(k.Blocks, texture.Block{From: end - s.Width, To: end}), append(structure.Ends, end)
+		depth := float32(end) / float32(s.Dim())
+		k.Emphasis = append(k.Emphasis, 0.15+float32(depth*depth)) // later layers, and the class token most
 	}
 	return k
 }
+
+// LastPass implements statistics.Kind.
+func (k *Kind) LastPass() statistics.Pass { return k.settings.Pass }
 
 // Record implements statistics.Network.
 func (k *Kind) Record(g *statistics.Graph) device.Value {

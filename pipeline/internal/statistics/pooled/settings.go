@@ -1,6 +1,7 @@
 package pooled
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -57,6 +58,15 @@ func NewSettings(encoder *vit.Model, image device.Shape) *Settings {
 	return e
 }
 
+// ForRun applies a config's section, which a direct run lacks.
+func ForRun(encoder *vit.Model, image device.Shape, c *config.Guide) *Settings {
+	e := NewSettings(encoder, image)
+	if c != nil {
+		e.Pass, e.Int8 = PassOf(cmp.Or(c.EncoderSteps, config.DefaultEncoderSteps)), c.FastSteering
+	}
+	return e
+}
+
 // PassOf takes shorter steps the more there are, since the noise of their random crops adds up in the image.
 func PassOf(steps int) statistics.Pass {
 	return statistics.Pass{Steps: steps, Rate: 0.13 / linalg.Sqrt(float32(steps)), Momentum: 0.8, Peaks: 0.02}
@@ -68,7 +78,13 @@ const maxMagnification = 2
 // Dim is the number of statistics.
 func (e *Settings) Dim() int { return (len(e.Layers) + 1) * e.Width }
 
-// Valid checks settings that were read from a file.
+// Dims implements statistics.Settings.
+func (e *Settings) Dims() (dim, constants int) { return e.Dim(), 0 }
+
+// Kind implements statistics.Settings.
+func (e *Settings) Kind(device.Shape) statistics.Kind { return New(e) }
+
+// Valid implements statistics.Settings.
 func (e *Settings) Valid() bool {
 	const maxLayers, maxWidth = 64, 1 << 12
 	s := e.Smoothing

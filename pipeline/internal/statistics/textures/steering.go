@@ -60,8 +60,8 @@ func SteeringFor(noise float32) Steering {
 // Format 3 has no keys for these blurs.
 const format3CoarseBlur, format3Window = 2, 1
 
-// InFormat3 is as release 43d9c5f steers.
-func (s Steering) InFormat3() Steering {
+// Coarsened is as release 43d9c5f steers.
+func (s Steering) Coarsened() Steering {
 	s.Coarse, s.Window = 1.5, 0
 	return s
 }

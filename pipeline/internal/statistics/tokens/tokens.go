@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/numeric/linalg"
@@ -40,13 +41,38 @@ func NewSettings(encoder *vit.Model, image device.Shape, size [2]int) *Settings 
 	}
 }
 
-// Valid checks settings that were read from a file of this many values.
-func (s *Settings) Valid(e *pooled.Settings, values int) bool {
+// A Block is the statistics.Settings of a Kind.
+type Block struct {
+	Encoder *pooled.Settings `json:"encoder"`
+	Tokens  *Settings        `json:"tokens"`
+}
+
+// ForRun applies a config's section.
+func ForRun(encoder *vit.Model, image device.Shape, c *config.Guide) *Block {
+	e := pooled.ForRun(encoder, image, c)
+	// More statistics hold an image in place, so its steps may be longer and sharper.
+	e.Pass.Rate, e.Smoothing.Blur, e.Smoothing.Masking = 1.2*e.Pass.Rate, 0.9, 4
+	return &Block{e, NewSettings(encoder, image, e.Size)}
+}
+
+// Valid implements statistics.Settings.
+func (b *Block) Valid() bool {
+	s, e := b.Tokens, b.Encoder
+	if s == nil || e == nil {
+		return false
+	}
 	crop := s.Map
 	crop.Grid = s.Grid
-	return e != nil && s.Map.Valid() && crop.Valid() && s.Until > 0 && len(s.Map.Layers)*s.Map.Channels*e.Width <= values &&
-		!slices.ContainsFunc(s.Map.Layers, func(layer int) bool { return !slices.Contains(e.Layers, layer) })
+	return e.Valid() && s.Map.Valid() && crop.Valid() && s.Until > 0 && !slices.ContainsFunc(s.Map.Layers, func(layer int) bool { return !slices.Contains(e.Layers, layer) })
 }
+
+// Dims implements statistics.Settings.
+func (b *Block) Dims() (dim, constants int) {
+	return b.Encoder.Dim() + b.Tokens.Pairs(), len(b.Tokens.Map.Layers) * b.Tokens.Map.Channels * b.Encoder.Width
+}
+
+// Kind implements statistics.Settings.
+func (b *Block) Kind(image device.Shape) statistics.Kind { return New(b.Tokens, b.Encoder, image) }
 
 // Pairs is the number of the covariance's values, padded with zeros to a token's alignment.
 func (s *Settings) Pairs() int {
@@ -66,7 +92,8 @@ type Kind struct {
 func New(s *Settings, e *pooled.Settings, image device.Shape) *Kind {
 	p := tokenmap.NewProjection(s.Map, e.Width, s.Grid)
 	k := &Kind{pooled.New(e), s, e, image, p}
-	k.Share, k.Blocks = 2, append(k.Blocks, texture.Block{From: e.Dim(), To: e.Dim() + s.Pairs()})
+	k.Share, k.Targets, k.Blocks = 2, true, append(k.Blocks, texture.Block{From: e.Dim(), To: e.Dim() + s.Pairs()})
+	k.Emphasis = append(k.Emphasis, 0.25)
 	structure := shrinkage.Structure{Ends: append(k.Structure().Ends, k.Dim())}
 	k.Structure = func() shrinkage.Structure { return structure }
 	k.Constant = []safetensors.Tensor{

@@ -1,0 +1,131 @@
+package guide
+
+import (
+	"slices"
+
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
+)
+
+// settings are the metadata of a guide's file.
+type settings struct {
+	Image     [3]int `json:"image"`
+	Thumbnail [2]int `json:"thumbnail"`
+	texture.Depth
+	Classes int `json:"classes"`
+	// Components are those of each class that have means of their own; 0 if it has only one mean.
+	Components int               `json:"components,omitempty"`
+	Steering   textures.Steering `json:"steering"`
+	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
+	Direct bool `json:"direct,omitempty"`
+	earlierBlocks
+	Attributes attributes.Schema `json:"attributes,omitempty"`
+	Effects    effectSettings    `json:"effects,omitzero"`
+	// Blocks follow the textures, in the order of their training.
+	Blocks []block `json:"blocks,omitempty"`
+
+	version
+}
+
+// A block is a kind of statistics with its settings.
+type block struct {
+	Name     string              `json:"name"`
+	Settings statistics.Settings `json:"settings"`
+}
+
+// A blockType is registered in blockTypes.
+type blockType struct {
+	name  string
+	blank func() statistics.Settings
+	of    func(*phase.Run, settings) statistics.Settings // nil if a run has no such block
+}
+
+var blockTypes = []blockType{
+	{"pooled", func() statistics.Settings { return new(pooled.Settings) }, func(r *phase.Run, s settings) statistics.Settings {
+		if r.Encoder == nil || s.targets {
+			return nil
+		}
+		return pooled.ForRun(r.Encoder, s.image(), r.Spec.Guide)
+	}},
+	{"tokens", func() statistics.Settings { return new(tokens.Block) }, func(r *phase.Run, s settings) statistics.Settings {
+		if r.Encoder == nil || !s.targets {
+			return nil
+		}
+		return tokens.ForRun(r.Encoder, s.image(), r.Spec.Guide)
+	}},
+}
+
+var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
+
+func settingsOf(r *phase.Run) settings {
+	return newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:]))
+}
+
+func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), version: versionOf(r)}
+	if len(r.Attributes) > 0 {
+		s.Attributes, s.Effects = r.Attributes, defaultEffects
+	}
+	for _, t := range blockTypes {
+		if own := t.of(r, s); own != nil {
+			s.Blocks = append(s.Blocks, block{t.name, own})
+		}
+	}
+	return s
+}
+
+func (s settings) image() device.Shape {
+	return device.Shape{C: s.Image[0], H: s.Image[1], W: s.Image[2]}
+}
+
+func (s settings) thumbnail() device.Shape {
+	return device.Shape{C: s.Image[0], H: s.Thumbnail[0], W: s.Thumbnail[1]}
+}
+
+func (s settings) enlarges() bool { return s.image() != s.thumbnail() }
+
+func (s settings) valid() bool {
+	const maxLevels = 8
+	i, t := s.image(), s.thumbnail()
+	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= statistics.MaxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
+		s.Components >= 0 && s.Components <= textures.MaxCohort && s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
+}
+
+// kinds are the textures and then the blocks'.
+func (s *settings) kinds() []statistics.Kind {
+	kinds := []statistics.Kind{textures.New(s.image(), s.thumbnail(), s.Depth, &s.Steering)}
+	for _, b := range s.Blocks {
+		kinds = append(kinds, b.Settings.Kind(s.image()))
+	}
+	return kinds
+}
+
+// A release is what a guide's file holds.
+type release struct {
+	settings
+	models []*model // one for each kind
+}
+
+func newRelease(s settings) *release {
+	r := &release{settings: s}
+	for _, k := range r.kinds() {
+		r.models = append(r.models, newModel(k, s.Classes, s.Components, s.Attributes))
+	}
+	return r
+}
+
+func (r *release) texture() *model { return r.models[0] }
+
+func (r *release) tensors() (tensors []safetensors.Tensor) {
+	for _, m := range r.models {
+		tensors = append(tensors, m.tensors()...)
+	}
+	return tensors
+}

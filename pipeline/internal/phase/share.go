@@ -1,0 +1,34 @@
+package phase
+
+import (
+	"math"
+
+	"github.com/dploda/dploda/dp/account"
+)
+
+// Gaussian mechanisms compose exactly by adding their μ², where μ is the inverse of the noise multiplier of one
+// release on all units (Dong, Roth and Su 2022). So shares of μ² add up at every ε, which shares of ε do not.
+
+// MuSquared is that of the Gaussian mechanism which costs epsilon.
+func (r *Run) MuSquared(epsilon float64) (float64, error) {
+	noise, err := r.Calibrate(epsilon, 1)
+	return 1 / (noise * noise), err
+}
+
+// ShareEpsilon is what a phase costs by itself that has a share of the μ² which the run's Fixed phases leave.
+func (r *Run) ShareEpsilon(share float64) (float64, error) {
+	const least = 0.01 // then the run says which phase to make cheaper
+	total, err := r.MuSquared(r.Spec.Privacy.Epsilon)
+	left := total
+	for i := 0; i < len(r.Fixed) && err == nil; i++ {
+		var own float64
+		own, err = r.MuSquared(r.Fixed[i])
+		left -= own
+	}
+	if err != nil {
+		return 0, err
+	}
+	whole := account.Event{SampleRate: 1, NoiseMultiplier: 1 / math.Sqrt(share*max(left, least*total)), Steps: 1}
+	g, err := account.Epsilon([]account.Event{whole}, r.Spec.Privacy.Delta, r.Adjacency())
+	return g.Epsilon, err
+}
