@@ -42,16 +42,16 @@ sample:
 base: "builtin:general" # It was trained on "drawn-scenes".
 
 # A private mixture of Gaussians gives each image its layout, colours and class. The adapted
-# network then refines it (docs/mixture.md).
+# network then refines it (docs/method.md#the-mixture).
 mixture:
-  format: 5 # This format leaves textures to the guide.
-  share: 0.45 # The mixture alone would cost this fraction of privacy.epsilon.
+  format: 6 # The version of the method keeps this config's results the same in later releases.
+  share: 0.329 # The mixture gets this fraction of the privacy budget.
   noise: 0.4 # With more noise on the mixture's samples, the network changes them more.
 
-# Private texture statistics and a private classifier steer each image toward its class (docs/guide.md).
+# Private texture statistics and a private classifier steer each image toward its class (docs/method.md#the-guide).
 guide:
-  format: 5 # Format 5 steers each image toward a target of its own, given an encoder or several labels.
-  share: 0.78 # The guide alone would cost this fraction. Phases compose to less than their sum.
+  format: 6
+  share: 0.656 # The guide gets this fraction, and the adapters what is left.
 
 # The score tells you whether the run worked. It is a noisy count of the real images, unseen in
 # training, that a classifier gets right after learning from the synthetic ones.
@@ -71,8 +71,8 @@ finetune:
   steps: 24
   copies: 1 # Each gradient is averaged over this many draws, which costs time but no privacy.
   clip: 0.001 # This norm is far below that of the gradients, so all examples count alike.
-  learning_rate: 0.012
-  final_learning_rate: 0.0012
+  learning_rate: 0.011
+  final_learning_rate: 0.0011
   beta1: 0.8
   ema: 0.7
   time_range: [0, 0.17] # Only this part of the diffusion is trained; 1 is pure noise.

@@ -19,12 +19,12 @@ privacy:
   epsilon: 10
   delta: 1e-5
 mixture:
-  format: 4
-  share: 0.29
+  format: 6
+  share: 0.134
   noise: 2.5 # The network starts from much noise, and so draws the layout.
 guide:
-  format: 4
-  share: 0.51
+  format: 6
+  share: 0.265
 score:
   held_out: 0.1
   epsilon: 0.5

@@ -42,12 +42,18 @@ func DemoSpecIn(folder string) (*config.RunSpec, error) {
 	if err != nil {
 		return DemoSpec()
 	}
+	format4, err := DemoSpec()
+	if err != nil {
+		return nil, err
+	}
+	format4.Mixture.Format, format4.Mixture.Share, format4.Guide.Format, format4.Guide.Share = config.LayoutFormat, 0.45, config.LayoutFormat, 0.78
+	format4.Finetune.LearningRate, format4.Finetune.FinalLearningRate = 0.013, 0.0013
 	longer := *last
 	longer.Finetune.Steps = 85
 	first := longer
 	first.Sample.Steps = 12
 	first.Evaluate.Epochs, first.Evaluate.Batch, first.Evaluate.LearningRate = 9, 64, 1e-3
-	for _, earlier := range []*config.RunSpec{unguided, last, &longer, &first} {
+	for _, earlier := range []*config.RunSpec{format4, unguided, last, &longer, &first} {
 		if begun.Hash() == earlier.Hash() {
 			return earlier, nil
 		}

@@ -13,12 +13,12 @@ privacy:
   epsilon: 10
   delta: 1e-5
 mixture:
-  format: 4
-  share: 0.45
+  format: 6
+  share: 0.301
   noise: 0.4
 guide:
-  format: 4
-  share: 0.78
+  format: 6
+  share: 0.684
 adapter:
   kind: loda
   rank: 4
@@ -27,8 +27,8 @@ adapter:
 finetune:
   batch: 96
   steps: 24
-  learning_rate: 0.013
-  final_learning_rate: 0.0013
+  learning_rate: 0.012
+  final_learning_rate: 0.0012
   beta1: 0.8
   ema: 0.7
   time_range: [0, 0.29]

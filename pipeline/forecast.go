@@ -59,6 +59,7 @@ type Forecast struct {
 	Rates            *Rates              `json:"rates"` // null: not measured
 	Cluster          string              `json:"cluster,omitempty"`
 	HeldSigma        float64             `json:"held_sigma,omitempty"` // of the config's own ε; rows say how many steps it allows
+	Division         []ForecastShare     `json:"division,omitempty"`   // of μ², at the config's own ε
 	Rows             []ForecastRow       `json:"rows"`
 	Notes            []string            `json:"notes"`
 	// Alone is the time on this machine without other programs, by processor time;
@@ -68,6 +69,9 @@ type Forecast struct {
 	classes        int
 	summaries      string // a line for each phase
 }
+
+// ForecastShare is a part of the budget.
+type ForecastShare forecast.Share
 
 // ForecastRow is one ε.
 type ForecastRow struct {
@@ -125,6 +129,14 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)
 	if heldErr == nil {
 		f.HeldSigma = held.Training().NoiseMultiplier()
+		shares, err := forecast.Division(held)
+		if err != nil {
+			return nil, err
+		}
+		for _, s := range shares {
+			f.Division = append(f.Division, ForecastShare(s))
+		}
+		f.summaries += fmt.Sprintf("the budget at ε %g, as μ²: %s\n", spec.Privacy.Epsilon, forecast.DivisionText(shares))
 	}
 	var some *runplan.Plan // of any ε that can be had
 	for _, e := range o.Epsilons {

@@ -54,7 +54,10 @@ func (c *checker) oneOf(key, v string, choices ...string) {
 			return
 		}
 	}
-	list := strings.Join(choices[:len(choices)-1], ", ") + " or " + choices[len(choices)-1]
+	list := choices[len(choices)-1]
+	if len(choices) > 1 {
+		list = strings.Join(choices[:len(choices)-1], ", ") + " or " + list
+	}
 	if v == "" {
 		c.require(key, false, "must be given: %s", list)
 		return

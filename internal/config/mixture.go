@@ -5,7 +5,7 @@ type Mixture struct {
 	// Format is the version of the method, which is 6 today. Lower ones keep the results of earlier releases. Without the key it is 3, which
 	// needs no guide and also works on latents.
 	Format int `yaml:"format,omitempty"`
-	// Share sets the mixture's noise, so that the mixture alone would cost this fraction of privacy.epsilon.
+	// Share is the mixture's fraction of the privacy budget, as μ². Below format 6, the mixture alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
 	// Components is the number of Gaussians, which all classes share; below format 5, each class has that many. With 0 there are as many as the noise allows.
 	Components int `yaml:"components"`
@@ -25,6 +25,9 @@ func (r *RunSpec) checkMixture(c *checker) {
 	c.require("mixture.share", m.Share > 0 && m.Share < 1, "must lie between 0 and 1, not %v", m.Share)
 	c.require("mixture.format", m.Format == 0 || 3 <= m.Format && m.Format <= Format, "must be 3, 4, 5 or 6, not %d", m.Format)
 	c.require("mixture.format", m.Format < TokenFormat || r.Guide != nil && r.Guide.Format >= m.Format, "is %d, which needs guide.format %[1]d", m.Format)
+	if m.Format == Format && r.Guide != nil {
+		c.require("mixture.share", m.Share+r.Guide.Share < 1, "and guide.share must add up to less than 1, since the adapters get the rest, not to %.3g", m.Share+r.Guide.Share)
+	}
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)
 	c.require("finetune.time_range", len(r.Finetune.TimeRange) != 2 || r.Finetune.TimeRange[0] == 0,

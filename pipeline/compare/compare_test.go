@@ -166,7 +166,7 @@ func TestTheDefaultHasItsOwnGeneratorAndTheSameClassifier(t *testing.T) {
 	must(t, err)
 	r, err := byRule(spec, base, Setting{config.MethodDefault, 10, 1}, false)
 	must(t, err)
-	if r.Guide == nil || r.Mixture == nil || r.Mixture.Format != config.LayoutFormat || r.Finetune.Steps == 7 || r.Adapter.Rank == 9 || r.Sample.Images != 70 || r.Evaluate.Epochs != 3 {
+	if r.Guide == nil || r.Mixture == nil || r.Mixture.Format != config.Format || r.Finetune.Steps == 7 || r.Adapter.Rank == 9 || r.Sample.Images != 70 || r.Evaluate.Epochs != 3 {
 		t.Errorf("the cell's config is\n%s", r.Resolved())
 	}
 	if _, err := pipeline.NewQuote(r, spec.Base); err != nil {

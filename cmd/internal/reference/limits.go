@@ -28,7 +28,7 @@ func valid[S interface{ Validate() error }](texts [][]byte, parse func(string, [
 
 var (
 	// given are the parts of a refusal that quote the config at hand.
-	given = regexp.MustCompile(`, not .*| \([0-9.e+-]+\)`)
+	given = regexp.MustCompile(`, (not|unlike) .*| \([0-9.e+-]+\)`)
 	verb  = regexp.MustCompile(`^must (be|lie) `)
 )
 

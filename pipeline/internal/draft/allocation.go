@@ -53,8 +53,8 @@ func priorities(usual allocation, full chain, minEncoderSteps int, bound func(im
 		raise(&a.gradients, minGradients)
 	}
 	// `dploda sample` draws more images at any time, but cannot train more.
-	if a.images = bound(2 * usual.images); a.encoder && !a.layouts {
-		return append(order, a) // the encoder redraws what a small network has learnt
+	if a.images = bound(2 * usual.images); a.encoder {
+		return append(order, a) // the encoder redraws what the network has learnt
 	}
 	raise(&a.gradients, 2*a.gradients)
 	raise(&a.gradients, maxSteps*maxBatch*maxCopies)

@@ -11,7 +11,6 @@ var twoCores = map[chain]cost{
 	{}:            {0.01, 1e-6, 4e-7, 1e-6, 1e-6, 0},
 	{true, false}: {0.1, 1e-6, 4e-7, 1e-6, 6e-5, 16},
 	{false, true}: {0.05, 4e-5, 9e-5, 1e-6, 1e-6, 0},
-	{true, true}:  {0.2, 4e-5, 9e-5, 1e-6, 6e-5, 16},
 }
 
 func TestMoreHoursNeverBuyLess(t *testing.T) {
@@ -36,14 +35,6 @@ func TestMoreHoursNeverBuyLess(t *testing.T) {
 				t.Errorf("ample time buys %+v of %+v", last, full)
 			}
 		}
-	}
-}
-
-func TestTheEncoderComesBeforeALargeBase(t *testing.T) {
-	t.Parallel()
-	order := priorities(allocation{images: 20_000, gradients: 2304}, chain{true, true}, 16, func(n int) int { return n })
-	if a, _ := allocate(1, order, twoCores); a.chain != (chain{encoder: true}) || a.images < 8000 {
-		t.Errorf("an hour buys %+v", a)
 	}
 }
 

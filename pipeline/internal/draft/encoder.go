@@ -86,11 +86,11 @@ func (d *draft) downloadEncoder() error {
 }
 
 // addEncoder puts the draft's encoder into its guide.
-func (d *draft) addEncoder(steps int) {
+func (d *draft) addEncoder(steps int) error {
 	s := &d.settings
 	s.Guide.Encoder, s.EncoderFolder = d.encoder.name, d.encoder.folder
 	s.Guide.Steps, s.Guide.EncoderSteps, s.Guide.FastSteering = s.Guide.Steps*3/2, steps, true
-	recommendTargets(s, d.found.Classes)
 	d.notes = append(d.notes, fmt.Sprintf("the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
 		d.encoder.description, terminal.Grouped(s.Sample.Images), steps))
+	return divideBudget(d.run())
 }

@@ -57,11 +57,11 @@ func drawLayouts(r *phase.Run, gradients int) error {
 	return err
 }
 
-// shareLeft is what the mixture and the guide keep of their shares of ε. Within the first epoch, more ε would
+// shareLeft is what the mixture and the guide keep of their shares. Within the first epoch, more ε would
 // lower DP-SGD's noise only a little. classSignal is a class's units times ε.
 func shareLeft(epochs, classSignal float64) float64 {
-	const least, neededSignal = 0.65, 10_000
-	return min(max(math.Pow(epochs, -0.25), neededSignal/classSignal, least), 1)
+	const least, most, neededSignal = 0.45, 0.9, 10_000
+	return most * min(max(1/math.Sqrt(epochs), math.Pow(neededSignal/classSignal, 2), least), 1)
 }
 
 // fitRateToSteps lowers the learning rate of a longer run: the noise is a random walk of the weights, which grows with the root of the steps.

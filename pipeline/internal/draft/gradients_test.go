@@ -22,7 +22,7 @@ func TestSettingsFollowTheGradients(t *testing.T) {
 	for _, units := range []int{2000, 25_000, 1_000_000} {
 		var lastRank, lastTaken int
 		for gradients := fewestMeasured; gradients < 5e6; gradients *= 2 {
-			s := &config.RunSpec{Data: config.Data{NominalSize: units}, Privacy: config.Privacy{Epsilon: 10}}
+			s := &config.RunSpec{Data: config.Data{NominalSize: units}, Privacy: config.Privacy{Epsilon: 10, Delta: 1e-7}}
 			r := &phase.Run{Spec: s, Base: base, Classes: []string{"a", "b", "c", "d"}}
 			if err := recommend(r, false); err != nil {
 				t.Fatal(err)
@@ -36,7 +36,7 @@ func TestSettingsFollowTheGradients(t *testing.T) {
 			if taken > gradients || taken < gradients*9/10 || taken < lastTaken || f.Batch > units/3 || s.Adapter.Rank < max(lastRank, 1) {
 				t.Errorf("%d gradients of %d units: %+v at rank %d", gradients, units, f, s.Adapter.Rank)
 			}
-			if gives := s.Guide.Share < usual.Share; gives && (units == 2000 || gradients < units) || !gives && units == 25_000 && gradients > 2*units {
+			if gives := s.Guide.Share < 0.89*usual.Share; gives && (units == 2000 || gradients < units) || !gives && units == 25_000 && gradients > 2*units {
 				t.Errorf("%d gradients of %d units leave the guide a share of %g", gradients, units, s.Guide.Share)
 			}
 			lastRank, lastTaken = s.Adapter.Rank, taken
@@ -79,7 +79,7 @@ func TestGradientsGoWithAnEncoder(t *testing.T) {
 	o.Encoder = vittest.Write(t, 1)
 	d, err := New(t.Context(), twoClasses(t), o)
 	must(t, err)
-	if s := d.Spec; s.Mixture.Format != config.TokenFormat || s.Mixture.Noise != layoutNoise || s.Finetune.LearningRate > 1.2*without.Spec.Finetune.LearningRate {
+	if s := d.Spec; s.Mixture.Format != config.Format || s.Mixture.Noise != layoutNoise || s.Finetune.LearningRate > 1.2*without.Spec.Finetune.LearningRate {
 		t.Errorf("with an encoder:\n%s\nwithout:\n%s", d.Content, without.Content)
 	}
 }

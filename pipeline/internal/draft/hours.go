@@ -56,7 +56,8 @@ func (d *draft) measureCost(ctx context.Context, a allocation) (cost, error) {
 // fitToHours measures each chain that may fit Options.Hours, so that nothing is downloaded in vain, and then
 // allocates them. surveyed is d before its choices.
 func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_ *draft, err error) {
-	full := chain{d.Encoder != "" || d.Hub != nil && d.encodable(), layouts}
+	full := chain{encoder: d.Encoder != "" || d.Hub != nil && d.encodable()}
+	full.layouts = layouts && !full.encoder // beside the encoder, a large base has added nothing
 	usual, costs := d.usual(), map[chain]cost{}
 	order := priorities(usual, full, d.minEncoderSteps(), d.boundImages)
 	least := func(c chain) allocation {
@@ -88,10 +89,10 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 		}
 	}
 	large := d
-	if layouts && d.estimateLayouts(c).hours(least(full)) <= d.Hours {
+	if full.layouts && d.estimateLayouts(c).hours(least(full)) <= d.Hours {
 		if large, err = d.onLargeBase(ctx, surveyed); err != nil {
 			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s, unless --base names another: %v", pretrained.Published, pretrained.General, err))
-			order = priorities(usual, chain{encoder: full.encoder}, d.minEncoderSteps(), d.boundImages)
+			order = priorities(usual, chain{}, d.minEncoderSteps(), d.boundImages)
 		} else if costs[full], err = large.measureCost(ctx, least(full)); err != nil {
 			return nil, err
 		}

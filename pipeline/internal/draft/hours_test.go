@@ -43,7 +43,7 @@ func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 		Options
 		dir, base, said string
 	}{
-		{Options{Size: 28, Hub: fakeHub{}, Encoder: vittest.Write(t, 1)}, two, "builtin:objects", "made from CIFAR-10"},
+		{Options{Size: 28, Hub: fakeHub{}}, two, "builtin:objects", "made from CIFAR-10"},
 		{Options{Size: 28, Hub: fakeHub{errors.New("no network")}}, two, pretrained.General, "no network"},
 		{Options{Hub: fakeHub{}}, two, pretrained.General, "would change the size"},
 		{Options{Hub: fakeHub{}, Channels: "rgb"}, ten, pretrained.General, "may be CIFAR-10"},
@@ -56,5 +56,15 @@ func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 		if d.Spec.Base != c.base || d.Spec.Finetune.Steps != maxSteps || d.Spec.Encoder() != o.Encoder || !said {
 			t.Errorf("%s: base %s, %d steps, notes %q", c.said, d.Spec.Base, d.Spec.Finetune.Steps, d.Problems)
 		}
+	}
+}
+
+func TestHoursBuyNoLargeBaseBesideTheEncoder(t *testing.T) {
+	defer func(before time.Duration) { measureTime = before }(measureTime)
+	measureTime = 100 * time.Millisecond
+	d, err := New(t.Context(), twoClasses(t), Options{Size: 28, Hub: fakeHub{}, Encoder: vittest.Write(t, 1), SkipChecks: "nominal_size", Epsilon: 8, Nominal: 30_000, Hours: 9000})
+	must(t, err)
+	if d.Spec.Base != pretrained.General || d.Spec.Encoder() == "" {
+		t.Errorf("base %s, encoder %q", d.Spec.Base, d.Spec.Encoder())
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
@@ -49,63 +49,37 @@ func recommend(r *phase.Run, grouped bool) error {
 	}
 	f.Batch, f.TimeRange = batch, []float64{0, maxTime}
 	setLearningRate(f, fullRate)
+	if err == nil && s.Guide != nil {
+		err = divideBudget(r)
+	}
 	return err
 }
 
 // enlarges reports that a guide can make larger images of the base's own.
 func (d *draft) enlarges() bool {
-	return d.Method != methodLoDA && d.base.Resizable() && guide.Fits(&phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema()})
+	return d.Method != methodLoDA && d.base.Resizable() && guide.Fits(d.run())
 }
 
-// withGuide gives most of ε and of the time to the guide, which adds most (docs/results). It returns
+// withGuide gives most of the time to the guide, which adds most (docs/results). It returns
 // the most noise that the network is trained for.
 func withGuide(r *phase.Run) (maxNoise float64) {
 	s := r.Spec
-	s.Mixture, s.Guide = &config.Mixture{Format: config.LayoutFormat, Share: 0.45, Noise: 0.4}, config.DefaultGuide()
-	// The larger ε is, the more nearly shares add up.
-	scaleShares(s, math.Pow(10/min(max(s.Privacy.Epsilon, 10), 400), 0.1))
-	if s.Guide.Format = config.LayoutFormat; len(r.Attributes) > 0 || joint.SuitsPixels(r) {
-		s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat
-	}
+	s.Mixture, s.Guide = &config.Mixture{Format: config.Format, Noise: 0.4}, config.DefaultGuide()
+	s.Guide.Format = config.Format
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
 	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}
 	return s.Mixture.Noise * maxContrast
 }
 
-// recommendTargets gives each image of a run with an encoder a target of its own, where the noise allows that.
-func recommendTargets(s *config.RunSpec, classes []string) {
-	r := &phase.Run{Spec: s, Classes: classes, Attributes: s.Data.Attributes.Schema()}
-	if !joint.Suits(r) {
-		return
-	}
-	if s.Mixture.Format, s.Guide.Format = config.TokenFormat, config.TokenFormat; len(r.Attributes) == 0 { // the labels' effects need the guide's share
-		favourMixture(r)
-	}
-}
-
-// favourMixture moves ε from the guide to a mixture of targets. A component has far fewer units than a class, so its noise
-// shows long after the guide's has stopped mattering. Gaussian mechanisms compose about as the squares of their shares add.
-func favourMixture(r *phase.Run) {
-	const (
-		neededSignal = 3000 // a class's units times the guide's ε
-		leastKept    = 0.64 // of the guide's share
-	)
-	s := r.Spec
-	total, classSignal := math.Hypot(s.Mixture.Share, s.Guide.Share), float64(s.Nominal())*s.Privacy.Epsilon/float64(len(r.Classes))
-	rest := func(share float64) float64 { return math.Sqrt(total*total - share*share) }
-	leastGuide := min(max(neededSignal/classSignal, leastKept*s.Guide.Share), s.Guide.Share)
-	s.Mixture.Share = min(s.Mixture.Share*joint.Shortfall(r), rest(leastGuide))
-	s.Guide.Share = rest(s.Mixture.Share)
-	scaleShares(s, 1)
+// usefulToMixture is the most μ² that a mixture of targets gains from.
+func usefulToMixture(r *phase.Run) float64 {
+	signal, read := mixture.Capacity(len(r.Classes), r.Spec.Nominal(), true)
+	return math.Pow(signal/float64(read), 2)
 }
 
 // maxContrast is that of an image from -1 to 1.
 const maxContrast = 0.7
-
-func scaleShares(s *config.RunSpec, scale float64) {
-	s.Mixture.Share, s.Guide.Share = math.Round(100*scale*s.Mixture.Share)/100, math.Round(100*scale*s.Guide.Share)/100
-}
 
 // withoutGuide is for latents and for very many classes. The mixture and the network then make the textures.
 func withoutGuide(r *phase.Run) (maxNoise float64) {

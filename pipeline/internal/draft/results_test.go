@@ -6,22 +6,15 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // A record is what tools/suite.py keeps of a run.
 type record struct {
 	Method struct {
-		Nominal       int `json:"nominal_size"`
-		Classes       int
-		Epsilon       float64
 		MixtureFormat int `json:"mixture_format"`
 		GuideFormat   int `json:"guide_format"`
-		EncoderSteps  int `json:"encoder_steps"`
 	}
-	Synthetic struct{ AUC map[string]float64 } // with several labels
 }
 
 func TestTheManualsResultsAreOfTodaysFormats(t *testing.T) {
@@ -35,15 +28,8 @@ func TestTheManualsResultsAreOfTodaysFormats(t *testing.T) {
 		must(t, err)
 		var r record
 		must(t, json.Unmarshal(content, &r))
-		m := r.Method
-		s := &config.RunSpec{Data: config.Data{NominalSize: m.Nominal}, Privacy: config.Privacy{Epsilon: m.Epsilon, Delta: 1e-5}}
-		run := &phase.Run{Spec: s, Classes: make([]string, m.Classes), Attributes: make(attributes.Schema, len(r.Synthetic.AUC))}
-		if withGuide(run); m.EncoderSteps > 0 {
-			recommendTargets(s, run.Classes)
-		}
-		if s.Mixture.Format != m.MixtureFormat || s.Guide.Format != m.GuideFormat {
-			t.Errorf("%s has a mixture of format %d and a guide of %d, and init writes %d and %d: run tools/suite.py",
-				filepath.Base(file), m.MixtureFormat, m.GuideFormat, s.Mixture.Format, s.Guide.Format)
+		if m := r.Method; m.MixtureFormat != config.Format || m.GuideFormat != config.Format {
+			t.Errorf("%s has a mixture of format %d and a guide of %d, and init writes %d: run tools/suite.py", filepath.Base(file), m.MixtureFormat, m.GuideFormat, config.Format)
 		}
 	}
 }

@@ -18,7 +18,7 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 // chooseSettings sets all that does not describe the images.
 func (d *draft) chooseSettings() error {
 	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
-	r := &phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Spec: &d.settings}
+	r := d.run()
 	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
@@ -28,6 +28,11 @@ func (d *draft) chooseSettings() error {
 	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{})
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
 	return nil
+}
+
+// run shares the draft's settings.
+func (d *draft) run() *phase.Run {
+	return &phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Spec: &d.settings}
 }
 
 // usual is the allocation of a draft that has the default settings.
@@ -47,11 +52,13 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 		s.Mixture, s.Guide = new(*s.Mixture), new(*s.Guide)
 	}
 	if a.encoder {
-		d.addEncoder(a.encoderSteps)
+		if err := d.addEncoder(a.encoderSteps); err != nil {
+			return nil, err
+		}
 	}
 	switch {
 	case a.layouts:
-		if err := drawLayouts(&phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Spec: s}, a.gradients); err != nil {
+		if err := drawLayouts(d.run(), a.gradients); err != nil {
 			return nil, err
 		}
 		d.notes = append(d.notes, aboutGradients(s.Finetune))
@@ -85,9 +92,9 @@ func fitToNoise(s *config.RunSpec, plan func() (*runplan.Plan, error)) error {
 		return err
 	}
 	at, err := r.AtEpsilon(s.Privacy.Epsilon)
-	// With several labels, or at a very large δ, the phases compose to more than usual.
+	// Poisson samples are not quite Gaussian, and may compose to a little more than their shares.
 	if errors.As(err, new(*runplan.NoRoomError)) && s.Guide != nil && s.Guide.Share > 0.2 {
-		scaleShares(s, 0.95)
+		scaleShares(s, 0.99)
 		return fitToNoise(s, plan)
 	}
 	if err == nil { // else the forecast says why there is no such run

@@ -85,22 +85,6 @@ func signalOf(r *phase.Run) float64 {
 	return float64(r.Spec.Nominal()) / noise
 }
 
-// Suits reports whether the share of a run's mixture pays for enough components to tell views and classes apart.
-func Suits(r *phase.Run) bool {
-	const minComponents = 8
-	return min(int(signalOf(r)/signalPerComponent), maxComponents) >= max(minComponents, len(r.Classes))
-}
-
-// Shortfall is the factor by which the signal of a run's mixture could grow before more would be of no use.
-func Shortfall(r *phase.Run) float64 { return max(maxSignal/signalOf(r), 1) }
-
-// SuitsPixels is Suits without an encoder. Only where a mixture for each class would have hardly any components
-// do shared ones make up for the lack of registration.
-func SuitsPixels(r *phase.Run) bool {
-	const fewClasses, fewComponents = 4, 32
-	return len(r.Classes) <= fewClasses && Suits(r) && signalOf(r) < fewComponents*signalPerComponent
-}
-
 // fraction of the units is read.
 func (p *jointPhase) fraction(m plan.Mechanism) float64 {
 	if p.spec.HasTargets() {

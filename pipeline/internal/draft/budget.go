@@ -1,0 +1,42 @@
+package draft
+
+import (
+	"math"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+)
+
+// adapterShare of μ² keeps the adapters in every run. More has added nothing measurable beside mixture and guide.
+const adapterShare = 0.015
+
+// divideBudget sets the shares of mixture and guide. Where classes are small, noise in the guide's means is most of the loss.
+// As they grow, that noise stops mattering long before the mixture's does, whose components have far fewer units.
+func divideBudget(r *phase.Run) error {
+	const (
+		least, most, mostWithTargets = 0.2, 0.35, 0.85 // of the mixture
+		halfway                      = 500             // a class's signal
+		halfwayToTargets             = 2000            // that of all units
+	)
+	s := r.Spec
+	total, err := r.MuSquared(s.Privacy.Epsilon)
+	if err != nil {
+		return err
+	}
+	encoder, top, whole := s.Guide.Encoder != "", most, float64(s.Nominal())*math.Sqrt(total)
+	if encoder && len(r.Attributes) == 0 { // the labels' effects need the guide's share
+		top += (mostWithTargets - most) * whole * whole / (whole*whole + halfwayToTargets*halfwayToTargets)
+	}
+	signal := whole / float64(len(r.Classes))
+	share := least + (top-least)*signal/(signal+halfway)
+	if encoder { // with more ε, the guide needs to encode fewer units
+		share = min(share, max(usefulToMixture(r)/total, least))
+	}
+	s.Mixture.Share, s.Guide.Share = share, 1-share
+	scaleShares(s, 1-adapterShare)
+	return nil
+}
+
+func scaleShares(s *config.RunSpec, scale float64) {
+	s.Mixture.Share, s.Guide.Share = math.Round(1000*scale*s.Mixture.Share)/1000, math.Round(1000*scale*s.Guide.Share)/1000
+}
