@@ -65,8 +65,7 @@ nav:
       - devices.md
       - gpu.md
   - Methods:
-      - mixture.md
-      - guide.md
+      - method.md
       - encoder.md
       - direct.md
       - other-methods.md
