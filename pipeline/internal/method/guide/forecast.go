@@ -16,11 +16,16 @@ type details struct {
 	Sigma   float64 `json:"noise_multiplier"`
 }
 
+// pilotGain is how many units one counts for in the verdict, by the curves in docs/results.
+const pilotGain = 2
+
 func (p *guide) Forecast() phase.Forecast {
 	f := p.cost()
 	f.Summary = fmt.Sprintf("guide: ε %.3g by itself at ε %g; %s and a classifier, which steer the images", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
 	f.Details = details{p.Epsilon, p.Mechanisms[0].NoiseMultiplier()}
-	f.ClassSignal = p.run.ClassSignal(p.Mechanisms[0])
+	if f.ClassSignal = p.run.ClassSignal(p.Mechanisms[0]); p.settings.piloted {
+		f.ClassSignal *= pilotGain
+	}
 	return f
 }
 

@@ -27,6 +27,9 @@ const (
 	pilotSteps                    = 12 // of a pass, at most
 )
 
+// pilotThreads are few, since each holds an encoder's activations, and a coordinator may have little memory.
+func pilotThreads() int { return min(runtime.GOMAXPROCS(0), 4) }
+
 // A starter is the learner of a mixture.
 type starter interface {
 	Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error)
@@ -99,7 +102,7 @@ func (r *release) pilot(ctx context.Context, draw func(class, ordinal int, rando
 	defer s.Close()
 	cohorts := make([]sampler.Cohort, pilotCohorts)
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(runtime.GOMAXPROCS(0))
+	group.SetLimit(pilotThreads())
 	for i := range cohorts {
 		group.Go(func() error {
 			c := &cohorts[i]
@@ -120,7 +123,7 @@ func (r *release) pilot(ctx context.Context, draw func(class, ordinal int, rando
 
 // pilotFeatures are those of variations of the images, emphasised and centred.
 func (t *training) pilotFeatures(ctx context.Context, images [][]float32, shape device.Shape, encoder *vit.Model) ([][]float32, error) {
-	e, err := statistics.NewExtractor(t.kind, shape, encoder, cpu.New(), runtime.GOMAXPROCS(0))
+	e, err := statistics.NewExtractor(t.kind, shape, encoder, cpu.New(), pilotThreads())
 	if err != nil {
 		return nil, err
 	}
