@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/canaries"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
@@ -135,6 +136,17 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 	full := testtier.Full(t)
 	eachInit(t, test)
+	if full {
+		t.Run("joint mixture in colour", func(t *testing.T) {
+			s := newSpecimen(t, phase.Method{Audit: func(r *phase.Run, steps int) error {
+				r.Base = posed.base(t, false)
+				return joint.AuditedOnPixels(r, steps)
+			}})
+			s.mode = posed
+			s.addHeadroom()
+			test(t, s)
+		})
+	}
 	eachMethod(t, func(t *testing.T, s *specimen) {
 		t.Run("audit", func(t *testing.T) { test(t, s) })
 		for _, v := range s.method.Variants {

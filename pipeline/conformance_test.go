@@ -167,7 +167,11 @@ func (r release) of(t *testing.T, tasks []worker.Task, ids ...uint32) []int32 {
 	t.Helper()
 	sum := make([]int32, r.Dim+1)
 	must(t, tasks[r.index].SetParameters(r.parameters))
-	must(t, tasks[r.index].Accumulate(t.Context(), uint64(r.step), [32]byte{byte(r.step)}, ids, sum))
+	ctx := t.Context()
+	if r.step%2 == 0 { // as a worker does that shows its progress
+		ctx = phase.WithProgress(ctx, func(float64) {})
+	}
+	must(t, tasks[r.index].Accumulate(ctx, uint64(r.step), [32]byte{byte(r.step)}, ids, sum))
 	if int(sum[r.Dim]) != len(ids) {
 		t.Fatalf("%v: %d units count as %d", r, len(ids), sum[r.Dim])
 	}

@@ -149,7 +149,7 @@ def parse_case(text: str) -> Case:
     if text in CASES:
         return CASES[text]
     collection, units, epsilon, *side = text.split(",")
-    return Case(collection, int(units), float(epsilon), *map(int, side[:1]))
+    return Case(collection, int(units), float(epsilon), int(side[0]) if side else Case.side)
 
 
 def main() -> None:
@@ -161,6 +161,7 @@ def main() -> None:
     parser.add_argument("--seeds", type=int, default=2, help="pairs of runs for each case")
     parser.add_argument("--images", type=int, default=320, help="that a run draws")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="runs at a time, each on one core")
+    parser.add_argument("--record", type=pathlib.Path, help="gets the last side's mean figures for each case, as JSON")
     args = parser.parse_args()
     if len(args.sides) > 2:
         parser.error("it compares two sides")
@@ -176,6 +177,9 @@ def main() -> None:
     for title, own in zip(args.cases, values, strict=True):
         print(row(title, own))
     print(row("all", np.concatenate(values)))
+    if args.record:
+        means = (dict(zip(FIGURES, own.round(1).tolist(), strict=True)) for own in values[:, :, -1].mean(1))
+        args.record.write_text(json.dumps([dataclasses.asdict(case) | own for case, own in zip(cases, means, strict=True)], indent=1) + "\n")
 
 
 if __name__ == "__main__":
