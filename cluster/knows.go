@@ -50,9 +50,9 @@ func needsOf(e jobs.Submit) ([]string, error) {
 			Kind   string   `yaml:"kind"`
 			Labels []string `yaml:"labels"`
 		} `yaml:"data"`
-		Guide struct {
+		Guide, Mixture struct {
 			Format int `yaml:"format"`
-		} `yaml:"guide"`
+		}
 	}
 	err := yaml.UnmarshalWithOptions([]byte(e.Config), &text, yaml.UseOrderedMap())
 	if err == nil {
@@ -65,8 +65,8 @@ func needsOf(e jobs.Submit) ([]string, error) {
 	if values.Data.Kind == config.KindNPZ && len(values.Data.Labels) > 0 {
 		needs = append(needs, npzLabels)
 	}
-	if values.Guide.Format >= config.TokenFormat {
-		needs = append(needs, guideFormat(values.Guide.Format))
+	if format := max(values.Guide.Format, values.Mixture.Format); format >= config.TokenFormat { // both came with one release
+		needs = append(needs, guideFormat(format))
 	}
 	return needs, nil
 }

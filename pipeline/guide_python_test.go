@@ -46,7 +46,8 @@ func TestPyTorchSamplesWithTargets(t *testing.T) {
 	encoder := vittest.Write(t, 1)
 	t.Setenv("DPLODA_ENCODER", encoder)
 	drawGuidedInPyTorch(t, 270, func(s *config.RunSpec) { // the means of 90 are too noisy here
-		s.Mixture.Format, s.Guide = config.Format, &config.Guide{Format: config.Format, Share: 0.5, Steps: 24, Encoder: encoder, EncoderSteps: 3}
+		s.Mixture.Format, s.Mixture.Share = config.Format, 0.45
+		s.Guide = &config.Guide{Format: config.Format, Share: 0.35, Steps: 24, Encoder: encoder, EncoderSteps: 3}
 	})
 }
 

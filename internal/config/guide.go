@@ -4,8 +4,8 @@ package config
 type Guide struct {
 	// Format is the version of the method, which is 6 today. Lower ones, and a config without the key, keep the results of earlier releases.
 	Format int `yaml:"format,omitempty"`
-	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest. Below format 6, the guide
-	// alone would cost this fraction of privacy.epsilon.
+	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest; beyond a sum of 0.99, both are scaled down.
+	// Below format 6, the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
 	// Steps is the number of noised sums. A little over half of them give the statistics, and the others train the classifier.
 	Steps int `yaml:"steps"`

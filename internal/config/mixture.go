@@ -24,10 +24,7 @@ func (r *RunSpec) checkMixture(c *checker) {
 	m := r.Mixture
 	c.require("mixture.share", m.Share > 0 && m.Share < 1, "must lie between 0 and 1, not %v", m.Share)
 	c.require("mixture.format", m.Format == 0 || 3 <= m.Format && m.Format <= Format, "must be 3, 4, 5 or 6, not %d", m.Format)
-	c.require("mixture.format", m.Format < TokenFormat || r.Guide != nil && r.Guide.Format >= m.Format, "is %d, which needs guide.format %[1]d", m.Format)
-	if m.Format == Format && r.Guide != nil {
-		c.require("mixture.share", m.Share+r.Guide.Share < 1, "and guide.share must add up to less than 1, since the adapters get the rest, not to %.3g", m.Share+r.Guide.Share)
-	}
+	c.require("mixture.format", m.Format != TokenFormat || r.Guide != nil && r.Guide.Format >= TokenFormat, "is 5, which needs guide.format 5 or later")
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)
 	c.require("finetune.time_range", len(r.Finetune.TimeRange) != 2 || r.Finetune.TimeRange[0] == 0,

@@ -44,11 +44,12 @@ func TestNearlyAllOfTheBudgetReachesTheStatistics(t *testing.T) {
 	}
 }
 
-// Shares of μ² fit every ε, and leave room for a score that cannot be parallel.
+// Shares of μ² fit every ε, are scaled down if they are too large, and leave room for a score that cannot be parallel.
 func TestAConfigStillFitsItsBudgetWhenItIsEdited(t *testing.T) {
 	t.Parallel()
 	for _, edit := range []func(*config.RunSpec){
 		func(s *config.RunSpec) { s.Privacy.Epsilon = 30 },
+		func(s *config.RunSpec) { s.Guide.Share = 0.9 },
 		func(s *config.RunSpec) { s.Score.Parallel, s.Score.Epsilon = false, 0.5 },
 	} {
 		spec := specFor(t, 5000, 1)

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/internal/config"
 )
 
 // Gaussian mechanisms compose exactly by adding their μ², where μ is the inverse of the noise multiplier of one
@@ -18,6 +19,7 @@ func (r *Run) MuSquared(epsilon float64) (float64, error) {
 // ShareEpsilon is what a phase costs by itself that has a share of the μ² which the run's Fixed phases leave.
 func (r *Run) ShareEpsilon(share float64) (float64, error) {
 	const least = 0.01 // then the run says which phase to make cheaper
+	const most = 0.99  // of all shares together; a program may set one and take the other from init
 	total, err := r.MuSquared(r.Spec.Privacy.Epsilon)
 	left := total
 	for i := 0; i < len(r.Fixed) && err == nil; i++ {
@@ -28,7 +30,19 @@ func (r *Run) ShareEpsilon(share float64) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
+	share /= max(1, r.shares()/most)
 	whole := account.Event{SampleRate: 1, NoiseMultiplier: 1 / math.Sqrt(share*max(left, least*total)), Steps: 1}
 	g, err := account.Epsilon([]account.Event{whole}, r.Spec.Privacy.Delta, r.Adjacency())
 	return g.Epsilon, err
+}
+
+// shares is the sum of the config's shares of μ².
+func (r *Run) shares() (sum float64) {
+	if m := r.Spec.Mixture; m != nil && m.Format == config.Format {
+		sum += m.Share
+	}
+	if g := r.Spec.Guide; g != nil && g.Format == config.Format {
+		sum += g.Share
+	}
+	return sum
 }

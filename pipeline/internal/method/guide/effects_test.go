@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -20,8 +19,7 @@ func TestEachImageOfACohortShowsItsOwnAttribute(t *testing.T) {
 		drawn++
 		return textured([]int{striped, plain}[drawn%2], random)
 	})
-	spec := guideAt(40, 12)
-	spec.Guide.Format = config.TokenFormat
+	spec := todayAt(20, 12)
 	r := decoded(t, phasetest.Fit(t, Method, spec, phasetest.Labelled{Dataset: images, Schema: phasetest.Binary(1), Row: row}, nil))
 	apart := func() bool {
 		cohorts, s := []sampler.Cohort{{}}, compiled(t, r, nil)
