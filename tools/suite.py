@@ -42,42 +42,29 @@ class Row:
     without: tuple[str, ...] = ()  # the parts that are left out in turn
     repeats: int = 0  # further runs, which show the spread
     picture: str = ""  # "synthetic", or "both" where real images may be shown too
-    env: dict[str, str] = dataclasses.field(default_factory=dict)  # of the run
 
 
 def an_hour(size: int) -> tuple[str, ...]:
     return ("--size", str(size), "--hours", "1")
 
 
-def with_layouts(gradients: int) -> tuple[str, ...]:
-    return ("--gradients", str(gradients), "--encoder", "hf:facebook/dinov2-small")
-
-
-INT16 = {"DPLODA_DEVICE": "cpu-i16"}
 WBCATT = (
     "label", "cell_size", "cell_shape", "nucleus_shape", "nuclear_cytoplasmic_ratio", "chromatin_density",
     "cytoplasm_vacuole", "cytoplasm_texture", "cytoplasm_colour", "granule_type", "granule_colour", "granularity",
 )
 ROWS = {
     "mnist": Row("mnist", "MNIST"),
+    "mnist-epsilon1": Row("mnist", "MNIST at ε = 1", epsilon=1),
     "cifar10": Row("cifar10", "CIFAR-10"),
-    "blood": Row("blood", "blood cells", without=PARTS, picture="both"),
-    "malaria-patients": Row("malaria", "malaria cells, with patients as units", patients=True),
+    "cifar10-epsilon1": Row("cifar10", "CIFAR-10 at ε = 1", epsilon=1),
+    "blood": Row("blood", "blood cells", 640, without=PARTS, picture="both"),
+    "malaria-patients": Row("malaria", "malaria cells, by patient", patients=True),
     "histology": Row("histology", "histology"),
-    "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1),
-    "steel": Row("steel", "defects of steel", 1440, repeats=2),
-    "faces48-default": Row("faces", "facial expressions", 1024, flags=("--size", "48")),
-    "brain128": Row("brain", "brain MRI", 1024, flags=an_hour(128), picture="synthetic"),
-    "blood128": Row("blood200", "blood cells", 1024, flags=an_hour(128), picture="both"),
-    "histology128": Row("histology", "histology", 1024, flags=an_hour(128), picture="both"),
-    "flowers128": Row("flowers", "flowers", 1024, flags=(*an_hour(128), "--fill"), picture="synthetic"),
-    "faces48": Row("faces", "facial expressions", 1024, flags=an_hour(48)),
-    "faces48-layouts": Row(
-        "faces10k", "facial expressions, 10,000 gradients", 336, flags=("--size", "48", *with_layouts(10_000)), without=("network",),
-        env=INT16 | {"DPLODA_SAMPLE_TUNE": "false"},  # its settings were chosen on the faces
-    ),
-    "eurosat-layouts": Row("eurosat10k", "EuroSAT, 5,000 gradients", 320, flags=with_layouts(5000), without=("network",), env=INT16),
-    "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, flags=(*an_hour(128), *(f"--label={c}" for c in WBCATT))),
+    "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1, repeats=2),
+    "brain400": Row("brain400", "brain MRI at ε = 8", 256, 8, an_hour(128), picture="synthetic"),
+    "cifar10-tenth-encoder": Row("cifar10-tenth", "a tenth of CIFAR-10 at ε = 1", 320, 1, an_hour(32)),
+    "flowers128": Row("flowers", "flowers", 160, flags=(*an_hour(128), "--fill"), picture="synthetic"),
+    "wbcatt": Row("wbcatt", "white blood cells with 12 labels", 1024, flags=tuple(f"--label={c}" for c in WBCATT)),
 }
 
 
@@ -145,7 +132,7 @@ def run(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> dic
     folder.mkdir(parents=True, exist_ok=True)
     settings, spent = configure(program, row, data, folder), folder / "processor-seconds"
     if not spent.exists():
-        spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES=str(row.images), **row.env)))
+        spent.write_text(str(call(program, folder, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES=str(row.images))))
     return settings | {"processor_seconds": round(float(spent.read_text()))}
 
 

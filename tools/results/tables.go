@@ -23,6 +23,7 @@ type record struct {
 	Without         map[string]figures
 	Repeats         []figures // of further runs
 	Seconds         float64   `json:"processor_seconds"`
+	AtEpsilon1      *record   `json:"-"` // the record NAME-epsilon1, if there is one
 	Method          struct {
 		Image        [3]int
 		EncoderSteps int `json:"encoder_steps"`
@@ -39,6 +40,14 @@ func (r record) beside(format string, figure func(figures) float64) string {
 	return fmt.Sprintf("%s ("+format+")", strings.Join(ends, " to "), figure(r.Real))
 }
 
+// mean has the accuracies of all runs.
+func (r record) mean() (m figures) {
+	for _, f := range append([]figures{r.Synthetic}, r.Repeats...) {
+		m.CNN, m.Probe = m.CNN+f.CNN/float64(1+len(r.Repeats)), m.Probe+f.Probe/float64(1+len(r.Repeats))
+	}
+	return m
+}
+
 func (r record) side() int { return max(r.Method.Image[1], r.Method.Image[2]) }
 
 func cnn(f figures) float64      { return f.CNN }
@@ -53,6 +62,8 @@ type figures struct {
 	WithinClass map[string]float64 `json:"within_class"`
 }
 
+func (f figures) accuracies() string { return fmt.Sprintf("%.0f, %.0f", f.CNN, f.Probe) }
+
 func (f figures) cells() string { return fmt.Sprintf("%.1f | %.1f | %.0f", f.CNN, f.Probe, f.Distance) }
 
 // A form is a table's columns, and the rows that a record has in it.
@@ -62,12 +73,16 @@ type form struct {
 }
 
 var forms = map[string]form{
-	"short": {"set | pixels | run | CNN from scratch | pre-trained network", func(r record) []string {
+	"short": {"set | units | pixels | run | ε = 10 | ε = 1 | real images", func(r record) []string {
 		run := "default"
 		if r.Method.EncoderSteps > 0 {
 			run = "`--hours 1`"
 		}
-		return []string{fmt.Sprintf("%s | %d | %s | %s | %s", r.Title, r.side(), run, r.beside("%.0f", cnn), r.beside("%.0f", probe))}
+		strict := "not run"
+		if r.AtEpsilon1 != nil {
+			strict = r.AtEpsilon1.mean().accuracies()
+		}
+		return []string{fmt.Sprintf("%s | %d | %d | %s | %s | %s | %s", r.Title, r.Units, r.side(), run, r.mean().accuracies(), strict, r.Real.accuracies())}
 	}},
 	"full": {"set | units | pixels | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
 		return []string{fmt.Sprintf("%s | %d | %d | %d | %s | %s | %s | %.1f | %.0f", r.Title, r.Units, r.side(), r.Judged,
@@ -130,5 +145,10 @@ func readRecord(root fs.FS, name string) (r record, _ error) {
 	if err := json.Unmarshal(content, &r); err != nil {
 		return r, fmt.Errorf("record %s: %w", name, err)
 	}
-	return r, nil
+	strict, err := readRecord(root, name+"-epsilon1")
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	}
+	r.AtEpsilon1 = &strict
+	return r, err
 }
