@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/regions"
 )
 
 // Source says where labelled images come from and what is made of them.
@@ -68,6 +69,8 @@ type Opened struct {
 	LeftOut []Unreadable
 	// Attributes are those of each image; nil without Source.Attributes.
 	Attributes []attributes.Row
+	// Annotation returns an image's masks or boxes; it is nil where none were read.
+	Annotation func(image int) regions.Annotation
 
 	// doubts are what the files say against the way in which they are read.
 	doubts    []string

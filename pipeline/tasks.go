@@ -55,7 +55,7 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 		} else if f.Base.Autoencoder != nil && f.latents == nil {
 			continue // the run is trained
 		}
-		w.Attributes = dataset.AttributesOf(w.Data)
+		w.Attributes, w.Annotation = dataset.AttributesOf(w.Data), dataset.AnnotationsOf(w.Data)
 		t, err := p.Task(m, w)
 		if gradient, ok := t.(*dpsgd.Task); ok && err == nil {
 			err = gradient.Measure()

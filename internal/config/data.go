@@ -48,6 +48,8 @@ type Data struct {
 	// Attributes lists the further columns of Table that label the images. Each has the keys column and kind (category, binary,
 	// list or binned), values or bins, for a list separator and none, and optionally empty, uncertain, other and missing, and for bins decimal and symbol. The list is published.
 	Attributes attributes.Columns `yaml:"attributes,omitempty"`
+	// Annotations names the masks or boxes of the images. Without it, a run reads none.
+	Annotations *Annotations `yaml:"annotations,omitempty"`
 
 	// Archives says how archives in the folder are read: each as a folder of its name (folders), or unpacked in place
 	// (merge).

@@ -26,6 +26,7 @@ type RunSpec struct {
 	Distill    *Distill    `yaml:"distill,omitempty"`    // nil: no such stage
 	Mixture    *Mixture    `yaml:"mixture,omitempty"`    // nil: diffusion starts from pure noise
 	Guide      *Guide      `yaml:"guide,omitempty"`      // nil: images are not steered
+	Regions    *Regions    `yaml:"regions,omitempty"`    // nil: images have no masks or boxes
 	Direct     *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
 	Score      *Score      `yaml:"score,omitempty"`      // nil: no such stage
 	Adapter    Adapter     `yaml:"adapter"`
@@ -269,6 +270,7 @@ func (r *RunSpec) Validate() error {
 	c.name("name", r.Name)
 	r.Data.check(&c)
 	r.checkAttributes(&c)
+	r.checkRegions(&c)
 	c.require("data.kind", !r.Data.Drawn() || r.Data.DrawnForRuns(),
 		"is %s, which is for pre-training; a run fine-tunes on images of its own or on drawn-private", r.Data.Kind)
 	c.require("data.images", len(r.Data.Images) == 0 || r.Data.Kind != KindIdx, "is for pre-training; a run reads MNIST's file names in its folder")

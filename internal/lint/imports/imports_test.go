@@ -22,7 +22,7 @@ var layers = map[string][]string{
 	"dp/plan":                    {},
 	"internal/safetensors":       {"internal/storage/disk"},
 	"internal/numeric/tensors":   {}, // shapes on slices; not of what
-	"internal/format/images":     {"internal/attributes", "internal/format/arrays", "internal/storage/disk", "internal/format/floatbits"},
+	"internal/format/images":     {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/format/floatbits"},
 	"internal/format/arrays":     {}, // npy and idx; not of what
 	"internal/process/clock":     {},
 	"internal/format/jsonfile":   {"internal/storage/disk"},
@@ -33,15 +33,16 @@ var layers = map[string][]string{
 	"internal/process/logs":      {},
 	"internal/format/tfevents":   {}, // points and pictures; not of what
 	"internal/process/safeguard": {},
-	"internal/storage/disk":      {},                                                                                                                                  // whole and durable files; not what is in them
-	"internal/display/terminal":  {},                                                                                                                                  // text for people; not of what
-	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                          // who a node is; not what it does
-	"checkpoint":                 {"internal/storage/disk"},                                                                                                           // named sections and blobs; neither training nor ranks
-	"dataset":                    {"internal/attributes", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
+	"internal/storage/disk":      {},                                                                                                                                                      // whole and durable files; not what is in them
+	"internal/display/terminal":  {},                                                                                                                                                      // text for people; not of what
+	"internal/network/certs":     {"internal/storage/disk", "internal/wire"},                                                                                                              // who a node is; not what it does
+	"checkpoint":                 {"internal/storage/disk"},                                                                                                                               // named sections and blobs; neither training nor ranks
+	"dataset":                    {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
 	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
 	"cmd/internal/reference":     {"internal/config"},
-	"internal/config":            {"internal/attributes"},
+	"internal/config":            {"internal/attributes", "internal/regions"},
 	"internal/attributes":        {},
+	"internal/regions":           {},
 	"internal/network/admin":     {"internal/process/safeguard"}, // numbers, sentences and stacks; not of what
 	"internal/display/owner":     {"internal/display/terminal", "internal/storage/disk"},
 	"internal/display/charts":    {},                                      // curves; not of what
@@ -127,8 +128,8 @@ var layers = map[string][]string{
 		"pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
-	"pipeline/internal/statistics": {"pipeline/internal/sampler", "model", "internal"},                                                                                                              // of one image; no units, no sums
-	"pipeline/internal/labelprobe": {"pipeline/internal/phase", "pipeline/results", "model/draws", "dataset", "internal/attributes", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
+	"pipeline/internal/statistics": {"pipeline/internal/sampler", "model", "internal"},                                                                                                                                  // of one image; no units, no sums
+	"pipeline/internal/labelprobe": {"pipeline/internal/phase", "pipeline/results", "model/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
 	"pipeline/internal/method": {
 		"pipeline/internal/labelprobe",
 		"pipeline/internal/phase", "pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",

@@ -33,10 +33,17 @@ func divideBudget(r *phase.Run) error {
 		share = min(share, max(usefulToMixture(r)/total, least))
 	}
 	s.Mixture.Share, s.Guide.Share = share, 1-share
+	if s.Regions != nil {
+		s.Regions.Share = config.DefaultRegions().Share
+		s.Mixture.Share, s.Guide.Share = (1-s.Regions.Share)*share, (1-s.Regions.Share)*(1-share)
+	}
 	scaleShares(s, 1-adapterShare)
 	return nil
 }
 
 func scaleShares(s *config.RunSpec, scale float64) {
 	s.Mixture.Share, s.Guide.Share = math.Round(1000*scale*s.Mixture.Share)/1000, math.Round(1000*scale*s.Guide.Share)/1000
+	if s.Regions != nil {
+		s.Regions.Share = math.Round(1000*scale*s.Regions.Share) / 1000
+	}
 }

@@ -17,7 +17,7 @@ import (
 // Recommend gives a config the generator that init would write, and keeps its sample.images, evaluate and score.
 func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
 	images, evaluate := spec.Sample.Images, spec.Evaluate
-	if err := recommend(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data), Attributes: spec.Data.Attributes.Schema()}, spec.Data.Grouped()); err != nil {
+	if err := recommend(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data), Attributes: spec.Data.Attributes.Schema(), Regions: spec.Data.Annotations.Schema()}, spec.Data.Grouped()); err != nil {
 		return err
 	}
 	spec.Sample.Images, spec.Evaluate = images, evaluate
@@ -66,6 +66,9 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 	s := r.Spec
 	s.Mixture, s.Guide = &config.Mixture{Format: config.Format, Noise: 0.4}, config.DefaultGuide()
 	s.Guide.Format = config.Format
+	if !r.Regions.Empty() {
+		s.Regions = config.DefaultRegions()
+	}
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 96, 24, 0.7
 	s.Evaluate.Epochs, s.Evaluate.AugmentSkip = 20, 0.5 // as many steps as without a guide, on fewer images
 	s.Sample = config.Sample{Images: 20_000, Sampler: "ddpm", Steps: 1}

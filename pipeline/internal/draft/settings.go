@@ -32,7 +32,7 @@ func (d *draft) chooseSettings() error {
 
 // run shares the draft's settings.
 func (d *draft) run() *phase.Run {
-	return &phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Spec: &d.settings}
+	return &phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Regions: d.settings.Data.Annotations.Schema(), Spec: &d.settings}
 }
 
 // usual is the allocation of a draft that has the default settings.

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
@@ -156,6 +157,8 @@ type Worker struct {
 	Earlier []worker.Task // of the mechanisms before this one
 	// Attributes returns those of an image of Data. It is nil in a run without any.
 	Attributes func(image int) attributes.Row
+	// Annotation returns the masks or boxes of an image of Data. It is nil in a run without any.
+	Annotation func(image int) regions.Annotation
 }
 
 // Row is an image's attributes, or nil.

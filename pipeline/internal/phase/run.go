@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/pretrained"
@@ -27,6 +28,7 @@ type Run struct {
 	Encoder    *vit.Model // the guide's, if it has one
 	Classes    []string
 	Attributes attributes.Schema
+	Regions    regions.Schema
 	Classifier *classifier.Direct // the network of a direct run, if it has one
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far

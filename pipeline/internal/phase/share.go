@@ -44,5 +44,8 @@ func (r *Run) shares() (sum float64) {
 	if g := r.Spec.Guide; g != nil && g.Format == config.Format {
 		sum += g.Share
 	}
+	if r.Spec.Regions != nil {
+		sum += r.Spec.Regions.Share
+	}
 	return sum
 }

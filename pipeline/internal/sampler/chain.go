@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
@@ -43,6 +44,15 @@ func (g *Generator) Attributes(index int) attributes.Row {
 		return a.Row(g, index)
 	}
 	return nil
+}
+
+// An Annotator draws the masks or boxes of an image, toward which the image is then steered. Goroutines call it at once.
+type Annotator interface {
+	Regions() regions.Schema
+	// Annotation takes about a millisecond and no device, so whoever stores an image computes it again.
+	Annotation(g *Generator, index int) regions.Annotation
+	// Having estimates how many units of each class have the kinds that where asks for, and gives the noise of a count.
+	Having(where map[int]bool) (units []float64, noise float64)
 }
 
 // A Starter sets the image and the timestep from which a request is denoised, in place of pure noise.

@@ -25,14 +25,15 @@ import (
 
 // Generator samples images from a base with what a run has put on it.
 type Generator struct {
-	Base    *pretrained.Base
-	Adapter *adapter.Adapter // nil: the base under its own public classes
-	Encoder *vit.Model       // the guide's, if it has one
-	Chain   []Link
-	Times   diffusion.Range // where the adapters are on
-	Classes []string
-	Turn    []int          // the classes of the images, in turn; nil: all classes
-	Where   attributes.Row // its known values are those of every image; may be nil
+	Base       *pretrained.Base
+	Adapter    *adapter.Adapter // nil: the base under its own public classes
+	Encoder    *vit.Model       // the guide's, if it has one
+	Chain      []Link
+	Times      diffusion.Range // where the adapters are on
+	Classes    []string
+	Turn       []int          // the classes of the images, in turn; nil: all classes
+	Where      attributes.Row // its known values are those of every image; may be nil
+	WhereKinds map[int]bool   // every image has these kinds of region, or lacks them; may be nil
 
 	Settings config.Sample // the number of images aside
 	Key      draws.Key     // an image is a function of it, its index and the model
