@@ -57,7 +57,7 @@ func (r *run) sampleStage(ctx context.Context, m *model) error {
 		return err
 	}
 	r.obs.Stage("write the images")
-	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len()), Metadata: m.Metadata()}, r.pngEncoders(ctx)); err != nil {
+	if err := writeImages(r.folder, images.WithOrigins{Set: synthetic, Origin: m.Origins(synthetic.Len()), Metadata: m.Metadata(), Regions: m.Regions()}, r.pngEncoders(ctx)); err != nil {
 		return err
 	}
 	if !r.resumed { // else its time is not that of all images
@@ -120,6 +120,7 @@ func writeImages(folder *rundir.Folder, synthetic images.Set, remote images.Remo
 	var g errgroup.Group
 	g.Go(func() error { return images.WriteNPZ(folder.Share(samplesFile), synthetic) })
 	g.Go(func() error { return images.WriteFolder(folder.Share(rundir.ImagesFolder), synthetic, remote) })
+	g.Go(func() error { return images.WriteRegions(folder.Share(), images.LayoutOf(synthetic)) })
 	return g.Wait()
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
@@ -27,15 +28,26 @@ func (f *sampling) files(g *sampler.Generator) (names []string) {
 	for _, format := range f.Formats {
 		names = append(names, formatFile[format])
 	}
-	if (g.Metadata() != nil || g.LabelSize() > 0) && !slices.Contains(names, npzFile) && !slices.Contains(names, rgbFile) {
+	r := g.Regions()
+	switch {
+	case r == nil || !slices.Contains(f.Formats, FormatFolder):
+	case r.Boxes:
+		names = append(names, images.BoxesCSV)
+	default:
+		names = append(names, images.MasksFolder)
+	}
+	if (g.Metadata() != nil || g.LabelSize() > 0 || r != nil) && !slices.Contains(names, npzFile) && !slices.Contains(names, rgbFile) {
 		names = append(names, labelsFile)
 	}
 	return names
 }
 
+// folders have a file for each image, and are merged into what is there.
+var folders = []string{imagesFolder, images.MasksFolder}
+
 // archives are those of the files that are replaced whole.
 func (f *sampling) archives(g *sampler.Generator) []string {
-	return slices.DeleteFunc(f.files(g), func(name string) bool { return name == imagesFolder })
+	return slices.DeleteFunc(f.files(g), func(name string) bool { return slices.Contains(folders, name) })
 }
 
 func (f *sampling) tables() (names []string) {
@@ -122,14 +134,22 @@ func (f *sampling) install(out *disk.Output, staging string, g *sampler.Generato
 			return err
 		}
 	}
-	if err := out.Install(names...); err != nil || !disk.Exists(staging, imagesFolder) {
+	if err := out.Install(names...); err != nil {
 		return err
 	}
-	differ, err := disk.Merge(filepath.Join(staging, imagesFolder), filepath.Join(f.path, imagesFolder))
-	if len(differ) > 0 {
-		obs.Note(terminal.Harmless(fmt.Sprintf("kept %s that dploda would write otherwise, such as %s", terminal.Count(len(differ), "image file"), differ[0])))
+	for _, name := range folders {
+		if !disk.Exists(staging, name) {
+			continue
+		}
+		differ, err := disk.Merge(filepath.Join(staging, name), filepath.Join(f.path, name))
+		if err != nil {
+			return err
+		}
+		if len(differ) > 0 {
+			obs.Note(terminal.Harmless(fmt.Sprintf("kept %s that dploda would write otherwise, such as %s", terminal.Count(len(differ), strings.TrimSuffix(name, "s")+" file"), differ[0])))
+		}
 	}
-	return cmp.Or(err, disk.SyncFolder(f.path))
+	return disk.SyncFolder(f.path)
 }
 
 // ownPart matches what a sampling puts into the parts' folder.

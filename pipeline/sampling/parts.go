@@ -165,12 +165,15 @@ func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
 
 func (f *sampling) layout(g *sampler.Generator) images.Layout {
 	n := f.Sample.Images
-	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n), Metadata: g.Metadata()}
+	return images.Layout{Images: n, C: f.Shape[0], H: f.Shape[1], W: f.Shape[2], Classes: f.Classes, Label: g.Class, Origin: g.Origins(n), Metadata: g.Metadata(), Regions: g.Regions()}
 }
 
 func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sampler.Generator) error {
 	path, layout := filepath.Join(staging, name), f.layout(g)
-	if name == parquetFile {
+	switch name {
+	case images.MasksFolder, images.BoxesCSV:
+		return images.WriteRegions(staging, layout)
+	case parquetFile:
 		return writeParquet(path, layout, func(add func([]uint8) error) error {
 			_, err := f.parts.Each(ctx, add)
 			return err

@@ -56,7 +56,7 @@ func splitBatch(batch []byte) (files [][]byte) {
 
 // WriteFolder stores a set as CreateFolder's folder, several batches at a time.
 func WriteFolder(path string, s Set, remote Remote) error {
-	l := layoutOf(s)
+	l := LayoutOf(s)
 	f, err := CreateFolder(path, l)
 	if err != nil {
 		return err

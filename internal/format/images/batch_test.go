@@ -17,7 +17,7 @@ func TestBatchesGiveTheSameFilesWhoeverEncodesThem(t *testing.T) {
 		s.images, s.labels = append(s.images, Image{C: 1, H: side, W: side, Pix: bytes.Repeat([]byte{byte(i), 9}, side*side/2)}), append(s.labels, 0)
 	}
 	single := filepath.Join(t.TempDir(), "single")
-	f, err := CreateFolder(single, layoutOf(s))
+	f, err := CreateFolder(single, LayoutOf(s))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,7 @@ package images
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type Folder struct {
 	names   []string // of the classes' folders
 	encoder *Encoder
 	added   int
+	twins   string // the extension of files that go with images, in a folder that has no tables
 }
 
 // oneBuffer lets an encoder use its compressor again: making one, of a megabyte,
@@ -110,7 +112,7 @@ func (f *Folder) write(i int, content []byte) error {
 
 // file is the path of image i in the folder.
 func (f *Folder) file(i int) string {
-	return path.Join(f.names[f.layout.Label(i)], fmt.Sprintf("%06d.png", i))
+	return path.Join(f.names[f.layout.Label(i)], fmt.Sprintf("%06d%s", i, cmp.Or(f.twins, ".png")))
 }
 
 // Tables that may lie beside the classes' folders.
@@ -133,7 +135,7 @@ func (f *Folder) writeMetadata(folder string) error {
 	if f.layout.Metadata != nil {
 		return f.writeCSV(folder)
 	}
-	if slices.Equal(f.names, f.layout.Classes) {
+	if slices.Equal(f.names, f.layout.Classes) || f.names[0] == "" {
 		return nil
 	}
 	return disk.Stream(filepath.Join(folder, metadataFile), func(w io.Writer) error {
@@ -164,8 +166,10 @@ func (f *Folder) Close() error {
 	if f.added != f.layout.Images {
 		return f.failed(fmt.Errorf("%d images came, not %d", f.added, f.layout.Images))
 	}
-	if err := WriteTables(f.partial(), f.layout); err != nil {
-		return f.failed(err)
+	if f.twins == "" {
+		if err := WriteTables(f.partial(), f.layout); err != nil {
+			return f.failed(err)
+		}
 	}
 	// Before it has its name, which says that all is there.
 	if err := disk.SyncTree(f.partial()); err != nil {
@@ -188,7 +192,7 @@ func (f *Folder) removeEarlier() error {
 	for _, class := range append(slices.Clone(f.names), "") {
 		folder := filepath.Join(f.path, class)
 		err := disk.RemoveNamed(folder, func(name string) bool {
-			return slices.Contains(f.names, class) && imageName.MatchString(name) || class == "" && slices.Contains(FolderTables, name)
+			return slices.Contains(f.names, class) && imageName.MatchString(name) || class == "" && f.twins == "" && slices.Contains(FolderTables, name)
 		})
 		if err != nil {
 			return err

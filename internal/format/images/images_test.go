@@ -365,7 +365,7 @@ func every() set {
 func TestRGB(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "x.npz")
 	s := every()
-	z, err := CreateRGB(path, layoutOf(s))
+	z, err := CreateRGB(path, LayoutOf(s))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -384,7 +384,7 @@ func TestRGB(t *testing.T) {
 
 	colour := set{[]Image{scrambled(3, 2, 4)}, []int{0}, []string{"a"}}
 	same, other := filepath.Join(t.TempDir(), "x.npz"), filepath.Join(t.TempDir(), "x.npz")
-	if z, err = CreateRGB(same, layoutOf(colour)); err != nil {
+	if z, err = CreateRGB(same, LayoutOf(colour)); err != nil {
 		t.Fatal(err)
 	}
 	if err := errors.Join(writeAll(z, colour), WriteNPZ(other, colour)); err != nil {
@@ -403,7 +403,7 @@ func TestDPImageBench(t *testing.T) {
 	s := every()
 	s.images = append(s.images, s.images[0])
 	s.labels = append(s.labels, 0)
-	z, err := CreateDPImageBench(path, layoutOf(s))
+	z, err := CreateDPImageBench(path, LayoutOf(s))
 	if err != nil {
 		t.Fatal(err)
 	}

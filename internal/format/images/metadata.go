@@ -109,9 +109,9 @@ func (l Layout) Cells(i int) (cells []string) {
 	return cells
 }
 
-// folders are those of the classes. The images of an implicit class lie beside the table.
+// folders are those of the classes. The images of an implicit class need none.
 func (l Layout) folders() []string {
-	if l.Metadata != nil && l.Metadata.ClassColumn == "" {
+	if l.Metadata != nil && l.Metadata.ClassColumn == "" || l.Regions != nil && len(l.Classes) == 1 {
 		return []string{""}
 	}
 	return SafeNames(l.Classes)

@@ -152,6 +152,9 @@ func (z *NPZ) writeOthers() error {
 	if err == nil && l.Metadata != nil {
 		err = z.writeMetadata()
 	}
+	if err == nil && l.Regions != nil {
+		err = z.writeRegions()
+	}
 	return err
 }
 

@@ -31,26 +31,30 @@ type Layout struct {
 	Origin func(i int) string
 	// Metadata are nil where an image has one label.
 	Metadata *Metadata
+	// Regions are nil where images have neither masks nor boxes.
+	Regions *Regions
 }
 
-func layoutOf(s Set) Layout {
+// LayoutOf is that of a set's files.
+func LayoutOf(s Set) Layout {
 	c, h, w := s.Shape()
 	l := Layout{Images: s.Len(), C: c, H: h, W: w, Classes: s.Classes(), Label: s.Label}
 	if soft, ok := s.(interface{ Probabilities(i int) []float32 }); ok && s.Len() > 0 && soft.Probabilities(0) != nil {
 		l.Probabilities = soft.Probabilities
 	}
 	if mixed, ok := s.(WithOrigins); ok {
-		l = layoutOf(mixed.Set)
-		l.Origin, l.Metadata = mixed.Origin, mixed.Metadata
+		l = LayoutOf(mixed.Set)
+		l.Origin, l.Metadata, l.Regions = mixed.Origin, mixed.Metadata, mixed.Regions
 	}
 	return l
 }
 
-// WithOrigins is a set whose Layout has this Origin and these Metadata.
+// WithOrigins is a set whose Layout has this Origin, these Metadata and these Regions.
 type WithOrigins struct {
 	Set
 	Origin   func(i int) string
 	Metadata *Metadata
+	Regions  *Regions
 }
 
 // Writer stores images one after another, in memory that does not grow with
@@ -67,7 +71,7 @@ type Writer interface {
 
 // WriteNPZ stores a set as CreateNPZ's archive.
 func WriteNPZ(path string, s Set) error {
-	z, err := CreateNPZ(path, layoutOf(s))
+	z, err := CreateNPZ(path, LayoutOf(s))
 	if err != nil {
 		return err
 	}
