@@ -54,6 +54,7 @@ nav:
   - Guides:
       - data.md
       - labels.md
+      - masks.md
       - formats.md
       - choosing.md
       - planning.md
