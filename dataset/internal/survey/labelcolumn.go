@@ -208,6 +208,10 @@ func (c *labelColumn) checkPublic() error {
 		return fmt.Errorf("the values of labels are published, and the column %q has %d different ones, which may be names: %s, or add --label %s if anybody may know them",
 			c.Name, n, c.leaveOut(), terminal.Quote(c.Name))
 	}
+	if names := properNames(c.Name, values); c.starred && names != nil {
+		return fmt.Errorf("the values of labels are published, and those of the column %q, such as %q, may be names: %s, or add --label %s if anybody may know them",
+			c.Name, names[0], c.leaveOut(), terminal.Quote(c.Name))
+	}
 	return nil
 }
 
