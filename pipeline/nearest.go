@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -65,7 +66,8 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 	if err != nil {
 		return nil, err
 	}
-	n := &Nearest{nearestNotice, filepath.Join(opts.Out, "private", "nearest.html"), comparison}
+	isPage := func(there []byte) bool { return bytes.Contains(there, []byte(", synthetic beside real images</title>")) }
+	n := &Nearest{nearestNotice, disk.Vacant(filepath.Join(opts.Out, "private", "nearest"), ".html", isPage), comparison}
 	if err := disk.MakePrivate(filepath.Dir(n.Page)); err != nil { // a fetched run has none
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -23,9 +24,10 @@ import (
 const (
 	anyPage = "127.0.0.1:0"
 	noPage  = "off"
-	// pageFile has its address in the run's folder while it is served and nobody is at a terminal.
-	pageFile = "page.url"
 )
+
+// pageAddress is the content of page.url, which is in the run's folder while the page is served and nobody is at a terminal.
+var pageAddress = regexp.MustCompile(`^http://\S+/\?token=\S+\n$`)
 
 // registerPage is the flag of commands that serve a page.
 func registerPage(cmd *cobra.Command, to *string) {
@@ -122,7 +124,7 @@ func (p *runPage) open() {
 		p.Observer.Note("watch it at " + opened.Address())
 		return
 	}
-	p.file = filepath.Join(p.folder, pageFile)
+	p.file = disk.Vacant(filepath.Join(p.folder, "page"), ".url", pageAddress.Match)
 	if err := disk.Replace(p.file, []byte(opened.Address()+"\n"), 0o600); err != nil {
 		p.close(page.Stopped) // nobody could know where it is
 	}

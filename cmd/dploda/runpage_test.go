@@ -57,7 +57,7 @@ func TestWhereAPageIs(t *testing.T) {
 		return p, strings.Join(terminal.list, "")
 	}
 	p, told := open(anyPage)
-	file := filepath.Join(p.folder, pageFile)
+	file := filepath.Join(p.folder, "page.url")
 	content, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
@@ -79,5 +79,15 @@ func TestWhereAPageIs(t *testing.T) {
 	p.end(nil)
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
 		t.Errorf("the address of a page that has ended is still there (%v)", err)
+	}
+	const shortcut = "[InternetShortcut]\n"
+	if err := os.WriteFile(file, []byte(shortcut), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	p.address = anyPage
+	p.open()
+	p.end(nil)
+	if content, err := os.ReadFile(file); string(content) != shortcut {
+		t.Errorf("somebody else's file now holds %q (%v)", content, err)
 	}
 }

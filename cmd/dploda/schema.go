@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	_ "embed"
 	"path/filepath"
 
@@ -10,15 +11,13 @@ import (
 //go:embed run.schema.json
 var runSchema []byte
 
-// schemaFile lies beside a config, so that editors need no network. Hidden files are never taken
-// for data.
-const schemaFile = ".dploda-run.schema.json"
-
-// withSchema writes the JSON Schema beside a run's config, and returns the config's content with the
-// line that points editors to it. A config does without where the schema cannot be written.
+// withSchema writes the JSON Schema beside a run's config, so that editors need no network, and returns the config's content
+// with the line that points them to it. A config does without where the schema cannot be written.
 func withSchema(path string, content []byte) []byte {
-	if disk.Replace(filepath.Join(filepath.Dir(path), schemaFile), runSchema, 0o644) != nil {
+	stem := filepath.Join(filepath.Dir(path), ".dploda-run") // hidden files are never taken for data
+	file := disk.Vacant(stem, ".schema.json", func(there []byte) bool { return bytes.Equal(there, runSchema) })
+	if disk.Replace(file, runSchema, 0o644) != nil {
 		return content
 	}
-	return append([]byte("# yaml-language-server: $schema=./"+schemaFile+"\n"), content...)
+	return append([]byte("# yaml-language-server: $schema=./"+filepath.Base(file)+"\n"), content...)
 }

@@ -49,11 +49,6 @@ var (
 // Write renders the grid into a PNG file.
 func (g Grid) Write(path string) error { return writePNG(path, g.fitted().render()) }
 
-// WritePrivate is Write for a file that other users must not read.
-func (g Grid) WritePrivate(path string) error {
-	return writePNGWithMode(path, g.fitted().render(), 0o600)
-}
-
 // Images with a longer side than smallSide pixels are shown at their own size, and of a row only as
 // many as fit into rowWidth pixels, two at least.
 const (

@@ -11,7 +11,6 @@ import (
 	"image/color"
 	"image/png"
 	"io"
-	"io/fs"
 	"os"
 
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -59,14 +58,12 @@ func (m Image) standard() image.Image {
 // WritePNG stores an image. The file appears whole or not at all.
 func WritePNG(path string, m Image) error { return writePNG(path, m.standard()) }
 
-func writePNG(path string, m image.Image) error { return writePNGWithMode(path, m, 0o644) }
-
-func writePNGWithMode(path string, m image.Image, mode fs.FileMode) error {
+func writePNG(path string, m image.Image) error {
 	var b bytes.Buffer
 	if err := png.Encode(&b, m); err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
-	if err := disk.Replace(path, b.Bytes(), mode); err != nil {
+	if err := disk.Replace(path, b.Bytes(), 0o644); err != nil {
 		return fmt.Errorf("cannot write %s: %w", path, err)
 	}
 	return nil

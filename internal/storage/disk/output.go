@@ -92,6 +92,20 @@ func InTheWay(path string) error {
 	return fmt.Errorf("%s would be overwritten, and dploda did not write it as it is: rename or move it, and give the same command again", path)
 }
 
+// Vacant is where to write a single file among other people's: stem+ending or, if somebody else's file has that
+// name, stem.2+ending and so on. own recognises the content of one that dploda may replace.
+func Vacant(stem, ending string, own func(content []byte) bool) string {
+	for n, path := 2, stem+ending; ; n, path = n+1, fmt.Sprint(stem, ".", n, ending) {
+		info, err := os.Lstat(path)
+		if err != nil { // other errors than its absence show when it is written
+			return path
+		}
+		if content, err := ReadRegular(path, 1<<28); err == nil && info.Mode().IsRegular() && own(content) {
+			return path
+		}
+	}
+}
+
 // Prepare lets write fill an empty Staging folder, and removes what it leaves there.
 func (o *Output) Prepare(write func(staging string) error) error {
 	staging := filepath.Join(o.folder, Staging)

@@ -76,7 +76,8 @@ func (d *draft) writeSheet(data preflight.Data) (notes []string, _ error) {
 		}
 		sheet.Panels = append(sheet.Panels, cuts)
 	}
-	return append(notes, fmt.Sprintf("Look at the contact sheet %s: it shows %s.", terminal.Quote(path), shows)), sheet.WritePrivate(path)
+	path, err := sheet.WritePrivate(path)
+	return append(notes, fmt.Sprintf("Look at the contact sheet %s: it shows %s.", terminal.Quote(path), shows)), err
 }
 
 // liesIn reports whether the folder inner is outer or below it.

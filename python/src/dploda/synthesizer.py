@@ -303,9 +303,12 @@ class Synthesizer:
         base = self._local_base() or self._keys.get("base")
         declared = self._declared | ({} if data.has_classes else {"class": None})
         args = flags(data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | declared)
+        schema = draft.with_name(".dploda-run.schema.json")
+        for earlier in schema, draft.with_suffix(".private.png"):  # init would keep those of another release, and number its own
+            earlier.unlink(missing_ok=True)
         found = command("init", data.folder, *args, "--out", draft, "--force", show_private=self._show_private)
         draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
-        keywords.refuse_unknown(self._keys, json.loads(draft.with_name(".dploda-run.schema.json").read_bytes()))
+        keywords.refuse_unknown(self._keys, json.loads(schema.read_bytes()))
         drafted = config.read(draft)
         if not self.class_names and "attributes" not in drafted["data"]:
             raise TypeError("the images have one label, so Synthesizer(...) needs class_names=; if it is a measurement, such as an age, pass bins=[40, 60] instead")
