@@ -46,7 +46,11 @@ func labelsOf(d Dataset, image int) []uint64 {
 
 // Lines say in words how the folder and its labels are read.
 func (f *Found) Lines() []string {
-	return Source{Layout: f.Layout, Attributes: f.Attributes}.layout().Lines()
+	lines := Source{Layout: f.Layout, Attributes: f.Attributes}.layout().Lines()
+	if f.Annotations != nil {
+		lines = append(lines, f.Annotations.Line())
+	}
+	return lines
 }
 
 // HasClasses is false where all labels are Attributes, and the one class is no label.

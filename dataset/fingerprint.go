@@ -8,7 +8,7 @@ import (
 )
 
 // Fingerprint is a keyed hash of the multiset of d's units, each a multiset of
-// (image, labels) pairs, whatever their order: two data sets with the same
+// images with their labels and annotations, whatever their order: two data sets with the same
 // fingerprint under a secret key hold the same examples in the same groups.
 // Without the key it tells nothing, not even to one who guesses an image; keep
 // both inside the trust boundary.
@@ -29,6 +29,7 @@ func Fingerprint(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 			mac.Reset()
 			mac.Write(words("example", append([]uint64{uint64(c), uint64(h), uint64(w)}, labelsOf(d, int(i))...)...))
 			mac.Write(d.Image(int(i)))
+			hashAnnotation(mac, d, int(i))
 			add(&unit, mac.Sum(tag[:0]))
 		}
 		mac.Reset()
@@ -55,6 +56,7 @@ func Sequence(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 		for _, i := range images {
 			mac.Write(words("image", labelsOf(d, int(i))...))
 			mac.Write(d.Image(int(i)))
+			hashAnnotation(mac, d, int(i))
 		}
 	}
 	return [sha256.Size]byte(mac.Sum(nil))

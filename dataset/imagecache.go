@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/dploda/dploda/dataset/internal/annotation"
 	"github.com/dploda/dploda/dataset/internal/cache"
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
@@ -113,6 +114,8 @@ type decoded struct {
 	cache.Entry
 	offset int64 // of its pixels in the cache's file; 0: a miss
 	err    error
+
+	annotation annotation.Packed // which is not cached
 }
 
 // imageCache is what was cached of a listing's images, and what is to be.

@@ -22,6 +22,9 @@ func (g Grouping) CheckNeighbours(o *Opened, units *Units) error {
 			return err
 		}
 	}
+	if err := o.sharedAnnotation(units); err != nil {
+		return err
+	}
 	if units.Len() == 1 {
 		// The one unit may have displaced a whole collection, such as an archive that is now ignored.
 		what := "only " + o.name(0) + " is read"

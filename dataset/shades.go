@@ -39,17 +39,18 @@ type summary struct {
 	Sum           [sha256.Size]byte // of its pixels
 	Tone          tone
 	Unrotated     bool // only Transform.Upright turns it; the summary is of the upright image
+	Grid          codec.Grid
 }
 
 func summarize(p codec.Image) summary {
-	unrotated := p.Orientation != 0
+	unrotated, grid := p.Orientation != 0, p.Grid()
 	if unrotated {
 		p = p.Upright(p.Orientation)
 	}
 	sum := sha256.New()
 	sum.Write(words("pixels", uint64(p.C), uint64(p.H), uint64(p.W)))
 	sum.Write(p.Pix)
-	return summary{p.H, p.W, p.Colours(), [sha256.Size]byte(sum.Sum(nil)), toneOf(p), unrotated}
+	return summary{p.H, p.W, p.Colours(), [sha256.Size]byte(sum.Sum(nil)), toneOf(p), unrotated, grid}
 }
 
 // tone is what Shades counts of one image.

@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/dploda/dploda/dataset/internal/annotation"
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
@@ -35,7 +36,9 @@ type Source struct {
 	Layout  Layout // of KindFolder
 	// Attributes are the columns of Layout.Table with further labels. Beside them, a table without a Label has one class.
 	Attributes attributes.Columns
-	Transform  Transform
+	// Annotations are the masks or boxes of KindFolder; nil: none are read.
+	Annotations *Annotations
+	Transform   Transform
 	// LeaveOut leaves out the files that cannot be used, each for itself, where
 	// Open refuses them otherwise.
 	LeaveOut bool
@@ -164,6 +167,9 @@ func (s Source) checkNames() error {
 	if len(s.Attributes) > 0 && (s.Kind != KindFolder || s.Layout.Table.File == "") {
 		return errors.New("attributes need a table in a folder of images")
 	}
+	if s.Annotations != nil && (s.Kind != KindFolder || s.Annotations.Places == nil) {
+		return errors.New("data.annotations needs a folder of images, a format and places: 'dploda init' writes them")
+	}
 	return s.Attributes.Check(s.Layout.Table.Label)
 }
 
@@ -275,6 +281,13 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		return nil, err
 	}
 	defer l.Close()
+	var annotations *annotation.Reader
+	if s.Annotations != nil {
+		if annotations, err = annotation.Open(*s.Annotations, s.layout(), s.Folder); err != nil {
+			return nil, err
+		}
+		defer annotations.Close()
+	}
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
 	dicom, scouts := dicomFiles(l), false
 	for i, f := range dicom {
@@ -296,8 +309,11 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	}
 	o.Names = make([]string, 0, len(l.Images))
 	var unrotated []string
+	var packed []annotation.Packed
 	revised, partial := false, ""
-	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded { return k.decode(l, f) }) {
+	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded {
+		return s.annotate(annotations, path.Join(l.Root, f.Path), k.decode(l, f))
+	}) {
 		if p.err != nil {
 			o.LeftOut = append(o.LeftOut, Unreadable{f.Path, p.err.Error()})
 			legacy = legacy || codec.IsRevised(p.err)
@@ -309,6 +325,9 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		o.Names, o.flags = append(o.Names, f.Path), append(o.flags, p.Flags)
 		if len(s.Attributes) > 0 {
 			o.Attributes = append(o.Attributes, f.Attributes)
+		}
+		if annotations != nil {
+			packed = append(packed, p.annotation)
 		}
 		if p.Flags&flagUnrotated != 0 && !s.Transform.Upright {
 			unrotated = append(unrotated, f.Path)
@@ -363,6 +382,9 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 			return s.withFile(l, o.Names[image], func(p codec.Image) { use(image, p); image++ })
 		}, l.Close}, nil
 	}
+	if h, w := b.first.H, b.first.W; annotations != nil {
+		o.Annotation = func(image int) regions.Annotation { return packed[image].Unpack(h, w, s.Annotations.Boxes) }
+	}
 	o.Memory, err = b.memory(l.Classes)
 	return o, err
 }
@@ -380,7 +402,7 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 	if p, err = s.asRead(p); err != nil {
 		return d, err
 	}
-	if p.Orientation != 0 {
+	if d.Entry.Grid = p.Grid(); p.Orientation != 0 {
 		d.Flags |= flagUnrotated
 	}
 	if p.Earlier != nil {

@@ -64,6 +64,8 @@ type Found struct {
 	// Attributes are the labels beside the class, and AttributeCounts the images with each value of each.
 	Attributes      attributes.Columns `json:"attributes,omitempty"`
 	AttributeCounts [][]int            `json:"attribute_counts,omitempty"`
+	// Annotations are the masks or boxes that are read; nil: none.
+	Annotations *FoundAnnotations `json:"annotations,omitempty"`
 	// Evidence is what RareLabels counts.
 	Evidence survey.Evidence `json:"-"`
 }
@@ -177,6 +179,8 @@ type Known struct {
 	Kept Kept
 	// Labels, if they have columns, take the place of Table.Label.
 	Labels Labels
+	// Annotations are what need not be guessed of masks or boxes.
+	Annotations KnownAnnotations
 }
 
 // SurveyAs is Survey of a folder of which something is known.
@@ -188,6 +192,12 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 		known.Table.Label = known.Labels.Columns[0]
 	} else if known.Labels.Declared != nil || known.Labels.Skipped != nil {
 		return nil, errors.New("name the columns of the labels with --label, since something is declared of them")
+	}
+	if known.Annotations.None && known.Annotations.Asked() {
+		return nil, errors.New("--annotations none reads no masks or boxes, so the other flags for them cannot apply: leave out one or the other")
+	}
+	if err := survey.Annotations(known.Annotations).CheckColumns(); err != nil {
+		return nil, err
 	}
 	if known.Table != (Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
 		return surveyFolder(dir, known)
@@ -213,7 +223,8 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 func (k Known) forFiles() (flags []string) {
 	for flag, given := range map[string]bool{
 		"--test": k.Split.Test != nil, "--test-table": k.Split.TestTables != nil, "--ignore": k.Ignore != nil, "--skip-dicom": k.SkipDICOM != nil,
-		"--slices": k.Slices.Count != 0, "--slice-middle": k.Slices.Middle != 0, "--slice-plane": k.Slices.Plane != "",
+		"the flags for masks and boxes": k.Annotations.Asked(),
+		"--slices":                      k.Slices.Count != 0, "--slice-middle": k.Slices.Middle != 0, "--slice-plane": k.Slices.Plane != "",
 	} {
 		if given {
 			flags = append(flags, flag)
@@ -269,6 +280,7 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 func surveyFolder(dir string, known Known) (*Found, error) {
 	p, err := survey.Propose(dir, known.Layout.internal(), survey.Given{
 		UnitFolder: known.Units.Folder, UnitFile: known.Units.File, UnitColumn: known.Units.Column, Labels: survey.Labels(known.Labels), Classes: known.Classes != nil,
+		Annotations: survey.Annotations(known.Annotations),
 	})
 	if err != nil {
 		return nil, err
@@ -305,6 +317,8 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 	if !known.Grouped {
 		s.found.Remarks = slices.Concat(s.found.Remarks, aboutRelated(l, layout.Paths(l.Images)), survey.People(p.Layout, dir, l, survey.Grouping{Units: undeclaredUnits(l, series)}))
 	}
+	var files []surveyedFile
+	annotated := p.Annotations != nil
 	for f, p := range known.summaries(l) {
 		if p.err != nil {
 			s.found.Unreadable = append(s.found.Unreadable, Unreadable{f.Path, p.err.Error()})
@@ -312,6 +326,14 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 		}
 		s.add(f.Path, f.Class, p.summary)
 		s.found.countAttributes(f.Attributes)
+		if annotated && (files == nil || files[len(files)-1].name != f.Path) {
+			files = append(files, surveyedFile{f.Path, p.Grid})
+		}
+	}
+	if files != nil {
+		if err := s.found.surveyAnnotations(p, known.Annotations, l.Root, files); err != nil {
+			return nil, err
+		}
 	}
 	test, err := layout.List(p.Layout, dir, layout.Test, classes)
 	if errors.Is(err, layout.ErrNoHeldOut) {
@@ -388,7 +410,7 @@ func numbers(n int) []string {
 func (f *Found) Problems() []string {
 	var all []string
 	say := func(format string, args ...any) { all = append(all, fmt.Sprintf(format, args...)) }
-	all = append(append(all, f.Questions...), f.Remarks...)
+	all = slices.Concat(f.Questions, f.Remarks, f.Annotations.problems())
 	if n := len(f.Unreadable); n > 0 {
 		say("%s cannot be used: repair or remove, or leave such files out with data.unusable: leave_out", terminal.Count(n, "file"))
 	}

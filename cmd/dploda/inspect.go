@@ -130,6 +130,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	})
 	flags.StringVar(&y.Table.Image, "image", "", "the column of --table that names the images")
 	labelFlags(flags, &y.Labels)
+	annotationFlags(flags, &y.Annotations)
 	flags.StringVar(&y.Table.Sheet, "sheet", "", "the sheet to read, if --table is a workbook")
 	flags.StringVar(&y.Split.Train, "train", "", "the folder of the training images, . for all of DIR (data.split.train)")
 	flags.StringArrayVar(&y.Split.Test, "test", nil, "a folder of held-out images; may be repeated (data.split.test)")

@@ -286,6 +286,7 @@ func (d *Data) check(c *checker) {
 	d.checkLayout(c)
 	d.checkJoins(c)
 	d.checkAttributes(c)
+	d.checkAnnotations(c)
 	d.checkSkipped(c)
 	if !d.Drawn() {
 		d.checkFiles(c)

@@ -84,7 +84,7 @@ func Source(d config.Data, folder string) dataset.Source {
 		joins = append(joins, dataset.Join(j))
 	}
 	return dataset.Source{
-		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames, Attributes: d.Attributes,
+		Kind: d.Kind, Folder: folder, Images: d.Images, Labels: d.Labels, Classes: d.ClassNames, Attributes: d.Attributes, Annotations: annotations(d.Annotations),
 		Layout: dataset.Layout{
 			Archives: d.Archives, Split: dataset.Splits(d.Split), Table: dataset.Table(d.Table), Join: joins, Paths: d.Paths, Ignore: d.Ignore, FollowLinks: d.Links == config.LinksFollow,
 			Slices: dataset.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder),
@@ -92,6 +92,18 @@ func Source(d config.Data, folder string) dataset.Source {
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
 		FirstFormats: d.Corrupt == config.FilesLeaveOut,
 	}
+}
+
+func annotations(a *config.Annotations) *dataset.Annotations {
+	if a == nil {
+		return nil
+	}
+	out := &dataset.Annotations{Format: a.Format, Kinds: a.Kinds, Values: a.Values, Boxes: a.Boxes,
+		Missing: a.Missing, ByName: a.ByName, Unturned: a.Unturned, Columns: dataset.BoxColumns(a.Columns)}
+	for _, p := range a.Places {
+		out.Places = append(out.Places, dataset.AnnotationPlace(p))
+	}
+	return out
 }
 
 func transform(t config.Transform) dataset.Transform {

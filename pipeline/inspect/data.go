@@ -93,6 +93,9 @@ func (f *dataFacts) text() string {
 		}
 		t.Row("label "+schema[j].Name, "%sunknown: %s", text, terminal.Grouped(unknown))
 	}
+	if f.Annotations != nil {
+		t.Row("regions", "%s", f.Annotations.Tally())
+	}
 	for _, c := range f.Conflicts[:min(len(f.Conflicts), mostPairs)] {
 		t.Row("equal", "%s and %s, under different labels", c.First, c.Second)
 	}

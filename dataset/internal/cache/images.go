@@ -8,6 +8,8 @@ import (
 	"errors"
 	"io"
 	"os"
+
+	"github.com/dploda/dploda/dataset/internal/codec"
 )
 
 // ID is a hash of all that decides what is made of an image file; zero: it may change unnoticed.
@@ -18,6 +20,7 @@ type Entry struct {
 	ID    ID
 	Tag   [16]byte
 	Flags uint8
+	Grid  codec.Grid // of the image before its transform
 }
 
 // Header follows Magic in a file of images, with their number before it. Then come an entry of each
@@ -29,7 +32,7 @@ type Header struct {
 
 const (
 	headerSize = len(Magic) + 4*8 + sha256.Size
-	factsSize  = sha256.Size + 16 + 1
+	factsSize  = sha256.Size + 16 + 1 + 14
 	entrySize  = factsSize + sha256.Size // with a checksum of all that is said of the image
 )
 
@@ -46,7 +49,10 @@ func (h Header) bytes(n int) []byte {
 	return append(b, h.Key[:]...)
 }
 
-func (e Entry) bytes() []byte { return append(append(e.ID[:], e.Tag[:]...), e.Flags) }
+func (e Entry) bytes() []byte {
+	b, _ := binary.Append(append(append(e.ID[:], e.Tag[:]...), e.Flags), binary.BigEndian, &e.Grid) // it has a fixed size
+	return b
+}
 
 func (h Header) checksum(e Entry, pix []uint8) []byte {
 	sum := sha256.New()
@@ -133,7 +139,8 @@ func (m *Images) Find(id ID) (e Entry, pix []uint8, offset int64, ok bool) {
 		return e, nil, 0, false
 	}
 	stored := m.entries[int(i)*entrySize:][:entrySize]
-	e, pix, offset = Entry{id, [16]byte(stored[sha256.Size:]), stored[factsSize-1]}, make([]uint8, m.imageSize()), m.offset(int(i), m.Len())
+	e, pix, offset = Entry{ID: id, Tag: [16]byte(stored[sha256.Size:]), Flags: stored[sha256.Size+16]}, make([]uint8, m.imageSize()), m.offset(int(i), m.Len())
+	_, _ = binary.Decode(stored[sha256.Size+17:], binary.BigEndian, &e.Grid) // it is long enough
 	_, err := m.File.ReadAt(pix, offset)
 	return e, pix, offset, err == nil && ID(stored) == id && bytes.Equal(m.checksum(e, pix), stored[factsSize:])
 }

@@ -34,6 +34,27 @@ type Image struct {
 	Revised bool
 	// Partial says that the file holds further volumes, which are not read.
 	Partial bool
+
+	turned int   // the EXIF orientation that has been applied
+	slices int   // of the volume that it is cut from
+	axes   uint8 // Grid.Axes
+}
+
+// A Grid is what an image's mask must agree with.
+type Grid struct {
+	H, W        int32 // upright
+	Depth       int32 // of its volume, or 1
+	Orientation uint8 // of its EXIF data; 0 or 1: none
+	Axes        uint8 // tells the ways apart in which NIfTI stores a volume; 0 for other files
+}
+
+// Grid is that of a decoded image.
+func (p Image) Grid() Grid {
+	g := Grid{int32(p.H), int32(p.W), int32(max(p.slices, 1)), uint8(max(p.Orientation, p.turned)), p.axes}
+	if p.Orientation >= 5 && p.turned == 0 {
+		g.H, g.W = g.W, g.H
+	}
+	return g
 }
 
 // Depth is how many bytes a sample has.

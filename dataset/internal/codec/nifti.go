@@ -90,6 +90,9 @@ func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, e
 			}
 			return plane[(x*height+y)*h.voxel.size:]
 		})
+		for world, axis := range axes {
+			p.axes = 6*p.axes + uint8(2*axis+min(stored(world, 0), 1))
+		}
 		p.Partial, p.Revised = h.series && !h.rgb, h.rgb || h.unoriented || header != nil
 		if now := p; h.unoriented && v.depth == 1 && across == 0 { // ledgers know a single image by its pixels
 			p.Earlier = func() (Image, error) { return now.Upright(2), nil }

@@ -72,7 +72,7 @@ func (p Image) Upright(orientation int) Image {
 		return p
 	}
 	q := p
-	q.Pix = make([]uint8, len(p.Pix))
+	q.Pix, q.turned = make([]uint8, len(p.Pix)), orientation
 	if orientation >= 5 {
 		q.H, q.W = p.W, p.H
 	}

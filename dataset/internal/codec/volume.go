@@ -58,7 +58,7 @@ func UseSlices[T any](in Input, s Slices, use func(Image) (T, error)) ([]T, erro
 		if err != nil {
 			return nil, err
 		}
-		if all == nil && v.depth > 1 {
+		if p.slices = v.depth; all == nil && v.depth > 1 {
 			p.Volume = &v.hash
 		}
 		one, err := use(p)

@@ -2,7 +2,6 @@ package survey
 
 import (
 	"fmt"
-	"io"
 	"path"
 	"regexp"
 	"slices"
@@ -12,23 +11,14 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
-const cropBoxes = "Boxes are not read, and the synthetic images will come without boxes: crop the objects into a folder for each class, and keep the crops of one person in one unit"
+const cropBoxes = "No boxes of these images were understood there, and the synthetic images will come without boxes: name the images as their files are called, and the columns of a table with --box-columns"
 
 var cocoKeys = regexp.MustCompile(`"(annotations|categories|licenses)"\s*:\s*\[|"bbox"\s*:|"images"\s*:\s*\[\s*\{[^{}]*"file_name"`)
 
 // findCOCO is the index of the first file that begins like COCO annotations, or -1.
 func findCOCO(t datadir.Dir, files []string) int {
 	return slices.IndexFunc(files, func(file string) bool {
-		if !strings.EqualFold(path.Ext(file), ".json") {
-			return false
-		}
-		f, err := t.Open(file)
-		if err != nil {
-			return false
-		}
-		defer f.Close()
-		head, _ := io.ReadAll(io.LimitReader(f, 1<<16)) // what cannot be read does not match
-		return cocoKeys.Match(head)
+		return strings.EqualFold(path.Ext(file), ".json") && cocoKeys.Match(head(t, file))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dploda/dploda/dataset/internal/annotation"
 	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
@@ -32,6 +33,11 @@ type Proposal struct {
 
 	Evidence Evidence // for Layout.Attributes
 
+	Annotations *annotation.Spec // without their kinds; nil: none were found
+	NameFiles   []string         // that may name the kinds
+
+	annotated  *pairing
+	boxTables  []string
 	given      Given
 	lacksLabel bool // its table has no column of the name given
 	isText     bool // its table is no workbook
@@ -42,6 +48,7 @@ type Given struct {
 	UnitFolder           int
 	UnitFile, UnitColumn string
 	Labels               Labels
+	Annotations          Annotations
 	Classes              bool // they are declared
 }
 
@@ -124,9 +131,12 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 		masks = sparingClasses(masks, t, p.Layout)
 	}
 	p.Layout.Ignore = slices.Concat(known.Ignore, masks, companionsOf(all))
-	if p.Layout.Paths == "" {
-		t.Ignore = p.Layout.Ignore
-		all = unignored(t, all)
+	if err := p.findAnnotations(t, all, masks, doubtful); err != nil {
+		return nil, err
+	}
+	doubtful = slices.DeleteFunc(doubtful, func(folder string) bool { return matchesPart(p.Layout.Ignore, folder) })
+	t.Ignore = p.Layout.Ignore
+	if all = unignored(t, all); p.Layout.Paths == "" && !p.proposeAnnotated(t, all) {
 		if err := proposeClasses(t, p, all); err != nil || p.Within != "" {
 			return p, err
 		}
@@ -144,10 +154,12 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 		}
 	}
 	p.nameUnused(t, unignored(t, all), known)
-	if masks = append(masks, slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) })...); len(masks) > 0 {
+	if masks = append(masks, slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) })...); len(masks) > 0 && p.Annotations == nil {
 		p.Remarks = append(p.Remarks, fmt.Sprintf("the masks in %s are set aside: the synthetic images will come without masks", layout.Joined(layout.Quoted(masks))))
 	}
-	p.mentionAnnotations(t)
+	if p.Annotations == nil {
+		p.mentionAnnotations(t)
+	}
 	p.Remarks = append(p.Remarks, withoutEffect(t, known)...)
 	return p, nil
 }
@@ -179,7 +191,7 @@ func proposeClasses(t datadir.Dir, p *Proposal, all []datadir.File) error {
 	if len(images) == 0 {
 		return fmt.Errorf("%s holds no images of a known kind: %s", t.Where, inventory(all))
 	}
-	s, tables := shapeOf(images), tablesOf(all)
+	s, tables := shapeOf(images), p.labelTables(tablesOf(all))
 	mounted, _ := t.FS.(archive.FS)
 	sharded := p.Layout.Archives == archive.Folders && mounted.Sharded
 	if s.depths[1] > 0 && s.deepest == 1 && (len(s.folders) > 1 || len(tables) == 0) && !s.generic() && !sharded && p.Layout.Table == (layout.Table{}) {
@@ -379,9 +391,9 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 	names := s.names()
 	boxes := besideEach(all)
 	switch {
-	case boxes != "":
+	case boxes != "" && p.Annotations == nil:
 		p.Layout.Paths = "**"
-		p.ask("each image has a file of notes, such as %s: likely boxes around objects, as detectors are trained on, or a caption. Neither is read, and the synthetic images will come without them. To train on whole images of one class, say --paths '**' (data.paths)", boxes)
+		p.ask("each image has a file of notes, such as %s: likely a caption, or boxes around objects in another format than YOLO's or VOC's. Neither is read, and the synthetic images will come without them. To train on whole images of one class, say --paths '**' (data.paths)", boxes)
 	case s.deepest == 0:
 		return looseImages(t, s, all, p.Layout.Split.Train)
 	case s.deepest == 1 && len(names) == 1: // one class, unless the files' names tell more

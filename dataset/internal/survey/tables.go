@@ -46,16 +46,17 @@ const maxTables = 100
 // tableSurvey looks for the table of labels in a folder.
 type tableSurvey struct {
 	datadir.Dir
-	known    layout.Layout
-	images   []datadir.File
-	tables   []string
-	hasTrain bool // a folder is called after training images
+	known     layout.Layout
+	images    []datadir.File
+	tables    []string
+	hasTrain  bool // a folder is called after training images
+	annotated bool // boxes are read
 }
 
 // proposeTable looks for a table beside the images that gives each a class, and says whether
 // there is one.
 func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []string) (found bool, err error) {
-	s := tableSurvey{Dir: t, known: p.Layout, tables: tables[:min(len(tables), maxTables)]}
+	s := tableSurvey{Dir: t, known: p.Layout, annotated: p.Annotations != nil, tables: tables[:min(len(tables), maxTables)]}
 	s.images = slices.DeleteFunc(slices.Clone(all), func(f datadir.File) bool { return !datadir.MayBeImage(f.Path) })
 	s.hasTrain = slices.ContainsFunc(s.folderNames(), layout.TrainFolder.MatchString)
 	if s.known.Table.Version = table.Version; len(s.known.Join) > 0 {
@@ -195,7 +196,9 @@ func (s tableSurvey) try(file string) (p *Proposal, note string) {
 				}
 			} else {
 				one.isText = facts.source.Sheets == nil
-				facts.mentionBoxes(one, s.known.Table.Label != "")
+				if !s.annotated {
+					facts.mentionBoxes(one, s.known.Table.Label != "")
+				}
 				p, sensible = cmp.Or(p, one), append(sensible, facts.spec.Sheet)
 			}
 		}

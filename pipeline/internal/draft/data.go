@@ -48,7 +48,7 @@ func (d *draft) readOff() string {
 		name    string
 		written bool
 	}{
-		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"join", y.Join != nil}, {"attributes", d.found.Attributes != nil}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
+		{"archives", y.Archives != ""}, {"split", y.Split.Train != ""}, {"table", y.Table.File != ""}, {"join", y.Join != nil}, {"attributes", d.found.Attributes != nil}, {"annotations", d.found.Annotations != nil}, {"paths", y.Paths != ""}, {"ignore", len(y.Ignore) > 0}, {"skip_dicom", len(y.SkipDICOM) > 0},
 	} {
 		if k.written {
 			keys = append(keys, k.name)
@@ -120,7 +120,11 @@ func (d *draft) findUnits(images []dataset.Traits) (err error) {
 // ask refuses what only the owner can decide. Names of classes become public: those of a
 // table may hold what is true of one person, or what somebody typed.
 func (d *draft) ask() error {
-	if questions := d.found.Questions; len(questions) > 0 {
+	questions := d.found.Questions
+	if a := d.found.Annotations; a != nil {
+		questions = slices.Concat(questions, a.Questions)
+	}
+	if len(questions) > 0 {
 		return terminal.Usage(fmt.Errorf("%s: %s", d.found.Folder, strings.Join(questions, "\n")))
 	}
 	if d.Public {
@@ -130,9 +134,11 @@ func (d *draft) ask() error {
 		return terminal.Usage(fmt.Errorf("%s has folders without images, which the config would name for all to read so that they are left out: %s. Move them away or, where anybody may know the name, say --ignore NAME",
 			d.found.Folder, strings.Join(names, ", ")))
 	}
-	questions := d.found.RareLabels(d.units, maxFew, d.unitName())
-	if q := d.askOfClasses(); q != "" {
-		questions = append(questions, q)
+	questions = d.found.RareLabels(d.units, maxFew, d.unitName())
+	for _, q := range []string{d.askOfClasses(), d.askOfKinds()} {
+		if q != "" {
+			questions = append(questions, q)
+		}
 	}
 	for _, q := range slices.Compact(d.undecided) {
 		questions = append(questions, fmt.Sprintf("settings are published without noise, and a few %ss decide %s", d.unitName(), q))
@@ -206,6 +212,9 @@ func (d *Draft) Owner() string {
 	}
 	if !d.Spec.Data.Public && f.HasClasses() {
 		fmt.Fprintf(&b, "  the names of the classes, which the config makes public: %s\n", strings.Join(f.Classes, ", "))
+	}
+	if a := f.Annotations; a != nil {
+		fmt.Fprintf(&b, "  the kinds of region%s: %s\n", map[bool]string{false: ", whose names the config makes public"}[d.Spec.Data.Public], a.Tally())
 	}
 	for i, s := range f.Sizes {
 		if i == maxListed {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
@@ -17,8 +18,14 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 
 // chooseSettings sets all that does not describe the images.
 func (d *draft) chooseSettings() error {
-	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
+	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes, Annotations: d.annotations()}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
 	r := d.run()
+	if d.found.Annotations != nil && (d.Method == methodLoDA || !guide.Fits(r)) {
+		if err := d.leaveOutAnnotations(); err != nil {
+			return err
+		}
+		return d.chooseSettings()
+	}
 	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
@@ -50,6 +57,9 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 	s := &d.settings
 	if s.Sample.Images = a.images; s.Guide != nil {
 		s.Mixture, s.Guide = new(*s.Mixture), new(*s.Guide)
+	}
+	if s.Regions != nil {
+		s.Regions = new(*s.Regions)
 	}
 	if a.encoder {
 		if err := d.addEncoder(a.encoderSteps); err != nil {

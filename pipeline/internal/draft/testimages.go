@@ -28,7 +28,7 @@ func (d *draft) useTestImages() error {
 	if declared {
 		most = room
 	}
-	if d.found.TestImages == 0 || spec.Data.Kind == config.KindFolder && !spec.Data.Split.HasTest() || !d.scoresTestUnits(most) {
+	if a := d.found.Annotations; d.found.TestImages == 0 || a != nil && a.Unscored || spec.Data.Kind == config.KindFolder && !spec.Data.Split.HasTest() || !d.scoresTestUnits(most) {
 		if declared {
 			return terminal.Usage(errors.New("--score-on test needs labelled test images, and a run that is large enough for a score: leave the flag out"))
 		}

@@ -1,0 +1,247 @@
+package survey
+
+import (
+	"bytes"
+	"cmp"
+	"io"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dataset/internal/annotation"
+	"github.com/dploda/dploda/dataset/internal/codec"
+	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/dataset/internal/layout"
+	"github.com/dploda/dploda/dataset/internal/table"
+)
+
+// A pairing finds the places of one format's annotations.
+type pairing struct {
+	datadir.Dir
+	spec    annotation.Spec
+	images  []string
+	covered map[string]bool // the images that have an annotation
+	claimed map[string]bool // the files that hold these
+}
+
+const (
+	maxPlaces = 16
+	// Places are published, so each but the first must serve more images than one person is likely to have.
+	fewPlaced = 4
+)
+
+// located are the images that a place gives an annotation, and the files that hold these.
+func (p *pairing) located(place annotation.Place) (images, files []string) {
+	spec := p.spec
+	spec.Places = []annotation.Place{place}
+	r, err := annotation.NewReader(spec, p.Dir, codec.Slices{})
+	if err != nil {
+		return nil, nil
+	}
+	for _, image := range p.images {
+		if l, err := r.Locate(image); err == nil && !p.covered[image] {
+			images, files = append(images, image), append(files, l.Files...)
+		}
+	}
+	return images, files
+}
+
+func (p *pairing) add(place annotation.Place, images, files []string) {
+	if len(images) == 0 {
+		return
+	}
+	p.spec.Places = append(p.spec.Places, place)
+	for _, image := range images {
+		p.covered[image] = true
+	}
+	for _, file := range files {
+		p.claimed[file] = true
+	}
+}
+
+// A cut is a file's name in three parts, of which an image and its annotation share the middle.
+type cut struct{ file, before, name, after string }
+
+var (
+	maskPrefix  = regexp.MustCompile(`(?i)^(masks?|labels?|seg|segmentation|gt|annotation)[-_ ]?`)
+	imagePrefix = regexp.MustCompile(`(?i)^(images?|img|volume|frame|scan)[-_ ]?`)
+)
+
+// cutsOf are the likeliest first.
+func cutsOf(file string, isImage bool) []cut {
+	stem, prefix := annotation.Stem(path.Base(file)), maskPrefix
+	cuts := []cut{{file, "", stem, ""}}
+	last := strings.LastIndexAny(stem, "-_")
+	if m := maskFile.FindStringSubmatch(stem); m != nil && !isImage {
+		cuts = append(cuts, cut{file, "", m[1], m[2]})
+	} else if last > 0 && isImage {
+		cuts = append(cuts, cut{file, "", stem[:last], stem[last:last+1] + "*"})
+	}
+	if isImage {
+		prefix = imagePrefix
+	}
+	if before := prefix.FindString(stem); before != "" && before != stem {
+		cuts = append(cuts, cut{file, before, stem[len(before):], ""})
+	} else if before != "" && !isImage { // only its folder tells the image
+		cuts = append(cuts, cut{file, before, path.Dir(file) + "/", ""})
+	}
+	if isImage {
+		cuts = append(cuts, cut{file, "*", path.Dir(file) + "/", ""})
+	}
+	return cuts
+}
+
+// pairFiles derives a place from each file that no earlier place explains, and the image most like it.
+func (p *pairing) pairFiles(files []string) {
+	if len(files) == 0 {
+		return
+	}
+	byName := map[string][]cut{}
+	for _, image := range p.images {
+		for _, c := range cutsOf(image, true) {
+			byName[c.name] = append(byName[c.name], c)
+		}
+	}
+	tried := map[annotation.Place]bool{}
+	for _, file := range files {
+		if p.claimed[file] || len(tried) == 2*maxPlaces {
+			continue
+		}
+		for _, c := range cutsOf(file, false) {
+			if byName[c.name] == nil {
+				continue
+			}
+			image := slices.MaxFunc(byName[c.name], func(a, b cut) int {
+				return cmp.Or(kinship(a.file, file)-kinship(b.file, file), len(b.before+b.after)-len(a.before+a.after))
+			})
+			if place := placeOf(image, c); !tried[place] && len(p.spec.Places) < maxPlaces {
+				tried[place] = true
+				if images, files := p.located(place); len(images) > fewPlaced || p.spec.Places == nil {
+					p.add(place, images, files)
+				}
+			}
+			break
+		}
+	}
+}
+
+func foldersOf(file string) []string {
+	parts := strings.Split(file, "/")
+	return parts[:len(parts)-1]
+}
+
+// partOf is train, test or val if a path is called after one of these, and else "".
+func partOf(file string) string {
+	return strings.ToLower(partWord.FindString(file))
+}
+
+var partWord = regexp.MustCompile(`(?i)train|test|val`)
+
+// kinship counts the folders that two files have in common by name, and more if they are of one part.
+func kinship(a, b string) (n int) {
+	others := foldersOf(b)
+	for _, folder := range foldersOf(a) {
+		if slices.Contains(others, folder) {
+			n += 2
+		}
+	}
+	if partOf(path.Dir(a)) == partOf(b) {
+		n++
+	}
+	return n
+}
+
+// placeOf puts wildcards where the paths of an image and its annotation agree.
+func placeOf(image, note cut) annotation.Place {
+	from, to, head, tail := foldersOf(image.file), foldersOf(note.file), "", ""
+	for len(from) > 0 && len(to) > 0 && from[0] == to[0] {
+		from, to, head = from[1:], to[1:], head+"*/"
+	}
+	for len(from) > 0 && len(to) > 0 && from[len(from)-1] == to[len(to)-1] {
+		from, to, tail = from[:len(from)-1], to[:len(to)-1], "**/"
+	}
+	if len(from)+len(to) == 0 {
+		head = "**/"
+	}
+	for i, folder := range from {
+		if tail == "" && !isGeneric(folder) { // a class or a person, which the annotations' paths lack
+			from[i] = "*"
+		}
+	}
+	pattern := func(folders []string, c cut) string {
+		name := "NAME"
+		if strings.HasSuffix(c.name, "/") {
+			name = ""
+		}
+		return head + strings.Join(append(folders, ""), "/") + tail + c.before + name + c.after
+	}
+	return annotation.Place{Images: pattern(from, image), At: pattern(to, note)}
+}
+
+// isGeneric reports whether a folder is called after neither a class nor a person.
+func isGeneric(folder string) bool {
+	return layout.IsPart(folder) || collectionName.MatchString(folder) || imagesFolder.MatchString(folder) || slices.Contains([]string{nnUNetTrain, nnUNetTest, "default"}, folder)
+}
+
+// pairCollection gives a file that names images to those that lie nearest to it.
+func (p *pairing) pairCollection(file string) {
+	named, _ := p.located(annotation.Place{Images: "**", At: file})
+	if named == nil || len(p.spec.Places) == maxPlaces {
+		return
+	}
+	byKinship := map[int][]string{}
+	for _, image := range named {
+		n := kinship(image, file)
+		if partOf(file) == "" {
+			n /= 2
+		}
+		byKinship[n] = append(byKinship[n], image)
+	}
+	named = byKinship[slices.Max(slices.Collect(maps.Keys(byKinship)))]
+	own, place := foldersOf(file), annotation.Place{Images: path.Join(commonFolder(named), "**"), At: file}
+	if len(own) > 0 && strings.HasPrefix(place.Images, path.Dir(file)+"/") && slices.ContainsFunc(own, func(f string) bool { return !isGeneric(f) }) {
+		above := strings.Repeat("*/", len(own)) // they may be called after people
+		place = annotation.Place{Images: above + "**", At: above + path.Base(file)}
+		named, files := p.located(place)
+		p.add(place, named, files)
+		return
+	}
+	p.add(place, named, []string{file})
+}
+
+// commonFolder is the deepest one that holds all of some files.
+func commonFolder(files []string) string {
+	common := path.Dir(files[0])
+	for _, file := range files {
+		for common != "." && !strings.HasPrefix(file, common+"/") {
+			common = path.Dir(common)
+		}
+	}
+	return common
+}
+
+// head is the beginning of a text, without the zeros of UTF-16; nil if it cannot be read.
+func head(t datadir.Dir, file string) []byte {
+	f, err := t.Open(file)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	content, _ := io.ReadAll(io.LimitReader(f, 1<<16)) // what cannot be read does not match
+	return bytes.ReplaceAll(content, []byte{0}, nil)
+}
+
+// columnsOf are those of a table; nil if it is none.
+func columnsOf(t datadir.Dir, file string) []string {
+	f, err := t.Open(file)
+	if err != nil {
+		return nil
+	}
+	defer f.Close()
+	if rows, err := table.Read(f, table.Format{Name: file}); err == nil {
+		return rows.Columns
+	}
+	return nil
+}

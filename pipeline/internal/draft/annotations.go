@@ -1,0 +1,59 @@
+package draft
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+)
+
+// annotations is data.annotations; nil if there are none, or if a question on them is open.
+func (d *draft) annotations() *config.Annotations {
+	found := d.found.Annotations
+	if found == nil || found.Kinds == nil {
+		return nil
+	}
+	a := &config.Annotations{Format: found.Format, Kinds: found.Kinds, Values: found.Values, Boxes: found.Boxes,
+		Missing: found.Missing, ByName: found.ByName, Unturned: found.Unturned, Columns: config.BoxColumns(found.Columns)}
+	for _, p := range found.Places {
+		a.Places = append(a.Places, config.AnnotationPlace(p))
+	}
+	return a
+}
+
+// leaveOutAnnotations is for a method that draws none.
+func (d *draft) leaveOutAnnotations() error {
+	why := "this base draws latents, or there are too many classes"
+	if d.Method == methodLoDA {
+		why = "--method loda draws none"
+	}
+	if d.Known.Annotations.Asked() {
+		return terminal.Usage(errors.New("the flags for masks and boxes cannot apply, since " + why + ": leave out one or the other"))
+	}
+	d.notes = append(d.notes, fmt.Sprintf("%s are set aside, since %s: the synthetic images will come without masks or boxes", d.found.Annotations.Line(), why))
+	d.found = new(*d.found)
+	d.found.Annotations = nil
+	return nil
+}
+
+// askOfKinds returns a question about names of kinds that may identify people, or "".
+func (d *draft) askOfKinds() string {
+	a := d.found.Annotations
+	if a == nil || d.Known.Annotations.Kinds != nil || len(a.Kinds) == 1 && a.Kinds[0] == dataset.UnnamedKind {
+		return ""
+	}
+	var odd []string
+	for kind, n := range a.UnitsOfKinds(d.units) {
+		if n <= maxFew || len(a.Kinds[kind]) > longClass {
+			odd = append(odd, fmt.Sprintf("%q (%s)", a.Kinds[kind], terminal.Count(n, d.unitName())))
+		}
+	}
+	if odd == nil {
+		return ""
+	}
+	return fmt.Sprintf("the kinds of region are published, and these are rare or long, so they may tell of one person: %s. Name each kind that anybody may know with --kind NAME; the others count as background. All are: %s",
+		strings.Join(odd, ", "), strings.Join(a.Kinds, ", "))
+}
