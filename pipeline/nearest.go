@@ -66,7 +66,9 @@ func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, sam
 	if err != nil {
 		return nil, err
 	}
-	isPage := func(there []byte) bool { return bytes.Contains(there, []byte(", synthetic beside real images</title>")) }
+	isPage := func(there []byte) bool {
+		return bytes.Contains(there, []byte(", synthetic beside real images</title>"))
+	}
 	n := &Nearest{nearestNotice, disk.Vacant(filepath.Join(opts.Out, "private", "nearest"), ".html", isPage), comparison}
 	if err := disk.MakePrivate(filepath.Dir(n.Page)); err != nil { // a fetched run has none
 		return nil, err
