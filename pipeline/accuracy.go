@@ -35,13 +35,20 @@ type Accuracy struct {
 	MajorityAccuracy float64 `json:"majority_accuracy"`
 	// Labels is there in a run with several. If none of them is a class, Scores is nil and there is no accuracy.
 	Labels *results.Labels `json:"labels,omitempty"` // a pointer keeps the type comparable
+	// Segmentation is there in a run with masks or boxes. With a single class, Scores is nil.
+	Segmentation *results.Segmentation `json:"segmentation,omitempty"`
 	*results.Scores
 }
 
 // MarshalJSON leaves the accuracies out where there is no class.
 func (a Accuracy) MarshalJSON() ([]byte, error) {
-	if a.Scores == nil && a.Labels != nil {
-		return json.Marshal(map[string]any{"notice": a.Notice, "tested_on": a.TestedOn, "labels": a.Labels})
+	if a.Scores == nil && (a.Labels != nil || a.Segmentation != nil) {
+		return json.Marshal(struct {
+			Labels       *results.Labels       `json:"labels,omitempty"`
+			Notice       string                `json:"notice"`
+			Segmentation *results.Segmentation `json:"segmentation,omitempty"`
+			TestedOn     string                `json:"tested_on"`
+		}{a.Labels, a.Notice, a.Segmentation, a.TestedOn})
 	}
 	type plain Accuracy
 	return json.Marshal(plain(a))
@@ -71,6 +78,11 @@ func ExactAccuracy(ctx context.Context, spec *config.RunSpec, opts RunOptions, o
 		rows := dataset.AttributesOf(images.Dataset)
 		labels, err = r.measureLabels(ctx, filepath.Join(opts.Out, "share"), images, func(i int) attributes.Row { return rows(images.IDs[i]) })
 		if err != nil {
+			return nil, err
+		}
+	}
+	if !r.Regions.Empty() {
+		if a.Segmentation, err = r.measureRegions(ctx, filepath.Join(opts.Out, "share"), images); err != nil {
 			return nil, err
 		}
 	}
@@ -193,6 +205,7 @@ func (r *run) openClassifier(ctx context.Context, path string) (task.Predictor, 
 func (a *Accuracy) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\nTested on %s.\n", a.Notice, a.TestedOn)
+	b.WriteString(a.Segmentation.Text())
 	var labels string
 	if a.Labels != nil {
 		labels = a.Labels.Text()

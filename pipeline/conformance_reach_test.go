@@ -22,7 +22,7 @@ import (
 )
 
 // privatePackages compute contributions. The devices have a conformance suite of their own.
-var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/labelprobe", "./internal/phase/...", "../internal/attributes", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
+var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/labelprobe", "./internal/segmenter", "./internal/phase/...", "../internal/attributes", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
 
 // libraries are all other packages of this module that the private ones may call. They know no phase, and have tests of their own.
 var libraries = []string{"dataset", "dp", "internal/config", "internal/device", "internal/format", "internal/numeric", "internal/process", "internal/safetensors", "internal/vit", "model"}

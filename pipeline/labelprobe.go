@@ -11,11 +11,6 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// classless reports that all of the run's labels are attributes.
-func (r *run) classless() bool { return len(r.Attributes) > 0 && len(r.Classes) == 1 }
-
-func (r *run) scoresClassifier() bool { return r.Scored() && !r.classless() }
-
 // fitLabelProbe learns the attributes, if there are any, from the synthetic images.
 func (r *run) fitLabelProbe(ctx context.Context, m *model) error {
 	if len(r.Attributes) == 0 {
@@ -27,18 +22,6 @@ func (r *run) fitLabelProbe(ctx context.Context, m *model) error {
 		return err
 	}
 	return r.folder.WriteFile("share/"+labelprobe.File, file)
-}
-
-// scoredModels are the parameters of the score.
-func (r *run) scoredModels() (classifier []byte, err error) {
-	if r.scoresClassifier() {
-		classifier, err = os.ReadFile(r.folder.Share(results.ClassifierFile))
-	}
-	if err != nil || len(r.Attributes) == 0 {
-		return classifier, err
-	}
-	probe, err := os.ReadFile(r.folder.Share(labelprobe.File))
-	return labelprobe.Prepend(probe, classifier), err
 }
 
 // measureLabels tests the probe of a share/ without noise.

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/dploda/dploda/coordinator"
@@ -13,9 +14,11 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/metrics"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
+	"github.com/dploda/dploda/pipeline/internal/segmenter"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/statedir"
@@ -254,10 +257,30 @@ const (
 	trainedFile     = "share/classifier.json"
 )
 
+// beyondClass reports that the images have attributes or regions.
+func (r *run) beyondClass() bool { return len(r.Attributes) > 0 || !r.Regions.Empty() }
+
+// classless reports that they have nothing else.
+func (r *run) classless() bool { return r.beyondClass() && len(r.Classes) == 1 }
+
+func (r *run) scoresClassifier() bool { return r.Scored() && !r.classless() }
+
+// scoredModels are the parameters of the score.
+func (r *run) scoredModels() (_ []byte, err error) {
+	read := func(wanted bool, name string) (file []byte) {
+		if wanted && err == nil {
+			file, err = os.ReadFile(r.folder.Share(name))
+		}
+		return file
+	}
+	m := phase.Models{Segmenter: read(!r.Regions.Empty(), segmenter.File), Probe: read(len(r.Attributes) > 0, labelprobe.File), Classifier: read(r.scoresClassifier(), results.ClassifierFile)}
+	return m.Parameters(), err
+}
+
 // heldOutStages take the phases that test the run's classifier on held-out units, if there are any.
-// A run with attributes keeps their probe in any case, so that the owner can test it.
+// A run with attributes or regions keeps its probe or segmenter in any case, so that the owner can test it.
 func (r *run) heldOutStages(ctx context.Context, m *model) error {
-	if m != nil && (r.Scored() || len(r.Attributes) > 0) {
+	if m != nil && (r.Scored() || r.beyondClass()) {
 		if err := r.once(ctx, stageClassifier, func(ctx context.Context) error { return r.classifierStage(ctx, m) }); err != nil {
 			return err
 		}
@@ -279,6 +302,9 @@ func (r *run) classifierStage(ctx context.Context, m *model) error {
 		return err
 	}
 	if err := r.fitLabelProbe(ctx, m); err != nil {
+		return err
+	}
+	if err := r.fitSegmenter(ctx, m); err != nil {
 		return err
 	}
 	if !r.scoresClassifier() {

@@ -55,6 +55,9 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 		if err := r.judgeLabels(ctx, rep); err != nil {
 			return nil, err
 		}
+		if err := r.judgeRegions(ctx, rep); err != nil {
+			return nil, err
+		}
 	}
 	done()
 	r.obs.Stage("write the report")

@@ -49,6 +49,8 @@ func (r *Report) advice(runDir string) string {
 	switch s := r.Score; {
 	case r.Unmeasured(), s != nil && s.Accuracy == nil && !s.Balanced():
 		return ownerCanMeasure
+	case s == nil && r.Segmentation != nil && r.Segmentation.Dice == nil:
+		return ownerCanMeasure
 	case s == nil:
 		return ""
 	case !s.poor() || s.inconclusive():
@@ -109,5 +111,5 @@ func (r *Report) retrainingTime(c *Classifier) string {
 
 // Unmeasured reports that the run has no accuracy on real images, noisy or exact.
 func (r *Report) Unmeasured() bool {
-	return r.Score == nil && r.ClassifierAccuracy == nil && !r.Labels.Measured()
+	return r.Score == nil && r.ClassifierAccuracy == nil && !r.Labels.Measured() && r.Segmentation == nil
 }

@@ -18,7 +18,7 @@ func TestTheScoreComesFirstWithChanceAndAdvice(t *testing.T) {
 
 func TestAccuracyOnSyntheticImagesIsNoResult(t *testing.T) {
 	r, s := hostileReport(t, false)
-	r.Score, r.Labels = nil, nil
+	r.Score, r.Labels, r.Segmentation = nil, nil, nil
 	page, err := r.HTML(s, nil)
 	if err != nil {
 		t.Fatal(err)

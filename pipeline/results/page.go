@@ -145,6 +145,8 @@ func (p page) Classless() bool { return len(p.Labels) > 0 && !p.Labels.HasClass(
 // Usefulness is the headline figure in a few words.
 func (p page) Usefulness() string {
 	switch s := p.Score; {
+	case p.Segmentation != nil && p.Segmentation.Dice != nil:
+		return fmt.Sprintf("Dice %v on real images", p.Segmentation.Dice)
 	case s != nil && s.Balanced():
 		return percent(*s.ByClass.BalancedAccuracy) + " balanced accuracy on real images"
 	case s != nil && s.Accuracy != nil:

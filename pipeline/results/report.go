@@ -38,6 +38,8 @@ type Report struct {
 	Score *Score `json:"score,omitempty"`
 	// Labels is there in a run with several labels an image.
 	Labels Labels `json:"labels,omitempty"`
+	// Segmentation is there where a run with masks or boxes was tested on real ones.
+	Segmentation *Segmentation `json:"segmentation,omitempty"`
 
 	// EndedShort lists the phases that released fewer steps than planned.
 	EndedShort []ShortPhase `json:"ended_short,omitempty"`
@@ -259,6 +261,7 @@ func (r *Report) SharedSummary(runDir string) string {
 	} else {
 		fmt.Fprintf(&b, "%s: %s\n  %s\n", r.Name, r.Failure.Headline(), r.Failure.Advice())
 	}
+	b.WriteString(r.Segmentation.Text())
 	r.summariseScore(line)
 	if advice := r.advice(runDir); advice != "" {
 		fmt.Fprintf(&b, "  %s\n", advice)

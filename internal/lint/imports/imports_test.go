@@ -130,8 +130,9 @@ var layers = map[string][]string{
 	},
 	"pipeline/internal/statistics": {"pipeline/internal/sampler", "model", "internal"},                                                                                                                                  // of one image; no units, no sums
 	"pipeline/internal/labelprobe": {"pipeline/internal/phase", "pipeline/results", "model/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
+	"pipeline/internal/segmenter":  {"pipeline/internal/phase", "pipeline/results", "model/batch", "model/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},         // nor here
 	"pipeline/internal/method": {
-		"pipeline/internal/labelprobe",
+		"pipeline/internal/labelprobe", "pipeline/internal/segmenter",
 		"pipeline/internal/phase", "pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},

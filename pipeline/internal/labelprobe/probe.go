@@ -3,10 +3,7 @@
 package labelprobe
 
 import (
-	"encoding/binary"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device"
@@ -96,21 +93,4 @@ func (s Spec) Open(file []byte) (*Probe, error) {
 		copy(t.Data, stored[t.Name])
 	}
 	return p, nil
-}
-
-// Prepend joins the files of a probe and a classifier, which may be empty, as the parameters of a score.
-func Prepend(probe, classifier []byte) []byte {
-	return slices.Concat(binary.LittleEndian.AppendUint32(nil, uint32(len(probe))), probe, classifier)
-}
-
-// Cut opens the probe of what Prepend returned.
-func (s Spec) Cut(parameters []byte) (p *Probe, classifier []byte, err error) {
-	var size uint32
-	n, err := binary.Decode(parameters, binary.LittleEndian, &size)
-	rest := parameters[n:]
-	if err != nil || int64(size) > int64(len(rest)) {
-		return nil, nil, errors.New("the parameters of the score are cut off")
-	}
-	p, err = s.Open(rest[:size])
-	return p, rest[size:], err
 }

@@ -63,10 +63,8 @@ func fitted(t testing.TB, n int) *Probe {
 	images, row := collection(t, n, true)
 	file, err := spec.Fit(t.Context(), images, row)
 	must(t, err)
-	p, rest, err := spec.Cut(Prepend(file, []byte("rest")))
-	if must(t, err); string(rest) != "rest" {
-		t.Fatalf("the classifier's file is %q", rest)
-	}
+	p, err := spec.Open(file)
+	must(t, err)
 	return p
 }
 
@@ -155,17 +153,17 @@ func TestNoiseRarelyGivesAFalseVerdict(t *testing.T) {
 	}
 }
 
-func FuzzCut(f *testing.F) {
+func FuzzOpen(f *testing.F) {
 	small := Spec{Schema: spec.Schema[1:2], Classes: 1, Shape: spec.Shape}
 	for _, s := range []Spec{small, spec} {
 		file, err := safetensors.Encode(s.empty().tensors(), map[string]string{"format": format})
 		must(f, err)
-		for _, n := range []int{2, 30, len(file) + 4} {
-			f.Add(Prepend(file, nil)[:n])
+		for _, n := range []int{2, 30, len(file)} {
+			f.Add(file[:n])
 		}
 	}
-	f.Fuzz(func(t *testing.T, parameters []byte) {
-		if p, _, err := small.Cut(parameters); err == nil {
+	f.Fuzz(func(t *testing.T, file []byte) {
+		if p, err := small.Open(file); err == nil {
 			p.Add(make([]float32, p.Dim()), 1, make([]uint8, p.Shape.Len()), 0, attributes.Row{1})
 		}
 	})

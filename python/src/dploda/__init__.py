@@ -3,13 +3,13 @@
 from dploda import program
 from dploda.cluster import Cluster
 from dploda.program import Error, Interrupted, command
-from dploda.results import Budget, LabelScore, Plan, Preview, Score
+from dploda.results import Budget, DiceScore, LabelScore, Plan, Preview, Score
 from dploda.sampler import Samples
 from dploda.share import Dataset, Share, run
 from dploda.synthesizer import Synthesizer
 
 __all__ = [
-    "Budget", "Cluster", "Dataset", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer",
+    "Budget", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer",
     "command", "run",
 ]
 

@@ -51,6 +51,8 @@ def report_rows(report: dict[str, Any]) -> dict[str, str]:
     if report.get("ended_short"):
         rows["ended early"] = ", ".join(f"{p['phase']} after {p['steps']} of {p['steps_planned']} steps" for p in report["ended_short"])
     score = Score.from_report(report)
+    if score and (d := score.segmentation):
+        rows["Dice on real images"] = d.verdict if d.dice is None else f"{d.dice:.2f} ± {d.error:.2f}: {d.verdict}"
     rows |= score_rows(score)
     for name, label in (score.labels if score else {}).items():
         rows[f"label {name}"] = label.verdict + ("" if label.auc is None else f"; AUC {label.auc:.2f} ± {label.error:.2f}")
@@ -59,7 +61,7 @@ def report_rows(report: dict[str, Any]) -> dict[str, str]:
 
 def score_rows(score: Score | None) -> dict[str, str]:
     title = "accuracy on real images"
-    if score and score.labels and score.accuracy is None:
+    if score and (score.labels or score.segmentation) and not score.recall and score.accuracy is None:
         return {}
     if score is None or score.accuracy is None:
         return {title: "not measured" if score is None else "too few were held out to measure it"}

@@ -79,6 +79,23 @@ class LabelScore:
 
 
 @dataclass(frozen=True)
+class DiceScore:
+    """How a segmenter that learned from the synthetic pairs does on real ones. None stands for a figure that the noise hides."""
+
+    verdict: str  # "better than a fixed mask", "hardly better than a fixed mask, or worse" or "too few held-out units to tell"
+    dice: float | None = None
+    error: float | None = None  # of dice
+    dice_of_fixed_mask: float | None = None
+    kinds: dict[str, float | None] = field(default_factory=dict)  # the Dice of each, if there are several
+
+    @classmethod
+    def from_json(cls, part: dict[str, Any]) -> "DiceScore":
+        dice = part.get("dice", {})
+        return cls(part["verdict"], dice.get("value"), dice.get("error"), part.get("dice_of_fixed_mask", {}).get("value"),
+                   {kind["name"]: kind.get("dice", {}).get("value") for kind in part.get("kinds", [])})
+
+
+@dataclass(frozen=True)
 class Score:
     """How the run's classifier does on held-out real images. None stands for a figure that the noise hides."""
 
@@ -88,14 +105,16 @@ class Score:
     majority_accuracy: float | None = None  # of always answering the largest class
     recall: dict[str, float | None] = field(default_factory=dict)
     labels: dict[str, LabelScore] = field(default_factory=dict)  # of a run with several; without a class it has no accuracy
+    segmentation: DiceScore | None = None  # of a run with masks or boxes
 
     @classmethod
     def from_report(cls, report: dict[str, Any]) -> "Score | None":
         labels = {row["name"]: LabelScore.from_json(row) for row in report.get("labels", [])}
+        dice = DiceScore.from_json(report["segmentation"]) if "segmentation" in report else None
         if "score" not in report:
-            measured = "classifier_accuracy" in report or any(label.verdict != "not measured" for label in labels.values())
-            return cls(report.get("classifier_accuracy"), labels=labels) if measured else None
+            measured = "classifier_accuracy" in report or dice or any(label.verdict != "not measured" for label in labels.values())
+            return cls(report.get("classifier_accuracy"), labels=labels, segmentation=dice) if measured else None
         score = report["score"]
         by_class = score.get("by_class", {})
         return cls(score.get("accuracy"), score.get("error"), by_class.get("balanced_accuracy"), by_class.get("majority_accuracy"),
-                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])}, labels)
+                   {c["name"]: c.get("recall") for c in by_class.get("classes", [])}, labels, dice)

@@ -9,41 +9,74 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/segmenter"
 )
 
-// auditedLabels is the score of as many labels as an image may have.
-func auditedLabels(name string, trainer phase.Method, hasClass bool) phase.Method {
-	return phase.Method{Attack: audit.Attack{Name: name, Design: audit.OneByOne}, Audit: func(r *phase.Run, steps int) error {
+// A variant is a score of so many classes, attributes and kinds of region.
+type variant struct {
+	name                   string
+	classes, labels, kinds int
+}
+
+func (v variant) of(trainer phase.Method) phase.Method {
+	return phase.Method{Attack: audit.Attack{Name: v.name, Design: audit.OneByOne}, Audit: func(r *phase.Run, steps int) error {
 		r.Classes = r.Classes[:2]
 		if err := audited(r, steps, trainer); err != nil {
 			return err
 		}
-		if !hasClass {
-			r.Classes = r.Classes[:1]
+		r.Classes, r.Regions.Kinds = r.Classes[:v.classes], slices.Repeat([]string{"kind"}, v.kinds)
+		if v.labels > 0 {
+			r.Attributes = slices.Repeat(attributes.Schema{{Values: []string{"0", "1"}}}, v.labels)
+			r.Attributes[0].Values = []string{"a", "b", "c"}
 		}
-		r.Attributes = slices.Repeat(attributes.Schema{{Values: []string{"0", "1"}}}, attributes.MaxLabels-1)
-		r.Attributes[0].Values = []string{"a", "b", "c"}
 		p, err := newPhase(r)
-		r.Phases[len(r.Phases)-1] = &withProbe{p, sync.OnceValues(func() ([]byte, error) { return randomProbe(r) })}
+		r.Phases[len(r.Phases)-1] = &withModels{p, sync.OnceValues(func() (phase.Models, error) { return randomModels(r) })}
 		return err
 	}}
 }
 
-// withProbe brings its own probe, since an audit draws no images.
-type withProbe struct {
+// withModels brings its own probe and segmenter, since an audit draws no images.
+type withModels struct {
 	phase.Phase
-	file func() ([]byte, error)
+	models func() (phase.Models, error)
 }
 
-func (p *withProbe) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	probe, err := p.file()
+func (p *withModels) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
+	models, err := p.models()
 	if err != nil {
 		return nil, err
 	}
-	return p.Phase.Learner(m, &phase.Coordinator{Classifier: labelprobe.Prepend(probe, c.Classifier)})
+	models.Classifier = c.Classifier
+	return p.Phase.Learner(m, &phase.Coordinator{Classifier: models.Parameters()})
+}
+
+func randomModels(r *phase.Run) (m phase.Models, err error) {
+	if len(r.Attributes) > 0 {
+		m.Probe, err = randomProbe(r)
+	}
+	if !r.Regions.Empty() && err == nil {
+		m.Segmenter, err = randomSegmenter(r)
+	}
+	return m, err
+}
+
+// randomSegmenter learns from one black image with a stripe of each kind, so that it finds regions in any other.
+func randomSegmenter(r *phase.Run) ([]byte, error) {
+	const copies = 4
+	spec := segmenter.For(r)
+	images, err := dataset.NewMemory(spec.Shape.C, spec.Shape.H, spec.Shape.W, r.Classes, make([]uint8, copies*spec.Shape.Len()), make([]uint16, copies))
+	if err != nil {
+		return nil, err
+	}
+	mask := make([]uint8, spec.Shape.H*spec.Shape.W)
+	for i := range mask {
+		mask[i] = uint8(i * (1 + len(spec.Kinds)) / len(mask))
+	}
+	return spec.Fit(context.Background(), images, func(int) regions.Annotation { return regions.Annotation{Mask: mask} })
 }
 
 // randomProbe learns rare findings from the brightness of noise, so the canaries' rows are far longer than it expects.

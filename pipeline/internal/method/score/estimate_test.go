@@ -74,7 +74,7 @@ func TestACountOfAnEarlierReleaseIsUnwrapped(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l := &learner{mechanism: m, noised: make([]int32, m.Dim)}
+	l := &learner{mechanism: m, run: runOf(300, 2, 0, 1), noised: make([]int32, m.Dim)}
 	if s := l.score(); s != nil {
 		t.Errorf("before its release the score is %+v", s)
 	}

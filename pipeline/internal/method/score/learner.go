@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/segmenter"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
@@ -17,15 +18,14 @@ import (
 // their parameters by the state's hash.
 type learner struct {
 	mechanism  plan.Mechanism
-	classes    []string
-	classifier []byte            // after the probe, if there are attributes
+	run        *phase.Run
+	classifier []byte            // with the other phase.Models
 	hash       [sha256.Size]byte // of the classifier
 	noised     []int32           // [step][coordinate]; zero until it is released
-	labels     labelprobe.Spec
 }
 
 func (p *score) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	return &learner{mechanism: m, classes: p.run.Classes, classifier: c.Classifier, hash: sha256.Sum256(c.Classifier), noised: make([]int32, m.Steps*m.Dim), labels: labelprobe.For(p.run)}, nil
+	return &learner{mechanism: m, run: p.run, classifier: c.Classifier, hash: sha256.Sum256(c.Classifier), noised: make([]int32, m.Steps*m.Dim)}, nil
 }
 
 func (l *learner) Apply(step uint64, noised []int32) error {
@@ -53,20 +53,44 @@ func (l *learner) UnmarshalState(state []byte) error {
 }
 
 func (l *learner) Save(out *phase.Output) error {
-	if len(l.labels.Schema) > 0 {
-		probe, _, err := l.labels.Cut(l.classifier)
+	if len(l.run.Attributes) > 0 {
+		rows, err := l.labels()
 		if err != nil {
 			return err
-		}
-		var rows results.Labels
-		if _, histograms, sigma := l.released(); histograms != nil {
-			rows = probe.Estimate(histograms, labelsNorm, sigma)
 		}
 		if err := out.Folder.WriteJSON(labelsFile, rows); err != nil {
 			return err
 		}
 	}
+	if !l.run.Regions.Empty() {
+		if err := out.Folder.WriteJSON(regionsFile, l.segmentation()); err != nil {
+			return err
+		}
+	}
 	return out.Folder.WriteJSON(file, l.score())
+}
+
+// labels is nil without a release.
+func (l *learner) labels() (results.Labels, error) {
+	models, err := l.run.ModelsOf(l.classifier)
+	if err != nil {
+		return nil, err
+	}
+	probe, err := labelprobe.For(l.run).Open(models.Probe)
+	_, extension, sigma := l.released()
+	if err != nil || extension == nil {
+		return nil, err
+	}
+	return probe.Estimate(extension[:probe.Dim()], labelsNorm, sigma), nil
+}
+
+// segmentation is nil without a release.
+func (l *learner) segmentation() *results.Segmentation {
+	_, extension, sigma := l.released()
+	if extension == nil {
+		return nil
+	}
+	return segmenter.For(l.run).Estimate(extension[labelprobe.For(l.run).Dim():], sigma)
 }
 
 // score is nil without a release, or without a class.
@@ -75,16 +99,16 @@ func (l *learner) score() *results.Score {
 	if len(counts) == 0 {
 		return nil
 	}
-	s := estimate(counts, sigma, l.classes)
+	s := estimate(counts, sigma, l.run.Classes)
 	if l.mechanism.Parallel {
 		addSampling(s)
 	}
 	return s
 }
 
-// released is the mean of the releases, in the parts of the class and of the attributes, and its noise. Both parts are nil if
+// released is the mean of the releases, in the parts of the class and of all else, and its noise. Both parts are nil if
 // the phase ended before its first release.
-func (l *learner) released() (counts, histograms []float64, sigma float64) {
+func (l *learner) released() (counts, extension []float64, sigma float64) {
 	releases := slices.DeleteFunc(slices.Collect(slices.Chunk(l.noised, l.mechanism.Dim)), func(noised []int32) bool {
 		return !slices.ContainsFunc(noised, func(v int32) bool { return v != 0 })
 	})
@@ -101,6 +125,6 @@ func (l *learner) released() (counts, histograms []float64, sigma float64) {
 			mean[i] += float64(count) * l.mechanism.GridUnit() / steps
 		}
 	}
-	n := len(mean) - l.labels.Dim()
+	n := len(mean) - extensionDim(l.run)
 	return mean[:n], mean[n:], phase.Sigma(l.mechanism) / math.Sqrt(steps)
 }

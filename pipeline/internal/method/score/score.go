@@ -1,20 +1,22 @@
 // Package score is the phase that releases noisy counts, by class, of the held-out units that the
-// run's classifier gets right and wrong. With several labels, the same release has the histograms of package labelprobe.
+// run's classifier gets right and wrong. With several labels, the same release has the histograms of package labelprobe,
+// and with masks or boxes the overlaps of package segmenter.
 package score
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/pipeline/internal/labelprobe"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
@@ -23,8 +25,10 @@ import (
 // AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
 func AuditedOn(trainer phase.Method) phase.Method {
 	return phase.Method{New: newPhase, Fixed: inSequenceEpsilon, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
-		Audit:    func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
-		Variants: []phase.Method{auditedLabels("score of several labels", trainer, true), auditedLabels("score of labels without a class", trainer, false)}}
+		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
+		Variants: []phase.Method{
+			variant{"score of several labels", 2, attributes.MaxLabels - 1, 0}.of(trainer), variant{"score of labels without a class", 1, attributes.MaxLabels - 1, 0}.of(trainer),
+		}}
 }
 
 // file keeps the count for the report.
@@ -37,7 +41,7 @@ type score struct {
 	phase.Info
 	network  classifier.Spec
 	run      *phase.Run
-	classDim int // the coordinates before those of the attributes
+	classDim int // the coordinates before those of the attributes and regions
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
@@ -61,7 +65,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	// The number of test images is not declared. That of the training images bounds it.
 	m, err := plan.New(plan.Spec{
 		Phase: domain.PhaseScore, SampleRate: 1, Nominal: cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize), NoiseMultiplier: z,
-		ClipNorm: norm, Dim: classDim + labelprobe.For(r).Dim(), Steps: b.steps, Reserve: phase.SmallReserve,
+		ClipNorm: norm, Dim: classDim + extensionDim(r), Steps: b.steps, Reserve: phase.SmallReserve,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("score: %w", err)
@@ -81,8 +85,11 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 
 func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	counts := &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Opener: p.run.Opener, Device: w.Device, Threads: w.Threads}
-	if len(p.run.Attributes) > 0 {
-		return p.withLabels(counts, w), nil
+	if !p.run.Regions.Empty() && w.Annotation == nil {
+		return nil, errors.New("the images to be scored have no masks or boxes")
+	}
+	if extensionDim(p.run) > 0 {
+		return p.extend(counts, w), nil
 	}
 	return counts, nil
 }
@@ -98,6 +105,9 @@ func (p *score) Forecast() (f phase.Forecast) {
 	}
 	if len(p.run.Attributes) > 0 {
 		f.Notes = append(f.Notes, labelsNote(p.run))
+	}
+	if !p.run.Regions.Empty() {
+		f.Notes = append(f.Notes, regionsNote(p.run))
 	}
 	return f
 }
@@ -127,6 +137,11 @@ func (p *score) Report(_ context.Context, o *phase.Outcome) error {
 			return err
 		}
 	}
+	if !p.run.Regions.Empty() {
+		if err := o.Folder.ReadJSON(regionsFile, &o.Report.Segmentation); err != nil {
+			return err
+		}
+	}
 	if err := o.Folder.ReadJSON(file, &o.Report.Score); err != nil || o.Report.Score == nil {
 		return err
 	}
@@ -135,7 +150,7 @@ func (p *score) Report(_ context.Context, o *phase.Outcome) error {
 }
 
 func unused(r *phase.Run) string {
-	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && len(r.Attributes) == 0 {
+	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && extensionDim(r) == 0 {
 		return ""
 	}
 	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which needs about 850 %s or more; "+
