@@ -32,6 +32,7 @@ class Cell:
     method: str  # "default", "encoder", a direct.kind, or "real" for real images without privacy
     epsilon: float = 0
     sizes: tuple[int, ...] = ()  # the numbers of images that the classifier learns from in turn
+    runs: int = 1  # the record has their mean
 
 
 def cells() -> Iterator[tuple[str, Cell]]:
@@ -43,7 +44,7 @@ def cells() -> Iterator[tuple[str, Cell]]:
     for collection, epsilon in itertools.product(("mnist", "mnist-tenth", "cifar10", "cifar10-tenth"), (10, 1)):
         stem = f"{collection}-epsilon{epsilon}"
         sizes = {"mnist-epsilon10": curve, "mnist-epsilon1": curve[2:], "cifar10-epsilon10": curve}.get(stem, (FEW,))
-        yield f"{stem}-default", Cell(collection, "default", epsilon, sizes)
+        yield f"{stem}-default", Cell(collection, "default", epsilon, sizes, runs=3 if stem == "cifar10-tenth-epsilon1" else 1)
         yield f"{stem}-guide", Cell(collection, "guide", epsilon)
         if collection.startswith("cifar10"):  # MNIST's are cells of examples/compare-mnist.yaml
             yield f"{stem}-cnn", Cell(collection, "cnn", epsilon)
@@ -83,6 +84,21 @@ def direct(program: str, cell: Cell, data: pathlib.Path, names: list[str], folde
     return {"finetune": config["finetune"], **{key: report[key] for key in ("epsilon_spent", "classifier_accuracy")}}
 
 
+def generated(program: str, cell: Cell, data: pathlib.Path, side: int, folder: pathlib.Path) -> dict[str, Any]:
+    row = suite.Row(cell.collection, "", max(cell.sizes), cell.epsilon, ("--hours", "1") * (cell.method == "encoder"))
+    settings = suite.run(program, row, data, folder)
+    (x, y, _), names = judge.synthetic(folder / "run/share", side, row.images)
+    report = json.loads((folder / "run/share/report.json").read_text())
+    return {**settings, "method": suite.method(folder), "epsilon_spent": report["epsilon_spent"], **accuracies(cell, x, y, data, names)}
+
+
+def mean(runs: list[dict[str, Any]]) -> dict[str, Any]:
+    if len(runs) == 1:
+        return runs[0]
+    each = [run["from_scratch"] for run in runs]
+    return runs[0] | {"from_scratch": {n: round(sum(run[n] for run in each) / len(each), 4) for n in each[0]}, "runs": each}
+
+
 def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
     cell = CELLS[name]
     data, side = collections / cell.collection, SHAPES[cell.collection.removesuffix("-tenth")][1]
@@ -91,11 +107,7 @@ def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.
         return accuracies(cell, *judge.real(data / "train", names, max(cell.sizes), side)[:2], data, names)
     if not cell.sizes:
         return direct(program, cell, data, names, folder)
-    row = suite.Row(cell.collection, name, max(cell.sizes), cell.epsilon, ("--hours", "1") * (cell.method == "encoder"))
-    settings = suite.run(program, row, data, folder)
-    (x, y, _), names = judge.synthetic(folder / "run/share", side, row.images)
-    report = json.loads((folder / "run/share/report.json").read_text())
-    return {**settings, "method": suite.method(folder), "epsilon_spent": report["epsilon_spent"], **accuracies(cell, x, y, data, names)}
+    return mean([generated(program, cell, data, side, folder / f"repeat-{i}" if i else folder) for i in range(cell.runs)])
 
 
 if __name__ == "__main__":
