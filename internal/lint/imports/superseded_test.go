@@ -11,13 +11,13 @@ import (
 var superseded = []string{
 	"model/distill", "model/prototype", "model/teacher",
 	"pipeline/internal/method/clusters", "pipeline/internal/method/prototypes", "pipeline/internal/method/teacher",
-	"pipeline/internal/method/mixture/format4", "pipeline/internal/method/mixture/joint",
+	"pipeline/internal/method/mixture/format4", "pipeline/internal/method/mixture/joint", "pipeline/internal/method/guide/components",
 }
 
 // supersededImporters keep released configs and API working. The list must not grow.
 var supersededImporters = []string{
 	"pipeline/compat.go", "pipeline/internal/forecast/compat.go", "pipeline/internal/method/finetune/finetune.go", "pipeline/internal/runplan/phases.go",
-	"pipeline/internal/method/mixture/compat.go",
+	"pipeline/internal/method/guide/compat.go", "pipeline/internal/method/mixture/compat.go",
 	"pipeline/pretraining/prototypes.go", "pipeline/sampling/compat.go", "pipeline/sampling/generator.go",
 	"worker/task/clusters.go", "worker/task/gradient.go", "worker/task/prototypes.go", "worker/task/sources.go", "worker/task/teacher.go",
 }

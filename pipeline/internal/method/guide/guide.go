@@ -22,12 +22,7 @@ import (
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited(config.Format, false, 0), Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: []phase.Method{
-	{Audit: audited(config.LayoutFormat, false, 2), Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
-	{Audit: audited(config.TokenFormat, true, 0), Attack: audit.Attack{Name: name + "-tokens", Design: audit.EveryStage}},
-	// The tiny encoder has too few features to tell many canaries apart in one sum.
-	{Audit: audited(config.LayoutFormat, true, 2), Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
-}}
+var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited(config.Format, false, 0), Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: earlierVariants}
 
 type guide struct {
 	phase.Info
@@ -41,8 +36,6 @@ type guide struct {
 }
 
 const (
-	// maxBatch units are in a step: more would add time and little else.
-	maxBatch = 16_000
 	// descentShare of the steps after the centring train the classifier.
 	descentShare = 0.35
 	// maxClasses bounds a sum, which has about 7,000 values for each.
@@ -74,17 +67,18 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 
 func (p *guide) calibrate() error {
 	r := p.run
-	epsilon := r.Spec.Guide.Share * r.Spec.Privacy.Epsilon
-	if p.settings.additive {
+	epsilon, batch := r.Spec.Guide.Share*r.Spec.Privacy.Epsilon, phase.UsualBatch
+	if p.settings.piloted {
 		var err error
 		if epsilon, err = r.ShareEpsilon(r.Spec.Guide.Share); err != nil {
 			return fmt.Errorf("%s: calibrate the noise: %w", name, err)
 		}
+		batch = r.BatchFor(epsilon, r.Spec.Guide.Steps)
 	}
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
-	m, err := p.subsampled(name, epsilon, r.Spec.Guide.Steps, maxBatch)
+	m, err := p.subsampled(name, epsilon, r.Spec.Guide.Steps, batch)
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower guide.share", File: file,
 		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer the drawn images",
@@ -116,7 +110,7 @@ func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan
 			p.trust = trust(total / float64(p.settings.Classes))
 		}
 		if p.settings.clusters {
-			p.settings.Components = componentsFor(total / float64(p.settings.Classes))
+			p.settings.chooseComponents(total)
 		}
 		for _, m := range newRelease(p.settings).models {
 			dim = max(dim, m.sumDim())

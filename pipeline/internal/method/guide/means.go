@@ -40,7 +40,9 @@ func (t *training) setMeans(e clipped.Means, s shrinkage.Structure) {
 		copy(t.Relevance, between)
 		t.setRelevance()
 	}
-	t.setComponents(restore)
+	if t.clustering != nil {
+		t.clustering.Finish(e, t.Structure(), restore)
+	}
 }
 
 func (t *training) inverseEmphasis() []float32 {

@@ -141,26 +141,6 @@ func (o *optimizer) schedule(s device.Stream, members []member, step int) (err e
 	return err
 }
 
-// retarget gives each member a component of its class in place of the class, by its statistics of the last step.
-func (o *optimizer) retarget(s device.Stream, members []member) (err error) {
-	for _, m := range o.terms {
-		for first := 0; first < len(members); first += o.Steering.Cohort {
-			class, values := members[first].Class, make([][]float32, o.Steering.Cohort)
-			if !m.hasComponents(class) {
-				continue
-			}
-			for j := range values {
-				values[j] = make([]float32, m.length)
-				err = errors.Join(err, s.Output(m.name(statisticsName), first+j, values[j]))
-			}
-			for j, k := range m.assign(class, values, m.Metric) {
-				err = errors.Join(err, s.SetIndex(m.name(targetName), first+j, m.classes+class*m.components+k))
-			}
-		}
-	}
-	return err
-}
-
 func store(s device.Stream, members []member) error {
 	for lane, m := range members {
 		if err := s.Output(statistics.ImageName, lane, m.image); err != nil {

@@ -99,7 +99,7 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 		}
 	}
 	blocks := s
-	blocks.restore()
+	blocks.restoreBlocks()
 	r, rows := randomRelease(t, blocks, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
@@ -155,12 +155,12 @@ func TestPyTorchSteersAlike(t *testing.T) {
 	}
 	withTokens := earlierBlocks{Tokens: new(tokens.Settings)}
 	cases, err := json.Marshal([]any{
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth, version: versionIn(3)}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth, quirks: quirksIn(3)}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth, Components: 2}, 0, ""),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth, Components: 2}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Components: 2}, 1, vittest.WithOwnPixels(t, 1)),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens}, 1, vittest.Write(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens, version: versionIn(6), Attributes: phasetest.Binary(2), Effects: defaultEffects}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens, piloted: true, Attributes: phasetest.Binary(2), Effects: defaultEffects}, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

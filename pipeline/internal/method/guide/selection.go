@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"hash/crc32"
 	"math"
 
 	"github.com/dploda/dploda/dp/plan"
@@ -22,7 +21,7 @@ const (
 // A selection says which of a step's units are read, and which of these validate. A unit's own pixels decide both.
 type selection struct {
 	fraction float64 // that is read in the steps which thin the units
-	// legacyEvery is 0 unless phase.Run.LegacySelection. Then one unit in legacyEvery is read, and its first image alone decides.
+	// legacyEvery is 0 unless phase.Run.LegacySelection. Then one unit in legacyEvery is read.
 	legacyEvery     uint32
 	validationEvery int
 }
@@ -30,14 +29,13 @@ type selection struct {
 // selection is for a model's steps within the whole mechanism.
 func (p *guide) selection(m *model, whole plan.Mechanism) selection {
 	signal := p.run.Batch(whole) / max(whole.NoiseMultiplier(), 1)
-	fraction, every := min(1, uncachedSignal/signal), max(1, int(signal/(uncachedSignal/2)))
-	if m.Slow {
-		fraction, every = p.run.Thinning(whole), max(1, p.run.Spec.Nominal()/maxBatch)
-	}
 	if p.run.LegacySelection {
-		return selection{1 / float64(every), uint32(every), validationEvery}
+		return p.legacySelection(m, signal)
 	}
-	s := selection{fraction: fraction, validationEvery: validationEvery}
+	s := selection{fraction: min(1, uncachedSignal/signal), validationEvery: validationEvery}
+	if m.Slow {
+		s.fraction = p.run.Thinning(whole)
+	}
 	if p.run.Spec.Nominal() < fewUnits {
 		s.validationEvery /= 2
 	}
@@ -68,8 +66,8 @@ func (s *source) selected(images []uint32) []uint32 {
 
 // reads takes other units in each round.
 func (s *source) reads(images []uint32, round int) bool {
-	if n := s.legacyEvery; n > 0 {
-		return n == 1 || (crc32.ChecksumIEEE(s.Data.Image(int(images[0])))+uint32(round))%n == 0
+	if s.legacyEvery > 0 {
+		return s.legacyReads(images, round)
 	}
 	return math.Mod(s.coins.Of(images)+float64(float64(round)*s.fraction), 1) < s.fraction
 }
@@ -77,7 +75,7 @@ func (s *source) reads(images []uint32, round int) bool {
 // validates reads the coin's last bits, which say nothing of whether the unit is read.
 func (r *reader) validates(images []uint32) bool {
 	if r.legacyEvery > 0 {
-		return crc32.ChecksumIEEE(r.quantised(int(images[0])))%validationEvery == 0
+		return r.legacyValidates(images)
 	}
 	return uint64(r.coins.Of(images)*0x1p53)%uint64(r.validationEvery) == 0
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
-	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
@@ -31,7 +30,8 @@ type settings struct {
 	// Blocks follow the textures, in the order of their training.
 	Blocks []block `json:"blocks,omitempty"`
 
-	version
+	piloted bool // the means are denoised along a pilot's axes, and the config's share is one of μ²
+	quirks
 }
 
 // A block is a kind of statistics with its settings.
@@ -48,14 +48,9 @@ type blockType struct {
 }
 
 var blockTypes = []blockType{
-	{"pooled", func() statistics.Settings { return new(pooled.Settings) }, func(r *phase.Run, s settings) statistics.Settings {
-		if r.Encoder == nil || s.targets {
-			return nil
-		}
-		return pooled.ForRun(r.Encoder, s.image(), r.Spec.Guide)
-	}},
+	pooledBlock,
 	{"tokens", func() statistics.Settings { return new(tokens.Block) }, func(r *phase.Run, s settings) statistics.Settings {
-		if r.Encoder == nil || !s.targets {
+		if r.Encoder == nil || s.pooled {
 			return nil
 		}
 		return tokens.ForRun(r.Encoder, s.image(), r.Spec.Guide)
@@ -69,7 +64,10 @@ func settingsOf(r *phase.Run) settings {
 }
 
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), version: versionOf(r)}
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), piloted: isToday(r)}
+	if !s.piloted {
+		s.quirks = quirksOf(r)
+	}
 	if len(r.Attributes) > 0 {
 		s.Attributes, s.Effects = r.Attributes, defaultEffects
 	}

@@ -34,7 +34,7 @@ type training struct {
 	deviations []float32 // their prior
 	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
-	clustering clustering
+	clustering *clustering    // nil without components
 	products   clipped.Totals // of the effectStage
 	velocity   []float32      // as the weights
 	shares     []float32      // of the classes among the units
@@ -63,15 +63,17 @@ func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *trainin
 		t.ends[meanStage], t.ends[effectStage] = (centred+2+descent)/2, descent+(part.Steps-descent)/3
 		t.products.Rows = floats(clipped.Dim(1, m.effectWidth))
 	}
-	t.initClustering()
+	if m.components > 0 {
+		t.clustering = t.newClustering()
+	}
 	return t
 }
 
 // fields are its state.
 func (t *training) fields() phase.Fields {
 	fields := append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
-	if t.components > 0 {
-		fields = append(append(fields, t.clustering.Fields()...), &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
+	if t.clustering != nil {
+		fields = append(fields, t.clustering.Fields()...)
 	}
 	if !t.effects.Empty() {
 		fields = append(fields, t.products.Fields()...)
@@ -128,8 +130,8 @@ func (t *training) broadcast() phase.Fields {
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
-	if t.stage() == meanStage && int(t.step) >= t.clustering.from {
-		fields = append(fields, &t.clustering.abandoned, t.clustering.directions, t.clustering.biases)
+	if t.clustering != nil {
+		fields = append(fields, t.clustering.Broadcast(int(t.step))...)
 	}
 	return fields
 }
@@ -142,7 +144,7 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 		t.gradient(dst, images, touch, r)
 	case stage == effectStage:
 		t.contributeEffects(dst, images, touch, r)
-	case t.clusters():
+	case t.clustering != nil && t.clustering.Sums(int(t.step)):
 		t.contributeByComponent(dst, images, touch, r)
 	case stage == meanStage:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
@@ -171,16 +173,14 @@ func (t *training) update(sum []float32) {
 		e.Add(sum)
 		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
 	case meanStage:
-		if t.clusters() {
-			t.cluster(sum)
+		if t.clustering != nil {
+			t.clustering.Add(e, int(t.step), sum)
 		} else {
 			e.Add(sum)
 		}
 		if int(t.step)+1 == t.ends[meanStage] {
 			t.setMeans(e, t.Structure())
 			t.products.Radius = e.Radius
-		} else if int(t.step)+1 == t.clustering.from {
-			t.split()
 		}
 	case effectStage:
 		t.updateEffects(sum)

@@ -56,9 +56,7 @@ func (f *fit) Update(step int, sum []float32) error {
 // firstRadius guesses a stage's clipping radius, which its steps then adjust.
 func (f *fit) firstRadius(s stage) float32 {
 	switch s {
-	case principalStage:
-		return f.norm * f.norm * f.varyingShare
-	case covarianceStage:
+	case principalStage, covarianceStage:
 		return f.norm * f.norm * f.varyingShare
 	case clusterStage:
 		return linalg.Sqrt(linalg.Sum(f.variances[:f.latent()]) + 1e-8)

@@ -73,23 +73,11 @@ func TestClusteringEndsWhereClassesHaveOneLook(t *testing.T) {
 	random, byComponent := phasetest.Random(1), 0
 	data := phasetest.Images(t, square, 2, 400, func(int) []float32 { return textured(plain, random) })
 	r := decoded(t, phasetest.Fit(t, Method, format4At(100, 24), data, func(f *phase.Fit) {
-		if f.Estimator.(*schedule).trainings[0].clusters() {
+		if t := f.Estimator.(*schedule).trainings[0]; t.clustering.Sums(int(t.step)) {
 			byComponent++
 		}
 	}))
 	if r.Components != 2 || r.divided() != 0 || byComponent != 3 {
 		t.Errorf("%d classes have %d components, after %d steps by component", r.divided(), r.Components, byComponent)
-	}
-}
-
-// Four members get three places in component 0. The one that leans least toward it must go to the other.
-func TestMembersChooseWithinTheQuotas(t *testing.T) {
-	t.Parallel()
-	m := &model{classes: 1, components: 2, dim: 1, gains: []float32{1}, means: []float32{5}, offsets: []float32{1, -2}, proportions: []float32{0.7, 0.3}}
-	if got := m.assign(0, [][]float32{{3}, {1}, {4}, {2}}, []float32{1}); !slices.Equal(got, []int{0, 1, 0, 0}) {
-		t.Errorf("the members have the components %v", got)
-	}
-	if targets := m.targets(4); linalg.Abs(3*targets[1]+targets[2]-4*5) > 1e-5 || targets[1]-targets[2] != 3 {
-		t.Errorf("the targets %v lose the class's mean, or the components' difference", targets)
 	}
 }
