@@ -30,13 +30,12 @@ func divisionOf(t *testing.T, spec *config.RunSpec) map[string]float64 {
 	return byName
 }
 
-// At a large ε, Poisson samples of more than 16,000 units lose more, where noise no longer matters.
 func TestNearlyAllOfTheBudgetReachesTheStatistics(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		units   int
 		epsilon float64
-	}{{200, 8}, {2400, 1}, {2400, 10}, {16_000, 10}, {100_000, 1}} {
+	}{{200, 8}, {2400, 1}, {2400, 10}, {16_000, 10}, {25_000, 10}, {100_000, 1}, {100_000, 10}} {
 		s := divisionOf(t, specFor(t, c.units, c.epsilon))
 		if s["mixture"]+s["guide"] < 0.85 || !(0 < s["finetune"] && s["finetune"] < 0.02) {
 			t.Errorf("%+v: %v", c, s)

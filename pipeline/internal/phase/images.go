@@ -61,7 +61,7 @@ type Cache[T any] struct {
 }
 
 // CacheBytes is the most that a Cache holds.
-const CacheBytes = 448 << 20
+const CacheBytes = 600 << 20
 
 // CacheSize is what a Cache with entries of so many bytes may grow to. The number of a unit's images is not public.
 func (r *Run) CacheSize(bytes int) int64 {

@@ -74,7 +74,7 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 		return nil, fmt.Errorf("a mixture takes sides of at most %d and up to %d components, not images of %v and %d", statistics.MaxSide, maxComponents, s.Shape, s.Components)
 	}
 	p := &mixturePhase{spec: s, run: r}
-	batch := p.thin()
+	batch := p.thin(epsilon)
 	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: file,
@@ -90,14 +90,14 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	return p, err
 }
 
-// thin sets the fraction, and returns the size of a step's Poisson sample: more would add time and little else. A network
-// reads a fixed part of the units, since fresh samples in all steps would take it longer and cost more ε for the same signal.
-func (p *mixturePhase) thin() (batch int) {
-	const maxBatch, maxThinnedBatch, minRead = 16_000, 256_000, 2000.0
+// thin sets the fraction, and returns the size of a step's Poisson sample. A network reads a fixed part of the
+// units, since fresh samples in all steps would take it longer and cost more ε for the same signal.
+func (p *mixturePhase) thin(epsilon float64) (batch int) {
+	const maxThinnedBatch, minRead = 256_000, 2000.0
 	units := p.run.Spec.Nominal()
 	_, read := Capacity(p.spec.Classes, units, p.spec.onDevice() >= 0)
 	if p.fraction = max(float64(read)/float64(units), minRead/maxThinnedBatch); p.spec.onDevice() < 0 {
-		return maxBatch
+		return p.run.BatchFor(epsilon, len(p.spec.schedule()))
 	}
 	return maxThinnedBatch
 }
