@@ -60,9 +60,10 @@ type samplingFrom struct {
 
 // samplingOptions are those of a SampleJob, as in sampler.Generator.
 type samplingOptions struct {
-	Settings config.Sample  `json:"settings"`
-	Turn     []int          `json:"turn"`
-	Where    attributes.Row `json:"where,omitempty"`
+	Settings   config.Sample  `json:"settings"`
+	Turn       []int          `json:"turn"`
+	Where      attributes.Row `json:"where,omitempty"`
+	WhereKinds map[int]bool   `json:"where_kinds,omitempty"`
 }
 
 // encodeSampling is what m draws from, for the workers.

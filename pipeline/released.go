@@ -120,6 +120,7 @@ func (m *releasedModels) decodeSampling(state []byte) (*sampler.Generator, error
 	}
 	if from.Options != nil {
 		g.Settings, g.Turn, g.Where = from.Options.Settings, from.Options.Turn, from.Options.Where
+		g.WhereKinds = from.Options.WhereKinds
 	}
 	if g.Adapter, err = adapter.Start(base.Base, m.job.Adapter, draws.New(g.Key)); err != nil {
 		return nil, err

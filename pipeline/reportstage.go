@@ -71,7 +71,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	}
 	if m != nil {
 		card := results.DatasetCard{Run: rep.Name, TestMode: rep.TestMode, Classes: r.Classes, Label: r.synthetic.Label, Origins: rep.Origins(), Public: rep.PublicImages, Notes: append(m.Notes(), rep.Labels.Warnings()...),
-			Metadata: m.Metadata(), Proportional: m.Metadata() != nil}
+			Metadata: m.Metadata(), Regions: r.Regions, Proportional: m.Metadata() != nil}
 		if err := cmp.Or(card.Write(r.folder.Share()), metrics.AddSamples(r.folder)); err != nil {
 			return nil, err
 		}

@@ -146,7 +146,7 @@ func (j *sampleJob) draw(ctx context.Context, g *sampler.Generator, recipe resul
 	if err := j.hire(releasedJob{j.Spec.Base, j.Spec.Encoder, wholeBase(g.Base), g.Adapter.Spec}, choice.CPU().Drawing(g.Adapter.Device)); err != nil {
 		return "", err
 	}
-	parameters, err := encodeSamplingWith(m, &samplingOptions{g.Settings, g.Turn, g.Where})
+	parameters, err := encodeSamplingWith(m, &samplingOptions{g.Settings, g.Turn, g.Where, g.WhereKinds})
 	if err != nil {
 		return "", err
 	}

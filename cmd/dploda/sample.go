@@ -86,6 +86,7 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
   dploda sample --run run/mnist --n 60000 --out mnist60k
   dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others
   dploda sample --run share --where sex=female --where Effusion=1 --out rare
+  dploda sample --run share --where tumour=1 --format coco,yolo --out tumours
   dploda sample --run share --n 60000 --shard $SLURM_ARRAY_TASK_ID/32 --out mnist60k`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -121,7 +122,7 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 	flags.IntVar(&images, "n", 0, "number of images (default the run's sample.images)")
 	flags.StringSliceVar(&opts.Classes, "classes", nil, "names of classes, drawn in turn (default all)")
 	flags.StringVar(&opts.Proportions, "proportions", "", "of the classes: balanced, or released for the noised proportions of the private images (default balanced, and released with several labels)")
-	flags.StringArrayVar(&opts.Where, "where", nil, "LABEL=VALUE that every image has, in a run with several labels; may be repeated")
+	flags.StringArrayVar(&opts.Where, "where", nil, "LABEL=VALUE that every image has, in a run with several labels, or KIND=1 or KIND=0 for a kind of region; may be repeated")
 	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: N images of each of these classes, in place of --n")
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")
@@ -130,7 +131,8 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 	flags.Uint64Var(&seed, "seed", 0, "other images than the run's own (default none: the run's own)")
 	flags.IntVar(&opts.Threads, "threads", 0, "threads (default all cores); they do not change the images")
 	flags.StringSliceVar(&opts.Formats, "format", []string{sampling.FormatNPZ, sampling.FormatFolder, sampling.FormatGrid},
-		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png), grid (samples.png), parquet (samples.parquet, for the Hugging Face Hub); "+
+		"what to write: npz (samples.npz: arr_0 uint8 [n, height, width, channels], arr_1 int64 labels), folder (images/CLASS/*.png, beside masks/ or boxes.csv if the run has them), grid (samples.png), parquet (samples.parquet, for the Hugging Face Hub); "+
+			"for masks and boxes coco (coco.json) and yolo (labels/ and data.yaml), each with folder; "+
 			"for other programs' evaluators rgb (samples-rgb.npz: as npz, grey images in three channels) and dpimagebench (gen.npz)")
 	flags.StringVar(&shard, "shard", "", "I/N: draw shard I of N, counted from 0 or from 1, into a folder that all share; the last to end writes the data set")
 	flags.BoolVar(&opts.Finish, "finish", false, "end the stopped sampling in --out with the images that it has")

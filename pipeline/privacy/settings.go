@@ -10,6 +10,9 @@ type Settings struct {
 	// ClassLabel and Labels are of a run with several labels: the name of the classes' column, and the other columns.
 	ClassLabel string  `json:"class_label,omitempty"`
 	Labels     []Label `json:"labels,omitempty"`
+	// RegionKinds are of a run with masks or, if RegionBoxes, with boxes.
+	RegionKinds []string `json:"region_kinds,omitempty"`
+	RegionBoxes bool     `json:"region_boxes,omitempty"`
 	// The others are keys of data.transform.
 	Window      string `json:"window,omitempty"`
 	Background  string `json:"background,omitempty"`
@@ -38,6 +41,7 @@ have been chosen by looking at the images and their labels. They have no noise, 
     classes:    {{template "names" .ClassNames}}{{with .ClassLabel}} (the label {{printf "%q" .}}){{end}}
 {{range .Labels}}    label:      {{printf "%q" .Name}} ({{.Kind}}): {{template "names" .Values}}
 {{- with .Separator}}, separated by {{printf "%q" .}}{{end}}{{with .None}}, or {{printf "%q" .}}{{end}}
+{{end}}{{if .RegionKinds}}    regions:    {{template "names" .RegionKinds}} ({{if .RegionBoxes}}boxes{{else}}masks{{end}})
 {{end}}    colour:     {{if eq .Channels 1}}grey{{else}}RGB{{end}}
     size:       {{.Height}}x{{.Width}} (height x width)
 {{with .Window}}    window:     {{.}}
@@ -46,4 +50,6 @@ have been chosen by looking at the images and their labels. They have no noise, 
 {{end}}{{with .Resize}}    scaled to:  {{index . 0}}x{{index . 1}}
 {{end}}{{with .Crop}}    cropped to: {{index . 0}}x{{index . 1}}
 {{end}}
-{{end}}`
+{{if .RegionKinds}}Of the regions only the kinds' names are public. Which images have them, where and in what shape is as private as the pixels.
+
+{{end}}{{end}}`

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -33,7 +34,8 @@ type DatasetCard struct {
 	Parquet  string   // the file that is read in the place of images/, if there is one
 
 	Metadata     *images.Metadata // nil where an image has one label
-	Proportional bool             // the classes have their noised proportions
+	Regions      regions.Schema
+	Proportional bool // the classes have their noised proportions
 }
 
 //go:embed datasetcard.md.tmpl
@@ -43,6 +45,7 @@ var (
 	markup      = regexp.MustCompile("[][\\\\`*_<>&|~$#]")
 	datasetCard = template.Must(template.New(DatasetCardFile).Funcs(template.FuncMap{
 		"yaml": strconv.Quote,
+		"next": func(i int) int { return i + 1 },
 		"text": func(s string) string { return markup.ReplaceAllString(terminal.Harmless(s), `\$0`) },
 	}).Parse(datasetCardText))
 )
@@ -73,7 +76,7 @@ func (c DatasetCard) Text(folder string) ([]byte, error) {
 	}
 	var columns []string
 	if c.Metadata != nil {
-		if columns = c.Metadata.Header(); c.Parquet == "" {
+		if columns = c.Metadata.Header(); c.Parquet == "" && c.Regions.Empty() {
 			columns = images.Defused(columns)
 		}
 	}

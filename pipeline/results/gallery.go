@@ -2,6 +2,7 @@ package results
 
 import (
 	"html/template"
+	"slices"
 
 	"github.com/dploda/dploda/internal/format/images"
 )
@@ -12,12 +13,21 @@ type Gallery struct {
 	Small   bool // see images.Image.Small
 	Classes []GalleryClass
 	Labels  []GalleryLabel // beside the class
+	Kinds   []GalleryKind  // of region
 }
 
 // GalleryClass is one class's part.
 type GalleryClass struct {
 	Name   string
 	Images []template.URL
+	// Outlines lie over the Images, if they have regions.
+	Outlines []template.HTML
+}
+
+// GalleryKind is an entry of the legend. Where there are several, each has its first images.
+type GalleryKind struct {
+	GalleryClass
+	Colour string
 }
 
 // galleryBytes bounds a gallery, so that its page can be mailed.
@@ -35,11 +45,33 @@ func NewGallery(set images.Set, perClass int) *Gallery {
 		}
 	}
 	g.fill(set, members, perClass, func(k int) *GalleryClass { return &g.Classes[k] })
+	if r := images.LayoutOf(set).Regions; r != nil {
+		g.addKinds(set, r)
+	}
 	return g
+}
+
+func (g *Gallery) addKinds(set images.Set, r *images.Regions) {
+	for k, name := range r.Kinds {
+		g.Kinds = append(g.Kinds, GalleryKind{GalleryClass{Name: name}, images.KindColour(k)})
+	}
+	if len(r.Kinds) == 1 {
+		return
+	}
+	members := make([][]int, len(r.Kinds))
+	for i := 0; i < set.Len() && slices.ContainsFunc(members, func(own []int) bool { return len(own) < perValue }); i++ {
+		for _, o := range r.Annotation(i).Objects {
+			if own := members[o.Kind]; len(own) < perValue && !slices.Contains(own, i) {
+				members[o.Kind] = append(own, i)
+			}
+		}
+	}
+	g.fill(set, members, perValue, func(k int) *GalleryClass { return &g.Kinds[k].GalleryClass })
 }
 
 // fill gives each row its members in turn, until the page is full.
 func (g *Gallery) fill(set images.Set, members [][]int, most int, row func(k int) *GalleryClass) {
+	regions := images.LayoutOf(set).Regions
 	for turn, size := 0, 0; turn < most && size < galleryBytes; turn++ {
 		for k, own := range members {
 			if turn < len(own) {
@@ -47,6 +79,10 @@ func (g *Gallery) fill(set images.Set, members [][]int, most int, row func(k int
 				address := image.DataURL()
 				row(k).Images = append(row(k).Images, template.URL(address))
 				g.Small, size = image.Small(), size+len(address)
+				if regions != nil {
+					outlines := regions.SVG(own[turn])
+					row(k).Outlines, size = append(row(k).Outlines, template.HTML(outlines)), size+len(outlines)
+				}
 			}
 		}
 	}

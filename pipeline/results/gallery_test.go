@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/draws"
 )
 
@@ -56,5 +57,21 @@ func TestAGalleryShowsEachValueOfEachLabel(t *testing.T) {
 	all, men, ages := g.Classes[0].Images, g.Labels[0].Values[1].Images, g.Labels[1].Values
 	if len(men) != perValue || men[1] != all[3] || !slices.Equal(ages[1].Images, all[18:]) || ages[2].Images != nil {
 		t.Errorf("the rows have other images: %v", g.Labels)
+	}
+}
+
+func TestAGalleryOutlinesEachKindOfRegion(t *testing.T) {
+	marks := &images.Regions{Schema: regions.Schema{Kinds: []string{"common", "late", "none"}, Boxes: true}, Annotation: func(i int) regions.Annotation {
+		return regions.FromBoxes(4, 4, slices.Repeat([]regions.Object{{Kind: i / 18, Box: regions.Box{Bottom: 0.5, Right: 1}}}, 2))
+	}}
+	g := NewGallery(images.WithOrigins{Set: noiseOf(t, 20, 4, []string{"all"}), Regions: marks}, 20)
+	if all := g.Classes[0]; len(g.Kinds[0].Images) != perValue || !slices.Equal(g.Kinds[1].Images, all.Images[18:]) || !slices.Equal(g.Kinds[1].Outlines, all.Outlines[18:]) {
+		t.Errorf("the rows have other images: %v", g.Kinds)
+	}
+	page, err := (&Report{Gallery: g}).HTML(nil, nil)
+	for _, want := range []string{`<path stroke="#ff60ff" d="M0 0H4V2H0Z"/>`, "background: #ff60ff", "none</bdi>: no image was drawn"} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("the page lacks %s (%v)", want, err)
+		}
 	}
 }

@@ -140,7 +140,9 @@ func (r *Report) HTML(statement *privacy.Statement, pictures map[string][]byte) 
 }
 
 // Classless reports that the run's one class is implicit, and no label.
-func (p page) Classless() bool { return len(p.Labels) > 0 && !p.Labels.HasClass() }
+func (p page) Classless() bool {
+	return len(p.Labels) > 0 && !p.Labels.HasClass() || p.Gallery != nil && p.Gallery.Kinds != nil && len(p.Gallery.Classes) == 1
+}
 
 // Usefulness is the headline figure in a few words.
 func (p page) Usefulness() string {

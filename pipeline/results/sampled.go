@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -45,16 +46,31 @@ type Sampled struct {
 	Proportional bool `json:"proportional,omitempty"`
 	// Extrapolated says that the released counts cannot tell whether any real image of a drawn class meets Where.
 	Extrapolated bool `json:"extrapolated,omitempty"`
+
+	// Regions are of a run with masks or boxes. Every image has the kinds that are true in WhereKinds, and lacks those that are false.
+	Regions    regions.Schema  `json:"regions,omitzero"`
+	WhereKinds map[string]bool `json:"where_kinds,omitempty"`
 }
 
-// Conditions are sentences about Where.
+// KindConditions are WhereKinds as --where takes them.
+func (s *Sampled) KindConditions() (pairs []string) {
+	for _, kind := range slices.Sorted(maps.Keys(s.WhereKinds)) {
+		pairs = append(pairs, kind+map[bool]string{false: "=0", true: "=1"}[s.WhereKinds[kind]])
+	}
+	return pairs
+}
+
+// Conditions are sentences about Where and WhereKinds.
 func (s *Sampled) Conditions() (sentences []string) {
-	var pairs []string
+	pairs := s.KindConditions()
 	for _, name := range slices.Sorted(maps.Keys(s.Where)) {
 		pairs = append(pairs, name+"="+s.Where[name])
 	}
 	if pairs != nil {
 		sentences = append(sentences, "All images were drawn for "+strings.Join(pairs, ", ")+".")
+	}
+	if s.WhereKinds != nil && len(s.Turn) < len(s.Classes) {
+		sentences = append(sentences, "Of the classes, only these were drawn: "+strings.Join(s.Turn, ", ")+".")
 	}
 	if s.Extrapolated {
 		sentences = append(sentences, "By the noised counts, few or no real images have this combination of labels and class: these images add up the labels' separate effects.")

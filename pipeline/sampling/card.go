@@ -94,7 +94,9 @@ given as many, and diffusers can only make new ones with low_cpu_mem_usage=False
 {{range $i, $name := .Classes}}    {{$i}}  {{printf "%q" $name}}
 {{end}}{{range .Exports}}{{with .Card}}
 {{.}}
-{{end}}{{end}}{{end}}{{end}}
+{{end}}{{end}}{{with .WithoutRegions}}
+The run has learnt regions, but {{.}}.
+{{end}}{{end}}{{end}}
 
 {{define "origin"}}{{with .Privacy}}
 ## Privacy

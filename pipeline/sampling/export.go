@@ -76,6 +76,9 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 		report.Notes = append(report.Notes, fmt.Sprintf("the run sampled with its adapters at timesteps %d to %d only, and outside with the base's own weights: "+
 			"this folder has them at all timesteps", t[0], t[1]-1))
 	}
+	if note := m.WithoutRegions(); note != "" && opts.Format != ExportCheck {
+		report.Notes = append(report.Notes, note)
+	}
 	switch opts.Format {
 	case ExportDiffusers:
 		linear := *m.adapter
@@ -105,6 +108,14 @@ func exporter(opts ExportOptions, report *ExportReport) (func(folder string) err
 		return m.writeCheck, nil
 	}
 	return nil, unknownFormat(opts.Format)
+}
+
+// WithoutRegions tells of a run with masks or boxes that its exports have none.
+func (m *sharedModel) WithoutRegions() string {
+	if m.regions().Empty() {
+		return ""
+	}
+	return "this export draws no masks or boxes, and does not steer its images toward regions: only `dploda sample` draws pairs"
 }
 
 // diffusersWriter writes a network, and says how it is loaded where that needs to be known.

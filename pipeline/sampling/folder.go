@@ -69,6 +69,7 @@ func (f *sampling) settle(s results.Sampled, opts SampleOptions) (*results.Sampl
 	case opts.Finish:
 		s.Sample, s.Turn, s.Seed, s.Counts, s.Formats = known.Sample, known.Turn, known.Seed, known.Counts, known.Formats
 		s.Where, s.Proportional, s.Extrapolated = known.Where, known.Proportional, known.Extrapolated
+		s.WhereKinds = known.WhereKinds
 	}
 	if err := f.extend(known, opts.Proportions == ProportionsReleased); err != nil {
 		return nil, err
@@ -172,8 +173,8 @@ func difference(a, b reflect.Value) (key string, was, is []byte) {
 
 // joined says whether what was asked for is there.
 func (f *sampling) joined() bool {
-	for _, format := range f.Formats {
-		if !disk.Exists(f.path, formatFile[format]) {
+	for _, name := range outputs(f.Sampled) {
+		if !disk.Exists(f.path, name) {
 			return false
 		}
 	}

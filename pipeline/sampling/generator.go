@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
@@ -92,6 +93,14 @@ func (g *Generator) Labels(i int) map[string]string {
 		labels[column] = m.Cell(column, class, row)
 	}
 	return labels
+}
+
+// Annotation is the mask and the boxes of image i, with the names of their kinds. Those are nil in a run without regions.
+func (g *Generator) Annotation(i int) (_ regions.Annotation, kinds []string) {
+	if r := g.internal().Regions(); r != nil {
+		return r.Annotation(i), r.Kinds
+	}
+	return regions.Annotation{}, nil
 }
 
 // Origins says where each of the first n images comes from; it is nil if the network draws them all.

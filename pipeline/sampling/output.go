@@ -23,31 +23,41 @@ import (
 // People annotate, edit and add to a sampled folder before it grows. Images and the data set card that
 // they have changed stay. Archives and tables must describe all images, so changed ones are refused.
 
-// files are what the formats write.
-func (f *sampling) files(g *sampler.Generator) (names []string) {
-	for _, format := range f.Formats {
+// outputs are what the formats write.
+func outputs(s *results.Sampled) (names []string) {
+	for _, format := range s.Formats {
 		names = append(names, formatFile[format])
+		switch {
+		case format == FormatYOLO:
+			names = append(names, images.YOLOFile)
+		case format != FormatFolder || s.Regions.Empty():
+		case s.Regions.Boxes:
+			names = append(names, images.BoxesCSV, images.PairsFile)
+		default:
+			names = append(names, images.MasksFolder, images.PairsFile)
+		}
 	}
-	r := g.Regions()
-	switch {
-	case r == nil || !slices.Contains(f.Formats, FormatFolder):
-	case r.Boxes:
-		names = append(names, images.BoxesCSV)
-	default:
-		names = append(names, images.MasksFolder)
-	}
-	if (g.Metadata() != nil || g.LabelSize() > 0 || r != nil) && !slices.Contains(names, npzFile) && !slices.Contains(names, rgbFile) {
+	return names
+}
+
+var (
+	// folders have a file for each image, and are merged into what is there.
+	folders = []string{imagesFolder, images.MasksFolder, images.YOLOFolder}
+	// regionTables lie beside them.
+	regionTables = []string{images.BoxesCSV, images.PairsFile, images.COCOFile, images.YOLOFile}
+)
+
+// archives are the files that are made from the pixels, and replaced whole.
+func (f *sampling) archives(g *sampler.Generator) []string {
+	names := slices.DeleteFunc(outputs(f.Sampled), func(name string) bool { return slices.Contains(folders, name) || slices.Contains(regionTables, name) })
+	if (g.Metadata() != nil || g.LabelSize() > 0 || g.Regions() != nil) && !slices.Contains(names, npzFile) && !slices.Contains(names, rgbFile) {
 		names = append(names, labelsFile)
 	}
 	return names
 }
 
-// folders have a file for each image, and are merged into what is there.
-var folders = []string{imagesFolder, images.MasksFolder}
-
-// archives are those of the files that are replaced whole.
-func (f *sampling) archives(g *sampler.Generator) []string {
-	return slices.DeleteFunc(f.files(g), func(name string) bool { return slices.Contains(folders, name) })
+func (f *sampling) regionTables() []string {
+	return slices.DeleteFunc(outputs(f.Sampled), func(name string) bool { return !slices.Contains(regionTables, name) })
 }
 
 func (f *sampling) tables() (names []string) {
@@ -57,7 +67,7 @@ func (f *sampling) tables() (names []string) {
 	for _, table := range images.FolderTables {
 		names = append(names, imagesFolder+"/"+table)
 	}
-	return names
+	return append(names, f.regionTables()...)
 }
 
 // checkOutput refuses a file that is in the way, before any image is drawn. known is nil in a new folder.
@@ -81,7 +91,7 @@ func (f *sampling) checkOutput(known *results.Sampled) error {
 	} else {
 		err = out.Claim(f.path, slices.DeleteFunc(earlier.archives(g), func(name string) bool { return !cutShort(filepath.Join(f.path, name)) })...)
 	}
-	names := f.archives(g)
+	names := append(f.archives(g), f.regionTables()...)
 	if slices.Contains(f.Formats, FormatFolder) && g.Metadata() != nil {
 		names = append(names, imagesFolder+"/"+images.MetadataCSV)
 	}
@@ -97,7 +107,7 @@ func (f *sampling) adopt(out *disk.Output, g *sampler.Generator) error {
 	}
 	then := &sampling{Sampled: &written, path: f.path}
 	return out.Prepare(func(staging string) error {
-		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), then.writeCard(staging, g)); err != nil {
+		if err := cmp.Or(images.WriteTables(filepath.Join(staging, imagesFolder), then.layout(g)), then.writeRegions(staging, g), then.writeCard(staging, g)); err != nil {
 			return err
 		}
 		return cmp.Or(out.Claim(f.path, f.archives(g)...), out.Claim(staging, append(f.tables(), results.DatasetCardFile)...))

@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -123,12 +124,16 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 		return err
 	}
 	err = out.Prepare(func(staging string) error {
-		for _, name := range f.files(g) {
+		names := f.archives(g)
+		if slices.Contains(f.Formats, FormatFolder) {
+			names = append(names, imagesFolder)
+		}
+		for _, name := range names {
 			if err := f.joinInto(ctx, staging, name, g); err != nil {
 				return err
 			}
 		}
-		if err := f.writeCard(staging, g); err != nil {
+		if err := cmp.Or(f.writeRegions(staging, g), f.writeCard(staging, g)); err != nil {
 			return err
 		}
 		return f.install(out, staging, g, obs)
@@ -147,10 +152,23 @@ func (f *sampling) join(ctx context.Context, g *sampler.Generator, obs watch.Obs
 	return f.removeParts()
 }
 
+// writeRegions stages what goes with the folder of images, and needs no pixels.
+func (f *sampling) writeRegions(staging string, g *sampler.Generator) error {
+	writers := map[string]func(string, images.Layout) error{FormatFolder: images.WriteRegions, FormatCOCO: images.WriteCOCO, FormatYOLO: images.WriteYOLO}
+	for _, format := range f.Formats {
+		if write := writers[format]; write != nil && !f.Regions.Empty() {
+			if err := write(staging, f.layout(g)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // writeCard stages the data set card, if Hugging Face datasets reads one of the formats.
 func (f *sampling) writeCard(staging string, g *sampler.Generator) error {
 	card := results.DatasetCard{Run: f.Run, TestMode: f.TestMode, Classes: f.Classes, Label: g.Class, Origins: f.Origins(), Public: f.PublicImages, Notes: append(g.Notes(), f.Conditions()...)}
-	card.Metadata, card.Proportional = g.Metadata(), f.Proportional
+	card.Metadata, card.Regions, card.Proportional = g.Metadata(), f.Regions, f.Proportional
 	if slices.Contains(f.Formats, FormatParquet) {
 		card.Parquet = parquetFile
 	} else if !slices.Contains(f.Formats, FormatFolder) {
@@ -170,10 +188,7 @@ func (f *sampling) layout(g *sampler.Generator) images.Layout {
 
 func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sampler.Generator) error {
 	path, layout := filepath.Join(staging, name), f.layout(g)
-	switch name {
-	case images.MasksFolder, images.BoxesCSV:
-		return images.WriteRegions(staging, layout)
-	case parquetFile:
+	if name == parquetFile {
 		return writeParquet(path, layout, func(add func([]uint8) error) error {
 			_, err := f.parts.Each(ctx, add)
 			return err
@@ -197,7 +212,7 @@ func (f *sampling) joinInto(ctx context.Context, staging, name string, g *sample
 	case imagesFolder:
 		w, err = images.CreateFolder(path, layout)
 	case gridFile:
-		w = &gridWriter{Sampled: f.Sampled, path: path, class: g.Class, rows: make([][]images.Image, len(f.Classes))}
+		w = &gridWriter{Sampled: f.Sampled, path: path, class: g.Class, regions: layout.Regions, rows: make([][]images.Image, len(f.Classes))}
 	}
 	if err != nil {
 		return err
@@ -218,16 +233,17 @@ const GridColumns = sampler.GridColumns
 // gridWriter is an images.Writer that keeps the first images of each class.
 type gridWriter struct {
 	*results.Sampled
-	path  string
-	class func(i int) int
-	added int
-	rows  [][]images.Image
+	path    string
+	class   func(i int) int
+	regions *images.Regions
+	added   int
+	rows    [][]images.Image
 }
 
 func (w *gridWriter) Add(image []uint8) error {
 	k := w.class(w.added)
 	if len(w.rows[k]) < GridColumns {
-		w.rows[k] = append(w.rows[k], images.Image{C: w.Shape[0], H: w.Shape[1], W: w.Shape[2], Pix: slices.Clone(image)})
+		w.rows[k] = append(w.rows[k], w.regions.Outlined(w.added, images.Image{C: w.Shape[0], H: w.Shape[1], W: w.Shape[2], Pix: slices.Clone(image)}))
 	}
 	w.added++
 	return nil

@@ -28,8 +28,9 @@ func JobOptions(s *config.SampleJob) SampleOptions {
 // Check refuses options as Sample would, as far as the run's config tells without its model.
 func (opts SampleOptions) Check(run *config.RunSpec) error {
 	table := attributes.Table{ClassColumn: run.Data.Table.Label, Classes: run.Data.ClassNames, Schema: run.Data.Attributes.Schema()}
+	schema := run.Data.Annotations.Schema()
 	_, err := opts.settings(run.Sample)
-	if err = cmp.Or(err, opts.checkFormats()); err != nil {
+	if err = cmp.Or(err, opts.checkFormats(schema)); err != nil {
 		return err
 	}
 	if len(table.Classes) == 0 { // public images bring their own
@@ -41,6 +42,7 @@ func (opts SampleOptions) Check(run *config.RunSpec) error {
 		_, err = m.counts(opts, 0)
 	}
 	_, ofClasses := m.turn(opts.Classes)
-	_, ofWhere := parseWhere(table, opts.Where)
-	return cmp.Or(err, ofClasses, ofWhere)
+	_, labels, ofKinds := parseKinds(schema, table, opts.Where)
+	_, ofLabels := parseWhere(table, labels)
+	return cmp.Or(err, ofClasses, ofKinds, ofLabels)
 }

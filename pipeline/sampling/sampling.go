@@ -16,6 +16,8 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/watch"
@@ -29,6 +31,9 @@ const (
 	// Those that other programs' evaluators read.
 	FormatRGB          = "rgb"          // samples-rgb.npz, grey images in three channels
 	FormatDPImageBench = "dpimagebench" // gen.npz
+	// Those of a run with masks or boxes. They describe the files of FormatFolder, and bring it with them.
+	FormatCOCO = "coco" // coco.json
+	FormatYOLO = "yolo" // labels/CLASS/000000.txt and data.yaml
 )
 
 // SampleOptions are what drawing more images takes. Nil and "" leave what the
@@ -48,7 +53,7 @@ type SampleOptions struct {
 
 	Proportions string         // of the classes; "" is ProportionsBalanced or, with several labels, ProportionsReleased
 	Counts      map[string]int // the images of each class, in place of Images, Classes and Proportions
-	// Where are conditions LABEL=VALUE that every image meets, in a run with several labels.
+	// Where are conditions LABEL=VALUE that every image meets, in a run with several labels, and KIND=1 or KIND=0 in one with masks or boxes.
 	Where []string
 
 	Shard *Shard // nil: all images
@@ -101,8 +106,8 @@ func (r *SampleReport) Summary() string {
 		b.WriteString(", " + terminal.Rate(r.Rate) + " images/s")
 	}
 	b.WriteString("\n")
-	for _, f := range r.Formats {
-		fmt.Fprintf(&b, "  %s\n", filepath.Join(r.Out, formatFile[f]))
+	for _, name := range outputs(&r.Sampled) {
+		fmt.Fprintf(&b, "  %s\n", filepath.Join(r.Out, name))
 	}
 	if r.Planned > s.Images {
 		fmt.Fprintf(&b, "The sampling was ended early, at %d of %d images. The command that began it draws the rest.\n", s.Images, r.Planned)
@@ -133,6 +138,7 @@ func badOption(format string, args ...any) error { return terminal.Usage(fmt.Err
 // formatFile is what a format writes into the folder.
 var formatFile = map[string]string{
 	FormatNPZ: npzFile, FormatFolder: imagesFolder, FormatGrid: gridFile, FormatRGB: rgbFile, FormatDPImageBench: benchFile, FormatParquet: parquetFile,
+	FormatCOCO: images.COCOFile, FormatYOLO: images.YOLOFolder,
 }
 
 // Sample draws images from a fine-tuned model into a folder, or goes on with
@@ -219,7 +225,7 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	s := &results.Sampled{
 		Format: results.SampledFormat, Run: m.Name, RunID: m.RunID, TestMode: m.adapter.TestMode, Base: m.base.Hash,
 		Adapter: m.adapterHash, Prototypes: m.Recipe.Prototypes, Shape: m.base.Traits.Image,
-		Classes: m.Classes, Seed: opts.Seed, Arithmetic: dev.Kind(),
+		Classes: m.Classes, Seed: opts.Seed, Arithmetic: dev.Kind(), Regions: m.regions(),
 	}
 	var err error
 	if s.Sample, err = opts.settings(m.Sample); err != nil {
@@ -246,11 +252,14 @@ func (m *sharedModel) plan(opts SampleOptions, dev device.Device) (*results.Samp
 	if s.Turn, err = m.turn(opts.Classes); err != nil {
 		return nil, err
 	}
-	if err := m.planLabels(s, opts); err != nil {
+	if err := m.planWhere(s, opts); err != nil {
 		return nil, err
 	}
-	s.Formats = slices.Compact(slices.Sorted(slices.Values(opts.Formats)))
-	return s, cmp.Or(opts.checkFormats(), opts.Shard.check(opts.Finish))
+	if s.Formats = opts.Formats; slices.Contains(s.Formats, FormatCOCO) || slices.Contains(s.Formats, FormatYOLO) {
+		s.Formats = append([]string{FormatFolder}, s.Formats...)
+	}
+	s.Formats = slices.Compact(slices.Sorted(slices.Values(s.Formats)))
+	return s, cmp.Or(opts.checkFormats(s.Regions), opts.Shard.check(opts.Finish))
 }
 
 // settings are the run's with the options' changes.
@@ -276,10 +285,14 @@ func (opts SampleOptions) settings(s config.Sample) (config.Sample, error) {
 	return s, asFlag(s.Validate())
 }
 
-func (opts SampleOptions) checkFormats() error {
+func (opts SampleOptions) checkFormats(schema regions.Schema) error {
 	for _, f := range opts.Formats {
 		if _, ok := formatFile[f]; !ok {
-			return badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s and %s", f, FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatRGB, FormatDPImageBench)
+			return badOption("--format %q is not known; choose some of %s, %s, %s, %s, %s, %s, %s and %s", f,
+				FormatNPZ, FormatFolder, FormatGrid, FormatParquet, FormatCOCO, FormatYOLO, FormatRGB, FormatDPImageBench)
+		}
+		if (f == FormatCOCO || f == FormatYOLO) && schema.Empty() {
+			return badOption("--format %s is for masks and boxes, and this run has learnt none: leave it out", f)
 		}
 	}
 	return nil
@@ -325,6 +338,7 @@ func (m *sharedModel) generator(s *results.Sampled, dev device.Device, threads i
 		Base: m.base, Adapter: m.adapter, Encoder: m.linked.Encoder, Chain: m.linked.Chain, Times: m.Times(), Classes: m.Classes,
 		Settings: s.Sample, Key: key, Threads: threads, Device: dev, Turn: turnOf(s),
 	}
+	g.WhereKinds = whereKinds(s)
 	m.condition(g, s)
 	return g, nil
 }

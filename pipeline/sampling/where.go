@@ -3,6 +3,7 @@ package sampling
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -13,13 +14,24 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// planLabels enters the conditions and the classes' default proportions of a run with several labels.
-func (m *sharedModel) planLabels(s *results.Sampled, opts SampleOptions) error {
-	link, ok := sampler.First[sampler.Attributer](m.linked)
-	if !ok {
-		_, err := parseWhere(attributes.Table{Classes: m.Classes}, opts.Where)
+// planWhere enters the conditions, and the classes that follow from them.
+func (m *sharedModel) planWhere(s *results.Sampled, opts SampleOptions) (err error) {
+	table := attributes.Table{Classes: m.Classes}
+	link, labelled := sampler.First[sampler.Attributer](m.linked)
+	if labelled {
+		table = link.Table()
+	}
+	if s.WhereKinds, opts.Where, err = parseKinds(s.Regions, table, opts.Where); err == nil && labelled {
+		err = m.planLabels(s, link, opts)
+	}
+	if err != nil {
 		return err
 	}
+	return m.planKinds(s, opts)
+}
+
+// planLabels enters the conditions and the classes' default proportions of a run with several labels.
+func (m *sharedModel) planLabels(s *results.Sampled, link sampler.Attributer, opts SampleOptions) error {
 	table, chosen := link.Table(), opts.Classes != nil || s.Counts != nil
 	where, err := parseWhere(table, opts.Where)
 	if err != nil {
@@ -47,7 +59,7 @@ func (m *sharedModel) planLabels(s *results.Sampled, opts SampleOptions) error {
 	return nil
 }
 
-// condition gives a generator what planLabels entered. The classes' proportions follow by Bayes' rule.
+// condition gives a generator what planWhere entered. The classes' proportions follow by Bayes' rule.
 func (m *sharedModel) condition(g *sampler.Generator, s *results.Sampled) {
 	link, ok := sampler.First[sampler.Attributer](g)
 	if !ok {
@@ -55,11 +67,14 @@ func (m *sharedModel) condition(g *sampler.Generator, s *results.Sampled) {
 	}
 	switch g.Where = whereRow(link.Schema(), s.Where); {
 	case !s.Proportional:
-	case s.Where == nil:
+	case s.Where == nil && s.WhereKinds == nil:
 		g.Turn = m.linked.Turn
 	default:
 		const negligible = 1e-3 // any positive weight would get an image
 		units, _ := link.Matching(g.Where)
+		for k, share := range m.kindShares(s) {
+			units[k] = share * max(units[k], math.SmallestNonzeroFloat32)
+		}
 		weights, most := make([]float32, len(units)), slices.Max(units)
 		for k, n := range units {
 			if n/most > negligible {

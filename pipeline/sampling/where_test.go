@@ -39,6 +39,12 @@ func labelledShare(t *testing.T) *released {
 		[]safetensors.Tensor{{Name: "class_counts", Dims: []int{3}, Data: []float32{600, 300, 100}}, {Name: "probabilities", Dims: []int{3, 2, 10}, Data: probabilities}})
 	must(t, err)
 	r := tinyShare(t, asLoRA, false)
+	r.add(t, file, content)
+	return r
+}
+
+// add gives the run another released file.
+func (r *released) add(t *testing.T, file string, content []byte) {
 	recipe, err := results.ParseRecipe(r.adapter.Sampling)
 	must(t, err)
 	recipe.AddFile(file, sampler.Hash(content))
@@ -46,7 +52,6 @@ func labelledShare(t *testing.T) *released {
 	must(t, err)
 	must(t, r.adapter.Save(filepath.Join(r.share, AdapterFile)))
 	must(t, os.WriteFile(filepath.Join(r.share, file), content, 0o644))
-	return r
 }
 
 func TestWhereDrawsFromTheConditional(t *testing.T) {

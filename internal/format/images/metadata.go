@@ -21,14 +21,15 @@ const MetadataCSV = "metadata.csv"
 // Metadata are the labels of images that have several.
 type Metadata struct {
 	attributes.Table
-	Row func(i int) attributes.Row
+	Row     func(i int) attributes.Row
+	Regions bool // the images' masks and objects have columns beside the labels
 }
 
-// Header is the table's columns, with a suffix where Hugging Face datasets would take one for the image.
+// Header is the table's columns, with a suffix where Hugging Face datasets would take one for the image or its regions.
 func (m *Metadata) Header() []string {
 	header := m.Columns()
 	for i, name := range header {
-		if name == "image" || strings.HasSuffix("_"+strings.TrimSuffix(name, "s"), "_file_name") {
+		if name == "image" || m.Regions && (name == "mask" || name == "objects") || strings.HasSuffix("_"+strings.TrimSuffix(name, "s"), "_file_name") {
 			for slices.Contains(header, name) {
 				name += "_label"
 			}

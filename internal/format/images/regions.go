@@ -3,11 +3,13 @@ package images
 import (
 	"encoding/binary"
 	"encoding/csv"
+	"encoding/json"
 	"image"
 	"image/color"
 	"io"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -17,6 +19,7 @@ import (
 const (
 	MasksFolder = "masks"
 	BoxesCSV    = "boxes.csv"
+	PairsFile   = metadataFile // for Hugging Face datasets
 )
 
 // Regions are the masks or boxes of images.
@@ -55,16 +58,57 @@ func (l Layout) corners(b regions.Box) [4]int {
 	return [4]int{left, top, right, bottom}
 }
 
-// WriteRegions stores a layout's masks or boxes in the folder that holds its folder of images.
+// BBox is x, y, width and height in pixels, as COCO has them.
+func (l Layout) BBox(b regions.Box) [4]int {
+	c := l.corners(b)
+	return [4]int{c[0], c[1], c[2] - c[0], c[3] - c[1]}
+}
+
+// WriteRegions stores a layout's masks or boxes, if it has any, in the folder that holds its images/.
 func WriteRegions(folder string, l Layout) error {
-	switch {
-	case l.Regions == nil:
+	if l.Regions == nil {
 		return nil
-	case l.Regions.Boxes:
+	}
+	if err := writePairs(filepath.Join(folder, PairsFile), l); err != nil {
+		return err
+	}
+	if l.Regions.Boxes {
 		return writeBoxes(filepath.Join(folder, BoxesCSV), l)
 	}
 	encoder := NewEncoder()
 	return writeTwins(filepath.Join(folder, MasksFolder), ".png", l, func(a regions.Annotation) ([]byte, error) { return encoder.EncodeMask(a, len(l.Regions.Kinds)) })
+}
+
+// writePairs stores a line for each image, with its labels, its mask's file and its objects.
+func writePairs(path string, l Layout) error {
+	f, header, types := &Folder{layout: l, names: l.folders()}, []string{"label"}, []string{"string"}
+	if l.Metadata != nil {
+		header, types = l.Metadata.Header(), l.Metadata.Types()
+	}
+	return disk.Stream(path, func(w io.Writer) (err error) {
+		lines := json.NewEncoder(w)
+		lines.SetEscapeHTML(false)
+		for i := 0; i < l.Images && err == nil; i++ {
+			boxes, kinds, cells := [][4]int{}, []int{}, []string{l.Classes[l.Label(i)]}
+			for _, o := range l.Regions.Annotation(i).Objects {
+				boxes, kinds = append(boxes, l.BBox(o.Box)), append(kinds, o.Kind)
+			}
+			line := map[string]any{"file_name": "images/" + f.file(i), "objects": map[string]any{"bbox": boxes, "category": kinds}}
+			if !l.Regions.Boxes {
+				line["mask_file_name"] = MasksFolder + "/" + f.file(i)
+			}
+			if l.Metadata != nil {
+				cells = l.Cells(i)
+			}
+			for j, cell := range cells {
+				if line[header[j]] = cell; types[j] != "string" {
+					line[header[j]] = json.RawMessage(strings.ToLower(cell))
+				}
+			}
+			err = lines.Encode(line)
+		}
+		return err
+	})
 }
 
 // writeTwins stores a file for each image, under the path and the stem that it has in its Folder.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/internal/regions"
@@ -67,5 +68,22 @@ func TestBoxesAreRowsInPixels(t *testing.T) {
 	const want = "image,class,xmin,ymin,xmax,ymax\na/000000.png,\"ring, wide\",1,0,4,3\na/000000.png,'=dot,4,3,6,4\na/000002.png,'=dot,0,0,2,2\n"
 	if got, err := os.ReadFile(filepath.Join(folder, BoxesCSV)); string(got) != want {
 		t.Errorf("the table is\n%s(%v)", got, err)
+	}
+}
+
+func TestOutlinesFollowHolesAndCorners(t *testing.T) {
+	r := marked(false, "all").Regions
+	for i, want := range []string{`"M4 0V3H1V0ZM3 2V1H2V2Z"/><path stroke="#ff60ff" d="M6 3V4H4V3Z"`, `6 4"></svg>`, `"M1 0V1H2V2H1V1H0V0Z"`} {
+		if got := r.SVG(i); !strings.Contains(got, want) {
+			t.Errorf("image %d has %s", i, got)
+		}
+	}
+	for i := range 3 { // each pixel of these regions is at an edge
+		outlined := r.Outlined(i, Image{1, 4, 6, make([]uint8, 24)})
+		for at, value := range r.Annotation(i).Mask {
+			if got := outlined.at(at%6, at/6); got != append([]color.RGBA{{A: 255}}, kindColours[:]...)[value] {
+				t.Errorf("pixel %d of image %d is %v", at, i, got)
+			}
+		}
 	}
 }

@@ -120,7 +120,7 @@ var layers = map[string][]string{
 	"pipeline/watch":    {},
 	"pipeline/inputs":   {"internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
-	"pipeline/results":  {"pipeline/privacy", "model", "internal/display/charts", "internal/config", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
+	"pipeline/results":  {"pipeline/privacy", "model", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"pipeline/crew":     {"coordinator", "worker", "dp/plan", "internal"},                    // workers; not of what
 	"pipeline/statedir": {"pipeline/privacy", "coordinator", "checkpoint", "dp", "internal"}, // no model
 	// A phase describes its releases; the run alone has the ledger, the noise and the fleet.

@@ -142,7 +142,7 @@ func (o *Output) Remove(name string) error {
 }
 
 // Merge moves into the folder to what it lacks of the folder from, or has cut short. It leaves
-// all else, and returns the paths whose content differs.
+// all else, also a .txt from which lines may have been deleted, and returns the paths whose content differs.
 func Merge(from, to string) (differ []string, _ error) {
 	if _, err := os.Lstat(to); errors.Is(err, fs.ErrNotExist) {
 		return nil, Rename(from, to)
@@ -175,6 +175,8 @@ func mergeFile(from, to string) (differ []string, _ error) {
 	}
 	switch there, err := ReadRegular(to, int64(len(content))); {
 	case err != nil || !bytes.HasPrefix(content, there):
+		return []string{to}, nil
+	case len(there) < len(content) && filepath.Ext(to) == ".txt":
 		return []string{to}, nil
 	case len(there) < len(content):
 		return nil, Rename(from, to)

@@ -30,18 +30,20 @@ const EventsFile = "events.out.tfevents.0000000000.dploda"
 // ImagesFolder, in share/, has a file for each synthetic image. One stage writes all of it.
 const ImagesFolder = "images"
 
+// masksFolder is written with it, where the images have masks.
+const masksFolder = "masks"
+
 // SummaryFile is the first in the archive of a sampling job. It is for the coordinators' pages, and is not fetched.
 const SummaryFile = ".dploda-summary.json"
 
 // Archive writes, as a tar file, what lies in share/ and in none of the earlier
 // archives as it is now, for those that did not carry the stage out.
 func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error {
-	const images = shareFolder + "/" + ImagesFolder
-	known, hasImages := map[string][]byte{}, false
+	known, archived := map[string][]byte{}, map[string]bool{}
 	for _, archive := range earlier {
 		err := eachFile(archive, math.MaxInt64, func(name string, content io.Reader) (err error) {
-			if strings.HasPrefix(name, images+"/") {
-				hasImages = true
+			if folder, _, ok := strings.Cut(strings.TrimPrefix(name, shareFolder+"/"), "/"); ok && (folder == ImagesFolder || folder == masksFolder) {
+				archived[shareFolder+"/"+folder] = true
 			} else {
 				known[name], err = digest(content)
 			}
@@ -54,7 +56,7 @@ func (f *Folder) Archive(to io.Writer, stage string, earlier ...io.Reader) error
 	w := tar.NewWriter(to)
 	err := fs.WalkDir(os.DirFS(f.path), shareFolder, func(name string, d fs.DirEntry, err error) error {
 		switch {
-		case err == nil && d.IsDir() && name == images && hasImages:
+		case err == nil && d.IsDir() && archived[name]:
 			return fs.SkipDir
 		case err != nil || !d.Type().IsRegular() || d.Name() == EventsFile && stage != StageReport:
 			return err

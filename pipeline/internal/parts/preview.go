@@ -27,7 +27,7 @@ func Preview(g *sampler.Generator, path string, show func(dataset.Dataset), obs 
 			labels[k] = uint16(class)
 			if row := rows[class]; len(row) < sampler.GridColumns && (row != nil || len(rows) < previewClasses) {
 				image := images.Image{C: shape.C, H: shape.H, W: shape.W, Pix: slices.Clone(pixels[k*shape.Len():][:shape.Len()])}
-				rows[class], changed = append(row, image), true
+				rows[class], changed = append(row, g.Regions().Outlined(i, image)), true
 			}
 		}
 		part, err := dataset.NewMemory(shape.C, shape.H, shape.W, g.Classes, pixels, labels)

@@ -49,8 +49,9 @@ const galleryImages = 36
 // DrawSamples writes share/samples.png, and gives the report its gallery. No private image is in them.
 func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Dataset, report *results.Report) error {
 	origins := report.Origins()
-	report.Gallery = results.NewGallery(synthetic, galleryImages)
-	report.Gallery.AddLabels(synthetic, m.Metadata())
+	marked := images.WithOrigins{Set: synthetic, Regions: m.Regions()}
+	report.Gallery = results.NewGallery(marked, galleryImages)
+	report.Gallery.AddLabels(marked, m.Metadata())
 	grid := images.Grid{Title: fmt.Sprintf("%s: %s images", r.Spec.Name, origins.Kind()), RowLabels: r.rowLabels(), Scale: 2}
 	columns := 2 * sampler.GridColumns
 	if r.Spec.Mixture == nil {
@@ -64,8 +65,8 @@ func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Datase
 		others += ": public images, the surest"
 	}
 	for _, panel := range []images.Panel{
-		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(synthetic, columns, distilled)},
-		{Title: others, Rows: rowsOf(synthetic, columns, func(i int) bool { return !distilled(i) })},
+		{Title: r.afterTitle() + ": distilled", Rows: rowsOf(marked, columns, distilled)},
+		{Title: others, Rows: rowsOf(marked, columns, func(i int) bool { return !distilled(i) })},
 	} {
 		if len(slices.Concat(panel.Rows...)) > 0 {
 			grid.Panels = append(grid.Panels, panel)
@@ -76,7 +77,7 @@ func (r *Run) DrawSamples(m *sampler.Generator, synthetic, before dataset.Datase
 
 // rowLabels leave an implicit class unnamed.
 func (r *Run) rowLabels() []string {
-	if len(r.Attributes) > 0 && len(r.Classes) == 1 {
+	if (len(r.Attributes) > 0 || !r.Regions.Empty()) && len(r.Classes) == 1 {
 		return []string{""}
 	}
 	return r.Classes
@@ -107,16 +108,15 @@ func (r *Run) DrawComparison(train, synthetic dataset.Dataset) error {
 }
 
 // rowsOf takes the first images of each class that are shown; nil shows all.
-func rowsOf(d dataset.Dataset, columns int, shown func(i int) bool) [][]images.Image {
-	classes := len(d.Classes())
+func rowsOf(d images.Set, columns int, shown func(i int) bool) [][]images.Image {
+	classes, regions := len(d.Classes()), images.LayoutOf(d).Regions
 	rows := make([][]images.Image, classes)
-	c, h, w := d.Shape()
 	for i, full := 0, 0; i < d.Len() && full < classes; i++ {
 		k := d.Label(i)
 		if len(rows[k]) == columns || shown != nil && !shown(i) {
 			continue
 		}
-		rows[k] = append(rows[k], images.Image{C: c, H: h, W: w, Pix: d.Image(i)})
+		rows[k] = append(rows[k], regions.Outlined(i, images.At(d, i)))
 		if len(rows[k]) == columns {
 			full++
 		}

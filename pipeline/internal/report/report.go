@@ -184,7 +184,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 func (r *Run) declaredPublic() *privacy.Settings {
 	image, t := r.Base.Traits.Image, r.Spec.Data.Transform
 	s := &privacy.Settings{
-		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2],
+		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
 		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
 	for _, c := range r.Spec.Data.Attributes {

@@ -11,7 +11,7 @@ import (
 // Metadata are the labels of the generator's images; nil without an Attributer.
 func (g *Generator) Metadata() *images.Metadata {
 	if a, ok := First[Attributer](g); ok {
-		return &images.Metadata{Table: a.Table(), Row: g.Attributes}
+		return &images.Metadata{Table: a.Table(), Row: g.Attributes, Regions: g.Regions() != nil}
 	}
 	return nil
 }
