@@ -138,7 +138,7 @@ func audited(method phase.Method, mechanism, canaries, steps int) (audit.Trainin
 	return audit.Training{
 		Dim: attacked.Dim, Arithmetic: choice.Current().Kind(),
 		NewTask: func(m plan.Mechanism) (t worker.Task, err error) {
-			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data)}
+			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data), Annotation: runplan.RandomAnnotations(r.Regions, data)}
 			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
 				t, err = p.Task(m, new(w))
 				w.Earlier = append(w.Earlier, t)

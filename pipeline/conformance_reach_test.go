@@ -25,7 +25,7 @@ import (
 var privatePackages = []string{"./internal/method/...", "./internal/statistics/...", "./internal/labelprobe", "./internal/segmenter", "./internal/phase/...", "../internal/attributes", "../worker/task", "../model/teacher", "../model/prototype", "../model/distill"}
 
 // libraries are all other packages of this module that the private ones may call. They know no phase, and have tests of their own.
-var libraries = []string{"dataset", "dp", "internal/config", "internal/device", "internal/format", "internal/numeric", "internal/process", "internal/safetensors", "internal/vit", "model"}
+var libraries = []string{"dataset", "dp", "internal/config", "internal/device", "internal/format", "internal/numeric", "internal/process", "internal/regions", "internal/safetensors", "internal/vit", "model"}
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
@@ -38,7 +38,7 @@ var mayBeUnreached = map[string]string{
 	"Record: return n.Network.Record(g)":    "only a forecast times steering",
 	"Compile: return nil, g.err":            "passes an error on",
 	"Encode: return g.Image, nil":           "follows an error",
-	"record: return features, features":     "follows an error",
+	"record: return features, features, nil":     "follows an error",
 	"Record: return g.Image":                "follows an error",
 	"Encode: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
 	"addClipped: return":                            "drops a vector that is not a number",

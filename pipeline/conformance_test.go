@@ -126,7 +126,7 @@ func (s *specimen) tasks(t *testing.T, units population, dev device.Device, thre
 	shape := s.Base.Traits.Image
 	data, err := dataset.NewMemory(shape[0], shape[1], shape[2], drawn.ShapeNames(), pixels, labels)
 	must(t, err)
-	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: auditedAttributes(s.Run, data)}
+	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: auditedAttributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
 	w.Latents, err = encoding{Plan: &runplan.Plan{Run: *s.Run}, dev: dev, threads: threads}.latents(t.Context(), data)
 	must(t, err)
 	for i, m := range s.mechanisms {

@@ -46,6 +46,7 @@ const (
 	Unit                         // which of a privacy unit's images its copies use
 	Mixture                      // the sample that an image starts from
 	Grain                        // the noise from which a cohort grows its detail
+	Regions                      // the masks or boxes of a sampled image
 )
 
 // Draws opens streams under one key. It may be shared by goroutines.

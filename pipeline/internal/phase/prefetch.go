@@ -18,6 +18,10 @@ type Prefetcher struct {
 	Data   dataset.Dataset
 	// Missing returns those of a unit's images that the next step reads and no cache holds.
 	Missing func(images []uint32) []uint32
+	// Example, unless nil, is Worker.Example.
+	Example func(image, copy int) statistics.Example
+	// Compute, unless nil, takes the place of the Extractor's vectors. It reports the images that are done.
+	Compute func(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error)
 
 	vectors map[int][]float32
 }
@@ -53,13 +57,32 @@ func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(un
 			missing = append(missing, p.Missing(p.Blocks.Units.Images(int(ids[n])))...)
 		}
 	}
-	vectors, err := p.Extract(ctx, len(missing), func(j int) statistics.Example {
-		reached(float64(n*(j+1)) / float64(len(missing)))
-		return statistics.ExampleOf(p.Data.Image(int(missing[j])))
-	})
+	compute := p.Compute
+	if compute == nil {
+		compute = p.extract
+	}
+	vectors, err := compute(ctx, missing, func(j int) { reached(float64(n*(j+1)) / float64(len(missing))) })
 	p.vectors = make(map[int][]float32, len(missing))
-	for j, i := range missing {
-		p.vectors[int(i)] = vectors[j]
+	for j, vector := range vectors {
+		p.vectors[int(missing[j])] = vector
 	}
 	return n, err
+}
+
+func (p *Prefetcher) extract(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error) {
+	return p.Extract(ctx, len(images), func(j int) statistics.Example {
+		if reached(j); p.Example != nil {
+			return p.Example(int(images[j]), 0)
+		}
+		return statistics.ExampleOf(p.Data.Image(int(images[j])))
+	})
+}
+
+// Example is one of an image's augmented copies, with its objects.
+func (w *Worker) Example(image, copy int) statistics.Example {
+	x := statistics.CopyOf(w.Data.Image(image), copy)
+	if w.Annotation != nil {
+		x.Objects = w.Annotation(image).Objects
+	}
+	return x
 }

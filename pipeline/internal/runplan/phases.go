@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/format4"
 	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
+	"github.com/dploda/dploda/pipeline/internal/method/region"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/method/teacher"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -28,6 +29,7 @@ var Methods = []phase.Method{
 	format4.Method,
 	mixture.After(labels.Method),
 	guide.After(labels.Method),
+	region.After(labels.Method),
 	prototypes.Method,
 	teacher.Method,
 	clusters.On(teacher.Method),

@@ -2,6 +2,7 @@ package runplan
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"runtime"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/autoencoder"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -55,7 +57,7 @@ func (r *Plan) StartTraining(w *phase.Worker) (worker.Task, *dpsgd.Learner, erro
 
 // PublicWorker computes on made-up images; their latents are blank.
 func (r *Plan) PublicWorker(images dataset.Dataset, dev device.Device, threads int) *phase.Worker {
-	return &phase.Worker{Data: images, Attributes: RandomAttributes(r.Attributes), Latents: r.BlankLatents(images.Len()), Units: dataset.EachImage(images.Len()), Device: dev, Threads: threads}
+	return &phase.Worker{Data: images, Attributes: RandomAttributes(r.Attributes), Annotation: RandomAnnotations(r.Regions, images), Latents: r.BlankLatents(images.Len()), Units: dataset.EachImage(images.Len()), Device: dev, Threads: threads}
 }
 
 // RandomAttributes are public: uniform from a fixed key, and some unknown. It is nil for an empty schema.
@@ -69,6 +71,17 @@ func RandomAttributes(schema attributes.Schema) func(image int) attributes.Row {
 			row[j] = int16(s.Intn(len(a.Values)+1)) + attributes.Unknown
 		}
 		return row
+	}
+}
+
+// RandomAnnotations are a function of each image's pixels alone. It is nil for an empty schema.
+func RandomAnnotations(schema regions.Schema, images dataset.Dataset) func(image int) regions.Annotation {
+	if schema.Empty() {
+		return nil
+	}
+	_, h, w := images.Shape()
+	return func(image int) regions.Annotation {
+		return regions.Random(schema, h, w, draws.New(sha256.Sum256(images.Image(image))).Stream(0, 0, draws.Regions).Intn)
 	}
 }
 

@@ -61,6 +61,11 @@ type Starter interface {
 	Start(c *Compiled, r *diffusion.Request, random *draws.Draws)
 }
 
+// A Layouter draws an image's start without a device, for an Annotator to place regions on.
+type Layouter interface {
+	Layout(g *Generator, index int) []float32
+}
+
 // A Targeter gives an image the named blocks that go with its start, such as a map of tokens, toward which a Steerer moves it.
 type Targeter interface {
 	Target(c *Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32
@@ -97,6 +102,10 @@ type Cohort struct {
 	Random     *draws.Stream
 	Targets    map[string][][]float32 // by the name of a Targeter's block, of each image
 	Attributes []attributes.Row       // of each image
+	// With an Annotator, these are each image's index, its regions, and the encoder's crop of it in the step under way.
+	Indices     []int
+	Annotations []regions.Annotation
+	Crops       [][]float32
 }
 
 // A Supplier makes the first images of a class in place of the network. Later links go first.

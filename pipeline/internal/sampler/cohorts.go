@@ -89,6 +89,12 @@ func (c *Compiled) newCohort(requests []diffusion.Request, images [][]float32) C
 	for _, r := range requests {
 		cohort.Attributes = append(cohort.Attributes, c.Attributes(int(r.Index)))
 	}
+	if a, ok := First[Annotator](c.Generator); ok {
+		cohort.Crops = make([][]float32, len(requests))
+		for _, r := range requests {
+			cohort.Indices, cohort.Annotations = append(cohort.Indices, int(r.Index)), append(cohort.Annotations, a.Annotation(c.Generator, int(r.Index)))
+		}
+	}
 	if t, ok := First[Targeter](c.Generator); ok {
 		cohort.Targets = map[string][][]float32{}
 		for i := range requests {

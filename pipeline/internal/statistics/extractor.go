@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/process/safeguard"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/diffusion"
@@ -37,14 +38,18 @@ func NewExtractor(n Network, shape device.Shape, encoder *vit.Model, dev device.
 
 // An Example is an image from -1 to 1, or else its bytes, and the source of its augmentation.
 type Example struct {
-	Image  []float32
-	Pixels []uint8
-	Random *draws.Stream
+	Image   []float32
+	Pixels  []uint8
+	Random  *draws.Stream
+	Objects []regions.Object // on which crops may close in
 }
 
 // ExampleOf seeds the augmentation by the pixels, so that every step and worker has the same.
-func ExampleOf(pixels []uint8) Example {
-	return Example{Pixels: pixels, Random: draws.New(draws.SeedKey(uint64(crc32.ChecksumIEEE(pixels)), "guide")).Stream(0, 0, draws.Augment)}
+func ExampleOf(pixels []uint8) Example { return CopyOf(pixels, 0) }
+
+// CopyOf has another augmentation for each copy.
+func CopyOf(pixels []uint8, copy int) Example {
+	return Example{Pixels: pixels, Random: draws.New(draws.SeedKey(uint64(crc32.ChecksumIEEE(pixels)), "guide")).Stream(0, uint16(copy), draws.Augment)}
 }
 
 // Extract returns the vectors of n examples. Goroutines call read at once.
@@ -76,7 +81,7 @@ func (e *Extractor) run(s device.Stream, vectors [][]float32, read func(lane int
 			diffusion.Levels(levels, x.Pixels)
 			x.Image = levels
 		}
-		err = errors.Join(err, s.SetInput(ImageName, lane, x.Image), e.network.Augment(s, lane, x.Random))
+		err = errors.Join(err, s.SetInput(ImageName, lane, x.Image), e.network.Augment(s, lane, x))
 	}
 	if err == nil {
 		err = s.Run()

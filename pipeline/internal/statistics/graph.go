@@ -16,9 +16,10 @@ type Graph struct {
 	Image   device.Value
 	Encoder *vit.Model // the run's, or nil
 	// Steers says that the list moves synthetic images. Others may see private ones, and keep the device's arithmetic.
-	Steers bool
-	set    []func(device.Executable) error
-	err    error
+	Steers   bool
+	Regional RegionalPass // nil unless the list steers regions too
+	set      []func(device.Executable) error
+	err      error
 }
 
 // NewGraph is for images of a shape.

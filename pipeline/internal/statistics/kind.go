@@ -8,7 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/vit"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
@@ -17,7 +16,7 @@ type Network interface {
 	// Record appends its ops. On a thumbnail they may give only the vector's last values.
 	Record(*Graph) device.Value
 	// Augment draws a lane's random inputs, such as a crop.
-	Augment(s device.Stream, lane int, random *draws.Stream) error
+	Augment(s device.Stream, lane int, x Example) error
 }
 
 // Settings describe a Kind, and are stored in a guide's file as JSON.

@@ -44,7 +44,7 @@ func (k *toy) Record(g *statistics.Graph) device.Value {
 	return g.Conv2D(g.Image, g.Constant("toy.flatten", identity, n, 1, square.H, square.W), device.NoParam, device.Pad(0))
 }
 
-func (k *toy) Augment(device.Stream, int, *draws.Stream) error            { return nil }
+func (k *toy) Augment(device.Stream, int, statistics.Example) error       { return nil }
 func (k *toy) Recentre(centre, mean []float32, _ float32)                 { linalg.AddScaled(centre, 1, mean) }
 func (k *toy) Schedule(device.Stream, int, sampler.Cohort, float32) error { return nil }
 func (k *toy) Cost(statistics.Load) statistics.Cost                       { return statistics.Cost{Name: "toy"} }

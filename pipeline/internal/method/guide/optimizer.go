@@ -18,14 +18,16 @@ import (
 const (
 	className, targetName, statisticsName               = "class", "target", "statistics"
 	velocityName, varianceName, rateName, averagingName = "velocity", "variance", "rate", "averaging"
+	regionalVarianceName                                = "regions.variance"
 )
 
 // An optimizer takes cohorts through a pass. Its op list is one step, and the pixels stay on the device between steps.
 type optimizer struct {
 	*statistics.Program
 	settings
-	pass  pass
-	terms []term
+	pass     pass
+	terms    []term
+	regional statistics.RegionalPass // nil unless the pass steers regions
 }
 
 // A term is a model that steers.
@@ -40,6 +42,11 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
 	decay := p.Momentum
 	g.Steers = true
+	if link, ok := sampler.First[statistics.Regional](gen); ok && p.shape == r.image() {
+		o.regional = link.NewPass()
+		g.Regional = o.regional
+	}
+	plane := device.Shape{C: 1, H: p.shape.H, W: p.shape.W}
 	for _, m := range r.models {
 		if !p.takes(m) {
 			continue
@@ -56,10 +63,15 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 			})
 		})
 		g.Momentum(device.Momentum{
-			Velocity: velocity, Variance: g.Input(m.name(varianceName), device.Shape{C: 1, H: p.shape.H, W: p.shape.W}), Averaging: averaging,
+			Velocity: velocity, Variance: g.Input(m.name(varianceName), plane), Averaging: averaging,
 			G: gradient, X: g.Image, Smoothing: t.Smoothing, Decay: decay, Gain: t.Gain,
 		})
 		o.terms, decay = append(o.terms, t), 1 // later terms add to the velocity that the first has left
+	}
+	if o.regional != nil {
+		m := device.Momentum{Velocity: velocity, Variance: g.Input(regionalVarianceName, plane), Averaging: averaging, X: g.Image, Decay: 1}
+		m.G, m.Gain, m.Smoothing = o.regional.Filters(g)
+		g.Momentum(m)
 	}
 	g.Step(g.Image, velocity, g.Input(rateName, number))
 	g.Output(statistics.ImageName, g.Image)
@@ -95,11 +107,22 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * (o.Steering.MinSpread + spread)})
 		}
 	}
+	var regional []statistics.RegionalCohort
+	for i := 0; i < len(cohorts) && o.regional != nil; i++ {
+		regional = append(regional, o.regional.Begin(cohorts[i], i*o.Steering.Cohort))
+	}
 	return o.WithStream(func(s device.Stream) error {
 		err := o.load(s, members)
 		for step := 0; step < o.pass.Steps && err == nil; step++ {
-			if err = errors.Join(ctx.Err(), o.schedule(s, members, step)); err == nil {
+			err = errors.Join(ctx.Err(), o.schedule(s, members, step))
+			for _, r := range regional {
+				err = errors.Join(err, r.Schedule(s))
+			}
+			if err == nil {
 				err = s.Run()
+			}
+			for _, r := range regional {
+				err = errors.Join(err, r.Observe(s))
 			}
 			if step == 0 && err == nil && o.Components > 0 {
 				err = o.retarget(s, members)
@@ -116,6 +139,9 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 	zeros := make([]float32, o.pass.shape.Len())
 	for lane, m := range members {
 		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(statistics.ImageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
+		if o.regional != nil {
+			err = errors.Join(err, s.SetInput(regionalVarianceName, lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
+		}
 		for _, t := range o.terms {
 			err = errors.Join(err, s.SetIndex(t.name(targetName), lane, m.Class), s.SetInput(t.name(varianceName), lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
 			if !t.effects.Empty() {

@@ -68,6 +68,7 @@ func (r *release) weighKinds(textures, encoder float32) {
 // steering implements sampler.Steering.
 type steering struct {
 	*release
+	generator  *sampler.Generator
 	optimizers []*optimizer
 }
 
@@ -76,7 +77,7 @@ func (l link) Compile(g *sampler.Generator) (sampler.Steering, error) {
 }
 
 func (r *release) compile(g *sampler.Generator, passes []pass) (sampler.Steering, error) {
-	s := &steering{release: r}
+	s := &steering{release: r, generator: g}
 	for _, p := range passes {
 		o, err := r.newOptimizer(g, p)
 		if err != nil {
@@ -127,6 +128,9 @@ func (s *steering) interpolate(c sampler.Cohort) {
 	for i, thumbnail := range c.Images {
 		c.Images[i] = make([]float32, shape.Len())
 		resample.Scale(scaler, c.Images[i], thumbnail)
+		if link, ok := sampler.First[statistics.Regional](s.generator); ok {
+			link.Paint(s.generator, c.Indices[i], c.Images[i], shape)
+		}
 		c.Random.Normals(grain)
 		for plane := range slices.Chunk(c.Images[i], len(grain)) {
 			linalg.AddScaled(plane, s.Steering.Grain, grain)

@@ -73,7 +73,7 @@ func (t *guideTask) newSource(of *training) (*source, error) {
 		return nil, err
 	}
 	s := &source{training: of, row: w.Row, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
-	s.Prefetcher = phase.Prefetcher{Extractor: e, Data: w.Data, Missing: s.missing, Blocks: task.Blocks{Mechanism: t.schedule.mechanism, Units: w.Units, Threads: w.Threads, Unit: s.unit}}
+	s.Prefetcher = phase.Prefetcher{Extractor: e, Data: w.Data, Example: w.Example, Missing: s.missing, Blocks: task.Blocks{Mechanism: t.schedule.mechanism, Units: w.Units, Threads: w.Threads, Unit: s.unit}}
 	if of.Slow {
 		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)
 	}

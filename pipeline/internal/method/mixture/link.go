@@ -70,6 +70,12 @@ func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Dra
 	r.Start, r.From = image, c.Timestep(l.noise, float64(contrast))
 }
 
+// Layout repeats the draw of Start.
+func (l link) Layout(g *sampler.Generator, index int) []float32 {
+	image, _ := l.start(g.Class(index), g.Ordinal(index), g.Attributes(index), draws.New(g.Key).Stream(uint64(index), 0, draws.Mixture))
+	return image
+}
+
 // Target repeats the draw of Start.
 func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32 {
 	if l.targets == nil {

@@ -47,7 +47,7 @@ func choose(r *phase.Run, signal float64) (s spec, ok bool) {
 	ok = s.open()
 	s.Varying = min(paid(signal/varying, 32, maxVarying), s.terms)
 	s.Covariances, s.Local = paid(signal/covariance, 1, s.Components), min(paid(signal/local, 16, maxVarying/2), s.Varying)
-	s.Findings = s.finding().Map.Valid() && s.Classes > 1 && signal >= float64(finding*s.Classes)
+	s.Findings = s.finding().Map.Valid() && s.Classes > 1 && r.Regions.Empty() && signal >= float64(finding*s.Classes)
 	return s, ok && s.valid()
 }
 

@@ -52,16 +52,22 @@ func FitUnits(t testing.TB, method phase.Method, spec config.RunSpec, data datas
 	labelled, _ := data.(Labelled)
 	p, err := method.New(&phase.Run{Spec: &spec, Attributes: labelled.Schema, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{c, h, w}}}})
 	must(t, err)
+	return Steps(t, p, &phase.Worker{Data: data, Units: units, Attributes: labelled.Row, Device: cpu.New()}, labelled.Coordinator(), after)
+}
+
+// Steps is Fit for a phase on a worker.
+func Steps(t testing.TB, p phase.Phase, w *phase.Worker, c *phase.Coordinator, after func(*phase.Fit)) []byte {
+	t.Helper()
 	m := p.About().Mechanisms[0]
-	task, err := p.Task(m, &phase.Worker{Data: data, Units: units, Attributes: labelled.Row, Device: cpu.New()})
+	task, err := p.Task(m, w)
 	must(t, err)
-	learner, err := p.Learner(m, labelled.Coordinator())
+	learner, err := p.Learner(m, c)
 	must(t, err)
 	fit, ok := learner.(*phase.Fit)
 	if !ok {
 		fit = reflect.ValueOf(learner).FieldByName("Fit").Interface().(*phase.Fit)
 	}
-	noise, ids := Random(-1), make([]uint32, units.Len())
+	noise, ids := Random(-1), make([]uint32, w.Units.Len())
 	for i := range ids {
 		ids[i] = uint32(i)
 	}

@@ -24,7 +24,7 @@ func TestInt8ChangesSteeringAlone(t *testing.T) {
 		p, err := g.Compile(cpu.New())
 		if err == nil {
 			err = p.WithStream(func(s device.Stream) error {
-				return errors.Join(s.SetInput(statistics.ImageName, 0, image), k.Augment(s, 0, statisticstest.Random(0)), s.Run(), s.Output("features", 0, values))
+				return errors.Join(s.SetInput(statistics.ImageName, 0, image), k.Augment(s, 0, statistics.Example{Random: statisticstest.Random(0)}), s.Run(), s.Output("features", 0, values))
 			})
 		}
 		if err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/internal/vit"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
@@ -66,8 +65,8 @@ func (k *Kind) Encode(g *statistics.Graph) (device.Value, *vit.Network) {
 }
 
 // Augment implements statistics.Network.
-func (k *Kind) Augment(s device.Stream, lane int, random *draws.Stream) error {
-	return s.SetInput(statistics.BoxName, lane, k.settings.Box(random))
+func (k *Kind) Augment(s device.Stream, lane int, x statistics.Example) error {
+	return s.SetInput(statistics.BoxName, lane, k.settings.Crop(x.Objects, x.Random))
 }
 
 // Prior implements statistics.Kind. It needs no images: a layer norm bounds each token's root mean square by 1. A mean over
@@ -100,7 +99,7 @@ func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Val
 // Schedule implements statistics.Kind.
 func (k *Kind) Schedule(s device.Stream, first int, c sampler.Cohort, _ float32) (err error) {
 	for i := range c.Images {
-		err = errors.Join(err, k.Augment(s, first+i, c.Random))
+		err = errors.Join(err, k.Augment(s, first+i, statistics.Example{Random: c.Random}))
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
@@ -96,4 +97,15 @@ func (e *Settings) Valid() bool {
 func (e *Settings) Box(random *draws.Stream) []float32 {
 	zoom := random.Uniform(e.MinZoom, 1)
 	return []float32{float32(random.Uniform(0, 1-zoom)), float32(random.Uniform(0, 1-zoom)), float32(zoom), float32(zoom)}
+}
+
+// Crop is a Box or, half of the time, one that closes in on an object, which may be smaller than a patch.
+func (e *Settings) Crop(objects []regions.Object, random *draws.Stream) []float32 {
+	const minZoom, maxZoom = 0.3, 0.9
+	if len(objects) == 0 || random.Intn(2) == 0 {
+		return e.Box(random)
+	}
+	o := statistics.AnyObject(objects, random)
+	zoom := min(max(1.8*linalg.Sqrt(o.Area()), minZoom), maxZoom) * float32(random.Uniform(0.75, 1))
+	return statistics.Around(o.Box, [2]float32{zoom, zoom}, random)
 }

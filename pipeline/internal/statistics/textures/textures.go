@@ -7,7 +7,6 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
@@ -49,7 +48,7 @@ func (k *Kind) Record(g *statistics.Graph) device.Value {
 }
 
 // Augment implements statistics.Network. The filters see the whole image.
-func (*Kind) Augment(device.Stream, int, *draws.Stream) error { return nil }
+func (*Kind) Augment(device.Stream, int, statistics.Example) error { return nil }
 
 // Cost implements statistics.Kind.
 func (k *Kind) Cost(l statistics.Load) statistics.Cost {

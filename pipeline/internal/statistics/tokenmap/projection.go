@@ -35,8 +35,8 @@ func (v View) Record(g *statistics.Graph) device.Value {
 }
 
 // Augment implements statistics.Network.
-func (v View) Augment(s device.Stream, lane int, random *draws.Stream) error {
-	return s.SetInput(statistics.BoxName, lane, v.Box(random))
+func (v View) Augment(s device.Stream, lane int, x statistics.Example) error {
+	return s.SetInput(statistics.BoxName, lane, v.Box(x.Random))
 }
 
 // A Projection takes the tokens of a view to a map's channels. It is fitted to drawn images, so it costs no privacy.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
@@ -24,10 +25,15 @@ func (k *Kind) Objective(p statistics.Pass, gains []float32, first int) statisti
 // Gradient implements statistics.Kind. Both directions are normalised, so that their ratio depends on no data set.
 func (k *Kind) Gradient(g *statistics.Graph, match func(device.Value) device.Value) device.Value {
 	normalised := func(x device.Value) device.Value { return g.LayerNorm(x, g.Shape(x).C, 1e-12) }
-	values, tokens := k.record(g)
+	values, tokens, net := k.record(g)
 	both, shape := g.Concat(values, tokens), g.Shape(tokens)
 	pull := g.Multiply(g.Input(pullName, shape), normalised(g.Add(g.Input(targetName, shape), g.Scale(tokens, -1))))
-	return g.Pullback(both, g.Concat(normalised(match(values)), pull), g.Image)
+	direction := g.Concat(normalised(match(values)), pull)
+	if g.Regional != nil && net != nil {
+		own, toward := g.Regional.Tokens(g, net)
+		both, direction = g.Concat(both, own), g.Concat(direction, toward)
+	}
+	return g.Pullback(both, direction, g.Image)
 }
 
 // Schedule implements statistics.Kind. It crops each image's map as the image is cropped, and leaves the cohort's
@@ -43,7 +49,14 @@ func (k *Kind) Schedule(stream device.Stream, first int, c sampler.Cohort, done 
 		if len(m) != s.Map.Len() {
 			return fmt.Errorf("the mixture's maps have %d values, and the guide takes %d", len(m), s.Map.Len())
 		}
-		box := k.encoder.Box(c.Random)
+		var objects []regions.Object
+		if c.Annotations != nil {
+			objects = c.Annotations[i].Objects
+		}
+		box := k.encoder.Crop(objects, c.Random)
+		if c.Crops != nil {
+			c.Crops[i] = box
+		}
 		targets[i], err = s.Map.Crop(m, box, s.Grid), errors.Join(err, stream.SetInput(statistics.BoxName, first+i, box))
 		linalg.AddRows(common, slices.Repeat([]float32{1 / float32(n*size)}, n), targets[i])
 	}

@@ -106,15 +106,15 @@ func New(s *Settings, e *pooled.Settings, image device.Shape) *Kind {
 
 // Record implements statistics.Network.
 func (k *Kind) Record(g *statistics.Graph) device.Value {
-	values, _ := k.record(g)
+	values, _, _ := k.record(g)
 	return values
 }
 
 // record also returns the projected tokens, less their mean.
-func (k *Kind) record(g *statistics.Graph) (values, centred device.Value) {
+func (k *Kind) record(g *statistics.Graph) (values, centred device.Value, _ *vit.Network) {
 	features, net := k.Encode(g)
 	if net == nil {
-		return features, features
+		return features, features, nil
 	}
 	n, channels, pairs := k.settings.Grid[0]*k.settings.Grid[1], k.settings.Map.Channels, k.settings.Pairs()
 	centring := slices.Repeat([]float32{-1 / float32(n)}, n*n)
@@ -135,7 +135,7 @@ func (k *Kind) record(g *statistics.Graph) (values, centred device.Value) {
 		return g.Dense(centred, g.Constant(name, selection, pairs, channels), device.NoParam, device.NoValue)
 	}
 	products := g.Multiply(side("tokens.left", left), side("tokens.right", right))
-	return g.Concat(features, g.MixTokens(products, g.Constant("tokens.mean", slices.Repeat([]float32{1 / float32(n)}, n), 1, n))), centred
+	return g.Concat(features, g.MixTokens(products, g.Constant("tokens.mean", slices.Repeat([]float32{1 / float32(n)}, n), 1, n))), centred, net
 }
 
 // With channelGain, a covariance varies about as much as a pooled feature. Both constants belong to the file's format.

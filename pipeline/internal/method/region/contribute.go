@@ -1,0 +1,160 @@
+package region
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+)
+
+// counted is an image's item in the stages that count objects.
+func (f *fit) counted(objects []object, class int, labels attributes.Row) item {
+	_, width := f.sumLayout(f.stage())
+	values, primary := make([]float32, width), len(f.Kinds)
+	if len(objects) > 0 {
+		primary = objects[0].kind
+	}
+	switch f.stage() {
+	case primaryStage:
+		values[primary] = 1
+		return item{class, values}
+	case effectStage:
+		residual := linalg.Scaled(-1, row(f.primaries, class, len(f.Kinds)+1))
+		residual[primary]++
+		f.effects.Add(values, class, labels, residual, 1)
+		return item{0, values}
+	}
+	numbers := make([]int, 2*len(f.Kinds))
+	for _, o := range objects[1:] {
+		numbers[2*o.kind+int(o.role/nested)]++
+	}
+	for i, n := range numbers {
+		if bin, _ := slices.BinarySearch(counts[:], n+1); bin > 0 {
+			values[i*bins+bin-1] = 1
+		}
+	}
+	return item{primary, values}
+}
+
+// coded is an object's values in the stages on codes.
+func (f *fit) coded(code []float32, group int, layout []float32) []float32 {
+	const outlier = 4
+	linalg.AddScaled(code, -1, row(f.means, group, codeTerms))
+	if f.stage() == deviationStage {
+		linalg.Rectify(code)
+	}
+	if f.stage() < covarianceStage {
+		return code
+	}
+	for i, deviation := range row(f.deviations, group, codeTerms) {
+		code[i] /= deviation
+	}
+	linalg.Clamp(code, outlier)
+	values := make([]float32, linalg.Triangle(codeTerms))
+	linalg.AddOuter(values, code)
+	for _, v := range layout {
+		values = append(values, linalg.Scaled(v, code)...)
+	}
+	return values
+}
+
+// network is the statistics.Network of all feature maps.
+type network struct{ *model }
+
+func (n network) Record(g *statistics.Graph) device.Value {
+	tokens := n.filtered(g)
+	if n.Encoder != nil {
+		if _, net := pooled.New(n.Encoder).Encode(g); net != nil {
+			tokens = append(tokens, n.layerTokens(net)...)
+		}
+	}
+	return concat(g, tokens)
+}
+
+func (n network) Augment(s device.Stream, lane int, x statistics.Example) (err error) {
+	for i, box := range n.boxes(x) {
+		input := n.maps[i].name + ".box"
+		if n.maps[i].encoded() {
+			input = statistics.BoxName
+		}
+		err = errors.Join(err, s.SetInput(input, lane, box))
+	}
+	return err
+}
+
+// boxes draws a crop for each map.
+func (m *model) boxes(x statistics.Example) (boxes [][]float32) {
+	for _, f := range m.maps {
+		if f.encoded() {
+			boxes = append(boxes, m.Encoder.Crop(x.Objects, x.Random))
+		} else {
+			boxes = append(boxes, f.crop(x.Objects, m.image(), x.Random))
+		}
+	}
+	return boxes
+}
+
+// gain weighs the zones and maps in a sum. The guide knows the outside nearly as well, and the filters are few.
+func (f featureMap) gain(zone int) float32 {
+	gain := [zones]float32{outside: 0.6, inside: 1, edge: 1, edgeDown: 1, edgeRight: 1}[zone]
+	if f.encoded() {
+		return gain
+	}
+	return 3 * gain
+}
+
+// contrasts are the features of each kind of an image, from the maps of its crops, which it wipes. The inside and the edge are
+// relative to the outside, so that what all of an image shares cancels. A zone that no crop shows has no contrast.
+func (m *model) contrasts(a regions.Annotation, maps [][]float32, example func(crop int) statistics.Example) []float32 {
+	kinds, pools := m.kindsOf(a), make([][]*pool, len(m.maps))
+	for crop, values := range maps {
+		for j, box := range m.boxes(example(crop)) {
+			f := m.maps[j]
+			c := f.cover(a, kinds, box)
+			for i := range kinds {
+				if crop == 0 {
+					pools[j] = append(pools[j], f.newPool())
+				}
+				pools[j][i].add(f, values, c.weights(i))
+			}
+			values = values[f.tokens()*f.dim():]
+		}
+		clear(maps[crop])
+	}
+	all := make([]float32, len(kinds)*zones*m.dim)
+	for j, f := range m.maps {
+		for i, p := range pools[j] {
+			around := p.around(f)
+			for zone := range zones {
+				dst := row(all, i*zones+zone, m.dim)[f.at:][:f.dim()]
+				linalg.AddScaled(dst, f.gain(zone), p.contrast(f, zone, around))
+			}
+			clear(p.sums)
+		}
+	}
+	return all
+}
+
+// around is the mean outside or, where regions take the whole image, the mean of all zones.
+func (p *pool) around(f featureMap) []float32 {
+	const fallback = 0.01
+	weights := []float32{outside: 1, inside: fallback, edge: fallback}
+	return linalg.Scaled(1/linalg.Dot(weights, p.weights[:]), linalg.Combine(p.sums[:len(weights)*f.dim()], weights))
+}
+
+func (p *pool) contrast(f featureMap, zone int, around []float32) []float32 {
+	const unseen = 0.01
+	if zone == outside {
+		return around
+	}
+	sum := slices.Clone(row(p.sums, zone, f.dim()))
+	if zone <= edge {
+		linalg.AddScaled(sum, -p.weights[zone], around)
+	}
+	return linalg.Scaled(1/(p.weights[zone]+unseen), sum)
+}

@@ -1,0 +1,254 @@
+package region
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
+)
+
+const (
+	margin                         = 1.1 // the clipping radius over a typical norm
+	typicalDeviation, minDeviation = 0.15, 0.01
+)
+
+// fit is a model under way. It implements phase.Estimator.
+type fit struct {
+	*model
+	phase.Fields
+	mechanism   plan.Mechanism
+	fraction    float64 // of the units, which is read
+	steps       []step
+	coordinator *phase.Coordinator // nil on a worker
+
+	step   int32
+	totals clipped.Totals
+}
+
+func newFit(s settings, m plan.Mechanism, fraction float64) *fit {
+	f := &fit{model: newModel(s), mechanism: m, fraction: fraction, steps: s.schedule()}
+	f.totals = clipped.Totals{Radius: f.firstRadius(primaryStage), Rows: make([]float32, f.sumDim())}
+	f.Fields = slices.Concat(f.broadcast(), f.totals.Fields(), phase.Fields{f.units, f.others, f.loadings, f.factors, f.effects.Weights})
+	return f
+}
+
+// broadcast is all of the state that workers read.
+func (f *fit) broadcast() phase.Fields {
+	return phase.Fields{&f.step, &f.totals.Radius, f.primaries, f.effects.Means, f.effects.Basis, f.means, f.deviations, f.layouts.centre, f.layouts.axes, f.features}
+}
+
+// stage is that of the next step, or else the last.
+func (f *fit) stage() stage { return f.steps[min(int(f.step), len(f.steps)-1)].stage }
+
+func (f *fit) estimator() clipped.Means {
+	groups, width := f.sumLayout(f.stage())
+	return clipped.Means{Groups: groups, Width: width, Sigma: float32(phase.Sigma(f.mechanism)), Margin: margin, Totals: &f.totals}
+}
+
+// firstRadius guesses a stage's clipping radius, which the steps of the later stages then adjust.
+func (f *fit) firstRadius(s stage) float32 {
+	switch s {
+	case countStage:
+		return linalg.Sqrt(float32(min(len(f.Kinds), 4)))
+	case covarianceStage:
+		return codeTerms
+	case featureStage:
+		return 0.4 * linalg.Sqrt(float32(f.dim))
+	}
+	return 1
+}
+
+// Update implements phase.Estimator.
+func (f *fit) Update(step int, sum []float32) (err error) {
+	if err := phase.CheckStep(f.mechanism, int(f.step), step, sum); err != nil {
+		return err
+	}
+	s, e := f.steps[step], f.estimator()
+	if e.Add(sum); s.stage == primaryStage || s.stage == countStage { // clipping would change the frequencies
+		e.Radius = f.firstRadius(s.stage)
+	}
+	if f.step++; !s.last {
+		return nil
+	}
+	switch s.stage {
+	case primaryStage:
+		f.setPrimaries(e)
+		err = errors.Join(f.effects.SetDesign(f.coordinator), f.layouts.fit(f.coordinator, f.settings))
+	case effectStage:
+		mean, noise := e.Mean(0, 1)
+		f.effects.Solve(mean, noise, 1, shrinkage.Structure{Ends: []int{len(f.Kinds) + 1}})
+	case countStage:
+		f.setOthers(e)
+	case codeStage:
+		f.setMeans(e)
+	case deviationStage:
+		f.setDeviations(e)
+	case covarianceStage:
+		f.setCovariances(e)
+	case featureStage:
+		f.setFeatures(e)
+	}
+	if next := f.stage(); next != s.stage && next != deviationStage {
+		e.Radius = f.firstRadius(next)
+	}
+	e.Reset(e.Radius)
+	return err
+}
+
+// Finish implements phase.Finisher. Without features, nothing would show within a mask.
+func (f *fit) Finish() (usable bool) {
+	if f.stage() == featureStage && f.totals.Steps > 0 {
+		f.setFeatures(f.estimator())
+		f.totals.Reset(f.totals.Radius)
+	}
+	return linalg.Inner(f.features, f.features) > 0
+}
+
+// dropNoise sets the frequencies to zero that noise could explain.
+func dropNoise(frequencies []float32, noise float32) {
+	for i, p := range frequencies {
+		if p < 2*noise {
+			frequencies[i] = 0
+		}
+	}
+}
+
+// setPrimaries gives a class that shows nothing above the noise the frequencies of all classes.
+func (f *fit) setPrimaries(e clipped.Means) {
+	read := float32(f.fraction * f.mechanism.SampleRate())
+	f.units[f.Classes] = e.UnitsNoise() / read
+	for class, own := range rows(f.primaries, e.Width) {
+		f.units[class] = max(e.Units(class), 0) / read
+		for _, classes := range [][2]int{{0, e.Groups}, {class, class + 1}} {
+			p, noise := e.Mean(classes[0], classes[1])
+			if dropNoise(p, noise); linalg.Sum(p) > 0 {
+				copy(own, linalg.Scaled(1/linalg.Sum(p), p))
+			}
+		}
+	}
+}
+
+func (f *fit) setOthers(e clipped.Means) {
+	for primary, own := range rows(f.others, e.Width) {
+		p, noise := e.Mean(primary, primary+1)
+		dropNoise(p, 1.25*noise) // most bins are empty
+		for histogram := range slices.Chunk(p, bins) {
+			linalg.Scale(histogram, 1/max(linalg.Sum(histogram), 1))
+		}
+		copy(own, p)
+	}
+}
+
+// garrote shrinks each value toward its prior by the share of their squared distance that noise explains (Breiman 1995).
+// Unlike James and Stein's rule, it keeps a few large differences among many small ones.
+func garrote(values, prior []float32, noise float32) []float32 {
+	for i, v := range values {
+		d := v - prior[i]
+		values[i] = prior[i] + float32(d*max(1-2*noise*noise/(float32(d*d)+1e-20), 0))
+	}
+	return values
+}
+
+// shrinkGroups returns each group's mean, plus what it was centred on, and shrunk toward that of all groups.
+func shrinkGroups(e clipped.Means, centres, prior []float32) (means [][]float32) {
+	pooled, noises, precision := make([]float32, e.Width), make([]float32, e.Groups), float32(0)
+	for g := range e.Groups {
+		mean, noise := e.Mean(g, g+1)
+		linalg.AddScaled(mean, 1, row(centres, g, e.Width))
+		weight := 1 / (float32(noise*noise) + 1e-12)
+		linalg.AddScaled(pooled, weight, mean)
+		means, noises[g], precision = append(means, mean), noise, precision+weight
+	}
+	pooled = garrote(linalg.Scaled(1/precision, pooled), prior, 1/linalg.Sqrt(precision))
+	for g, mean := range means {
+		doubt := min(2*e.UnitsNoise()/max(e.Units(g), 1e-6), 1) // a group without units keeps the pooled mean
+		if e.Groups > 1 && noises[g] > slices.Min(noises) {
+			linalg.WeightedSum(mean, 1-float32(doubt*doubt), mean, doubt*doubt, pooled)
+		}
+		garrote(mean, pooled, noises[g])
+	}
+	return means
+}
+
+func (f *fit) setMeans(e clipped.Means) {
+	copy(f.means, slices.Concat(shrinkGroups(e, f.means, make([]float32, codeTerms))...))
+}
+
+func (f *fit) setDeviations(e clipped.Means) {
+	const ofNormal = 1.25 // its standard deviation over its mean absolute value
+	pooled, noise := e.Mean(0, e.Groups)
+	prior := slices.Repeat([]float32{linalg.Sum(pooled) / codeTerms / 2}, codeTerms)
+	for i, v := range slices.Concat(shrinkGroups(e, make([]float32, len(f.means)), prior)...) {
+		f.deviations[i] = max(ofNormal*v, minDeviation, noise/4)
+	}
+}
+
+// setCovariances shrinks each group's toward the pooled one, and that toward independent terms.
+func (f *fit) setCovariances(e clipped.Means) {
+	const n, minVariance = codeTerms, 0.03
+	pooled, noise := e.Mean(0, e.Groups)
+	prior := linalg.Shrink(linalg.Unpack(pooled, n), identity(n), n, noise)
+	for g := range e.Groups {
+		moments, noise := e.Mean(g, g+1)
+		covariance, loadings := prior, row(f.loadings, g, layoutTerms*n)
+		if e.Units(g) > 4*e.UnitsNoise() {
+			covariance = linalg.Shrink(linalg.Unpack(moments, n), prior, n, noise)
+			garrote(moments[linalg.Triangle(n):], loadings, 1.5*noise)
+			copy(loadings, moments[linalg.Triangle(n):])
+		}
+		residual := slices.Clone(covariance)
+		for loading := range slices.Chunk(loadings, n) {
+			for i, v := range loading {
+				linalg.AddScaled(row(residual, i, n), -v, loading)
+			}
+		}
+		copy(row(f.factors, g, n*n), linalg.MapEigenvalues(residual, n, func(v float32) float32 { return linalg.Sqrt(max(v, minVariance)) }))
+	}
+}
+
+// setFeatures shrinks the outsides toward their mean, and the contrasts toward zero. It then restores the contrasts' lengths,
+// or regions would be fainter than the real ones.
+func (f *fit) setFeatures(e clipped.Means) {
+	const maxStretch = 2
+	var s shrinkage.Structure
+	for _, m := range f.maps {
+		for layer := range m.layers {
+			s.Ends = append(s.Ends, m.at+(layer+1)*m.width)
+		}
+	}
+	var byZone [zones][][]float32
+	pooled, noises, precision := make([]float32, f.dim), make([]float32, e.Groups), float32(0)
+	for g, own := range rows(f.features, e.Width) {
+		residual, noise := e.Mean(g, g+1)
+		linalg.AddScaled(own, 1, residual)
+		for zone := range byZone {
+			byZone[zone] = append(byZone[zone], row(own, zone, f.dim))
+		}
+		weight := 1 / (float32(noise*noise) + 1e-12)
+		linalg.AddScaled(pooled, weight, own[:f.dim])
+		noises[g], precision = noise, precision+weight
+	}
+	linalg.Scale(pooled, 1/precision)
+	for zone, means := range byZone {
+		signals := make([]float32, e.Groups)
+		for g, mean := range means {
+			if zone == outside {
+				linalg.AddScaled(mean, -1, pooled)
+			}
+			signals[g] = linalg.Inner(mean, mean) - float32(float32(f.dim)*noises[g]*noises[g])
+		}
+		s.Denoise(means, noises)
+		for g, mean := range means {
+			if zone == outside {
+				linalg.AddScaled(mean, 1, pooled)
+			} else if int(f.step) == len(f.steps) {
+				linalg.Scale(mean, min(linalg.Sqrt(max(signals[g]/(linalg.Inner(mean, mean)+1e-12), 1)), maxStretch))
+			}
+		}
+	}
+	clear(f.features[(len(f.Kinds)*zones+inside)*f.dim:])
+}
