@@ -23,7 +23,8 @@ var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"docs/results/paper.md":                 fill,
 	"docs/results/claims/mnist/steps.svg":   drawCurves,
 	"docs/results/claims/blood32/steps.svg": drawCurves,
-	"docs/results/units.svg":                drawUnits,
+	"docs/results/units/cifar10.svg":        drawUnits,
+	"docs/results/units/histology.svg":      drawUnits,
 	"docs/results/paper/cifar10.svg":        drawSizes,
 	"docs/results/paper/mnist.svg":          drawSizes,
 }

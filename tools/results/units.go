@@ -4,37 +4,38 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
-	"slices"
+	"path"
 	"strings"
 
 	"github.com/dploda/dploda/internal/display/charts"
 )
 
-// drawUnits plots accuracy against the number of units, from the record of tools/guard.py beside it.
+// drawUnits plots accuracy against the number of units, from the records of tools/guard.py beside SET.svg.
 func drawUnits(root fs.FS, name string) ([]byte, error) {
-	content, err := fs.ReadFile(root, strings.TrimSuffix(name, ".svg")+".json")
-	if err != nil {
-		return nil, err
-	}
-	var cases []struct {
-		Collection string
-		Units      float64
-		figures
-	}
-	if err := json.Unmarshal(content, &cases); err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
-	}
-	plot := charts.Plot{Title: "the default run at ε = 8", XLabel: "units", YLabel: "balanced accuracy, %"}
-	add := func(name string, x, y float64) {
-		i := slices.IndexFunc(plot.Series, func(s charts.Series) bool { return s.Name == name })
-		if i < 0 {
-			i, plot.Series = len(plot.Series), append(plot.Series, charts.Series{Name: name})
+	set := strings.TrimSuffix(path.Base(name), ".svg")
+	plot := charts.Plot{Title: set + ", the default run at ε = 8", XLabel: "units", YLabel: "balanced accuracy, %"}
+	for _, method := range []string{"today", "before"} {
+		record := path.Join(path.Dir(name), method+".json")
+		content, err := fs.ReadFile(root, record)
+		if err != nil {
+			return nil, err
 		}
-		plot.Series[i].Points = append(plot.Series[i].Points, charts.Point{X: x, Y: y, Low: y, High: y})
-	}
-	for _, c := range cases {
-		add(c.Collection+", cnn", c.Units, c.CNN)
-		add(c.Collection+", probe", c.Units, c.Probe)
+		var cases []struct {
+			Collection string
+			Units      float64
+			figures
+		}
+		if err := json.Unmarshal(content, &cases); err != nil {
+			return nil, fmt.Errorf("%s: %w", record, err)
+		}
+		cnn, probe := charts.Series{Name: "cnn, " + method}, charts.Series{Name: "probe, " + method}
+		for _, c := range cases {
+			if c.Collection == set {
+				cnn.Points = append(cnn.Points, charts.Point{X: c.Units, Y: c.CNN, Low: c.CNN, High: c.CNN})
+				probe.Points = append(probe.Points, charts.Point{X: c.Units, Y: c.Probe, Low: c.Probe, High: c.Probe})
+			}
+		}
+		plot.Series = append(plot.Series, cnn, probe)
 	}
 	return plot.SVG(), nil
 }
