@@ -275,7 +275,7 @@ class Runs(Case):
 class Containers(Case):
     def staged(self, data: Any, labels: Any = None, names: Any = NAMES, groups: Any = None) -> str:
         folder = Path(tempfile.mkdtemp(dir=self.work))
-        staging.stage(Examples(data, labels, groups, None, names), NAMES, folder, None)
+        staging.stage(Examples(data, labels, groups, None, names), folder, None)
         return staging.digest(folder, contents=True)
 
     def test_labels_in_any_form(self) -> None:

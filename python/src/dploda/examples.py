@@ -14,10 +14,12 @@ from typing import Any
 from dploda import label_table, people, pixels
 from dploda.classes import Classes
 from dploda.origins import Origin, Origins
-from dploda.pairing import per_image, refuse_other_orders, scalar
+from dploda.pairing import aligned, per_image, refuse_other_orders, scalar
+from dploda.regions import Regions
 
 IMAGE_COLUMNS = ("image", "img", "path", "image_path", "file", "filename", "file_name", "filepath", "pixel_values")
 LABEL_COLUMNS = ("label", "labels", "class", "target")
+IMPLICIT_CLASS = "all"  # of images that have regions and no label
 
 MASK_SUFFIX = re.compile(r"(?i)[-_ .](mask|segmentation|seg|gt)s?([-_ ]?\d+)?$")
 MASK_FOLDER = re.compile(r"(?i)masks|ground[-_ ]?truths?|gt|segmentations?|labels(t[rs])?")
@@ -32,7 +34,8 @@ class Examples:
     The constructor reads every item once, and images() a second time. earlier is that of label_table.of.
     """
 
-    def __init__(self, data: Any, labels: Any, groups: Any, image_column: str | None, class_names: Sequence[Any], earlier: bool = False) -> None:
+    def __init__(self, data: Any, labels: Any, groups: Any, image_column: str | None, class_names: Sequence[Any], earlier: bool = False,
+                 regions: Regions | None = None) -> None:
         if isinstance(data, Mapping) or not (hasattr(data, "__len__") and hasattr(data, "__getitem__")):
             raise TypeError(f'a {type(data).__name__} is no sequence of images: pass one split, as data["train"], or a loader\'s .dataset')
         if len(data) == 0:
@@ -43,12 +46,20 @@ class Examples:
         self.extents: list[pixels.Extent] = []  # of the images that are arrays
         first = as_row(self.rows[0])
         self.image_column = find_column(first, image_column, "image_column", IMAGE_COLUMNS)
+        self.regions = regions or Regions()
+        marks = self.regions.given
+        self.region_column = find_column(first, as_column(marks), self.regions.keyword) if isinstance(marks, str | int) else None
+        if unlabelled := marks is not None and labels is None and not class_names:
+            labels, class_names = [IMPLICIT_CLASS] * len(data), [IMPLICIT_CLASS]
+        first = {name: value for name, value in first.items() if name != self.region_column and not (unlabelled and name in LABEL_COLUMNS)}
+        self.class_names = [str(name) for name in class_names]
         label_column = find_column(first, labels, "labels", LABEL_COLUMNS) if isinstance(labels, str | None) else None
         group_column = find_column(first, groups, "groups") if isinstance(groups, str) else None
         own_column = label_column or next((name for name in LABEL_COLUMNS if name in first), None)
         label_columns = [label_column] if label_column else list(labels) if label_table.are_columns(labels, first) else []
         self.kept = list(dict.fromkeys(name for name in (own_column, group_column, *label_columns, *filter(people.is_person, first)) if name))
         columns, paths = self.read()
+        self.marks = [] if marks is None or self.region_column else aligned(marks, self.regions.keyword, data, paths)
 
         self.groups: list[str] | None = None
         if groups is not None:
@@ -108,6 +119,10 @@ class Examples:
                 raise ValueError(RANDOM)
             yield row[self.image_column]
 
+    def annotations(self) -> Iterable[Any]:
+        """Each image's mask or boxes. Those in the items are read again, as all may not fit into memory."""
+        return (as_row(self.rows[i])[self.region_column] for i in range(len(self))) if self.region_column else self.marks
+
     def digest(self, row: Mapping[Any, Any]) -> bytes:
         image = row[self.image_column]
         if hasattr(image, "getexif"):
@@ -136,6 +151,11 @@ def as_row(item: Any) -> Mapping[Any, Any]:
     if isinstance(item, tuple):
         return dict(zip(("image", "label", *range(2, len(item))), item, strict=False))
     return item if isinstance(item, Mapping) else {"image": item}
+
+
+def as_column(key: str | int) -> Any:
+    """Takes a place in a tuple too."""
+    return "label" if key == 1 else key
 
 
 def find_column(row: Mapping[str, Any], name: str | None, keyword: str, usual: Iterable[str] = ()) -> str:

@@ -46,7 +46,7 @@ OF_LABELS = {
     "percentages beside bare": "a label has percentages beside bare fractions: write all of them one way",
     "edges are in percent": "a label holds percentages, so its edges are in percent too: write 50 for a half",
     "multi-hot vectors": "a label holds multi-hot vectors as text, or of different lengths: give each place a column",
-    "nested lists or objects|vectors of numbers|as masks or boxes have": "a label holds vectors of numbers, as masks and boxes do, which are not read: leave it out",
+    "nested lists or objects|vectors of numbers|as masks or boxes have": "a label holds vectors of numbers, as masks and boxes do: pass those as masks= or boxes=",
     "have several rows, which differ": "many images have several rows, which differ: pass separator={COLUMN: \"|\"} if each row is one finding, or else keep one row for each image",
     "if -1 is uncertain": "a label's -1 may mean no or uncertain: pass uncertain=\"unknown\", or values={COLUMN: [-1, 1]}",
     "columns can be labels|counting each item|values in all": "at most 64 labels with 256 values in all are possible, counting each item of a list: leave some out",
@@ -72,7 +72,23 @@ OF_LABELS = {
     "it is (not text in UTF-8|compressed|a damaged|an archive or|a workbook of Excel)|a quotation mark stands|more values than the first line":
         "the table cannot be read: save it as CSV in UTF-8, with a name for each column",
     "any boxes or outlines": "files of annotations are set aside: the synthetic images will come without boxes or masks",
-    "will come without masks": "the masks are set aside: the synthetic images will come without masks",
+    "will come without masks": "masks or boxes are set aside: the synthetic images will come without them",
+}
+
+OF_REGIONS = {
+    "has no annotation": "some images have no mask: give them one or, if they show no region, pass unannotated=\"empty\"",
+    "bring them to one size|resample the mask|another size than the image's other": "a mask has another size than its image: scale it by nearest neighbour",
+    "has an object outside them|box of negative size": "a box lies outside its image, or has a negative size: boxes are xmin, ymin, xmax and ymax in pixels",
+    "gives it more than": "an image has too many objects or vertices: cut it into tiles, or simplify its outlines",
+    "kinds of region are published": "some kinds of region are rare or have long names, and names are published: declare those that anybody may know with kinds=",
+    "more than 16 kinds": "there are more than 16 kinds of region: select or join some with kinds={NAME: [VALUES]}",
+    "names none of the kinds found": "a name in kinds= is none of the kinds that were found: correct it, or give its values, as in kinds={NAME: [1, 2]}",
+    "no kind of region has the values": "the masks or boxes have values that kinds= does not name, which count as background",
+    "no image has a region": "no image has a region: check the masks' values",
+    "no masks or boxes of the images were found": "no masks or boxes were found: say with annotations= where they lie",
+    "the regions fill most images": "the regions fill most images, so one value may be the background: name the others with kinds={NAME: [VALUES]}",
+    "annotations do not tell whether": "EXIF data turn some images: see with preview(contact_sheet=True) whether their outlines fit, and else pass unturned=True",
+    "flags for masks and boxes cannot apply": "this base or method draws no masks or boxes: leave out base= or method=",
 }
 
 SENTENCES = {
@@ -155,10 +171,10 @@ def retell(lines: list[str], has_units: bool = False, words: Sequence[str] = ())
     """has_units leaves out the advice to declare some. words are the command's arguments, which no advice repeats."""
     given = {keyword(word.partition("=")[0]) for word in words if word.startswith("--")}
     columns = [word.removeprefix("--label=") for word in words if word.startswith("--label=")]
-    of_rows = any(re.search(pattern, line) for pattern in OF_ROWS for line in lines)
+    of_rows = any(re.search(pattern, line) for pattern in OF_ROWS | OF_REGIONS for line in lines)
     told = []
     for line in lines:
-        found = [sentence for pattern, sentence in (OF_ROWS | OF_LABELS).items() if re.search(pattern, line)]
+        found = [sentence for pattern, sentence in (OF_ROWS | OF_LABELS | OF_REGIONS).items() if re.search(pattern, line)]
         if column := next((name for name in columns if re.search(f'(column|label|cells of) "{re.escape(name)}"', line)), None):
             found = [f"{column!r}: {sentence.replace('COLUMN', repr(column))}" for sentence in found]
         if ignored := NO_EFFECT.search(line):
@@ -183,4 +199,4 @@ def without_given(sentence: str, given: set[str]) -> str:
 def of_init(output: str, has_units: bool, words: Sequence[str] = ()) -> list[str]:
     """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
     lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
-    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|Look at the )", line)], has_units, words)
+    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|the kinds of region, whose|Look at the )", line)], has_units, words)

@@ -32,8 +32,8 @@ def read(folder: Path) -> Arrays:
     images, classes = images_and_classes(folder, sampled)
     if (folder / "labels.npz").exists():
         return load(folder / "labels.npz") | {"arr_0": images}
-    if classes is None or sampled.get("proportional") or sampled.get("where"):
-        raise FileNotFoundError(f"the images in {folder} have several labels, and labels.npz is missing: {ADD_NPZ}")
+    if classes is None or sampled.get("proportional") or sampled.get("where") or "regions" in sampled:
+        raise FileNotFoundError(f"the images in {folder} have {'regions' if 'regions' in sampled else 'several labels'}, and labels.npz is missing: {ADD_NPZ}")
     return {"arr_0": images, "arr_1": np.array(classes, np.int64), "class_names": np.array(sampled["classes"])}
 
 
@@ -46,7 +46,7 @@ def images_and_classes(folder: Path, sampled: dict[str, Any]) -> tuple[NDArray[n
         return from_files(folder / "images", sampled)
     if "parquet" in sampled["formats"]:
         table = importlib.import_module("pyarrow.parquet").read_table(folder / "samples.parquet")
-        single = b'"ClassLabel"' in table.schema.metadata[b"huggingface"]
+        single = json.loads(table.schema.metadata[b"huggingface"])["info"]["features"].get("label", {}).get("_type") == "ClassLabel"
         return decode([io.BytesIO(image["bytes"]) for image in table["image"].to_pylist()]), table["label"].to_pylist() if single else None
     raise FileNotFoundError(f"{folder} holds a picture of the first images only: {ADD_NPZ}")
 
@@ -58,6 +58,8 @@ def from_files(images: Path, sampled: dict[str, Any]) -> tuple[NDArray[np.uint8]
             labels: dict[str, Any] = dict.fromkeys(row["file_name"] for row in csv.DictReader(file))
     elif (lines := images / "metadata.jsonl").exists():
         labels = {row["file_name"]: row["label"] for row in map(json.loads, lines.read_bytes().splitlines())}
+    elif "regions" in sampled and len(sampled["classes"]) == 1:
+        labels = {path.name: sampled["classes"][0] for path in images.glob("*.png")}
     else:
         labels = {f"{name}/{path.name}": name for name in sampled["classes"] for path in (images / name).glob("*.png")}
     numbered = sorted((int(found[1]), name) for name in labels if (found := re.search(r"(?:^|/)(\d{6,})\.png$", name)))

@@ -12,9 +12,10 @@ DECLARED = {"epsilon": "privacy.epsilon", "delta": "privacy.delta", "nominal_siz
 KEYS = {"size": "image", "base": "base", "encoder": "guide.encoder",
         "table": "data.table.file", "image": "data.table.image", "label": "data.table.label", "sheet": "data.table.sheet",
         "train": "data.split.train", "test": "data.split.test", "slices": "data.slices.count", "slice_middle": "data.slices.middle", "slice_plane": "data.slices.plane"}
-FOR_FOLDERS = ("table", "image", "label", "skip_label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array")
+FOR_FOLDERS = ("table", "image", "label", "skip_label", "sheet", "paths", "ignore", "train", "test", "test_table", "split", "archives", "unit_folder", "unit_pattern", "unit_array",
+               "annotations", "box_columns", "kind")
 OF_LABELS = ("bins", "values", "separator", "empty", "uncertain", "other", "missing", "decimal")  # they also take a dict by column
-REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "classes")
+REPEATED = (*OF_LABELS, "table", "label", "skip_label", "test_table", "class", "test", "ignore", "classes", "annotations", "kind", "box_columns")
 JOINED = {"skip_checks": ",", "skip_dicom": ",", "crop_margins": ",", "resize": "x", "window": ".."}
 
 ABSENT = object()
@@ -94,7 +95,7 @@ def refuse_for_folders(keys: Config, options: Mapping[str, Any], has_groups: boo
     for name in [*options, *data]:
         given = options.get(name) is not None or data.get(name) is not None
         if name in FOR_FOLDERS and given:
-            raise TypeError(f"{name}= is for images in a folder: pass labels= and groups=, with one value for each image")
+            raise TypeError(f"{name}= is for images in a folder: pass labels=, groups=, masks= or boxes=, with one value for each image")
         if has_groups and name.startswith("unit") and (given or name in data):
             raise TypeError(f"{name}= would override groups=: give only one of them")
 

@@ -14,7 +14,7 @@ FEW_UNITS = 4
 HOT_CELLS = {"0", "1", "-1", "", "False", "True"}
 BARELY_MULTI_HOT = ("nearly every image has exactly one class, and a run with several labels would publish that a few do not: "
                     "correct those rows, or leave class_names out and pass labels= as a DataFrame")
-NO_MASKS = "dploda reads neither, and none will come out. Pass for each image a class or a few labels, such as whether its mask is empty"
+NO_MASKS = "pass those as masks= or boxes=, since as labels none will come out"
 
 
 class LabelTable(NamedTuple):
@@ -79,7 +79,7 @@ def refuse_regions(values: list[Any], unnamed: bool) -> None:
         if isinstance(value, Mapping) or hasattr(value, "getexif") or (is_list(value) and any(is_list(item) or isinstance(item, Mapping) for item in value)):
             raise ValueError(f"the labels are images, nested lists or dicts, as segmentation masks and boxes are: {NO_MASKS}")
     if unnamed and all(is_vector(row) and len(row) == 4 and row[0] < row[2] > 1 and row[1] < row[3] > 1 for row in values):
-        raise ValueError(f"the labels look like the corners of boxes. Of boxes and masks, {NO_MASKS}. Four labels an image take a DataFrame with named columns")
+        raise ValueError(f"the labels look like the corners of boxes: {NO_MASKS}. Four labels an image take a DataFrame with named columns")
 
 
 def is_vector(value: Any) -> bool:

@@ -8,6 +8,11 @@ from typing import Any
 
 def per_image(values: Any, keyword: str, data: Any, paths: Sequence[str | None]) -> list[Any]:
     """Returns the values in the order of data, whose images have these paths."""
+    return [scalar(value) for value in aligned(values, keyword, data, paths)]
+
+
+def aligned(values: Any, keyword: str, data: Any, paths: Sequence[str | None]) -> list[Any]:
+    """per_image for values that stay as they are."""
     if isinstance(values, set | frozenset) or not hasattr(values, "__len__"):
         raise TypeError(f"{keyword} must be a sequence with one value for each image, a dict, or the name of a column, not a {type(values).__name__}")
     if isinstance(values, Mapping):
@@ -19,7 +24,7 @@ def per_image(values: Any, keyword: str, data: Any, paths: Sequence[str | None])
     order = range(len(items)) if keys is None else positions(keys, keyword, data, paths, isinstance(values, Mapping))
     if len(order) != len(paths):
         raise ValueError(f"{keyword} and images differ in length")
-    return [scalar(items[i]) for i in order]
+    return [items[i] for i in order]
 
 
 def positions(keys: list[Any], keyword: str, data: Any, paths: Sequence[str | None], is_dict: bool) -> Sequence[int]:

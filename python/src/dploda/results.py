@@ -40,6 +40,7 @@ class Preview:
     plan: Plan
     contact_sheet: bytes | None = field(repr=False)  # a PNG file of real images, if it was asked for
     attributes: tuple[dict[str, Any], ...] = ()  # the labels beside the class, as data.attributes declares them
+    kinds: tuple[str, ...] = ()  # of region, if masks or boxes are read
 
     def _repr_html_(self) -> str:
         from dploda.display import preview_html  # which imports this module

@@ -29,17 +29,32 @@ class Samples:
     metadata: dict[str, NDArray[Any]] | None = None  # with several labels: the owner's columns, each [n]
     attributes: NDArray[np.int64] | None = None  # [n, attributes], the index of each one's value: 0 or 1 for a yes or no, or a list's item
     attribute_names: list[str] | None = None  # the labels beside the class
+    kinds: list[str] | None = None  # of region, in a run with masks or boxes
+    masks: NDArray[np.uint8] | None = None  # [n, height, width]: 0, or 1 plus an index into kinds
+    boxes: list[NDArray[np.int64]] | None = None  # of each image, rows of xmin, ymin, xmax, ymax and an index into kinds
 
     @classmethod
     def read(cls, folder: Path) -> "Samples":
         arrays = formats.read(folder)
         names = arrays["class_names"].tolist() if "class_names" in arrays else None
         samples = cls(arrays["arr_0"], arrays["arr_1"], names, arrays.get("probabilities"))
+        if "kind_names" in arrays:
+            firsts = np.searchsorted(arrays["box_images"], np.arange(1, len(samples.images)))
+            boxes = np.split(np.column_stack([arrays["boxes"], arrays["box_kinds"]]), firsts)
+            samples = replace(samples, kinds=arrays["kind_names"].tolist(), masks=arrays.get("masks"), boxes=boxes)
         if "metadata" not in arrays:
             return samples
         columns = zip(arrays["metadata_columns"].tolist(), arrays["metadata_types"], arrays["metadata"].T, strict=True)
         metadata = {name: typed(cells, kind) for name, kind, cells in columns}
         return replace(samples, metadata=metadata, attributes=arrays["attributes"], attribute_names=arrays["attribute_names"].tolist())
+
+    def beyond_classes(self) -> Any:
+        """What sample returns in the place of classes: several labels or, without any label, masks or boxes. Else None."""
+        if self.metadata:
+            return self.table()
+        if len(self.class_names or ()) != 1:
+            return None
+        return self.boxes if self.masks is None else self.masks
 
     def table(self) -> Any:
         """Each image's labels as a pandas DataFrame or, where pandas is not installed, as a dict of columns."""

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,7 +13,7 @@ from dploda.program import StrPath, command
 from dploda.results import Score
 from dploda.sampler import Proportions, Sampler, Samples
 
-Targets = Literal["hard", "soft", "attributes"]
+Targets = Literal["hard", "soft", "attributes", "masks", "boxes"]
 HUB_BASE = ".dploda-base"  # the name of a run's published base, of which share/ holds only the hash
 
 
@@ -21,27 +21,38 @@ class Dataset:
     """A map-style data set for torch.utils.data.DataLoader, which turns its arrays into tensors.
 
     An item is a float32 image [channels, height, width] from 0 to 1, and a class index or a row of
-    probabilities. torch.nn.functional.cross_entropy takes both. With labels="attributes" it is a row of Samples.attributes.
+    probabilities. torch.nn.functional.cross_entropy takes both. With labels="attributes" it is a row of Samples.attributes,
+    with "masks" int64 [height, width], and with "boxes" the dict of torchvision's detectors, whose labels count from 1.
     """
 
     def __init__(self, samples: Samples, labels: Targets = "hard") -> None:
-        if labels not in ("hard", "soft", "attributes"):
-            raise ValueError(f'labels is "hard" or "soft" or, with several labels, "attributes", not {labels!r}')
+        if labels not in get_args(Targets):
+            raise ValueError(f'labels is "hard" or "soft" or, if the run has them, "attributes", "masks" or "boxes", not {labels!r}')
+        if labels in ("masks", "boxes") and getattr(samples, labels) is None:
+            raise ValueError(f"these samples have no {labels}, as their run had none")
+        if labels == "hard" and samples.kinds and not samples.metadata and len(samples.class_names or ()) == 1:
+            raise ValueError('these samples have regions and no class; take labels="masks" or "boxes"')
         if labels == "attributes" and samples.attributes is None:
             raise ValueError('these samples have one label each; take labels="hard"')
         if labels == "hard" and samples.metadata and len(samples.class_names or ()) == 1:
             raise ValueError('these samples have several labels and no class; take labels="attributes"')
-        targets = {"hard": samples.labels, "soft": samples.probabilities, "attributes": samples.attributes}[labels]
+        targets = getattr(samples, {"hard": "labels", "soft": "probabilities"}.get(labels, labels))
         if targets is None:
             raise ValueError('these samples have no soft labels, as their run had no teacher; take labels="hard"')
         self.images = samples.images
-        self.targets: NDArray[Any] = targets
+        self.targets: Any = targets
+        self._labels = labels
 
     def __len__(self) -> int:
         return len(self.images)
 
     def __getitem__(self, index: int) -> tuple[NDArray[np.float32], Any]:
-        return np.ascontiguousarray(self.images[index].transpose(2, 0, 1), dtype=np.float32) / np.float32(255), self.targets[index]
+        target = self.targets[index]
+        if self._labels == "masks":
+            target = target.astype(np.int64)
+        elif self._labels == "boxes":
+            target = {"boxes": target[:, :4].astype(np.float32), "labels": target[:, 4] + 1}
+        return np.ascontiguousarray(self.images[index].transpose(2, 0, 1), dtype=np.float32) / np.float32(255), target
 
 
 class Share:
@@ -67,10 +78,16 @@ class Share:
 
         Equal arguments give equal images: pass fresh=True for new ones at each call. See Synthesizer.sample.
         """
+        samples = self.draw(n, fresh=fresh, seed=seed, proportions=proportions, counts=counts, where=where, **options)
+        targets = samples.beyond_classes()
+        return samples.images, np.array(samples.class_names)[samples.labels] if targets is None else targets
+
+    def draw(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
+             counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> Samples:
+        """Like sample, but returns all that goes with the images: labels, masks and boxes."""
         if (self.folder / HUB_BASE).exists():
             options = {"base": (self.folder / HUB_BASE).read_text(encoding="utf-8")} | options
-        samples = self._sampler.draw(n, fresh, seed, proportions, counts, where, options)
-        return samples.images, samples.table() if samples.metadata else np.array(samples.class_names)[samples.labels]
+        return self._sampler.draw(n, fresh, seed, proportions, counts, where, options)
 
     def dataset(self, labels: Targets = "hard") -> Dataset:
         return Dataset(self.samples(), labels)

@@ -14,9 +14,10 @@ import numpy as np
 from dploda import pixels
 from dploda.examples import Examples
 from dploda.label_table import LabelTable
+from dploda.regions import BOX_COLUMNS
 
 
-def stage(examples: Examples, class_names: list[str], folder: Path, window: str | None) -> tuple[dict[str, Any], list[str]]:
+def stage(examples: Examples, folder: Path, window: str | None) -> tuple[dict[str, Any], list[str]]:
     """Fills an empty folder. Returns the options with which `dploda init` reads it, and remarks for the owner."""
     images: Iterable[Any] = examples.images()
     options, remarks = {}, examples.remarks
@@ -24,12 +25,17 @@ def stage(examples: Examples, class_names: list[str], folder: Path, window: str 
         convert = pixels.Conversion(examples.extents, examples.units(), window)
         images, remarks = map(convert, images), remarks + convert.remarks
         options = {"window": convert.window} if convert.window else {}
-        if convert.stackable and not examples.table:
+        if convert.stackable and not examples.table and examples.regions.given is None:
             write_arrays(images, examples, folder)
             return options | {"unit_array": "groups" if examples.groups else None}, remarks
-    table = examples.table or LabelTable({"label": [class_names[label] for label in examples.classes]}, True, {"label": "label"})
+    table = examples.table or LabelTable({"label": [examples.class_names[label] for label in examples.classes]}, True, {"label": "label"})
     image, unit = unused("image", table.columns), unused("unit", table.columns)
-    write_files(images, image, table.columns | ({unit: examples.groups} if examples.groups else {}), folder)
+    within = "" if examples.regions.given is None else "images/"
+    names = write_files(images, image, table.columns | ({unit: examples.groups} if examples.groups else {}), folder, within)
+    if examples.regions.masks is not None:
+        write_masks(examples, folder / "masks")
+    elif examples.regions.boxes is not None:
+        write_boxes(examples, names, folder / "boxes.csv")
     return options | table.options | {"table": "labels.csv", "image": image, "follow_links": True, "unit_column": unit if examples.groups else None}, remarks
 
 
@@ -47,13 +53,29 @@ def write_arrays(images: Iterable[Any], examples: Examples, folder: Path) -> Non
         np.save(folder / "groups.npy", np.array(examples.groups))
 
 
-def write_files(images: Iterable[Any], image_column: str, columns: Mapping[str, list[str]], folder: Path) -> None:
-    """Names each file by its position, so that the program's messages point to the caller's rows."""
+def write_files(images: Iterable[Any], image_column: str, columns: Mapping[str, list[str]], folder: Path, within: str) -> list[str]:
+    """Names each file by its position, so that the program's messages point to the caller's rows. Returns these names."""
+    (folder / within).mkdir(exist_ok=True)
+    names = [within + write_file(image, folder / within / f"{i:08d}").name for i, image in enumerate(images)]
     with open(folder / "labels.csv", "w", encoding="utf-8", newline="") as file:
+        csv.writer(file, quoting=csv.QUOTE_ALL).writerows([[image_column, *columns], *zip(names, *columns.values(), strict=True)])
+    return names
+
+
+def write_masks(examples: Examples, folder: Path) -> None:
+    """An image whose mask is None or NaN gets no file, and the program decides what that means."""
+    folder.mkdir()
+    for i, mask in enumerate(examples.annotations()):
+        if not (mask is None or (isinstance(mask, float) and mask != mask)):
+            write_file(examples.regions.mask(mask), folder / f"{i:08d}")
+
+
+def write_boxes(examples: Examples, names: list[str], path: Path) -> None:
+    with open(path, "w", encoding="utf-8", newline="") as file:
         table = csv.writer(file, quoting=csv.QUOTE_ALL)
-        table.writerow([image_column, *columns])
-        for i, (image, *cells) in enumerate(zip(images, *columns.values(), strict=True)):
-            table.writerow([write_file(image, folder / f"{i:08d}").name, *cells])
+        table.writerow(BOX_COLUMNS)
+        for name, boxes in zip(names, examples.annotations(), strict=True):
+            table.writerows([name, *row] for row in examples.regions.rows(boxes) or [[""] * 5])
 
 
 def write_file(image: Any, stem: Path) -> Path:

@@ -20,8 +20,9 @@ from dploda import config, findings, keywords, staging
 from dploda.examples import Examples
 from dploda.program import Error, Refused, StrPath, command, execute, flags, query
 from dploda.progress import call
+from dploda.regions import Kinds, Regions
 from dploda.results import Budget, Plan, Preview, Score
-from dploda.sampler import Proportions, Sampler
+from dploda.sampler import Proportions, Sampler, Samples
 from dploda.share import HUB_BASE, Share
 from dploda.workspace import Workspace
 
@@ -63,7 +64,8 @@ class Synthesizer:
         name: of the run and, by default, of its data domain.
         epsilon, delta: what the run may spend. delta defaults to well below 1 / nominal_size.
         nominal_size: about how many images there are or, with groups, how many groups. It becomes public.
-        class_names: all classes, or the columns of multi-hot labels. They become public. None for a table of several labels.
+        class_names: all classes, or the columns of multi-hot labels. They become public. None for a table of several labels,
+            and for masks or boxes without a class.
         domain: the data domain that the run is charged to. The first fit registers it; beside another
             private domain, only if it is named here.
         domain_epsilon: the budget of all runs of that domain. By default this run takes all of it.
@@ -104,7 +106,8 @@ class Synthesizer:
         self._workspace = Workspace(self._state, name)
         self._spec: config.Config | None = None  # for the images that were last passed
 
-    def fit(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None, **options: Any) -> "Synthesizer":
+    def fit(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
+            masks: Any = None, boxes: Any = None, kinds: Kinds = None, **options: Any) -> "Synthesizer":
         """Trains on the images, which spends epsilon. Raises Interrupted if a signal stops the run.
 
         Args:
@@ -115,6 +118,11 @@ class Synthesizer:
                 options such as bins={"age": [40, 60]} and empty="no" say how to read them.
             groups: for each image its unit of privacy, such as its patient, or the name of a column.
             image_column: the column of the images, unless it has a usual name.
+            masks: for each image an array [height, width] with 0 for the background, a PIL image or a path. Or the name
+                of a column, or a place in the items' tuples.
+            boxes: likewise, for each image rows of xmin, ymin, xmax and ymax in pixels, and optionally a kind.
+            kinds: the names of the masks' values 1, 2 and so on, or of the boxes' kinds 0, 1 and so on; or a dict
+                of names and their values. They become public.
             **options: flags of `dploda init`, such as size=64, hours=2 or unit_folder=1. method="loda" trains
                 DP-LoDA alone, as published.
         """
@@ -124,7 +132,7 @@ class Synthesizer:
         with workspace.open():
             begun = self._begun()
             earlier = begun and "version" not in workspace.stored_config()["data"].get("table", {"version": None})
-            data = self._stage(images, labels, groups, image_column, options, earlier)
+            data = self._stage(images, labels, groups, image_column, options, earlier, Regions(masks, boxes, kinds))
             request = self._settings() | {"options": data.options, "cluster": self._on_cluster}
             if self._on_cluster:  # elsewhere the program compares the images
                 request["data"] = staging.digest(data.folder, contents=True)
@@ -150,25 +158,31 @@ class Synthesizer:
         Classes are balanced unless proportions or counts say otherwise. options are flags of `dploda sample`.
 
         Several labels come as a DataFrame, in their noised frequencies. where={"sex": "female"} fixes some of them.
+        A run without labels gives its masks or boxes in their place, and where={"tumour": 1} asks for a kind of region.
         """
+        samples = self.draw(n, fresh=fresh, seed=seed, proportions=proportions, counts=counts, where=where, **options)
+        if (targets := samples.beyond_classes()) is not None:
+            return samples.images, targets
+        named = self._workspace.recorded()["labels_are_names"]
+        return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
+
+    def draw(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
+             counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> Samples:
+        """Like sample, but returns all that goes with the images: labels, masks and boxes."""
         self._require_fitted()
         base = self._local_base() or (self._workspace.stored_config().get("base") if self._on_cluster else None)
         stored = self._workspace.stored_config().get("guide", {}).get("encoder")
         encoder = stored and (local_folder(self._encoder({})) or (stored if self._on_cluster else None))
-        samples = self._sampler.draw(n, fresh, seed, proportions, counts, where, {"base": base, "encoder": encoder} | options)
-        if samples.metadata:
-            return samples.images, samples.table()
-        named = self._workspace.recorded()["labels_are_names"]
-        return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
+        return self._sampler.draw(n, fresh, seed, proportions, counts, where, {"base": base, "encoder": encoder} | options)
 
     def preview(self, images: Any, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
-                contact_sheet: bool = False, **options: Any) -> Preview:
+                masks: Any = None, boxes: Any = None, kinds: Kinds = None, contact_sheet: bool = False, **options: Any) -> Preview:
         """Shows how fit would read the same arguments: classes, unit, warnings and forecast. It spends nothing.
 
         contact_sheet adds real images of each class as the run will see them, which a notebook then saves.
         """
         with self._workspace.open():
-            spec, warnings = self._configure(self._stage(images, labels, groups, image_column, options), "plan")
+            spec, warnings = self._configure(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)), "plan")
             self._tell([], "plan")
             self._spec, plan = spec, self._forecast(spec, measure=False)
             sheet = (self._workspace.folder / "plan.private.png").read_bytes() if contact_sheet else None
@@ -177,11 +191,13 @@ class Synthesizer:
         if not spec["data"].get("public") and (refusal := self._second_budget()):
             warnings.append(refusal)
         attributes = tuple(spec["data"].get("attributes", ()))
-        classes = () if attributes and "label" not in spec["data"]["table"] else tuple(spec["data"]["class_names"])
-        return Preview(classes, plan.unit, self.domain, tuple(warnings), plan, sheet, attributes)
+        classes, found = tuple(spec["data"]["class_names"]), tuple(spec["data"].get("annotations", {}).get("kinds", ()))
+        if (attributes and "label" not in spec["data"]["table"]) or (found and len(classes) == 1):
+            classes = ()
+        return Preview(classes, plan.unit, self.domain, tuple(warnings), plan, sheet, attributes, found)
 
     def plan(self, images: Any = None, labels: Any = None, groups: Any = None, *, image_column: str | None = None,
-             measure: bool = False, **options: Any) -> Plan:
+             masks: Any = None, boxes: Any = None, kinds: Kinds = None, measure: bool = False, **options: Any) -> Plan:
         """Forecasts what fit would cost and give with the same arguments, and spends nothing.
 
         Without images it plans for those that were last passed or, before any, for colour images of
@@ -189,9 +205,9 @@ class Synthesizer:
         """
         with self._workspace.open():
             if images is not None:
-                self._spec, remarks = self._configure(self._stage(images, labels, groups, image_column, options), "plan")
+                self._spec, remarks = self._configure(self._stage(images, labels, groups, image_column, options, regions=Regions(masks, boxes, kinds)), "plan")
                 self._tell(remarks, "plan")
-            elif (options and self._spec) or any(given is not None for given in (labels, groups, image_column)):
+            elif (options and self._spec) or any(given is not None for given in (labels, groups, image_column, masks, boxes, kinds)):
                 raise TypeError("pass the images together with these arguments")
             plan = self._forecast(self._spec or self._configure(self._stage_placeholders(options), "plan")[0], measure)
         if self._spec is None:
@@ -271,19 +287,21 @@ class Synthesizer:
         named = options.get("encoder") if key is keywords.ABSENT else key or "none"
         return local_folder(named) or named
 
-    def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any], earlier: bool = False) -> Input:
+    def _stage(self, images: Any, labels: Any, groups: Any, image_column: str | None, options: dict[str, Any], earlier: bool = False,
+               regions: Regions | None = None) -> Input:
         options = keywords.as_flags(options, reserved=("name", "state", "force"))
+        of_regions = regions.options(staged=not isinstance(images, str | os.PathLike)) if regions else {}
         if isinstance(images, str | os.PathLike):
             if labels is not None or groups is not None or image_column is not None:
                 raise TypeError("a folder takes its labels and groups from options, such as table=, image=, label=, unit_column= or unit_folder=")
-            return Input(Path(images).expanduser().resolve(strict=True), options)
+            return Input(Path(images).expanduser().resolve(strict=True), keywords.join(of_regions, options))
         keywords.refuse_for_folders(self._keys, options, has_groups=groups is not None)
-        examples, folder = Examples(images, labels, groups, image_column, self.class_names, earlier), self._workspace.input
+        examples, folder = Examples(images, labels, groups, image_column, self.class_names, earlier, regions), self._workspace.input
         if not earlier:
             options = keywords.for_staged_labels(options, list(examples.table.columns) if examples.table else [])
         window = options.get("window") or keywords.lookup(self._keys, "data.transform.window")
-        own, remarks = staging.stage(examples, self._declared["class"], folder, window if isinstance(window, str) else None)
-        return Input(folder, keywords.join(own, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes)
+        own, remarks = staging.stage(examples, folder, window if isinstance(window, str) else None)
+        return Input(folder, keywords.join(own | of_regions, options), remarks, examples.labels_are_names, not examples.table or examples.table.has_classes)
 
     def _stage_placeholders(self, options: dict[str, Any]) -> Input:
         if not self.class_names:
@@ -310,7 +328,8 @@ class Synthesizer:
         draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
         keywords.refuse_unknown(self._keys, json.loads(schema.read_bytes()))
         drafted = config.read(draft)
-        if not self.class_names and "attributes" not in drafted["data"]:
+        classless = "annotations" in drafted["data"] and len(drafted["data"]["class_names"]) == 1
+        if not self.class_names and "attributes" not in drafted["data"] and not classless:
             raise TypeError("the images have one label, so Synthesizer(...) needs class_names=; if it is a measurement, such as an age, pass bins=[40, 60] instead")
         spec = config.without_none(config.merge(drafted, self._keys | ({"base": drafted["base"]} if base else {})))
         if encoder := drafted.get("guide", {}).get("encoder"):  # with its whole path, or pinned
