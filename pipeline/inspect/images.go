@@ -162,15 +162,17 @@ func inspectPNG(path string) (facts, error) {
 type imageFolderFacts struct {
 	header
 	Classes  []classFacts `json:"classes"`
-	Unsorted int          `json:"images_without_class,omitempty"` // beside a metadata.csv
+	Unsorted int          `json:"images_without_class,omitempty"` // with a metadata.csv, or with regions
 	Width    int          `json:"width"`                          // of the first image, as Height and Channels
 	Height   int          `json:"height"`
 	Channels int          `json:"channels"`
+
+	described string // what the Unsorted have in the place of a class
 }
 
 func (f *imageFolderFacts) title() string {
 	if f.Classes == nil {
-		return fmt.Sprintf("%s of %d x %d pixels, %s, with their labels in %s", terminal.Count(f.Unsorted, "image"), f.Width, f.Height, colours(f.Channels), images.MetadataCSV)
+		return fmt.Sprintf("%s of %d x %d pixels, %s, with their %s", terminal.Count(f.Unsorted, "image"), f.Width, f.Height, colours(f.Channels), f.described)
 	}
 	n := f.Unsorted
 	for _, c := range f.Classes {
@@ -186,11 +188,14 @@ func (f *imageFolderFacts) rows(t *terminal.Table) { classRows(t, f.Classes) }
 func inspectImageFolder(path string, entries []fs.DirEntry) (facts, error) {
 	found := &imageFolderFacts{header: header{"image-folder", path}}
 	first, labelled := "", disk.Exists(path, images.MetadataCSV)
+	if found.described = "regions beside them"; labelled {
+		found.described = "labels in " + images.MetadataCSV
+	}
 	for _, e := range entries {
 		if slices.Contains(images.FolderTables, e.Name()) {
 			continue
 		}
-		if labelled && !e.IsDir() && filepath.Ext(e.Name()) == ".png" {
+		if (labelled || besidePairs(path)) && !e.IsDir() && filepath.Ext(e.Name()) == ".png" {
 			first = cmp.Or(first, filepath.Join(path, e.Name()))
 			found.Unsorted++
 			continue

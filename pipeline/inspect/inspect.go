@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -97,7 +98,10 @@ var fileFormats = []fileFormat{
 	{begins("dploda sections "), regexp.MustCompile(`\.dploda$|^pretrain\.state$`), inspectSections},
 	{looksLikeIdx, regexp.MustCompile(`idx\d-(ubyte|short)(\.gz)?$`), inspectIdx},
 	{looksLikeSafetensors, regexp.MustCompile(`\.safetensors$`), inspectSafetensors},
-	{begins(`{"file_name":`), regexp.MustCompile(`^metadata\.jsonl$`), note("image-classes", "the class of each image beside it, for Hugging Face datasets")},
+	{begins(`{"info":{"description":"synthetic images of dploda"`), regexp.MustCompile(`^coco\.json$`), note("coco", "the masks or boxes of the images beside it, as COCO has them")},
+	{begins("# Ultralytics needs"), regexp.MustCompile(`^$`), note("yolo", "the kinds of region in the labels beside it, for YOLO")}, // a config may have its name
+	{begins("image,class,xmin,"), regexp.MustCompile(`^boxes\.csv$`), note("boxes", "a table with a row for each box")},
+	{begins(`{"file_name":`), regexp.MustCompile(`^metadata\.jsonl$`), note("image-classes", "the class or the regions of each image beside it, for Hugging Face datasets")},
 	{begins(`{"step":`), regexp.MustCompile(`\.jsonl$`), inspectMetrics},
 	{looksLikeEvents, regexp.MustCompile(`tfevents`), inspectEvents},
 	{begins("time=", `{"time":`), regexp.MustCompile(`\.log$`), inspectLog},
@@ -212,9 +216,16 @@ func inspectKnownFolder(path string, entries []fs.DirEntry) (facts, error) {
 		return inspectSections(filepath.Join(path, pretrainState))
 	case disk.Exists(path, "ledger", "raft.db"):
 		return inspectState(path)
+	case besidePairs(path) && filepath.Base(path) == images.MasksFolder:
+		return note("masks", "a mask for each image beside it: PNG files whose palette's indices are 0 or a kind of region")(path)
+	case besidePairs(path) && filepath.Base(path) == images.YOLOFolder:
+		return note("yolo-labels", "the regions of each image beside it, for YOLO")(path)
 	}
 	return inspectImageFolder(path, entries)
 }
+
+// besidePairs reports a folder of synthetic images that have regions, or one of their masks or labels.
+func besidePairs(path string) bool { return disk.Exists(path, "..", images.PairsFile) }
 
 // folderFacts are the parts of a folder without a kind of its own, such as
 // share/.

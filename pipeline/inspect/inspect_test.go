@@ -3,6 +3,7 @@ package inspect
 import (
 	"archive/zip"
 	"bytes"
+	"errors"
 	"fmt"
 	"image"
 	"image/png"
@@ -13,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/safetensors"
 )
 
@@ -24,6 +27,23 @@ func TestBuiltin(t *testing.T) {
 	}
 	if _, _, err := Path("builtin:none"); err == nil || !strings.Contains(err.Error(), "builtin:demo") {
 		t.Errorf("an unknown base gives the error %v", err)
+	}
+}
+
+func TestEveryFileOfPairsIsKnown(t *testing.T) {
+	for _, boxes := range []bool{false, true} {
+		set, err := dataset.NewMemory(1, 1, 2, []string{"all"}, []uint8{0, 255}, []uint16{0})
+		if err != nil {
+			t.Fatal(err)
+		}
+		folder, pairs := t.TempDir(), images.WithOrigins{Set: set, Regions: &images.Regions{
+			Schema: regions.Schema{Kinds: []string{"spot"}, Boxes: boxes}, Annotation: func(int) regions.Annotation { return regions.FromMask(1, 2, []uint8{0, 1}) },
+		}}
+		l := images.LayoutOf(pairs)
+		err = errors.Join(images.WriteFolder(filepath.Join(folder, "images"), pairs, images.Remote{}), images.WriteRegions(folder, l), images.WriteCOCO(folder, l), images.WriteYOLO(folder, l))
+		if _, text, errInspect := Path(folder); err != nil || errInspect != nil || !strings.Contains(text, "6 parts") || !strings.Contains(text, "1 image of 2 x 1") {
+			t.Errorf("%s: %v, %v", text, err, errInspect)
+		}
 	}
 }
 

@@ -23,6 +23,7 @@ func planStages(spec *config.RunSpec) (plan []plannedStage) {
 	add(len(spec.Data.Attributes) > 0, "labels", "labels", rundir.StageFinetune)
 	add(spec.Mixture != nil, "mixture", "mixture", rundir.StageFinetune)
 	add(spec.Guide != nil, "guide", "guide", rundir.StageFinetune)
+	add(spec.Regions != nil, "regions", "regions", rundir.StageFinetune)
 	add(spec.Prototypes != nil, "prototypes", "prototypes", rundir.StageFinetune)
 	add(spec.Teacher != nil, "teacher", "teacher", rundir.StageFinetune)
 	add(spec.Distill != nil, "clusters", "clusters", rundir.StageFinetune)

@@ -65,17 +65,20 @@ func whereKinds(s *results.Sampled) (where map[int]bool) {
 	return where
 }
 
-// having are the units of each class that meet the conditions on kinds; 0 where noise alone may explain them.
-func (m *sharedModel) having(s *results.Sampled) (units []float32) {
+// having are the units of each class that meet the conditions on kinds, and their shares of it. Both are 0 where noise alone
+// may explain them, unless the model draws such images often anyway: among few units even the whole class is within the noise.
+func (m *sharedModel) having(s *results.Sampled) (units []float32, shares []float64) {
+	const often = 0.1
 	link, _ := sampler.First[sampler.Annotator](m.linked)
+	all, _ := link.Having(nil)
 	estimates, noise := link.Having(whereKinds(s))
-	for _, n := range estimates {
-		if n < 2*noise {
-			n = 0
+	units, shares = make([]float32, len(all)), make([]float64, len(all))
+	for k, n := range estimates {
+		if n > min(2*noise, often*all[k]) {
+			units[k], shares[k] = float32(n), n/all[k]
 		}
-		units = append(units, float32(max(n, 0)))
 	}
-	return units
+	return units, shares
 }
 
 // planKinds leaves out the classes in which too few units meet the conditions on kinds, and refuses one that was asked for by name.
@@ -84,7 +87,8 @@ func (m *sharedModel) planKinds(s *results.Sampled, opts SampleOptions) error {
 	if s.WhereKinds == nil {
 		return nil
 	}
-	units, asked := m.having(s), strings.Join(s.KindConditions(), " and ")
+	units, _ := m.having(s)
+	asked := strings.Join(s.KindConditions(), " and ")
 	var enough []string
 	for k, class := range m.Classes {
 		if units[k] > 0 {
@@ -106,16 +110,4 @@ func (m *sharedModel) planKinds(s *results.Sampled, opts SampleOptions) error {
 		}
 	}
 	return nil
-}
-
-// kindShares are the parts of each class that meet the conditions on kinds.
-func (m *sharedModel) kindShares(s *results.Sampled) []float64 {
-	shares := slices.Repeat([]float64{1}, len(m.Classes))
-	if link, ok := sampler.First[sampler.Annotator](m.linked); ok && s.WhereKinds != nil {
-		all, _ := link.Having(nil)
-		for k, n := range m.having(s) {
-			shares[k] = float64(n) / max(all[k], float64(n), 1)
-		}
-	}
-	return shares
 }

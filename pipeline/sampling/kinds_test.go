@@ -67,7 +67,7 @@ func (s *speckles) Having(where map[int]bool) (units []float64, noise float64) {
 			units[class] *= map[bool]float64{true: speckleOdds[class][k], false: 1 - speckleOdds[class][k]}[has]
 		}
 	}
-	return units, 5
+	return units, 50
 }
 
 func withRegions(t *testing.T, r *released, boxes bool) *released {

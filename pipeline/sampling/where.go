@@ -72,8 +72,11 @@ func (m *sharedModel) condition(g *sampler.Generator, s *results.Sampled) {
 	default:
 		const negligible = 1e-3 // any positive weight would get an image
 		units, _ := link.Matching(g.Where)
-		for k, share := range m.kindShares(s) {
-			units[k] = share * max(units[k], math.SmallestNonzeroFloat32)
+		if s.WhereKinds != nil {
+			_, shares := m.having(s)
+			for k, share := range shares {
+				units[k] = share * max(units[k], math.SmallestNonzeroFloat32)
+			}
 		}
 		weights, most := make([]float32, len(units)), slices.Max(units)
 		for k, n := range units {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/csv"
 	"encoding/json"
+	"fmt"
 	"image"
 	"image/color"
 	"io"
@@ -86,14 +87,12 @@ func writePairs(path string, l Layout) error {
 		header, types = l.Metadata.Header(), l.Metadata.Types()
 	}
 	return disk.Stream(path, func(w io.Writer) (err error) {
-		lines := json.NewEncoder(w)
-		lines.SetEscapeHTML(false)
 		for i := 0; i < l.Images && err == nil; i++ {
 			boxes, kinds, cells := [][4]int{}, []int{}, []string{l.Classes[l.Label(i)]}
 			for _, o := range l.Regions.Annotation(i).Objects {
 				boxes, kinds = append(boxes, l.BBox(o.Box)), append(kinds, o.Kind)
 			}
-			line := map[string]any{"file_name": "images/" + f.file(i), "objects": map[string]any{"bbox": boxes, "category": kinds}}
+			line := map[string]any{"objects": map[string]any{"bbox": boxes, "category": kinds}}
 			if !l.Regions.Boxes {
 				line["mask_file_name"] = MasksFolder + "/" + f.file(i)
 			}
@@ -105,7 +104,10 @@ func writePairs(path string, l Layout) error {
 					line[header[j]] = json.RawMessage(strings.ToLower(cell))
 				}
 			}
-			err = lines.Encode(line)
+			var rest []byte
+			if rest, err = json.Marshal(line); err == nil { // the name comes first, by which inspect knows the file; it needs no escapes
+				_, err = fmt.Fprintf(w, `{"file_name":"images/%s",%s`+"\n", f.file(i), rest[1:])
+			}
 		}
 		return err
 	})
