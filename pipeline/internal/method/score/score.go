@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -28,6 +29,7 @@ func AuditedOn(trainer phase.Method) phase.Method {
 		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
 		Variants: []phase.Method{
 			variant{"score of several labels", 2, attributes.MaxLabels - 1, 0}.of(trainer), variant{"score of labels without a class", 1, attributes.MaxLabels - 1, 0}.of(trainer),
+			variant{"score of regions", 1, 0, 1}.of(trainer), variant{"score of regions and labels", 2, 2, regions.MaxKinds}.of(trainer),
 		}}
 }
 
