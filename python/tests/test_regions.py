@@ -43,7 +43,7 @@ class Staging(Case):
             np.testing.assert_array_equal([Image.open(file) for file in files], masks)
 
     def test_boxes_get_a_row_each(self) -> None:
-        boxes = [np.array([[1, 2, 3, 4, 1], [5, 6, 7, 8, 0]]), [], (1.5, 2, 3, 4, "tumour")]
+        boxes: list[Any] = [np.array([[1, 2, 3, 4, 1], [5, 6, 7, 8, 0]]), [], (1.5, 2, 3, 4, "tumour")]
         with open(self.stage(IMAGES[:3], boxes=boxes, kinds=KINDS) / "boxes.csv", encoding="utf-8", newline="") as file:
             rows = [[Path(name).stem, *cells] for name, *cells in csv.reader(file)][1:]
         self.assertEqual(rows, [["00000000", KINDS[1], *"1234"], ["00000000", "tumour", *"5678"], ["00000001", *[""] * 5], ["00000002", "tumour", "1.5", *"234"]])
