@@ -105,7 +105,7 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, ro
 	if err := census.Complete(&a.Annotations, valueNames, known.Kinds); err != nil {
 		if len(a.Unusable) > len(census) {
 			err = fmt.Errorf("%s %s", a.Unusable[0].File, a.Unusable[0].Reason)
-		} else if len(a.Kinds) == 0 && !known.Asked() {
+		} else if !known.Asked() && (len(a.Kinds) == 0 || errors.Is(err, annotation.ErrManyKinds) && len(f.Classes) > 1) { // such a set is for classifiers
 			f.Annotations = nil
 			return setAside("since " + err.Error())
 		}
@@ -114,7 +114,7 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, ro
 		return nil
 	}
 	bits, omitted := census.KindsOf(a.Annotations)
-	a.Counts, a.Remarks = make([]int, len(a.Kinds)), census.Doubts(known.Kinds != nil)
+	a.Counts, a.Remarks = make([]int, len(a.Kinds)), append(census.Doubts(known.Kinds != nil), survey.AlikeKinds(a.Kinds)...)
 	for i, has := range bits {
 		if a.kinds[names[i]] = has; has == 0 {
 			a.Empty++

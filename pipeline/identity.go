@@ -58,6 +58,9 @@ func (r *run) loadIdentity() error {
 		if spelled := r.units.Spelled(); spelled != nil && r.beganWith(r.train, spelled) {
 			return fmt.Errorf("this run counted people as several units whose names differ only in characters that nobody sees, or as 17 and 17.0 do; they are one now, as they should have been: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'", ledger.RunID(r.identity.RunID))
 		}
+		if r.Spec.Data.Annotations != nil {
+			return fmt.Errorf("the images, their masks or boxes, or their units, are not those that this run began with; %s", r.remedyForOtherImages())
+		}
 		return fmt.Errorf("the images, or their units, are not those that this run began with; %s", r.remedyForOtherImages())
 	}
 	return nil

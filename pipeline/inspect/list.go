@@ -57,6 +57,9 @@ func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text st
 		return nil, "", err
 	}
 	s := sourceOf(found)
+	if a := found.Annotations; a != nil && a.Kinds != nil {
+		s.Annotations, s.LeaveOut = &a.Annotations, s.LeaveOut || a.Unusable != nil
+	}
 	s.Transform = dataset.Transform{ // which fits every image
 		Window: dataset.Window{Own: dataset.WindowMinMax}, Background: dataset.White, Channels: dataset.Grey, Resize: [2]int{1, 1},
 	}

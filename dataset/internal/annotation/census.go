@@ -99,6 +99,9 @@ func (c Census) count(has func(Sighting) bool) (n int) {
 	return n
 }
 
+// few images decide no setting, since settings are published.
+const few = 4
+
 // ErrManyKinds asks the owner to select kinds.
 var ErrManyKinds = fmt.Errorf("there are more than %d kinds of region", regions.MaxKinds)
 
@@ -113,7 +116,7 @@ func (c Census) Complete(s *Spec, names map[string]string, declared []string) er
 	}
 	s.Boxes = s.Boxes || s.Format != Masks && 2*outlined <= shapes
 	s.Columns.Relative = s.Format == Table && reach < 1.5
-	s.Unturned = s.Unturned || c.count(func(s Sighting) bool { return s.asStored }) > c.count(func(s Sighting) bool { return s.upright })
+	s.Unturned = s.Unturned || c.count(func(s Sighting) bool { return s.asStored }) > few+c.count(func(s Sighting) bool { return s.upright })
 	kinds, values := c.guessKinds(s.Format, names)
 	if declared == nil {
 		s.Kinds, s.Values = kinds, values
@@ -121,6 +124,8 @@ func (c Census) Complete(s *Spec, names map[string]string, declared []string) er
 	for _, d := range declared {
 		kind, value, valued := strings.Cut(d, "=")
 		switch i := slices.Index(kinds, tidy(kind)); {
+		case valued && s.Format == Table && s.Columns.Kind == "":
+			return fmt.Errorf("--kind %s has values, and the table has no column of kinds: name one with --box-columns kind=COLUMN", kind)
 		case valued && s.Format == YOLO: // its classes may be given by their names
 			parts := strings.Split(value, ",")
 			for j, part := range parts {
@@ -167,6 +172,13 @@ func (c Census) guessKinds(format string, names map[string]string) (kinds, value
 	}
 	values = slices.SortedFunc(maps.Keys(seen), table.CompareNatural)
 	if format == Masks {
+		index := map[string]int{} // of VOC's colours, which come in its order
+		for i := range 255 {
+			if c := vocColour(i); c >= colour {
+				index[c.String()] = i
+			}
+		}
+		slices.SortStableFunc(values, func(a, b string) int { return index[a] - index[b] })
 		mixed := c.count(func(s Sighting) bool { return len(s.values) > 1 }) > 0
 		indices := !slices.ContainsFunc(values, func(v string) bool { s, _ := parseShade(v); return s >= 100 && s != 255 })
 		values = slices.DeleteFunc(values, func(v string) bool {
@@ -175,7 +187,7 @@ func (c Census) guessKinds(format string, names map[string]string) (kinds, value
 		switch only := cmp.Or(names["1"], names["255"], Unnamed); {
 		case soft && len(values) == 1:
 			return []string{only}, []string{"128..255"}
-		case len(names) <= 2 && !mixed && slices.Equal(values, []string{"1", "255"}), len(names) == 0 && slices.Equal(values, []string{"255"}):
+		case len(names) <= 2 && !mixed && slices.Equal(values, []string{"1", "255"}), len(names) == 0 && (slices.Equal(values, []string{"1"}) || slices.Equal(values, []string{"255"})):
 			return []string{only}, []string{"1..255"}
 		}
 	}
@@ -218,7 +230,7 @@ func (c Census) KindsOf(s Spec) (bits []uint16, omitted []string) {
 
 // Doubts are what the owner should check on the contact sheet.
 func (c Census) Doubts(declared bool) (all []string) {
-	if c.count(func(s Sighting) bool { return s.unsure }) > 0 && c.count(func(s Sighting) bool { return s.asStored || s.upright }) == 0 {
+	if c.count(func(s Sighting) bool { return s.unsure }) > 0 && c.count(func(s Sighting) bool { return s.asStored || s.upright }) <= few {
 		all = append(all, "EXIF data turn some images, and their annotations do not tell whether they were drawn before or after that: if the outlines are off, change --unturned (data.annotations.unturned)")
 	}
 	if c.count(func(s Sighting) bool { return s.otherAxes }) > 0 {

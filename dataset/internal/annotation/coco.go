@@ -34,7 +34,7 @@ type cocoEntry struct {
 
 // parseCOCO streams the lists, which may come in any order.
 func parseCOCO(file io.Reader) (collection, error) {
-	c, images, objects, categories := collection{}, map[cocoID]*record{}, map[cocoID]*record{}, map[string]string{}
+	c, images, objects, categories := newCollection(), map[cocoID]*record{}, map[cocoID]*record{}, map[string]string{}
 	lists := map[string]func(e cocoEntry){
 		"categories": func(e cocoEntry) { categories[string(e.ID)] = tidy(e.Name) },
 		"images": func(e cocoEntry) {
@@ -60,7 +60,7 @@ func parseCOCO(file io.Reader) (collection, error) {
 		},
 	}
 	if err := eachEntry(json.NewDecoder(asUTF8(io.LimitReader(file, table.MaxBytes))), lists); err != nil || len(images) == 0 {
-		return nil, errCOCO
+		return c, errCOCO
 	}
 	for id, r := range images {
 		own := objects[id]

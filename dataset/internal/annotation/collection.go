@@ -1,10 +1,10 @@
 package annotation
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 
@@ -13,8 +13,13 @@ import (
 	"golang.org/x/text/unicode/norm"
 )
 
-// A collection is a file that serves many images: its records by the last part of their names.
-type collection map[string][]*record
+// A collection is a file that serves many images.
+type collection struct {
+	byName map[string]*record
+	byTail map[string]*record // by each of its tails; ambiguous where several have one
+}
+
+func newCollection() collection { return collection{map[string]*record{}, map[string]*record{}} }
 
 // A record is what a collection says of one image.
 type record struct {
@@ -27,7 +32,7 @@ func (r *Reader) collection(file string) (collection, error) {
 	parse, _ := r.collections.LoadOrStore(file, sync.OnceValues(func() (collection, error) {
 		f, err := r.open(file)
 		if err != nil {
-			return nil, err
+			return collection{}, err
 		}
 		defer f.Close()
 		if r.spec.Format == COCO {
@@ -42,36 +47,54 @@ func (r *Reader) collection(file string) (collection, error) {
 func (c collection) record(spelt string) (_ *record, added bool) {
 	name := path.Clean("/" + strings.ReplaceAll(strings.TrimSpace(spelt), `\`, "/"))[1:]
 	name = norm.NFC.String(Stem(name))
-	base := path.Base(name)
-	if i := slices.IndexFunc(c[base], func(r *record) bool { return r.name == name }); i >= 0 {
-		return c[base][i], false
+	if r := c.byName[name]; r != nil {
+		return r, false
 	}
 	r := &record{name: strings.Clone(name)}
-	c[path.Base(r.name)] = append(c[base], r)
+	c.byName[r.name] = r
+	for _, tail := range tailsOf(r.name) {
+		c.byTail[tail] = either(c.byTail[tail], r)
+	}
 	return r, true
 }
 
-// find returns the record whose path ends with the image's, or with which the image's ends.
-func (c collection) find(stem string, byName bool) (found *record) {
-	stem = norm.NFC.String(stem)
-	ends := func(a, b string) bool {
-		return strings.HasSuffix(a, b) && (len(a) == len(b) || a[len(a)-len(b)-1] == '/')
+// tailsOf are a path's last name, its last two, and so on, as far as a data folder is deep.
+func tailsOf(name string) (tails []string) {
+	const deepest = 17
+	for at := len(name); at >= 0 && len(tails) < deepest; {
+		at = strings.LastIndexByte(name[:at], '/')
+		tails = append(tails, name[at+1:])
 	}
-	for _, r := range c[path.Base(stem)] {
-		switch {
-		case r.name == stem && !byName:
-			return r
-		case !byName && !ends(stem, r.name) && !ends(r.name, stem):
-		case found != nil:
-			found = &record{name: stem, err: errTwice}
-		default:
-			found = r
-		}
+	return tails
+}
+
+// find returns the record whose path ends with the image's, or with which the image's ends.
+func (c collection) find(stem string, byName bool) *record {
+	stem = norm.NFC.String(stem)
+	if byName {
+		return c.byTail[path.Base(stem)]
+	}
+	if exact := c.byName[stem]; exact != nil {
+		return exact
+	}
+	found := c.byTail[stem]
+	for _, tail := range tailsOf(stem) {
+		found = either(found, c.byName[tail])
 	}
 	return found
 }
 
-var errTwice = errors.New("names several images so: give each its path within the data folder")
+// either is the only one of two records that is there.
+func either(a, b *record) *record {
+	if a != nil && b != nil {
+		return ambiguous
+	}
+	return cmp.Or(a, b)
+}
+
+var ambiguous = &record{err: errTwice}
+
+var errTwice = errors.New("has several images of its name: give each its path within the data folder")
 
 // fail keeps a record's first error.
 func (r *record) fail(err error) {

@@ -84,6 +84,9 @@ func parseNames(file string, text []byte, masks bool) map[string]string {
 		}
 		index++
 	}
+	if first, listed := names["0"]; masks && listed && strings.Contains(file, "class") && !noRegion.MatchString(first) {
+		return nil // these are the classes of whole images
+	}
 	return names
 }
 

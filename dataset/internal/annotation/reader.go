@@ -1,6 +1,7 @@
 package annotation
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -82,6 +83,7 @@ type Location struct {
 // Key is equal for images that share an annotation; "" without one.
 func (l Location) Key() string {
 	switch {
+	case l.record == ambiguous: // it is refused for itself
 	case l.record != nil:
 		return l.record.name + " in " + l.Files[0]
 	case l.Files != nil:
@@ -175,10 +177,8 @@ func (r *Reader) Read(image string) (m Marks, err error) {
 		return m, fmt.Errorf("has more than %d masks: join them into one file", maxMaskFiles)
 	default:
 		for _, file := range l.Files {
-			if m.File = file; err == nil {
-				err = r.readFile(&m, file)
-			}
-			if err != nil {
+			m.File = file
+			if err = r.readFile(&m, file); err != nil {
 				break
 			}
 		}
@@ -219,6 +219,8 @@ func (r *Reader) readFile(m *Marks, file string) error {
 	return m.parseVOC(text)
 }
 
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
 func (r *Reader) text(file string) ([]byte, error) {
 	f, err := r.open(file)
 	if err != nil {
@@ -232,5 +234,6 @@ func (r *Reader) text(file string) ([]byte, error) {
 	if len(content) > maxNoteBytes {
 		return nil, fmt.Errorf("has more than %d MiB: simplify its outlines", maxNoteBytes>>20)
 	}
-	return io.ReadAll(asUTF8(strings.NewReader(string(content))))
+	content, err = io.ReadAll(asUTF8(bytes.NewReader(content)))
+	return []byte(lineEnds.Replace(string(content))), err
 }

@@ -12,20 +12,20 @@ import (
 
 // parseTable reads a row for each box. One without coordinates says that its image has none.
 func parseTable(file io.Reader, name string, columns Columns) (collection, error) {
+	c := newCollection()
 	t, err := table.Read(file, table.Format{Name: name, Version: table.Version})
 	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", err)
+		return c, fmt.Errorf("cannot be read: %w", err)
 	}
 	var at []int
 	for i, column := range slices.Concat([]string{columns.Image, columns.Kind}, columns.Box) {
 		if at = append(at, t.Column(column)); at[i] < 0 && column != "" || i != 1 && column == "" {
-			return nil, fmt.Errorf("has no column %q: correct data.annotations.columns (--box-columns)", column)
+			return c, fmt.Errorf("has no column %q: correct data.annotations.columns (--box-columns)", column)
 		}
 	}
-	c := collection{}
 	for row, err := range t.Rows {
 		if err != nil {
-			return nil, fmt.Errorf("cannot be read: %w", err)
+			return c, fmt.Errorf("cannot be read: %w", err)
 		}
 		r, _ := c.record(row.Cells[at[0]])
 		r.relative = columns.Relative

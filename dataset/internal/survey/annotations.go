@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -59,7 +61,11 @@ var (
 // findAnnotations sets Annotations, without their kinds, to the first format that covers nearly as many
 // images as any. masks and doubtful are those of masksOf.
 func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, doubtful []string) error {
-	given := p.given.Annotations
+	given := &p.given.Annotations
+	given.Places = slices.Clone(given.Places)
+	for i, place := range given.Places {
+		given.Places[i] = within(t, place)
+	}
 	if !slices.ContainsFunc(all, func(f datadir.File) bool { return imagesFolder.MatchString(path.Base(path.Dir(f.Path))) }) {
 		doubtful = nil
 	}
@@ -91,6 +97,10 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	for _, format := range formatRank {
 		if one := p.pair(t, format, images, files[format]); len(one.covered) > 0 && (given.Asked() || 20*len(one.covered) >= len(images)) {
 			found, most = append(found, one), max(most, len(one.covered))
+		} else if one.damage != "" && given.Asked() {
+			return fmt.Errorf("%s: %s", t.Where, one.damage)
+		} else if one.damage != "" {
+			p.Remarks = append(p.Remarks, one.damage)
 		}
 	}
 	if found == nil {
@@ -101,6 +111,11 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 		return nil
 	}
 	best := found[slices.IndexFunc(found, func(one *pairing) bool { return 10*len(one.covered) >= 9*most })]
+	for _, place := range given.Places {
+		if !slices.ContainsFunc(slices.Collect(maps.Keys(best.claimed)), Annotations{Places: []string{place}}.names) {
+			return fmt.Errorf("--annotations %s names nothing that is read beside %s: a run reads one format, and one place for an image", terminal.Quote(place), best.spec.Line())
+		}
+	}
 	for _, other := range found {
 		if other != best && !given.None {
 			p.Remarks = append(p.Remarks, fmt.Sprintf("not used: other annotations, such as %s; --annotations with their folder or file reads them instead", slices.Min(slices.Collect(maps.Keys(other.claimed)))))
@@ -112,6 +127,20 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	best.declareFlawless()
 	p.Annotations, p.annotated = &best.spec, best
 	return p.ignoreMasks()
+}
+
+// within cuts the data folder off a path that was typed with it.
+func within(t datadir.Dir, place string) string {
+	if _, err := fs.Stat(t, place); err == nil || strings.Contains(place, "=") {
+		return place
+	}
+	parts := strings.Split(strings.TrimLeft(path.Clean(filepath.ToSlash(place)), "./"), "/")
+	for i := len(parts) - 1; i > 0; i-- {
+		if strings.HasSuffix("/"+filepath.ToSlash(filepath.Clean(t.Where)), "/"+path.Join(parts[:i]...)) {
+			return path.Join(parts[i:]...)
+		}
+	}
+	return place
 }
 
 // pair finds the places of one format among the files that are called like it.

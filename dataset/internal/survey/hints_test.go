@@ -59,13 +59,14 @@ func TestNumbersAreOrderedByValue(t *testing.T) {
 	}
 }
 
+// TestAnnotationsAreNoClasses is of those that cannot be read.
 func TestAnnotationsAreNoClasses(t *testing.T) {
-	const coco = `{"images": [{"id": 1, "file_name": "1.png"}], "annotations": []}`
+	const coco = `{"images": [{"id": 1, "file_name": "other.png"}], "annotations": []}`
 	for _, c := range []struct{ folders, file, content, want string }{
 		{"images/train2017", "annotations/a.json", coco, "COCO"},
 		{"train valid", "train/_annotations.coco.json", coco, "COCO"},
 		{"photos", "annotations/all.xml", "<annotations/>", "annotations/all.xml"},
-		{"images", "t.csv", "image,label,x,y,w,h\n1.png,a,7,7,9,9\n2.png,b,7,7,9,9", "boxes"},
+		{"images", "t.csv", "image,label,x,y,left,top\n1.png,a,7,7,9,9\n2.png,b,7,7,9,9", "boxes"},
 	} {
 		files := map[string][]byte{c.file: []byte(c.content)}
 		for folder := range strings.FieldsSeq(c.folders) {

@@ -3,6 +3,7 @@ package survey
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"io"
 	"maps"
 	"path"
@@ -24,6 +25,7 @@ type pairing struct {
 	images  []string
 	covered map[string]bool // the images that have an annotation
 	claimed map[string]bool // the files that hold these
+	damage  string          // why a file that serves many images cannot be read
 }
 
 const (
@@ -43,6 +45,8 @@ func (p *pairing) located(place annotation.Place) (images, files []string) {
 	for _, image := range p.images {
 		if l, err := r.Locate(image); err == nil && !p.covered[image] {
 			images, files = append(images, image), append(files, l.Files...)
+		} else if err != nil && p.damage == "" && !errors.Is(err, annotation.ErrMissing) {
+			p.damage = image + " " + err.Error()
 		}
 	}
 	return images, files
@@ -65,7 +69,7 @@ func (p *pairing) add(place annotation.Place, images, files []string) {
 type cut struct{ file, before, name, after string }
 
 var (
-	maskPrefix  = regexp.MustCompile(`(?i)^(masks?|labels?|seg|segmentation|gt|annotation)[-_ ]?`)
+	maskPrefix  = regexp.MustCompile(`(?i)^(masks?|labels?|segmentation|seg|gt|annotation)[-_ ]?`)
 	imagePrefix = regexp.MustCompile(`(?i)^(images?|img|volume|frame|scan)[-_ ]?`)
 )
 
@@ -104,19 +108,21 @@ func (p *pairing) pairFiles(files []string) {
 			byName[c.name] = append(byName[c.name], c)
 		}
 	}
-	tried := map[annotation.Place]bool{}
+	const mostDerived = 2000 // each may look at every image
+	tried, derived := map[annotation.Place]bool{}, 0
 	for _, file := range files {
-		if p.claimed[file] || len(tried) == 2*maxPlaces {
+		if p.claimed[file] || len(tried) == 2*maxPlaces || derived == mostDerived {
 			continue
 		}
 		for _, c := range cutsOf(file, false) {
 			if byName[c.name] == nil {
 				continue
 			}
+			derived++
 			image := slices.MaxFunc(byName[c.name], func(a, b cut) int {
 				return cmp.Or(kinship(a.file, file)-kinship(b.file, file), len(b.before+b.after)-len(a.before+a.after))
 			})
-			if place := placeOf(image, c); !tried[place] && len(p.spec.Places) < maxPlaces {
+			if place := placeOf(image, c); !tried[place] && !ofOtherClass(image.file, file) && len(p.spec.Places) < maxPlaces {
 				tried[place] = true
 				if images, files := p.located(place); len(images) > fewPlaced || p.spec.Places == nil {
 					p.add(place, images, files)
@@ -125,6 +131,14 @@ func (p *pairing) pairFiles(files []string) {
 			break
 		}
 	}
+}
+
+// ofOtherClass reports that an image and an annotation lie deep in folders called after different things,
+// as good/000.png and ground_truth/crack/000_mask.png do.
+func ofOtherClass(image, note string) bool {
+	own, other := path.Base(path.Dir(image)), path.Base(path.Dir(note))
+	return !isGeneric(own) && !isGeneric(other) && !maskFolder.MatchString(other) && !strings.Contains(other, own) &&
+		slices.ContainsFunc(foldersOf(note), maskFolder.MatchString)
 }
 
 func foldersOf(file string) []string {

@@ -332,6 +332,9 @@ func (p *Proposal) checkFolders(s shape) {
 // AlikeClasses tells of classes that are likely one.
 func AlikeClasses(names []string) []string { return alike("class", "classes", names) }
 
+// AlikeKinds is AlikeClasses for kinds of region.
+func AlikeKinds(names []string) []string { return alike("kind", "kinds", names) }
+
 // Such signs set ER+ apart from ER-, and <5 from >5.
 var (
 	meaningfulSign = regexp.MustCompile(`[-−+±<>≤≥]`)

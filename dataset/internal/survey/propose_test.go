@@ -37,6 +37,9 @@ func reading(t *testing.T, files fstest.MapFS) string {
 	for _, line := range p.Layout.Lines() {
 		fmt.Fprintln(&b, line)
 	}
+	if p.Annotations != nil {
+		fmt.Fprintln(&b, p.Annotations.Line())
+	}
 	l, err := layout.ListDir(p.Layout, c, layout.Train, p.Classes)
 	if err != nil {
 		return b.String() + "refused: " + err.Error() + "\n"
@@ -84,12 +87,12 @@ func TestFoldersAsPeopleHaveThem(t *testing.T) {
 		{"train2017 and val2017", testfiles.Numbered(2, "train2017/cat/#.png", "train2017/dog/#.png", "val2017/cat/#.png"), `training images in "train2017"; held-out images in "val2017"; cat 2; dog 2`},
 		{"a train among vehicles", testfiles.Numbered(2, "Train/#.png", "Bus/#.png"), `Bus 2; Train 2`},
 		{"a results folder", append(testfiles.Numbered(2, "cat/#.png", "dog/#.png"), "results/run.log", "results/a.json"), `without "results"; cat 2; dog 2`},
-		{"masks by name", testfiles.Numbered(2, "cat/#.png", "cat/#_mask.png", "cat/#_mask_1.png", "dog/#.png"), `without "*_mask*"; cat 2; dog 2; says: the masks in "*_mask*" are set aside: the synthetic images will come without masks`},
-		{"masks by folder", testfiles.Numbered(2, "cat/#.png", "dog/#.png", "masks/#.png"), `without "masks"; cat 2; dog 2; says: the masks in "masks" are set aside: the synthetic images will come without masks`},
+		{"masks by name", testfiles.Numbered(2, "cat/#.png", "cat/#_mask.png", "cat/#_mask_1.png", "dog/#.png"), `without "*_mask*"; masks in "**/NAME_mask"; cat 2; dog 2`},
+		{"masks by folder", testfiles.Numbered(2, "cat/#.png", "dog/#.png", "masks/#.png"), `without "masks"; masks in "masks/NAME"; cat 2; dog 2`},
 		{"with and without a mask", testfiles.Numbered(2, "mask/#.png", "no_mask/#.png"), `mask 2; no_mask 2`},
 		{"the same, in the names too", testfiles.Numbered(2, "mask/#_mask.png", "no_mask/#.png"), `mask 2; no_mask 2`},
-		{"images and masks", testfiles.Numbered(2, "images/#.png", "masks/#.png"), `without "masks"; images 2; says: the masks in "masks" are set aside: the synthetic images will come without masks`},
-		{"images and ground truth", testfiles.Numbered(2, "JPEGImages/#.jpg", "SegmentationClass_GroundTruth/#_segmentation.png"), `without "*_segmentation*" and "SegmentationClass_GroundTruth"; JPEGImages 2; says: the masks in "*_segmentation*" and "SegmentationClass_GroundTruth" are set aside: the synthetic images will come without masks`},
+		{"images and masks", testfiles.Numbered(2, "images/#.png", "masks/#.png"), `paths like "**"; training images in "images"; without "masks"; masks in "masks/NAME"; images 2`},
+		{"images and ground truth", testfiles.Numbered(2, "JPEGImages/#.jpg", "SegmentationClass_GroundTruth/#_segmentation.png"), `paths like "**"; training images in "JPEGImages"; without "*_segmentation*" and "SegmentationClass_GroundTruth"; masks in "SegmentationClass_GroundTruth/NAME_segmentation"; images 2`},
 		{"boxes", testfiles.Numbered(3, "images/#.jpg", "labels/#.txt"), `paths like "**"; images 3; asks for --paths '**'`},
 		{"boxes beside the images", testfiles.Numbered(3, "#.jpg", "#.xml"), `paths like "**"; images 3; asks for --paths '**'`},
 		{"patients in classes", testfiles.Numbered(3, "benign/patient_#/1.png", "malignant/patient_#/2.png"), `paths like "CLASS/*/*"; benign 3; malignant 3; asks for --paths 'CLASS/*/*' --unit-folder 1`},
@@ -112,7 +115,8 @@ func TestFoldersAsPeopleHaveThem(t *testing.T) {
 		{"labels that are a class", testfiles.Numbered(2, "price_labels/p#.png", "receipts/r#.png"), `price_labels 2; receipts 2`},
 		{"the same, numbered alike", testfiles.Numbered(2, "price_labels/#.png", "receipts/#.png"), `price_labels 2; receipts 2; asks for --ignore`},
 		{"with and without masks", testfiles.Numbered(2, "with_masks/#.png", "without_masks/#.png"), `with_masks 2; without_masks 2`},
-		{"Image and Mask", testfiles.Numbered(2, "Image/#.png", "Mask/#.png"), `without "Mask"; Image 2; says: the masks in "Mask" are set aside: the synthetic images will come without masks`},
+		{"masks of another class", testfiles.Numbered(2, "good/#.png", "ground_truth/crack/#_mask.png"), `without "*_mask*" and "ground_truth"; good 2; says: the masks in "*_mask*" and "ground_truth" are set aside: the synthetic images will come without masks`},
+		{"Image and Mask", testfiles.Numbered(2, "Image/#.png", "Mask/#.png"), `paths like "**"; training images in "Image"; without "Mask"; masks in "Mask/NAME"; images 2`},
 		{"images and something", testfiles.Numbered(2, "images/#.png", "depth/#.png"), `depth 2; images 2; asks for --ignore`},
 		{"labels of a detector", append(testfiles.Numbered(2, "images/#.png"), "instances.json"), `images 2; asks for --paths '*/*'`},
 		{"what lies beside", append(testfiles.Numbered(2, "a/#.png", "b/#.png", "a/#.xmp"), "stray.png", "more.zip", "people.csv"), `without "*.xmp"; a 2; b 2; says: not used: people.csv; 1 file outside the folders that are read, such as stray.png; more.zip`},

@@ -3,6 +3,7 @@ package draft
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/dataset"
@@ -39,6 +40,24 @@ func (d *draft) leaveOutAnnotations() error {
 	return nil
 }
 
+// askOfPlaces returns a question where the places are more than a train, a test and a validation part need, or "".
+func (d *draft) askOfPlaces() string {
+	a, given := d.found.Annotations, d.Known.Annotations.Places
+	if a == nil || slices.ContainsFunc(given, func(place string) bool { return strings.Contains(place, "=") }) {
+		return ""
+	}
+	var places []string
+	for _, p := range a.Places {
+		if p.At != "" && !slices.Contains(given, p.At) {
+			places = append(places, "--annotations "+terminal.Quote(p.Images+"="+p.At))
+		}
+	}
+	if len(places) <= 3 {
+		return ""
+	}
+	return "the places of the annotations are published, and these many may be called after people. Put the annotations into one folder or file or, if anybody may know the names, say " + strings.Join(places, " ")
+}
+
 // askOfKinds returns a question about names of kinds that may identify people, or "".
 func (d *draft) askOfKinds() string {
 	a := d.found.Annotations
@@ -54,6 +73,6 @@ func (d *draft) askOfKinds() string {
 	if odd == nil {
 		return ""
 	}
-	return fmt.Sprintf("the kinds of region are published, and these are rare or long, so they may tell of one person: %s. Name each kind that anybody may know with --kind NAME; the others count as background. All are: %s",
+	return fmt.Sprintf("the kinds of region are published, and these are rare or long, so they may tell of one person: %s. Name each kind that anybody may know with --kind NAME, or join some with --kind NAME=A,B; the others count as background. All are: %s",
 		strings.Join(odd, ", "), strings.Join(a.Kinds, ", "))
 }

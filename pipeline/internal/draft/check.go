@@ -58,8 +58,11 @@ func (d *draft) open(c config.Data) (data preflight.Data, err error) {
 // writeSheet returns the notes that say what the contact sheet shows and, if one is wanted, where it is.
 func (d *draft) writeSheet(data preflight.Data) (notes []string, _ error) {
 	shows, fill := "real images of each class as the run will see them", d.aboutFill()
+	if data.Config.Annotations != nil {
+		notes, shows = []string{preflight.DrawnShapes}, "real images as the run will see them, with their regions outlined"
+	}
 	if fill != "" {
-		notes, shows = []string{fill}, shows+", and what --fill cuts off"
+		notes, shows = append(notes, fill), shows+", and what --fill cuts off"
 	}
 	if d.ContactSheet == "" {
 		return notes, nil

@@ -135,7 +135,7 @@ func (d *draft) ask() error {
 			d.found.Folder, strings.Join(names, ", ")))
 	}
 	questions = d.found.RareLabels(d.units, maxFew, d.unitName())
-	for _, q := range []string{d.askOfClasses(), d.askOfKinds()} {
+	for _, q := range []string{d.askOfClasses(), d.askOfKinds(), d.askOfPlaces()} {
 		if q != "" {
 			questions = append(questions, q)
 		}

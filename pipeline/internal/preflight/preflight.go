@@ -21,8 +21,9 @@ type Data struct {
 	Images dataset.Dataset
 	Units  *dataset.Units
 
-	census dataset.Census
-	values [][]int // see countValues
+	census  dataset.Census
+	regions regionCensus
+	values  [][]int // see countValues
 }
 
 // problem is what a check found. Only the evidence holds names and counts.
@@ -38,6 +39,7 @@ var checks = []struct {
 	{config.CheckBlank, Data.blankImages},
 	{config.CheckNominalSize, Data.fewUnits},
 	{config.CheckEmptyClass, Data.emptyClass},
+	{config.CheckEmptyClass, Data.emptyKind},
 	{config.CheckUnitNames, Data.unitsAsClasses},
 	{config.CheckUnitNames, Data.unitsAsValues},
 	{config.CheckGrouping, Data.ungrouped},
@@ -47,7 +49,7 @@ var checks = []struct {
 
 // refusal is the same for every check, so that logs do not tell which one failed.
 const refusal = "the private images failed the check before the first charge, and nothing was spent: " +
-	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class has no image, the classes are the units, the units group nothing, or masks or scouts lie among them"
+	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class or a kind of region has no image, the classes are the units, the units group nothing, or masks or scouts lie among them"
 
 // Check returns an *owner.Error if a run would waste its budget or publish the names of units. For
 // public images, and for the checks in data.skip_checks, it returns warnings instead.
@@ -55,7 +57,7 @@ func (d Data) Check() (warnings []string, err error) {
 	if opened, ok := d.Images.(*dataset.Opened); ok {
 		d.census = opened.Census(d.Units)
 	}
-	d.values = d.countValues()
+	d.values, d.regions = d.countValues(), d.countRegions()
 	var failed, summaries, details []string
 	for _, c := range checks {
 		p := c.find(d)
@@ -69,7 +71,7 @@ func (d Data) Check() (warnings []string, err error) {
 		}
 		failed, summaries, details = append(failed, c.name), append(summaries, p.cause+": "+p.remedy), append(details, detail)
 	}
-	warnings = slices.Concat(warnings, d.smallClasses(), d.absentValues(), d.aboutFiles())
+	warnings = slices.Concat(warnings, d.smallClasses(), d.absentValues(), d.aboutFiles(), d.aboutShapes())
 	if failed == nil {
 		return warnings, nil
 	}
