@@ -407,6 +407,14 @@ func TestWrongAnnotationsNameTheirRemedy(t *testing.T) {
 	}
 }
 
+func TestMasksOfAnotherSizeStopInit(t *testing.T) {
+	t.Parallel()
+	c := collection{t, map[string][]byte{}}.images("images/#.png").each("masks/#.png", func(n int) []byte { return testfiles.PNG(t, spot(32+n, 24, rectangleOf(0), 255)) })
+	if found, err := Survey(tree(t, c.files)); err != nil || !strings.Contains(fmt.Sprint(found.Annotations.Questions), "bring them to one size") {
+		t.Errorf("%v, %+v", err, found)
+	}
+}
+
 // TestAMaskIsItsImagesAlone: another image's mask changes nothing but the fingerprints, and the images stay the same ones.
 func TestAMaskIsItsImagesAlone(t *testing.T) {
 	t.Parallel()

@@ -101,14 +101,15 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, ro
 	if valueNames == nil && strings.Contains(f.Folder, "VOC20") {
 		valueNames = annotation.VOCNames()
 	}
-	f.Annotations = a
-	if err := census.Complete(&a.Annotations, valueNames, known.Kinds); err != nil {
-		if len(a.Unusable) > len(census) {
-			err = fmt.Errorf("%s %s", a.Unusable[0].File, a.Unusable[0].Reason)
-		} else if !known.Asked() && (len(a.Kinds) == 0 || errors.Is(err, annotation.ErrManyKinds) && len(f.Classes) > 1) { // such a set is for classifiers
-			f.Annotations = nil
-			return setAside("since " + err.Error())
-		}
+	if err = census.Complete(&a.Annotations, valueNames, known.Kinds); len(a.Unusable) > len(census) {
+		err = fmt.Errorf("most images are like %s, which %s", a.Unusable[0].File, a.Unusable[0].Reason)
+	}
+	// Such sets are for classifiers.
+	labelled := errors.Is(err, annotation.ErrManyKinds) && len(f.Classes) > 1 || a.Format == annotation.Table && f.Table.File != ""
+	if err != nil && !known.Asked() && (labelled || errors.Is(err, annotation.ErrNoRegion)) {
+		return setAside("since " + err.Error())
+	}
+	if f.Annotations = a; err != nil {
 		a.Kinds, a.Values = nil, nil
 		a.Questions = append(a.Questions, fmt.Sprintf("%s cannot be read as they are, since %v; --annotations none does without them", a.Line(), err))
 		return nil
@@ -120,6 +121,9 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, ro
 			a.Empty++
 		}
 		countBits(a.Counts, has)
+	}
+	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, UnnamedKind+"_") }) && known.Kinds == nil {
+		a.Remarks = append(a.Remarks, "no file names the kinds of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
 	}
 	if omitted != nil {
 		a.Remarks = append(a.Remarks, fmt.Sprintf("no kind of region has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))

@@ -16,9 +16,9 @@ func TestResolvedAndUnsaidNameEveryKeyOnce(t *testing.T) {
 	_, absent, _ := strings.Cut(unsaid, "left out: ")
 	all, _, _ := Defaults()
 	for _, k := range Keys(all) {
-		top, _, _ := strings.Cut(k.Path, ".")
+		leftOut := slices.ContainsFunc(strings.Split(strings.TrimSpace(absent), ", "), func(section string) bool { return strings.HasPrefix(k.Path, section+".") })
 		named := 0
-		for _, there := range []bool{slices.Contains(said, k.Path), strings.Contains(unsaid, "#   "+k.Path+": "), slices.Contains(strings.Split(strings.TrimSpace(absent), ", "), top)} {
+		for _, there := range []bool{slices.Contains(said, k.Path), strings.Contains(unsaid, "#   "+k.Path+": "), leftOut} {
 			if there {
 				named++
 			}

@@ -216,6 +216,7 @@ func (p *PretrainSpec) Validate() error {
 	c.name("name", p.Name)
 	p.Data.check(&c)
 	c.require("data.attributes", len(p.Data.Attributes) == 0, "is for runs: pre-training takes one label for each image")
+	c.require("data.annotations", p.Data.Annotations == nil, "is for runs: pre-training draws no masks or boxes")
 	c.require("data.units", !p.Data.Grouped(), "is for runs on private images; nothing is protected in pre-training")
 	c.require("data.public", p.Data.Public, "must be true: a base is trained without privacy, on public images only")
 	if p.Classes != "" {

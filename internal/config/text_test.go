@@ -60,6 +60,7 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 	usual.Direct, usual.Score, run.Direct, run.Score = DefaultDirect(), DefaultScore(), DefaultDirect(), DefaultScore()
 	usual.Distill, run.Distill, usual.Mixture, run.Mixture = DefaultDistill(), DefaultDistill(), DefaultMixture(), DefaultMixture()
 	usual.Guide, run.Guide, usual.Labels, run.Labels = DefaultGuide(), DefaultGuide(), DefaultLabelStatistics(), DefaultLabelStatistics()
+	usual.Regions, run.Regions, usual.Data.Annotations, run.Data.Annotations = DefaultRegions(), DefaultRegions(), &Annotations{}, &Annotations{}
 	everySection(t, *run, usual, FirstRunKeys)
 
 	base, err := LoadPretrain("testdata/released/pretrain-broad.yaml")
@@ -69,6 +70,7 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 	first := defaultPretrain()
 	base.Knowledge, base.Autoencoder = &Knowledge{}, DefaultAutoencoder()
 	first.Train.Handwriting, first.Knowledge, first.Autoencoder = &Handwriting{}, &Knowledge{}, DefaultAutoencoder()
+	first.Data.Annotations, base.Data.Annotations = &Annotations{}, &Annotations{}
 	everySection(t, *base, first, FirstPretrainKeys)
 }
 

@@ -102,8 +102,11 @@ func (c Census) count(has func(Sighting) bool) (n int) {
 // few images decide no setting, since settings are published.
 const few = 4
 
-// ErrManyKinds asks the owner to select kinds.
-var ErrManyKinds = fmt.Errorf("there are more than %d kinds of region", regions.MaxKinds)
+// Complete wraps these where the annotations cannot be read without the owner.
+var (
+	ErrManyKinds = fmt.Errorf("there are more than %d kinds of region", regions.MaxKinds)
+	ErrNoRegion  = errors.New("no image has a region")
+)
 
 // Unnamed is the kind of masks with one value, and begins the names of values that no file names.
 const Unnamed = "region"
@@ -149,7 +152,7 @@ func (c Census) Complete(s *Spec, names map[string]string, declared []string) er
 	}
 	switch {
 	case len(s.Kinds) == 0:
-		return errors.New("no image has a region")
+		return ErrNoRegion
 	case len(s.Kinds) > regions.MaxKinds:
 		return fmt.Errorf("%w (%s): select some with --kind NAME, or join several with --kind NAME=A,B or, in masks, --kind NAME=1..255", ErrManyKinds, layout.Joined(layout.Quoted(s.Kinds)))
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
@@ -20,17 +19,17 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 func (d *draft) chooseSettings() error {
 	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes, Annotations: d.annotations()}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
 	r := d.run()
-	if d.found.Annotations != nil && (d.Method == methodLoDA || !guide.Fits(r)) {
-		if err := d.leaveOutAnnotations(); err != nil {
-			return err
-		}
-		return d.chooseSettings()
-	}
 	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
 	}
 	if d.Method == methodLoDA {
 		lodaAlone(&d.settings, d.grouping != dataset.Grouping{})
+	}
+	if d.found.Annotations != nil && d.settings.Guide == nil {
+		if err := d.leaveOutAnnotations(); err != nil {
+			return err
+		}
+		return d.chooseSettings()
 	}
 	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{})
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
