@@ -88,7 +88,7 @@ var unreachable = []struct{ commands, holders, flags, why string }{
 	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|prototypes|shard|finish|where", "they leave these options of a sampling at their defaults"},
 	{"retrain", "main.queue", "guidance|eta", "it leaves them at their defaults"},
 	{"coordinator|cluster (start|join)", `sampling\..*|jobs.CompleteRun|api.checkSource|pipeline.readReport`, ".*", "the sample or retrain that queued the job prints it"},
-	{"retrain", `codec\..*`, ".*", "it reads only samples.npz"},
+	{"retrain", `(codec|annotation)\..*`, ".*", "it reads only samples.npz"},
 	{".*", `ledger.admit|cluster\.Serve\w+`, "unit|role", "it says how a domain was registered, or a certificate issued"},
 	{".*", "coordinator.findVersion", "cluster", "it is part of a command line"},
 	{".*", "inputs.ExportDrawn", "export-data", "only that flag leads there"},

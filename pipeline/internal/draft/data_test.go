@@ -30,7 +30,7 @@ func TestDraftDeclaresItsReading(t *testing.T) {
 	if err != nil || train.Len() != 12 || d.Found.Images != 12 || d.Found.TestImages != 4 {
 		t.Errorf("%v, %+v\n%s", err, d.Found, d.Content)
 	}
-	for _, want := range []string{"public: kind, folder, split, table, ignore,\n  # class_names, transform", "match: name", "no_header: true"} {
+	for _, want := range []string{"public: kind, folder, split, table, annotations, ignore,\n  # class_names, transform", "match: name", "no_header: true"} {
 		if !strings.Contains(string(d.Content), want) {
 			t.Errorf("no %q in\n%s", want, d.Content)
 		}
