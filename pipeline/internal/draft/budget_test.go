@@ -35,7 +35,7 @@ func TestNearlyAllOfTheBudgetReachesTheStatistics(t *testing.T) {
 	for _, c := range []struct {
 		units   int
 		epsilon float64
-	}{{200, 8}, {2400, 1}, {2400, 10}, {16_000, 10}, {25_000, 10}, {100_000, 1}, {100_000, 10}} {
+	}{{200, 8}, {2400, 1}, {2400, 10}, {16_000, 10}, {25_000, 10}, {85_000, 10}, {100_000, 1}} {
 		s := divisionOf(t, specFor(t, c.units, c.epsilon))
 		if s["mixture"]+s["guide"] < 0.85 || !(0 < s["finetune"] && s["finetune"] < 0.02) {
 			t.Errorf("%+v: %v", c, s)

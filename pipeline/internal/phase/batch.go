@@ -12,9 +12,10 @@ func (r *Run) BatchFor(epsilon float64, steps int) int {
 	if r.Spec.Data.Grouped() || r.Base.Traits.Image != r.Base.Thumbnails().Traits.Image { // few of their images fit a cache
 		return UsualBatch
 	}
-	const maxOverhead, ampleUnits = 0.05, 100_000 // more units keep the signal of so many
+	const maxOverhead, manyUnits = 0.05, 50_000
+	const ampleUnits = 85_000 // the guide's cache holds about so many, and more units only keep their signal
 	units := float64(r.Spec.Nominal())
-	overhead := float64(maxOverhead * min(1, 2*units/ampleUnits)) // fewer take little time, and lose more to the score
+	overhead := float64(maxOverhead * min(1, units/manyUnits)) // fewer take little time, and lose more to the score
 	excess := max(1, units/ampleUnits)
 	allowed := float64((1+overhead)*excess*excess) - 1
 	return max(UsualBatch, 1000*int(math.Ceil(units/(1+allowed*float64(steps)/epsilon)/1000)))
