@@ -14,7 +14,7 @@ import (
 // These tests name no method and no format, but take what `dploda init` writes.
 
 var (
-	withEverything = canaries.Collection{Classes: 2, Side: 16, Colour: true, Patients: true, Encoder: true, Nominal: 2500, Epsilon: 10}
+	withEverything = canaries.Collection{Classes: 2, Side: 16, Colour: true, Patients: true, Masks: true, Encoder: true, Nominal: 2500, Epsilon: 10}
 	// collections lead init to each of its choices.
 	collections = map[string]canaries.Collection{
 		"scarce":     {Classes: 3, Side: 16, Nominal: 400, Epsilon: 1},

@@ -68,7 +68,7 @@ func onPrivate(t *testing.T, images dataset.Dataset) RunOptions {
 	return o
 }
 
-// withTable replaces the data by a folder with random attributes, if the config has any.
+// withTable replaces the data by a folder with random attributes or masks, if the config has any.
 func withTable(t *testing.T, spec *config.RunSpec, o RunOptions, set dataset.Dataset) RunOptions {
 	if schema := spec.Data.Attributes.Schema(); schema != nil {
 		random := auditedAttributes(&phase.Run{Attributes: schema}, set)
@@ -80,6 +80,20 @@ func withTable(t *testing.T, spec *config.RunSpec, o RunOptions, set dataset.Dat
 		}
 		table := attributes.Table{ClassColumn: spec.Data.Table.Label, Classes: spec.Data.ClassNames, Schema: schema}
 		must(t, images.WriteFolder(o.Data, images.WithOrigins{Set: set, Metadata: &images.Metadata{Table: table, Row: known}}, images.Remote{}))
+	}
+	if schema := spec.Data.Annotations.Schema(); !schema.Empty() {
+		_, h, w := set.Shape()
+		annotation := runplan.RandomAnnotations(schema, set)
+		for i := range set.Len() {
+			split, name := "train", filepath.Join(spec.Data.ClassNames[set.Label(i)], fmt.Sprint(i, ".png"))
+			if i < 9 {
+				split = "test"
+			}
+			for folder, image := range map[string]images.Image{"images": images.At(set, i), "masks": {C: 1, H: h, W: w, Pix: annotation(i).Mask}} {
+				path := filepath.Join(o.Data, split, folder, name)
+				must(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), images.WritePNG(path, image)))
+			}
+		}
 	}
 	return o
 }

@@ -41,7 +41,7 @@ func (r *RunSpec) checkSample(c *checker) {
 	c.require("sample.autoguidance", !r.Sample.Autoguidance || r.Adapter.Kind == "loda" && r.Adapter.Nonlinearity != "identity",
 		"needs adapter.kind loda with a nonlinearity, since an export merges other adapters into the base")
 	c.require("sample.refine_noise", r.Sample.RefineNoise == 0 || r.Guide != nil && r.Mixture != nil && r.Mixture.Format >= LayoutFormat,
-		"needs the section guide, and mixture.format 4")
+		"needs the section guide, and mixture.format 4 or later")
 	c.require("sample.tune", !r.Sample.Tune || r.Sample.RefineNoise > 0 && r.Teacher == nil, "needs sample.refine_noise, and goes with no teacher")
 }
 

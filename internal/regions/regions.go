@@ -5,6 +5,7 @@ package regions
 const (
 	MaxKinds   = 16
 	MaxObjects = 1000 // of an image
+	MaxDrawn   = 12   // of these, the model reads and draws so many
 )
 
 // A Schema is public, as class names are. Its zero value is that of images without regions.

@@ -14,11 +14,14 @@ var figure = regexp.MustCompile(`\[[0-9.]+ %\]\((([^():#]+\.json)(?:#([^()]+))?)
 // fill returns a page with the figures of its reports and records.
 func fill(root fs.FS, page string) ([]byte, error) {
 	text, err := fs.ReadFile(root, page)
-	if err == nil && !figure.Match(text) && !table.Match(text) {
+	if err == nil && !figure.Match(text) && !table.Match(text) && !pairsTable.Match(text) {
 		return nil, fmt.Errorf("%s links to no report", page)
 	}
 	if err == nil {
 		text, err = fillTables(root, text)
+	}
+	if err == nil {
+		text, err = fillPairs(root, text)
 	}
 	text = figure.ReplaceAllFunc(text, func(link []byte) []byte {
 		parts := figure.FindStringSubmatch(string(link))

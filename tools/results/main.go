@@ -3,7 +3,8 @@
 //	cp RUN/share/report.json docs/results/claims/SET/NAME.json
 //	go run ./tools/results
 //
-// A comment `<!-- suite FORM: ROW ROW … -->` is followed by a table of those records of tools/suite.py.
+// A comment `<!-- suite FORM: ROW ROW … -->` is followed by a table of those records of tools/suite.py,
+// and `<!-- pairs: ROW ROW … -->` by one of those of tools/pairs.py.
 //
 // A link whose text is a percentage, and whose target is a report, gets that report's accuracy. A JSON
 // pointer names another figure than the classifier's: report.json#/real_accuracy.
@@ -19,6 +20,7 @@ import (
 var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"README.md":                             fill,
 	"docs/direct.md":                        fill,
+	"docs/masks.md":                         fill,
 	"docs/results/README.md":                fill,
 	"docs/results/paper.md":                 fill,
 	"docs/results/claims/mnist/steps.svg":   drawCurves,

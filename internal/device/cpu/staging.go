@@ -11,13 +11,13 @@ import (
 // one lane in place would touch all of its cache lines, and so fetch each of them 16 times.
 type stagedInput struct{ examples, value *layout }
 
-// stageInputs reserves staging memory for the images among the inputs. Steering ops may change theirs in place.
+// stageInputs reserves staging memory for the images and long vectors among the inputs. Steering ops may change theirs in place.
 func (c *compiler) stageInputs() {
 	c.staged = map[string]stagedInput{}
 	ops := users(c.list.Ops)
 	for _, in := range c.list.Inputs {
 		l := c.layout(in.Value)
-		if l.W < lanes || l.example > 0 || slices.ContainsFunc(ops[in.Value], device.ByExample) {
+		if l.W < lanes && !l.longVector() || l.example > 0 || slices.ContainsFunc(ops[in.Value], device.ByExample) {
 			continue
 		}
 		stride := stagingStride(l.Len())
@@ -26,11 +26,32 @@ func (c *compiler) stageInputs() {
 	}
 }
 
+// longVector reports a value, such as a sequence of tokens, that lies as one row and does not fit the first cache.
+func (l *layout) longVector() bool {
+	const long = 1024
+	return l.C >= long && l.C%lanes == 0 && l.size == l.C*lanes && l.H*l.W == 1 && l.example == 0
+}
+
+// stagedOutput transposes a long vector for all lanes at once, when it is first read after a run.
+func (s *stream) stagedOutput(l *layout, lane int) []float32 {
+	stride := stagingStride(l.C)
+	if s.transposed != l {
+		s.examples = slices.Grow(s.examples[:0], stride*lanes)[:stride*lanes]
+		kernel.Deinterleave(s.examples, l.buffer(s), stride, l.C)
+		s.transposed = l
+	}
+	return s.examples[lane*stride:][:l.C]
+}
+
 // stagingStride is an odd number of cache lines, so that examples do not evict each other.
 func stagingStride(floats int) int { return ((floats+lanes-1)/lanes | 1) * lanes }
 
 // loadAll sets all lanes from examples that lie a stride apart.
 func (l *layout) loadAll(s *stream, examples []float32, stride int) {
+	if l.longVector() {
+		kernel.Interleave(l.buffer(s), examples, stride, l.C)
+		return
+	}
 	if l.W < lanes || l.example > 0 {
 		for lane := range lanes {
 			l.load(s, lane, examples[lane*stride:][:l.Len()])

@@ -20,7 +20,9 @@ type stream struct {
 	team       *team
 	share      kernel.Share // of an op, in the copies of a stream that these work with
 	kept       map[any]any  // see perStream
-	profile    *profile     // nil unless someone asked
+	transposed *layout      // the output that examples holds
+	examples   []float32
+	profile    *profile // nil unless someone asked
 }
 
 func checkLane(lane int) error {
@@ -71,6 +73,7 @@ func (s *stream) Run() error {
 	if err := s.executable.checkParams(); err != nil {
 		return err
 	}
+	s.transposed = nil
 	for _, in := range s.executable.staged {
 		in.value.loadAll(s, in.examples.buffer(s), in.examples.example)
 	}
@@ -90,7 +93,11 @@ func (s *stream) Output(name string, lane int, dst []float32) error {
 	if err != nil {
 		return err
 	}
-	l.store(s, lane, dst)
+	if l.longVector() {
+		copy(dst, s.stagedOutput(l, lane))
+	} else {
+		l.store(s, lane, dst)
+	}
 	return nil
 }
 

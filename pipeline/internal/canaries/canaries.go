@@ -22,6 +22,7 @@ type Collection struct {
 	Classes, Side int
 	Colour        bool
 	Patients      bool // a unit has two images, and each has further labels
+	Masks         bool // of the bright pixels
 	Encoder       bool // the run takes a tiny one of random weights
 
 	Nominal        int
@@ -112,10 +113,23 @@ func (c Collection) writeSplit(dir string, all dataset.Dataset, has func(unit in
 			if table = fmt.Appendf(table, "\n%s,%s", name, all.Classes()[all.Label(i)]); c.Patients {
 				table = fmt.Appendf(table, ",p%d,%s,%d", unit, []string{"orange", "violet", "green"}[i%3], unit%2)
 			}
-			err = images.WritePNG(filepath.Join(dir, name), images.At(all, i))
+			if err = images.WritePNG(filepath.Join(dir, name), images.At(all, i)); c.Masks {
+				err = errors.Join(err, images.WritePNG(filepath.Join(dir, fmt.Sprint(i, "_mask.png")), maskOf(images.At(all, i))))
+			}
 		}
 	}
 	return errors.Join(err, os.WriteFile(filepath.Join(dir, "labels.csv"), table, 0o600))
+}
+
+func maskOf(image images.Image) images.Image {
+	const bright = 80
+	mask := images.Image{C: 1, H: image.H, W: image.W, Pix: make([]uint8, image.H*image.W)}
+	for i := range mask.Pix {
+		if image.Pix[i] > bright {
+			mask.Pix[i] = 255
+		}
+	}
+	return mask
 }
 
 func writeEncoder(dir string) error {

@@ -15,8 +15,9 @@ const adapterShare = 0.015
 func divideBudget(r *phase.Run) error {
 	const (
 		least, most, mostWithTargets = 0.2, 0.35, 0.85 // of the mixture
-		halfway                      = 500             // a class's signal
-		halfwayToTargets             = 2000            // that of all units
+		leastWithRegions             = 0.45
+		halfway                      = 500  // a class's signal
+		halfwayToTargets             = 2000 // that of all units
 	)
 	s := r.Spec
 	total, err := r.MuSquared(s.Privacy.Epsilon)
@@ -33,8 +34,8 @@ func divideBudget(r *phase.Run) error {
 		share = min(share, max(usefulToMixture(r)/total, least))
 	}
 	s.Mixture.Share, s.Guide.Share = share, 1-share
-	if s.Regions != nil {
-		s.Regions.Share = config.DefaultRegions().Share
+	if s.Regions != nil { // which need a layout to lie in, and steer beside the guide
+		s.Regions.Share, share = config.DefaultRegions().Share, max(share, leastWithRegions)
 		s.Mixture.Share, s.Guide.Share = (1-s.Regions.Share)*share, (1-s.Regions.Share)*(1-share)
 	}
 	scaleShares(s, 1-adapterShare)

@@ -12,9 +12,7 @@ import (
 
 // DrawnShapes says what the model of regions can draw.
 var DrawnShapes = fmt.Sprintf("the model draws up to %d objects in an image, each a compact or elongated blob, a box or an organ's outline; "+
-	"it draws neither thin branching shapes, such as vessels, nor hundreds of nuclei", drawnObjects)
-
-const drawnObjects = 12
+	"it draws neither thin branching shapes, such as vessels, nor hundreds of nuclei", regions.MaxDrawn)
 
 // regionCensus counts images.
 type regionCensus struct {
@@ -41,7 +39,7 @@ func (d Data) countRegions() (c regionCensus) {
 				c.ofKind[kind] = append(c.ofKind[kind], i)
 			}
 		}
-		if c.marked++; len(a.Objects) > drawnObjects {
+		if c.marked++; len(a.Objects) > regions.MaxDrawn {
 			c.crowded++
 		}
 		if !schema.Boxes && isThin(a) {
@@ -96,7 +94,7 @@ func (d Data) emptyKind() *problem {
 func (d Data) aboutShapes() (warnings []string) {
 	c := d.regions
 	if 10*c.crowded > c.marked {
-		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have more than %d objects, and no synthetic one will: cut the images into tiles, or do without annotations (--annotations none)", 100*c.crowded/c.marked, drawnObjects))
+		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have more than %d objects, and no synthetic one will: cut the images into tiles, or do without annotations (--annotations none)", 100*c.crowded/c.marked, regions.MaxDrawn))
 	}
 	if 10*c.thin > c.marked {
 		warnings = append(warnings, fmt.Sprintf("WARNING: %d %% of the images with regions have thin, curved or branching ones, which will come out as blobs: do without annotations (--annotations none) if these shapes matter", 100*c.thin/c.marked))

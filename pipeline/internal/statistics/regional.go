@@ -12,6 +12,8 @@ import (
 type Regional interface {
 	// Paint gives an enlarged image sharp outlines.
 	Paint(g *sampler.Generator, index int, image []float32, shape device.Shape)
+	// Damping multiplies the gain of a kind whose pooled means have this noise, which would drown the regions.
+	Damping(kind Info, noise float32) float32
 	NewPass() RegionalPass
 }
 
@@ -33,8 +35,7 @@ type RegionalCohort interface {
 
 // AnyObject draws one of the largest.
 func AnyObject(objects []regions.Object, random *draws.Stream) regions.Object {
-	const largest = 12
-	return objects[random.Intn(min(len(objects), largest))]
+	return objects[random.Intn(min(len(objects), regions.MaxDrawn))]
 }
 
 // Around draws a crop of these sides, whose middle half holds the centre of a box where the image allows it.

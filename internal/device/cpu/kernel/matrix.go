@@ -24,6 +24,14 @@ func Interleave(dst, rows []float32, stride, n int) {
 	}
 }
 
+// Deinterleave is the inverse of Interleave, for a multiple of 16 values.
+func Deinterleave(rows, src []float32, stride, n int) {
+	checkLen("src", len(src), n*Lanes)
+	checkLen("rows", len(rows), (Lanes-1)*stride+n)
+	a := transposeArgs{dst: &rows[0], dstRow: 4 * stride, dstStep: 4 * Lanes, src: &src[0], srcRow: 4 * Lanes, srcStep: 4 * square, n: n / Lanes}
+	a.run()
+}
+
 // AddProduct adds a [m][k] times b [k][n] to dst [m][n], each sum one chain of fused
 // multiply-adds from 0. All sizes are multiples of 16; scratch is as long as b.
 func AddProduct(dst, a, b, scratch []float32, m, k, n int) {

@@ -42,7 +42,8 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
 	decay := p.Momentum
 	g.Steers = true
-	if link, ok := sampler.First[statistics.Regional](gen); ok && p.shape == r.image() {
+	link, annotated := sampler.First[statistics.Regional](gen)
+	if annotated && p.shape == r.image() {
 		o.regional = link.NewPass()
 		g.Regional = o.regional
 	}
@@ -62,6 +63,9 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 				return g.Match(values, class, g.Index(m.name(targetName), m.classes*(1+m.components)), t.matching(g, r.Steering.Cohort))
 			})
 		})
+		if annotated {
+			t.Gain *= link.Damping(m.Info, m.pooledNoise())
+		}
 		g.Momentum(device.Momentum{
 			Velocity: velocity, Variance: g.Input(m.name(varianceName), plane), Averaging: averaging,
 			G: gradient, X: g.Image, Smoothing: t.Smoothing, Decay: decay, Gain: t.Gain,
@@ -90,6 +94,15 @@ func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
 		Means:   g.Constant(t.name("means"), t.targets(cohort), t.classes*(1+t.components), t.dim),
 		Weights: g.Constant(t.name("weights"), t.Weights, t.classes, logistic.Inputs(t.dim)),
 	}
+}
+
+// pooledNoise is that of the mean of all classes.
+func (m *model) pooledNoise() float32 {
+	var precision float32
+	for _, noise := range m.noise {
+		precision += 1 / (float32(noise*noise) + 1e-12)
+	}
+	return 1 / linalg.Sqrt(precision)
 }
 
 // A member is an image of a cohort, in a lane.

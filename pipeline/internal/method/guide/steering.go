@@ -93,9 +93,22 @@ func (s *steering) run(ctx context.Context, h hook, cohorts []sampler.Cohort) (e
 	for _, o := range s.optimizers {
 		if o.pass.hook == h && err == nil {
 			err = o.steer(ctx, cohorts)
+			if h != prepare && o.pass.shape == s.image() && o.pass.slow == nil { // the textures wash outlines out
+				s.paint(cohorts)
+			}
 		}
 	}
 	return err
+}
+
+func (s *steering) paint(cohorts []sampler.Cohort) {
+	if link, ok := sampler.First[statistics.Regional](s.generator); ok {
+		for _, c := range cohorts {
+			for i, image := range c.Images {
+				link.Paint(s.generator, c.Indices[i], image, s.image())
+			}
+		}
+	}
 }
 
 func (s *steering) Prepare(ctx context.Context, cohorts []sampler.Cohort) error {
@@ -111,6 +124,7 @@ func (s *steering) Enlarge(ctx context.Context, cohorts []sampler.Cohort) error 
 		for _, c := range cohorts {
 			s.interpolate(c)
 		}
+		s.paint(cohorts)
 	}
 	return s.run(ctx, enlarge, cohorts)
 }
@@ -128,9 +142,6 @@ func (s *steering) interpolate(c sampler.Cohort) {
 	for i, thumbnail := range c.Images {
 		c.Images[i] = make([]float32, shape.Len())
 		resample.Scale(scaler, c.Images[i], thumbnail)
-		if link, ok := sampler.First[statistics.Regional](s.generator); ok {
-			link.Paint(s.generator, c.Indices[i], c.Images[i], shape)
-		}
 		c.Random.Normals(grain)
 		for plane := range slices.Chunk(c.Images[i], len(grain)) {
 			linalg.AddScaled(plane, s.Steering.Grain, grain)

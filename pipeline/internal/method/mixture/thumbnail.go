@@ -13,9 +13,12 @@ import (
 const thumbnailName = "thumbnail"
 
 // A thumbnail's terms are its light, contrast and pose, and the lowest frequencies of what these leave. Its settings are their number.
-var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(_ *phase.Run, s spec, signal float64) any {
+var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(r *phase.Run, s spec, signal float64) any {
 	// A term that noise drowns would still take its part of the clipped norm.
 	const termsPerSignal, fewClasses, minTerms, maxTerms = 4, 8, 48, 1024
+	if !r.Regions.Empty() { // they are placed on the anatomy, which needs its outlines
+		signal *= max(1, fewClasses/(2+float64(s.Classes)))
+	}
 	return min(max(int(termsPerSignal*signal/float64(max(s.Classes, fewClasses))), minTerms), maxTerms, layout.All(s.shape()))
 }}
 

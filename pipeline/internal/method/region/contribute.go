@@ -99,14 +99,16 @@ func (m *model) boxes(x statistics.Example) (boxes [][]float32) {
 	return boxes
 }
 
-// gain weighs the zones and maps in a sum. The guide knows the outside nearly as well, and the filters are few.
-func (f featureMap) gain(zone int) float32 {
-	gain := [zones]float32{outside: 0.6, inside: 1, edge: 1, edgeDown: 1, edgeRight: 1}[zone]
+// gain weighs a map in a sum. The filters are few, and vary less.
+func (f featureMap) gain() float32 {
 	if f.encoded() {
-		return gain
+		return 1
 	}
-	return 3 * gain
+	return 3
 }
+
+// outsideGain weighs the outside, which only tells how the images of one kind differ from another's. The guide knows the rest.
+func (s settings) outsideGain() float32 { return 0.6 * float32(min(len(s.Kinds)-1, 1)) }
 
 // contrasts are the features of each kind of an image, from the maps of its crops, which it wipes. The inside and the edge are
 // relative to the outside, so that what all of an image shares cancels. A zone that no crop shows has no contrast.
@@ -132,7 +134,11 @@ func (m *model) contrasts(a regions.Annotation, maps [][]float32, example func(c
 			around := p.around(f)
 			for zone := range zones {
 				dst := row(all, i*zones+zone, m.dim)[f.at:][:f.dim()]
-				linalg.AddScaled(dst, f.gain(zone), p.contrast(f, zone, around))
+				if zone == outside {
+					linalg.AddScaled(dst, f.gain()*m.outsideGain(), around)
+				} else {
+					linalg.AddScaled(dst, f.gain(), p.contrast(f, zone, around))
+				}
 			}
 			clear(p.sums)
 		}
@@ -149,9 +155,6 @@ func (p *pool) around(f featureMap) []float32 {
 
 func (p *pool) contrast(f featureMap, zone int, around []float32) []float32 {
 	const unseen = 0.01
-	if zone == outside {
-		return around
-	}
 	sum := slices.Clone(row(p.sums, zone, f.dim()))
 	if zone <= edge {
 		linalg.AddScaled(sum, -p.weights[zone], around)

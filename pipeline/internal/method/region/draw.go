@@ -5,6 +5,7 @@ import (
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/region/outline"
 )
@@ -93,7 +94,7 @@ func (m *model) drawKinds(class int, labels attributes.Row, where map[int]bool, 
 		}
 		extra = append(extra, own...)
 	}
-	return append(objects, extra[:min(len(extra), max(maxObjects-len(objects), 0))]...)
+	return append(objects, extra[:min(len(extra), max(regions.MaxDrawn-len(objects), 0))]...)
 }
 
 // draw places an image's objects on its start, and returns them with the largest first.

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	margin                         = 1.1 // the clipping radius over a typical norm
-	typicalDeviation, minDeviation = 0.15, 0.01
+	margin       = 1.1 // the clipping radius over a typical norm
+	minDeviation = 0.005
 )
 
 // fit is a model under way. It implements phase.Estimator.
@@ -57,7 +57,7 @@ func (f *fit) firstRadius(s stage) float32 {
 	case covarianceStage:
 		return codeTerms
 	case featureStage:
-		return 0.4 * linalg.Sqrt(float32(f.dim))
+		return 0.5 * linalg.Sqrt(float32(f.dim))
 	}
 	return 1
 }
@@ -143,47 +143,47 @@ func (f *fit) setOthers(e clipped.Means) {
 	}
 }
 
-// garrote shrinks each value toward its prior by the share of their squared distance that noise explains (Breiman 1995).
-// Unlike James and Stein's rule, it keeps a few large differences among many small ones.
-func garrote(values, prior []float32, noise float32) []float32 {
-	for i, v := range values {
-		d := v - prior[i]
-		values[i] = prior[i] + float32(d*max(1-2*noise*noise/(float32(d*d)+1e-20), 0))
-	}
-	return values
+// garrote is the part of a difference that stands out of noise (Breiman 1995). Unlike James and Stein's rule, it keeps a few
+// large differences among many small ones.
+func garrote(difference, noise float32) float32 {
+	return max(1-2*noise*noise/(float32(difference*difference)+1e-20), 0)
 }
 
-// shrinkGroups returns each group's mean, plus what it was centred on, and shrunk toward that of all groups.
-func shrinkGroups(e clipped.Means, centres, prior []float32) (means [][]float32) {
-	pooled, noises, precision := make([]float32, e.Width), make([]float32, e.Groups), float32(0)
-	for g := range e.Groups {
-		mean, noise := e.Mean(g, g+1)
-		linalg.AddScaled(mean, 1, row(centres, g, e.Width))
+// shrink moves a code toward a prior, from which its terms are expected to differ by half their typical deviations, or rarely by far more.
+func shrink(code, prior []float32, noise float32) []float32 {
+	for i, deviation := range typical() {
+		d, variance := code[i]-prior[i], float32(deviation*deviation/4)
+		code[i] = prior[i] + float32(d*max(garrote(d, noise), variance/(variance+float32(noise*noise))))
+	}
+	return code
+}
+
+// shrinkGroups returns each group's mean plus what it was centred on. It is shrunk toward that of all groups, and that toward a prior.
+func shrinkGroups(e clipped.Means, centres, prior []float32) []float32 {
+	pooled, noises, precision := make([]float32, codeTerms), make([]float32, e.Groups), float32(0)
+	means := rows(slices.Clone(centres), codeTerms)
+	for g, mean := range means {
+		residual, noise := e.Mean(g, g+1)
+		linalg.AddScaled(mean, 1, residual)
 		weight := 1 / (float32(noise*noise) + 1e-12)
 		linalg.AddScaled(pooled, weight, mean)
-		means, noises[g], precision = append(means, mean), noise, precision+weight
+		noises[g], precision = noise, precision+weight
 	}
-	pooled = garrote(linalg.Scaled(1/precision, pooled), prior, 1/linalg.Sqrt(precision))
+	pooled = shrink(linalg.Scaled(1/precision, pooled), prior, 1/linalg.Sqrt(precision))
 	for g, mean := range means {
-		doubt := min(2*e.UnitsNoise()/max(e.Units(g), 1e-6), 1) // a group without units keeps the pooled mean
-		if e.Groups > 1 && noises[g] > slices.Min(noises) {
-			linalg.WeightedSum(mean, 1-float32(doubt*doubt), mean, doubt*doubt, pooled)
-		}
-		garrote(mean, pooled, noises[g])
+		shrink(mean, pooled, 1.5*noises[g]) // most groups are small or empty
 	}
-	return means
+	return slices.Concat(means...)
 }
 
 func (f *fit) setMeans(e clipped.Means) {
-	copy(f.means, slices.Concat(shrinkGroups(e, f.means, make([]float32, codeTerms))...))
+	copy(f.means, shrinkGroups(e, f.means, make([]float32, codeTerms)))
 }
 
 func (f *fit) setDeviations(e clipped.Means) {
 	const ofNormal = 1.25 // its standard deviation over its mean absolute value
-	pooled, noise := e.Mean(0, e.Groups)
-	prior := slices.Repeat([]float32{linalg.Sum(pooled) / codeTerms / 2}, codeTerms)
-	for i, v := range slices.Concat(shrinkGroups(e, make([]float32, len(f.means)), prior)...) {
-		f.deviations[i] = max(ofNormal*v, minDeviation, noise/4)
+	for i, v := range shrinkGroups(e, make([]float32, len(f.means)), linalg.Scaled(1/ofNormal, typical())) {
+		f.deviations[i] = max(ofNormal*v, minDeviation, f.deviations[i]/10)
 	}
 }
 
@@ -197,8 +197,9 @@ func (f *fit) setCovariances(e clipped.Means) {
 		covariance, loadings := prior, row(f.loadings, g, layoutTerms*n)
 		if e.Units(g) > 4*e.UnitsNoise() {
 			covariance = linalg.Shrink(linalg.Unpack(moments, n), prior, n, noise)
-			garrote(moments[linalg.Triangle(n):], loadings, 1.5*noise)
-			copy(loadings, moments[linalg.Triangle(n):])
+			for i, v := range moments[linalg.Triangle(n):] {
+				loadings[i] = v * garrote(v, 2*noise) / (1 + float32(4*noise*noise)) // they are many, and below 1
+			}
 		}
 		residual := slices.Clone(covariance)
 		for loading := range slices.Chunk(loadings, n) {
@@ -233,6 +234,8 @@ func (f *fit) setFeatures(e clipped.Means) {
 		noises[g], precision = noise, precision+weight
 	}
 	linalg.Scale(pooled, 1/precision)
+	centre := slices.Clone(pooled) // of the next sums, which its noise would lengthen
+	s.Denoise([][]float32{centre}, []float32{1 / linalg.Sqrt(precision)})
 	for zone, means := range byZone {
 		signals := make([]float32, e.Groups)
 		for g, mean := range means {
@@ -244,7 +247,7 @@ func (f *fit) setFeatures(e clipped.Means) {
 		s.Denoise(means, noises)
 		for g, mean := range means {
 			if zone == outside {
-				linalg.AddScaled(mean, 1, pooled)
+				linalg.AddScaled(mean, 1, centre)
 			} else if int(f.step) == len(f.steps) {
 				linalg.Scale(mean, min(linalg.Sqrt(max(signals[g]/(linalg.Inner(mean, mean)+1e-12), 1)), maxStretch))
 			}

@@ -50,7 +50,7 @@ func (s settings) valid() bool {
 }
 
 // counts are the least numbers of objects in the bins of a histogram, and then its end. It has no bin for none.
-var counts = [...]int{1, 2, 3, 4, 6, maxObjects}
+var counts = [...]int{1, 2, 3, 4, 6, regions.MaxDrawn}
 
 const bins = len(counts) - 1
 
@@ -83,7 +83,7 @@ func newModel(s settings) *model {
 	}
 	floats := func(n int, value float32) []float32 { return slices.Repeat([]float32{value}, n) }
 	m.units, m.primaries, m.others = floats(s.Classes+1, 0), floats(s.Classes*(kinds+1), 1/float32(kinds+1)), floats(kinds*kinds*2*bins, 0)
-	m.means, m.deviations = floats(groups*codeTerms, 0), floats(groups*codeTerms, typicalDeviation)
+	m.means, m.deviations = floats(groups*codeTerms, 0), slices.Repeat(typical(), groups)
 	m.loadings, m.factors = floats(groups*layoutTerms*codeTerms, 0), slices.Repeat(identity(codeTerms), groups)
 	m.effects, m.features = effects.New(s.Attributes, s.Classes, kinds+1), floats((kinds+1)*zones*m.dim, 0)
 	return m

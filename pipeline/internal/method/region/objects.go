@@ -28,23 +28,20 @@ type object struct {
 // group is the row of its distribution.
 func (o *object) group() int { return o.kind*int(roles) + int(o.role) }
 
-const (
-	maxObjects = 12 // of an image, in the model
-	// A component with less than this fraction of the largest of its kind is a speck of the mask.
-	minArea = 0.02
-)
+// A component with less than this fraction of the largest of its kind is a speck of the mask.
+const minArea = 0.02
 
 // objectsOf returns the largest objects, the primary one first, without their profiles.
 func objectsOf(a regions.Annotation, boxes bool) (objects []object) {
 	if boxes {
-		for _, o := range a.Objects[:min(len(a.Objects), maxObjects)] {
+		for _, o := range a.Objects[:min(len(a.Objects), regions.MaxDrawn)] {
 			objects = append(objects, object{kind: o.Kind, Outline: outline.OfBox(o.Box)})
 		}
 	} else {
 		var largest [regions.MaxKinds]int
 		for _, pixels := range a.Components() {
 			kind := int(a.Mask[pixels[0]]) - 1
-			if largest[kind] = max(largest[kind], len(pixels)); len(objects) < maxObjects && float32(len(pixels)) >= minArea*float32(largest[kind]) {
+			if largest[kind] = max(largest[kind], len(pixels)); len(objects) < regions.MaxDrawn && float32(len(pixels)) >= minArea*float32(largest[kind]) {
 				objects = append(objects, object{kind: kind, Outline: outline.OfPixels(pixels, a.H, a.W)})
 			}
 		}
@@ -66,6 +63,13 @@ func objectsOf(a regions.Annotation, boxes bool) (objects []object) {
 
 // codeTerms are an object's outline, relative to the primary one's if it is nested, and then its profile.
 const codeTerms = outline.Terms + outline.ProfileTerms
+
+// typical are the deviations of a code's terms before any is released.
+func typical() []float32 {
+	const ofProfile = 0.18
+	own := outline.Typical()
+	return append(own[:], slices.Repeat([]float32{ofProfile}, outline.ProfileTerms)...)
+}
 
 func (o *object) code(primary *object) []float32 {
 	own := o.Outline

@@ -19,16 +19,17 @@ type steering struct {
 	Encoder   float32          `json:"encoder"`
 	Smoothing device.Smoothing `json:"smoothing"`
 	Zones     [zones]float32   `json:"zones"` // weigh the differences between a cohort's means and the released ones
-	// Push weighs each token's move toward its own side of the outline: the filters' and the encoder's.
-	Push      [2]float32 `json:"push"`
-	Sharpness float32    `json:"sharpness"` // of the discriminant that tells a token's side
-	Memory    float32    `json:"memory"`    // the decay of a cohort's means from step to step
-	Contrast  float32    `json:"contrast"`
+	// Push weighs the move of each of the encoder's tokens toward its own side of the outline.
+	Push      float32 `json:"push"`
+	Sharpness float32 `json:"sharpness"` // of the discriminant that tells a token's side
+	Memory    float32 `json:"memory"`    // the decay of a cohort's means from step to step
+	// MaxNoise is that of the guide's means, in deviations of a statistic, beyond which they steer less.
+	MaxNoise float32 `json:"max_noise"`
 }
 
 var defaultSteering = steering{
-	Filters: 0.8, Encoder: 2, Smoothing: device.Smoothing{Blur: 0.6, ChromaBlur: 1, Chroma: 0.5, CoarseBlur: 3, Coarse: 1, Window: 2, Epsilon: 1},
-	Zones: [zones]float32{0.5, 1, 1, 1, 1}, Push: [2]float32{0, 0.7}, Sharpness: 2.5, Memory: 0.4, Contrast: 1,
+	Filters: 0.6, Encoder: 1.4, Smoothing: device.Smoothing{Blur: 1.1, ChromaBlur: 1.5, Chroma: 0.5, CoarseBlur: 3, Coarse: 2, Window: 2, Epsilon: 1},
+	Zones: [zones]float32{0.5, 1, 1, 1, 1}, Push: 0.45, Sharpness: 2.5, Memory: 0.4, MaxNoise: 1.2,
 }
 
 func (s steering) valid() bool {
@@ -36,19 +37,25 @@ func (s steering) valid() bool {
 	return min(b.Blur, b.ChromaBlur, b.CoarseBlur, b.Window) >= statistics.MinBlur && b.Epsilon > 0 && b.Masking >= 0 && s.Memory >= 0 && s.Memory < 1
 }
 
-// target is the mean features of a kind's zone.
+// Damping implements statistics.Regional. The encoder turns noise into plausible detail, and fixed filters turn it into stripes.
+func (l link) Damping(kind statistics.Info, noise float32) float32 {
+	damping := min(l.Steering.MaxNoise/noise, 1)
+	if kind.Encoder != "" {
+		return damping
+	}
+	return damping * damping
+}
+
+// target is the mean features of a kind's zone. Those of the outside have any origin, and the others are relative to them.
 func (m *model) target(f featureMap, kind, zone int) []float32 {
-	of := func(zone int) []float32 {
-		return linalg.Scaled(1/f.gain(zone), row(m.features, kind*zones+zone, m.dim)[f.at:][:f.dim()])
+	gain := 1 / f.gain()
+	if zone == outside {
+		gain = 0
+		if m.outsideGain() > 0 {
+			gain = 1 / (f.gain() * m.outsideGain())
+		}
 	}
-	target := of(zone)
-	if zone != outside {
-		linalg.Scale(target, m.Steering.Contrast)
-	}
-	if zone == inside || zone == edge {
-		linalg.AddScaled(target, 1, of(outside))
-	}
-	return target
+	return linalg.Scaled(gain, row(m.features, kind*zones+zone, m.dim)[f.at:][:f.dim()])
 }
 
 // A regionalPass is the regions' part of an op list that steers. It implements statistics.RegionalPass.
@@ -65,21 +72,14 @@ func (p *regionalPass) Filters(g *statistics.Graph) (gradient device.Value, gain
 	tokens := p.filtered(g)
 	var directions []device.Value
 	for i := range tokens {
-		directions = append(directions, p.record(g, p.maps[i], tokens[i:i+1])...)
+		directions = append(directions, g.Scale(p.matches(g, p.maps[i], tokens[i:i+1])[0], 1)) // a pullback overwrites it
 	}
 	return g.Pullback(concat(g, tokens), concat(g, directions), g.Image), p.Steering.Filters, p.Steering.Smoothing
 }
 
-// Tokens implements statistics.RegionalPass.
-func (p *regionalPass) Tokens(g *statistics.Graph, net *vit.Network) (values, direction device.Value) {
-	tokens := p.layerTokens(net)
-	return concat(g, tokens), concat(g, p.record(g, p.maps[len(p.maps)-1], tokens))
-}
-
-// record returns where the tokens of each layer should move. The host supplies the part that matches a cohort's means, from the
-// tokens of the step before. To that the device adds each token's push, by a linear discriminant for each kind.
-func (p *regionalPass) record(g *statistics.Graph, f featureMap, tokens []device.Value) (directions []device.Value) {
-	const n = regions.MaxKinds
+// matches are the inputs that move the tokens of each layer so that a cohort has the released means. The host computes them from
+// the tokens of the step before, since the zones differ between lanes.
+func (p *regionalPass) matches(g *statistics.Graph, f featureMap, tokens []device.Value) (inputs []device.Value) {
 	targets := make([][zones][]float32, len(p.Kinds)+1)
 	for kind := range targets {
 		for zone := range zones {
@@ -88,66 +88,100 @@ func (p *regionalPass) record(g *statistics.Graph, f featureMap, tokens []device
 	}
 	p.steered, p.targets = append(p.steered, f), append(p.targets, targets)
 	g.Output(f.name+".tokens", concat(g, tokens))
+	for layer, t := range tokens {
+		inputs = append(inputs, g.Input(f.layerName("matches", layer), g.Shape(t)))
+	}
+	return inputs
+}
 
-	weights, transposed, biases := make([]float32, n*f.dim()), make([]float32, n*f.dim()), make([]float32, n)
+// Tokens implements statistics.RegionalPass. Means could be met by a few tokens, so a linear discriminant for each kind also pushes every
+// token that lies on the wrong side.
+func (p *regionalPass) Tokens(g *statistics.Graph, net *vit.Network) (values, direction device.Value) {
+	const n = regions.MaxKinds
+	f, tokens := p.maps[len(p.maps)-1], p.layerTokens(net)
+	directions := p.matches(g, f, tokens)
+	targets := p.targets[len(p.targets)-1]
+	weights, transposed := make([]float32, n*f.dim()), make([]float32, n*f.dim())
 	for kind := range p.Kinds {
-		d, middle := slices.Clone(targets[kind][inside]), slices.Clone(targets[kind][outside])
-		linalg.AddScaled(d, -1, middle)
-		linalg.AddScaled(middle, 0.5, d)
-		norm := linalg.Norm(d) + 1e-6
-		biases[kind] = -p.Steering.Sharpness / (norm * norm) * linalg.Inner(d, middle)
-		for j, v := range d {
-			layer, feature := j/f.width, j%f.width
-			weights[(layer*n+kind)*f.width+feature], transposed[j*n+kind] = p.Steering.Sharpness*v/(norm*norm), v*linalg.Sqrt(float32(len(d)))/norm
+		d := p.discriminant(targets[kind][inside])
+		for j, v := range linalg.Scaled(linalg.Sqrt(float32(len(d)))/linalg.Norm(d), d) {
+			weights[(j/f.width*n+kind)*f.width+j%f.width], transposed[j*n+kind] = d[j], v
 		}
 	}
-	logits, bias, shape := device.NoValue, g.Constant(f.name+".biases", biases, n), device.Shape{C: f.tokens() * n, H: 1, W: 1}
+	shape := device.Shape{C: f.tokens() * n, H: 1, W: 1}
+	logits := g.Input(f.name+".biases", shape)
 	for layer, t := range tokens {
-		logits, bias = g.Dense(t, g.Constant(f.layerName("weights", layer), row(weights, layer, n*f.width), n, f.width), bias, logits), device.NoParam
+		logits = g.Dense(t, g.Constant(f.layerName("weights", layer), row(weights, layer, n*f.width), n, f.width), device.NoParam, logits)
 	}
 	errors := g.Multiply(g.Input(f.name+".gates", shape), g.Add(g.Input(f.name+".sides", shape), g.Scale(g.Tanh(logits), -1)))
-	for layer, t := range tokens {
-		back := g.Constant(f.layerName("pushes", layer), row(transposed, layer, n*f.width), f.width, n)
-		directions = append(directions, g.Dense(errors, back, device.NoParam, g.Input(f.layerName("matches", layer), g.Shape(t))))
+	for layer, match := range directions {
+		directions[layer] = g.Dense(errors, g.Constant(f.layerName("pushes", layer), row(transposed, layer, n*f.width), f.width, n), device.NoParam, match)
 	}
-	return directions
+	return concat(g, tokens), concat(g, directions)
+}
+
+// discriminant rises by Sharpness along a contrast.
+func (m *model) discriminant(contrast []float32) []float32 {
+	return linalg.Scaled(m.Steering.Sharpness/(linalg.Inner(contrast, contrast)+1e-6), contrast)
 }
 
 // A cohortState follows a cohort's mean features through a pass. It implements statistics.RegionalCohort.
 type cohortState struct {
 	*regionalPass
 	cohort  sampler.Cohort
-	first   int          // lane
-	pools   [][]*pool    // [steered map][kind]
-	covered [][]coverage // [steered map][image], in this step
+	push    float32                // 0 until the outsides are known
+	first   int                    // lane
+	pools   [][]*pool              // [steered map][kind]
+	weights [][][][zones][]float32 // [steered map][image][its kind], in this step
 }
 
-// Begin takes all zones to look like the outside.
+// Begin implements statistics.RegionalPass.
 func (p *regionalPass) Begin(c sampler.Cohort, first int) statistics.RegionalCohort {
-	const prior = 0.01
-	s := &cohortState{regionalPass: p, cohort: c, first: first}
+	s := &cohortState{regionalPass: p, cohort: c, first: first, pools: make([][]*pool, len(p.steered))}
 	for j, f := range p.steered {
-		s.pools, s.covered = append(s.pools, nil), append(s.covered, make([]coverage, len(c.Images)))
-		for _, target := range p.targets[j] {
-			own := f.newPool()
-			linalg.Fill(own.weights[:], prior)
-			linalg.AddScaled(own.sums[:(edge+1)*f.dim()], prior, slices.Repeat(target[outside], edge+1))
-			s.pools[j] = append(s.pools[j], own)
+		for range p.targets[j] {
+			s.pools[j] = append(s.pools[j], f.newPool())
 		}
+		s.weights = append(s.weights, make([][][zones][]float32, len(c.Images)))
 	}
 	return s
 }
 
-// mismatches are the targets less the cohort's means, [kind][zone][feature], at a root mean square of about 1.
-func (s *cohortState) mismatches(j int) (all [][zones][]float32) {
+// outsides are the mean features that each kind's outside should have: the cohort's own, plus the released differences.
+func (s *cohortState) outsides(j int) (outsides [][]float32) {
+	common, total := make([]float32, s.steered[j].dim()), float32(1e-12)
+	for kind, p := range s.pools[j] {
+		if weight := p.weights[outside] + p.weights[inside]; weight > 0 {
+			linalg.AddScaled(common, weight, p.around(s.steered[j]))
+			linalg.AddScaled(common, -weight, s.targets[j][kind][outside])
+			total += weight
+		}
+	}
+	for _, target := range s.targets[j] {
+		own := linalg.Scaled(1/total, common)
+		linalg.AddScaled(own, 1, target[outside])
+		outsides = append(outsides, own)
+	}
+	return outsides
+}
+
+// mismatches are the targets less the cohort's means, [kind][zone][feature], at a root mean square of about 1. A zone that no crop
+// has shown yet counts as one that looks like the outside.
+func (s *cohortState) mismatches(j int, outsides [][]float32) (all [][zones][]float32) {
+	const unseen = 0.01
 	f, squares, weights := s.steered[j], float32(1e-12), float32(1e-12)
 	all = make([][zones][]float32, len(s.pools[j]))
 	for kind, p := range s.pools[j] {
 		for zone, target := range s.targets[j][kind] {
-			all[kind][zone] = linalg.Scaled(-1/(p.weights[zone]+1e-20), row(p.sums, zone, f.dim()))
-			linalg.AddScaled(all[kind][zone], 1, target)
-			if kind < len(s.Kinds) || zone == outside {
-				squares, weights = squares+float32(p.weights[zone]*linalg.Inner(all[kind][zone], all[kind][zone])), weights+p.weights[zone]
+			mismatch, weight := linalg.Scaled(-1/(p.weights[zone]+unseen), row(p.sums, zone, f.dim())), p.weights[zone]+unseen
+			if zone <= edge {
+				linalg.AddScaled(mismatch, p.weights[zone]/weight, outsides[kind])
+			}
+			if all[kind][zone] = mismatch; zone != outside {
+				linalg.AddScaled(mismatch, 1, target)
+				if kind < len(s.Kinds) {
+					squares, weights = squares+float32(weight*linalg.Inner(mismatch, mismatch)), weights+weight
+				}
 			}
 		}
 	}
@@ -159,12 +193,23 @@ func (s *cohortState) mismatches(j int) (all [][zones][]float32) {
 	return all
 }
 
+// biases put each discriminant's zero halfway between its kind's outside and inside, [token][kind].
+func (s *cohortState) biases(j int, outsides [][]float32) []float32 {
+	biases := make([]float32, regions.MaxKinds)
+	for kind := range s.Kinds {
+		biases[kind] = -linalg.Inner(s.discriminant(s.targets[j][kind][inside]), outsides[kind]) - float32(s.Steering.Sharpness/2)
+	}
+	return slices.Repeat(biases, s.steered[j].tokens())
+}
+
 // Schedule implements statistics.RegionalCohort.
 func (s *cohortState) Schedule(stream device.Stream) (err error) {
 	for j, f := range s.steered {
-		mismatches, scale, push := s.mismatches(j), 1/linalg.Sqrt(float32(f.tokens())), s.Steering.Push[0]
+		outsides := s.outsides(j)
+		var biases []float32
+		mismatches, scale := s.mismatches(j, outsides), 1/linalg.Sqrt(float32(f.tokens()))
 		if f.encoded() { // the guide's means spread over all tokens
-			scale, push = s.Steering.Encoder/float32(f.tokens()), s.Steering.Push[1]
+			scale, biases = s.Steering.Encoder/float32(f.tokens()), s.biases(j, outsides)
 		}
 		matches := make([]float32, f.tokens()*f.width)
 		for i, a := range s.cohort.Annotations {
@@ -174,15 +219,21 @@ func (s *cohortState) Schedule(stream device.Stream) (err error) {
 				err = errors.Join(err, stream.SetInput(f.name+".box", lane, box))
 			}
 			c := f.cover(a, kinds, box)
-			s.covered[j][i] = c
-			sides, gates := s.sides(c, kinds, scale*push)
-			err = errors.Join(err, stream.SetInput(f.name+".sides", lane, sides), stream.SetInput(f.name+".gates", lane, gates))
+			if f.encoded() {
+				sides, gates := s.sides(c, kinds, scale*s.push)
+				err = errors.Join(err, stream.SetInput(f.name+".sides", lane, sides), stream.SetInput(f.name+".gates", lane, gates), stream.SetInput(f.name+".biases", lane, biases))
+			}
+			var weights [][zones][]float32
+			for k := range kinds {
+				weights = append(weights, c.weights(k))
+			}
+			s.weights[j][i] = weights
 			for layer := range f.layers {
 				clear(matches)
 				for k, kind := range kinds {
-					for zone, weights := range c.weights(k) {
+					for zone, w := range weights[k] {
 						if zone != outside || k == 0 {
-							addOuter(matches, scale, weights, row(mismatches[kind][zone], layer, f.width))
+							addOuter(matches, scale, w, row(mismatches[kind][zone], layer, f.width))
 						}
 					}
 				}
@@ -224,6 +275,7 @@ func (s *cohortState) sides(c coverage, kinds []int, gain float32) (sides, gates
 
 // Observe implements statistics.RegionalCohort.
 func (s *cohortState) Observe(stream device.Stream) (err error) {
+	s.push = s.Steering.Push
 	for j, f := range s.steered {
 		for _, p := range s.pools[j] {
 			linalg.Scale(p.sums, s.Steering.Memory)
@@ -233,7 +285,7 @@ func (s *cohortState) Observe(stream device.Stream) (err error) {
 		for i, a := range s.cohort.Annotations {
 			err = errors.Join(err, stream.Output(f.name+".tokens", s.first+i, tokens))
 			for k, kind := range s.kindsOf(a) {
-				s.pools[j][kind].add(f, tokens, s.covered[j][i].weights(k))
+				s.pools[j][kind].add(f, tokens, s.weights[j][i][k])
 			}
 		}
 	}

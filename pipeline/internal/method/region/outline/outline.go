@@ -12,7 +12,6 @@ import (
 )
 
 // An Outline is a star-shaped curve in the frame in which its region has unit second moments. An ellipse has the radius 2 there.
-// Its terms are scaled to vary about alike.
 type Outline [Terms]float32
 
 // The terms of an Outline.
@@ -22,10 +21,19 @@ const (
 	orders                         = 8
 	Terms                          = radiusAt + 1 + 2*orders
 
-	radiusGain, angles   = 2, 32
+	angles               = 32
 	minRadius, maxRadius = 0.3, 3.6
 	typicalSize          = 0.12
 )
+
+// Typical are the deviations of the terms among lesions. The frame leaves little to the first two orders of the radius.
+func Typical() Outline {
+	o := Outline{top: 0.25, left: 0.25, logSize: 0.45, tall: 0.15, skew: 0.12, radiusAt: 0.05, 0.02, 0.02, 0.02, 0.02}
+	for i := 4; i < 2*orders; i++ {
+		o[radiusAt+1+i] = 0.3 / float32(i/2+1)
+	}
+	return o
+}
 
 // A point is a row and a column.
 type point [2]float32
@@ -136,7 +144,7 @@ func OfPixels(pixels []int32, h, w int) Outline {
 				break
 			}
 		}
-		excess := float32(radiusGain * (radius + step/2 - 2) / angles)
+		excess := float32((radius + step/2 - 2) / angles)
 		o[radiusAt] += excess
 		addScaled(o[radiusAt+1:], 2*excess, harmonics(basis, d))
 	}
@@ -145,7 +153,7 @@ func OfPixels(pixels []int32, h, w int) Outline {
 
 func (o *Outline) radius(d point) float32 {
 	var basis [2 * orders]float32
-	return min(max(2+float32((o[radiusAt]+linalg.Dot(harmonics(basis[:], d), o[radiusAt+1:]))/radiusGain), minRadius), maxRadius)
+	return min(max(2+o[radiusAt]+linalg.Dot(harmonics(basis[:], d), o[radiusAt+1:]), minRadius), maxRadius)
 }
 
 // Depth is 0 at the centre and 1 on the outline. It tells where another's centre lies.
