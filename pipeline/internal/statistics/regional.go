@@ -19,7 +19,7 @@ type Regional interface {
 
 // A RegionalPass is a Regional's part of one op list.
 type RegionalPass interface {
-	// Filters appends a gradient of its own, and gives the fields of its device.Momentum.
+	// Filters appends a gradient of its own, and gives the fields of its device.Momentum; or else device.NoValue.
 	Filters(*Graph) (gradient device.Value, gain float32, _ device.Smoothing)
 	// Tokens says where some of the encoder's tokens should move. They share the guide's pass through it, forward and backward.
 	Tokens(*Graph, *vit.Network) (values, direction device.Value)

@@ -74,8 +74,9 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 	}
 	if o.regional != nil {
 		m := device.Momentum{Velocity: velocity, Variance: g.Input(regionalVarianceName, plane), Averaging: averaging, X: g.Image, Decay: 1}
-		m.G, m.Gain, m.Smoothing = o.regional.Filters(g)
-		g.Momentum(m)
+		if m.G, m.Gain, m.Smoothing = o.regional.Filters(g); m.G != device.NoValue {
+			g.Momentum(m)
+		}
 	}
 	g.Step(g.Image, velocity, g.Input(rateName, number))
 	g.Output(statistics.ImageName, g.Image)

@@ -93,9 +93,6 @@ func (s *steering) run(ctx context.Context, h hook, cohorts []sampler.Cohort) (e
 	for _, o := range s.optimizers {
 		if o.pass.hook == h && err == nil {
 			err = o.steer(ctx, cohorts)
-			if h != prepare && o.pass.shape == s.image() && o.pass.slow == nil { // the textures wash outlines out
-				s.paint(cohorts)
-			}
 		}
 	}
 	return err

@@ -67,13 +67,14 @@ func (f *fit) coded(code []float32, group int, layout []float32) []float32 {
 type network struct{ *model }
 
 func (n network) Record(g *statistics.Graph) device.Value {
-	tokens := n.filtered(g)
-	if n.Encoder != nil {
-		if _, net := pooled.New(n.Encoder).Encode(g); net != nil {
-			tokens = append(tokens, n.layerTokens(net)...)
-		}
+	if n.Encoder == nil {
+		return concat(g, n.filtered(g))
 	}
-	return concat(g, tokens)
+	_, net := pooled.New(n.Encoder).Encode(g)
+	if net == nil {
+		return g.Image
+	}
+	return concat(g, n.layerTokens(net))
 }
 
 func (n network) Augment(s device.Stream, lane int, x statistics.Example) (err error) {
@@ -99,16 +100,10 @@ func (m *model) boxes(x statistics.Example) (boxes [][]float32) {
 	return boxes
 }
 
-// gain weighs a map in a sum. The filters are few, and vary less.
-func (f featureMap) gain() float32 {
-	if f.encoded() {
-		return 1
-	}
-	return 3
-}
-
 // outsideGain weighs the outside, which only tells how the images of one kind differ from another's. The guide knows the rest.
-func (s settings) outsideGain() float32 { return 0.6 * float32(min(len(s.Kinds)-1, 1)) }
+const outsideGain = 0.6
+
+func (s settings) outsideGain() float32 { return outsideGain * float32(min(len(s.Kinds)-1, 1)) }
 
 // contrasts are the features of each kind of an image, from the maps of its crops, which it wipes. The inside and the edge are
 // relative to the outside, so that what all of an image shares cancels. A zone that no crop shows has no contrast.
@@ -135,9 +130,9 @@ func (m *model) contrasts(a regions.Annotation, maps [][]float32, example func(c
 			for zone := range zones {
 				dst := row(all, i*zones+zone, m.dim)[f.at:][:f.dim()]
 				if zone == outside {
-					linalg.AddScaled(dst, f.gain()*m.outsideGain(), around)
+					linalg.AddScaled(dst, m.outsideGain(), around)
 				} else {
-					linalg.AddScaled(dst, f.gain(), p.contrast(f, zone, around))
+					linalg.AddScaled(dst, 1, p.contrast(f, zone, around))
 				}
 			}
 			clear(p.sums)

@@ -38,8 +38,12 @@ func (f featureMap) encoded() bool { return f.zoom == [2]float32{} }
 // The filters read squares of patch pixels, and at most maxGrid of them along a side, so their time does not grow with the image.
 const patch, maxGrid, filterCount = 4, 16, 64
 
-// featureMaps are the filters' from the finest scale on, and then the encoder's.
+// featureMaps are the encoder's, or else the filters' from the finest scale on. Beside the encoder, filters leave a mottle that a
+// segmenter takes for the mark of a region.
 func (s settings) featureMaps() (maps []featureMap) {
+	if e := s.Encoder; e != nil {
+		return []featureMap{{name: "regions.encoder", grid: s.Grid, width: e.Width, layers: e.Layers[min(1, len(e.Layers)-1):]}}
+	}
 	const maxScale = 4
 	at := 0
 	for scale := 1; scale == 1 || scale <= maxScale && min(s.Image[1], s.Image[2]) >= 4*patch*scale; scale *= 2 {
@@ -49,9 +53,6 @@ func (s settings) featureMaps() (maps []featureMap) {
 			f.zoom[axis] = min(float32(f.grid[axis]*patch*scale)/float32(side), 1)
 		}
 		maps, at = append(maps, f), at+f.dim()
-	}
-	if e := s.Encoder; e != nil {
-		maps = append(maps, featureMap{name: "regions.encoder", grid: s.Grid, width: e.Width, layers: e.Layers[min(1, len(e.Layers)-1):], at: at})
 	}
 	return maps
 }
@@ -95,17 +96,15 @@ func (m *model) filtered(g *statistics.Graph) (tokens []device.Value) {
 	weights := g.Constant("regions.filters", m.filters.weights, filterCount, len(m.filters.weights)/filterCount)
 	biases := g.Constant("regions.biases", m.filters.biases, filterCount)
 	for _, f := range m.maps {
-		if !f.encoded() {
-			crop := g.Crop(g.Image, g.Input(f.name+".box", device.Shape{C: 4, H: 1, W: 1}), patch*f.grid[0], patch*f.grid[1])
-			tokens = append(tokens, g.Tanh(g.ReLU(g.Dense(g.Patches(crop, patch, 0), weights, biases, device.NoValue))))
-		}
+		crop := g.Crop(g.Image, g.Input(f.name+".box", device.Shape{C: 4, H: 1, W: 1}), patch*f.grid[0], patch*f.grid[1])
+		tokens = append(tokens, g.Tanh(g.ReLU(g.Dense(g.Patches(crop, patch, 0), weights, biases, device.NoValue))))
 	}
 	return tokens
 }
 
 // layerTokens are those of the encoder's map.
 func (m *model) layerTokens(net *vit.Network) (tokens []device.Value) {
-	for _, layer := range m.maps[len(m.maps)-1].layers {
+	for _, layer := range m.maps[0].layers {
 		tokens = append(tokens, net.PatchTokens(layer))
 	}
 	return tokens

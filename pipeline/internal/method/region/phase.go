@@ -78,25 +78,20 @@ func (p *regionPhase) Report(_ context.Context, o *phase.Outcome) error {
 func (p *regionPhase) Forecast() phase.Forecast {
 	const steps = 36 // of steering at the full size, each worth about two forward passes of the filters
 	m, model := p.Mechanisms[0], newModel(p.settings)
-	plain := p.settings
-	plain.Encoder = nil
-	timed := func(s settings) func(context.Context, *phase.Worker) (*bench.Step, error) {
-		return func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
-			e, err := statistics.NewExtractor(network{newModel(s)}, s.image(), p.run.Encoder, w.Device, 1)
-			if err != nil {
-				return nil, err
-			}
-			return e.Step(w.Data), nil
+	work := phase.Work{Name: name, Images: crops * int(p.run.Misses(m, p.fraction, model.entryBytes())), Step: func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
+		e, err := statistics.NewExtractor(network{model}, model.image(), p.run.Encoder, w.Device, 1)
+		if err != nil {
+			return nil, err
 		}
+		return e.Step(w.Data), nil
+	}}
+	if model.Encoder == nil { // else steering shares the guide's passes
+		work.PerSample = 2 * steps
 	}
 	return phase.Forecast{
 		Summary: fmt.Sprintf("regions: ε %.3g by itself at ε %g; the number, place, shape and look of the %s", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.subject()),
 		Details: map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": m.NoiseMultiplier()},
-		Thinned: 1 - float64(p.fraction*p.fraction), CacheBytes: p.run.CacheSize(model.entryBytes()),
-		Work: []phase.Work{
-			{Name: name, Images: crops * int(p.run.Misses(m, p.fraction, model.entryBytes())), Step: timed(p.settings)},
-			{Name: "regions' steering", PerSample: 2 * steps, Step: timed(plain)},
-		},
+		Thinned: 1 - float64(p.fraction*p.fraction), CacheBytes: p.run.CacheSize(model.entryBytes()) + p.run.CacheSize(objectBytes), Work: []phase.Work{work},
 	}
 }
 

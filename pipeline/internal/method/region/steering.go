@@ -48,12 +48,9 @@ func (l link) Damping(kind statistics.Info, noise float32) float32 {
 
 // target is the mean features of a kind's zone. Those of the outside have any origin, and the others are relative to them.
 func (m *model) target(f featureMap, kind, zone int) []float32 {
-	gain := 1 / f.gain()
+	gain := float32(1)
 	if zone == outside {
-		gain = 0
-		if m.outsideGain() > 0 {
-			gain = 1 / (f.gain() * m.outsideGain())
-		}
+		gain = m.outsideGain() / (outsideGain * outsideGain)
 	}
 	return linalg.Scaled(gain, row(m.features, kind*zones+zone, m.dim)[f.at:][:f.dim()])
 }
@@ -69,6 +66,9 @@ func (l link) NewPass() statistics.RegionalPass { return &regionalPass{model: l.
 
 // Filters implements statistics.RegionalPass.
 func (p *regionalPass) Filters(g *statistics.Graph) (gradient device.Value, gain float32, _ device.Smoothing) {
+	if p.Encoder != nil {
+		return device.NoValue, 0, device.Smoothing{}
+	}
 	tokens := p.filtered(g)
 	var directions []device.Value
 	for i := range tokens {
@@ -98,7 +98,7 @@ func (p *regionalPass) matches(g *statistics.Graph, f featureMap, tokens []devic
 // token that lies on the wrong side.
 func (p *regionalPass) Tokens(g *statistics.Graph, net *vit.Network) (values, direction device.Value) {
 	const n = regions.MaxKinds
-	f, tokens := p.maps[len(p.maps)-1], p.layerTokens(net)
+	f, tokens := p.maps[0], p.layerTokens(net)
 	directions := p.matches(g, f, tokens)
 	targets := p.targets[len(p.targets)-1]
 	weights, transposed := make([]float32, n*f.dim()), make([]float32, n*f.dim())
