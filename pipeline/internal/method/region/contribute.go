@@ -51,11 +51,12 @@ func (f *fit) coded(code []float32, group int, layout []float32) []float32 {
 	if f.stage() < covarianceStage {
 		return code
 	}
-	for i, deviation := range row(f.deviations, group, codeTerms) {
+	code = code[:frameTerms]
+	for i, deviation := range row(f.deviations, group, codeTerms)[:frameTerms] {
 		code[i] /= deviation
 	}
 	linalg.Clamp(code, outlier)
-	values := make([]float32, linalg.Triangle(codeTerms))
+	values := make([]float32, linalg.Triangle(frameTerms))
 	linalg.AddOuter(values, code)
 	for _, v := range layout {
 		values = append(values, linalg.Scaled(v, code)...)

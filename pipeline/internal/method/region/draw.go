@@ -116,10 +116,10 @@ func (m *model) draw(class int, labels attributes.Row, where map[int]bool, start
 
 func (m *model) drawCode(o object, primary *object, layout []float32, random *draws.Stream) object {
 	const outlier = 2.5
-	g, normals := o.group(), make([]float32, codeTerms)
-	random.Normals(normals)
-	code := linalg.Combine(row(m.factors, g, codeTerms*codeTerms), normals)
-	linalg.AddRows(code, layout, row(m.loadings, g, layoutTerms*codeTerms))
+	g, code := o.group(), make([]float32, codeTerms)
+	random.Normals(code)
+	copy(code, linalg.Combine(row(m.factors, g, frameTerms*frameTerms), code[:frameTerms]))
+	linalg.AddRows(code[:frameTerms], layout, row(m.loadings, g, layoutTerms*frameTerms))
 	linalg.Clamp(code, outlier)
 	linalg.Multiply(code, code, row(m.deviations, g, codeTerms))
 	linalg.AddScaled(code, 1, row(m.means, g, codeTerms))

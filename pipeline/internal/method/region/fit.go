@@ -55,7 +55,7 @@ func (f *fit) firstRadius(s stage) float32 {
 	case countStage:
 		return linalg.Sqrt(float32(min(len(f.Kinds), 4)))
 	case covarianceStage:
-		return codeTerms
+		return linalg.Sqrt(frameTerms * (frameTerms + layoutTerms))
 	case featureStage:
 		return 0.5 * linalg.Sqrt(float32(f.dim))
 	}
@@ -189,7 +189,7 @@ func (f *fit) setDeviations(e clipped.Means) {
 
 // setCovariances shrinks each group's toward the pooled one, and that toward independent terms.
 func (f *fit) setCovariances(e clipped.Means) {
-	const n, minVariance = codeTerms, 0.03
+	const n, minVariance = frameTerms, 0.03
 	pooled, noise := e.Mean(0, e.Groups)
 	prior := linalg.Shrink(linalg.Unpack(pooled, n), identity(n), n, noise)
 	for g := range e.Groups {
@@ -198,7 +198,7 @@ func (f *fit) setCovariances(e clipped.Means) {
 		if e.Units(g) > 4*e.UnitsNoise() {
 			covariance = linalg.Shrink(linalg.Unpack(moments, n), prior, n, noise)
 			for i, v := range moments[linalg.Triangle(n):] {
-				loadings[i] = v * garrote(v, 2*noise) / (1 + float32(4*noise*noise)) // they are many, and below 1
+				loadings[i] = v * garrote(v, 1.5*noise) / (1 + float32(4*noise*noise)) // most are near 0, and all below 1
 			}
 		}
 		residual := slices.Clone(covariance)

@@ -66,10 +66,11 @@ type model struct {
 	effects   *effects.Model // on these
 	others    []float32      // [primary kind][kind][free, nested][bin]: probabilities
 
-	// A code is the mean plus the deviations times: the loadings on the layout of the image's start, plus the factor times normal numbers.
+	// A code is the mean plus the deviations times normal numbers. Those of the frame are mixed by the factor, and follow
+	// the layout of the image's start by the loadings.
 	means, deviations []float32 // [group][term]
-	loadings          []float32 // [group][layout term][term]
-	factors           []float32 // [group][term][term]
+	loadings          []float32 // [group][layout term][frame term]
+	factors           []float32 // [group][frame term][frame term]
 	layouts           layouts
 
 	filters  filters
@@ -84,7 +85,7 @@ func newModel(s settings) *model {
 	floats := func(n int, value float32) []float32 { return slices.Repeat([]float32{value}, n) }
 	m.units, m.primaries, m.others = floats(s.Classes+1, 0), floats(s.Classes*(kinds+1), 1/float32(kinds+1)), floats(kinds*kinds*2*bins, 0)
 	m.means, m.deviations = floats(groups*codeTerms, 0), slices.Repeat(typical(), groups)
-	m.loadings, m.factors = floats(groups*layoutTerms*codeTerms, 0), slices.Repeat(identity(codeTerms), groups)
+	m.loadings, m.factors = floats(groups*layoutTerms*frameTerms, 0), slices.Repeat(identity(frameTerms), groups)
 	m.effects, m.features = effects.New(s.Attributes, s.Classes, kinds+1), floats((kinds+1)*zones*m.dim, 0)
 	return m
 }
@@ -117,7 +118,7 @@ func (m *model) tensors() []safetensors.Tensor {
 	return append(m.effects.Tensors(""),
 		tensor("units", m.units), tensor("primaries", m.primaries, len(m.Kinds)+1), tensor("others", m.others, len(m.Kinds), 2, bins),
 		tensor("means", m.means, codeTerms), tensor("deviations", m.deviations, codeTerms),
-		tensor("loadings", m.loadings, layoutTerms, codeTerms), tensor("factors", m.factors, codeTerms, codeTerms),
+		tensor("loadings", m.loadings, layoutTerms, frameTerms), tensor("factors", m.factors, frameTerms, frameTerms),
 		tensor("layout_centre", m.layouts.centre), tensor("layout_axes", m.layouts.axes, layoutSide*layoutSide),
 		tensor("filters", m.filters.weights, device.PatchWidth(m.Image[0], patch)), tensor("biases", m.filters.biases), tensor("features", m.features, zones, m.dim),
 	)

@@ -64,6 +64,9 @@ func objectsOf(a regions.Annotation, boxes bool) (objects []object) {
 // codeTerms are an object's outline, relative to the primary one's if it is nested, and then its profile.
 const codeTerms = outline.Terms + outline.ProfileTerms
 
+// Only the terms of the frame have a covariance. With all others, noise would drown it.
+const frameTerms = outline.FrameTerms
+
 // typical are the deviations of a code's terms before any is released.
 func typical() []float32 {
 	const ofProfile = 0.18

@@ -44,8 +44,8 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return nil, nil
 	}
 	p := &regionPhase{settings: settingsOf(r), run: r, fraction: min(max(maxRead/float64(r.Spec.Nominal()), minRead/maxBatch), 1)}
-	if !phase.DrawsPixels(r.Base) || !p.settings.valid() {
-		return nil, fmt.Errorf("masks and boxes need a base that draws grey or RGB pixels, sides of at most %d, and 1 to %d kinds", statistics.MaxSide, regions.MaxKinds)
+	if !p.settings.valid() {
+		return nil, fmt.Errorf("masks and boxes need grey or RGB images, sides of at most %d, and 1 to %d kinds", statistics.MaxSide, regions.MaxKinds)
 	}
 	epsilon, err := r.ShareEpsilon(r.Spec.Regions.Share)
 	if err != nil {

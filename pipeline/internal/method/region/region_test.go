@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -62,7 +63,7 @@ func (w worldLearner) Starts() (func(class, ordinal int, random *draws.Stream) [
 }
 
 // fitted is the stored model of 600 scenes at ε = 10, with seeded noise.
-func fitted(t *testing.T, schema regions.Schema, w world) *model {
+func fitted(t *testing.T, schema regions.Schema, w world, encoder *vit.Model) *model {
 	const n = 600
 	var annotations []regions.Annotation
 	data := phasetest.Images(t, shape, 1, n, func(int) []float32 {
@@ -71,7 +72,7 @@ func fitted(t *testing.T, schema regions.Schema, w world) *model {
 		return s.image
 	})
 	spec := config.RunSpec{Regions: config.DefaultRegions(), Data: config.Data{NominalSize: n}, Privacy: config.Privacy{Epsilon: 10, Delta: 1e-5}}
-	p, err := newPhase(&phase.Run{Spec: &spec, Regions: schema, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{1, side, side}}}})
+	p, err := newPhase(&phase.Run{Spec: &spec, Encoder: encoder, Regions: schema, Classes: data.Classes(), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{1, side, side}}}})
 	must(t, err)
 	worker := &phase.Worker{Data: data, Units: dataset.EachImage(n), Annotation: func(i int) regions.Annotation { return annotations[i] }, Device: cpu.New()}
 	m, err := decode(phasetest.Steps(t, p, worker, &phase.Coordinator{Earlier: []phase.Learner{worldLearner{world: w}}}, nil))
@@ -115,7 +116,7 @@ func defects(random *draws.Stream) scene {
 func TestRegionsHaveTheirFrequenciesAndSizes(t *testing.T) {
 	t.Parallel()
 	for _, boxes := range []bool{false, true} {
-		m := fitted(t, regions.Schema{Kinds: []string{"scratch", "pit", "never"}, Boxes: boxes}, defects)
+		m := fitted(t, regions.Schema{Kinds: []string{"scratch", "pit", "never"}, Boxes: boxes}, defects, nil)
 		frequencies, areas, objects := map[[3]int]float64{}, [3]float64{}, [3]float64{}
 		drawn(m, defects, nil, func(_ scene, a regions.Annotation) {
 			frequencies[[3]int{numberOf(a, 0), numberOf(a, 1), numberOf(a, 2)}] += 1.0 / 400
@@ -165,7 +166,7 @@ func chest(random *draws.Stream) scene {
 // The control takes each mask for another image, as a model would that ignores the layout.
 func TestOrgansLieWhereTheImageHasThem(t *testing.T) {
 	t.Parallel()
-	m := fitted(t, regions.Schema{Kinds: []string{"lung", "nodule"}}, chest)
+	m := fitted(t, regions.Schema{Kinds: []string{"lung", "nodule"}}, chest, nil)
 	var own, other, pairs, within float64
 	last := make([]uint8, side*side)
 	drawn(m, chest, nil, func(s scene, a regions.Annotation) {
@@ -177,7 +178,7 @@ func TestOrgansLieWhereTheImageHasThem(t *testing.T) {
 			}
 		}
 	})
-	if own < 0.75 || other > 0.6 || pairs < 0.75 || within < 0.75 {
+	if own < 0.8 || other > 0.6 || pairs < 0.9 || within < 0.9 {
 		t.Errorf("Dice %.2f with the image's own lungs and %.2f with another's; %.2f have two lungs and a nodule, %.2f with it in the larger", own, other, pairs, within)
 	}
 }
@@ -199,7 +200,7 @@ func TestLesionsStayInTheBody(t *testing.T) {
 		s.ellipse(random.Uniform(5, 27), math.Abs(x-random.Uniform(4, 11)), 2.5, 2.5, 0, flat(0.4))
 		return s
 	}
-	m := fitted(t, regions.Schema{Kinds: []string{"lesion"}}, halves)
+	m := fitted(t, regions.Schema{Kinds: []string{"lesion"}}, halves, nil)
 	clear(m.loadings) // the surroundings alone must do
 	var inBody, all float64
 	drawn(m, halves, nil, func(s scene, a regions.Annotation) {

@@ -16,7 +16,7 @@ const (
 	countStage                   // the numbers of the other objects, by primary kind
 	codeStage                    // the objects' codes, by group
 	deviationStage               // their absolute values
-	covarianceStage              // their outer products with themselves and with the image's layout
+	covarianceStage              // the outer products of their frames with themselves and with the image's layout
 	featureStage                 // the zones' mean features, by kind
 )
 
@@ -56,7 +56,7 @@ func (m *model) sumLayout(s stage) (groups, width int) {
 	case countStage:
 		return kinds, kinds * 2 * bins
 	case covarianceStage:
-		return kinds * int(roles), linalg.Triangle(codeTerms) + layoutTerms*codeTerms
+		return kinds * int(roles), linalg.Triangle(frameTerms) + layoutTerms*frameTerms
 	case featureStage:
 		return kinds + 1, zones * m.dim
 	}

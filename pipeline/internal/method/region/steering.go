@@ -28,7 +28,7 @@ type steering struct {
 }
 
 var defaultSteering = steering{
-	Filters: 0.6, Encoder: 1.4, Smoothing: device.Smoothing{Blur: 1.1, ChromaBlur: 1.5, Chroma: 0.5, CoarseBlur: 3, Coarse: 2, Window: 2, Epsilon: 1},
+	Filters: 0.12, Encoder: 1.4, Smoothing: device.Smoothing{Blur: 0.7, ChromaBlur: 1.5, Chroma: 0.5, CoarseBlur: 3, Coarse: 2, Window: 2, Epsilon: 0.1},
 	Zones: [zones]float32{0.5, 1, 1, 1, 1}, Push: 0.45, Sharpness: 2.5, Memory: 0.4, MaxNoise: 1.2,
 }
 
