@@ -528,6 +528,7 @@ var fields = map[string]map[string]string{
 		"PlannedImages int":                setting,
 		"EndedShort []ShortPhase":          counter,
 		"Labels Labels":                    "a results.Label each",
+		"Segmentation *Segmentation":       "ratios of the score's noised sums; exact only for public data",
 		"Score *Score":                     "a results.Score",
 		"PublicImages *PublicImages":       "of the released teacher and the base",
 		"Frechet *Frechet":                 declared,
