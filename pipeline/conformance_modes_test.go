@@ -117,6 +117,8 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 			must(t, err)
 			// The guide then has all its statistics, and its first steps take half of the units.
 			r.Spec.Data.NominalSize, r.Spec.Privacy.Epsilon, r.Phases = 3000, 80, nil
+		case m.enlarged && audit.name == "region": // it then reads half of the units
+			r.Spec.Data.NominalSize, r.Phases = 16_000, nil
 		case audit.name == "format3" || (audit.name == "mixture" || audit.name == "format4") && !m.latent:
 			r.Spec.Mixture.Components, r.Phases = m.components, nil
 		default:

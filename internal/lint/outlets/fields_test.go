@@ -528,7 +528,7 @@ var fields = map[string]map[string]string{
 		"PlannedImages int":                setting,
 		"EndedShort []ShortPhase":          counter,
 		"Labels Labels":                    "a results.Label each",
-		"Segmentation *Segmentation":       "ratios of the score's noised sums; exact only for public data",
+		"Segmentation *Segmentation":       "a results.Segmentation",
 		"Score *Score":                     "a results.Score",
 		"PublicImages *PublicImages":       "of the released teacher and the base",
 		"Frechet *Frechet":                 declared,
@@ -586,6 +586,16 @@ var fields = map[string]map[string]string{
 		"Verdict Verdict": "of the synthetic images, and of released counts or images declared public",
 		"AUC *AUC":        "a results.AUC",
 		"ByClass *AUC":    "a results.AUC",
+	},
+	"pipeline/results.Segmentation": {
+		"Verdict Verdict":  "of released sums, or of images declared public",
+		"Dice *Dice":       "a results.Dice",
+		"Fixed *Dice":      "a results.Dice",
+		"Kinds []KindDice": "a kind's name and a results.Dice each",
+	},
+	"pipeline/results.Dice": {
+		"Value float64": "of released sums, or of images declared public",
+		"Error float64": "of released sums, or of images declared public",
 	},
 	"pipeline/results.AUC": {
 		"Value float64": "of released counts, or of images declared public",

@@ -121,7 +121,7 @@ func concat(g *statistics.Graph, values []device.Value) device.Value {
 // crop draws a box for the filters, at whole pixels. Three times in four it holds a point of an object.
 func (f featureMap) crop(objects []regions.Object, image device.Shape, random *draws.Stream) []float32 {
 	box := []float32{float32(random.Float64()) * (1 - f.zoom[0]), float32(random.Float64()) * (1 - f.zoom[1]), f.zoom[0], f.zoom[1]}
-	if len(objects) > 0 && random.Intn(4) > 0 && max(f.zoom[0], f.zoom[1]) < 0.75 {
+	if len(objects) > 0 && random.Intn(4) > 0 && max(f.zoom[0], f.zoom[1]) <= 0.75 {
 		box = statistics.Around(statistics.AnyObject(objects, random).Box, f.zoom, random)
 	}
 	for axis, side := range [2]float32{float32(image.H), float32(image.W)} {
