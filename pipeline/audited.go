@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -84,6 +85,20 @@ func auditedAttributes(r *phase.Run, data dataset.Dataset) func(image int) attri
 	}
 }
 
+// markedCanaries are random annotations with at least three objects, so that they differ in every sum. It is nil for an empty schema.
+func markedCanaries(schema regions.Schema, data dataset.Dataset) func(image int) regions.Annotation {
+	if schema.Empty() {
+		return nil
+	}
+	_, h, w := data.Shape()
+	return func(image int) (a regions.Annotation) {
+		for random := draws.New(sha256.Sum256(data.Image(image))).Stream(0, 0, draws.Regions); len(a.Objects) < 3; {
+			a = regions.Random(schema, h, w, random.Intn)
+		}
+		return a
+	}
+}
+
 // fewerClasses joins the classes of a data set.
 type fewerClasses struct {
 	dataset.Dataset
@@ -138,7 +153,7 @@ func audited(method phase.Method, mechanism, canaries, steps int) (audit.Trainin
 	return audit.Training{
 		Dim: attacked.Dim, Arithmetic: choice.Current().Kind(),
 		NewTask: func(m plan.Mechanism) (t worker.Task, err error) {
-			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data), Annotation: runplan.RandomAnnotations(r.Regions, data)}
+			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data), Annotation: markedCanaries(r.Regions, data)}
 			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
 				t, err = p.Task(m, new(w))
 				w.Earlier = append(w.Earlier, t)

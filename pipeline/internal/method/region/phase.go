@@ -4,18 +4,19 @@ package region
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -24,9 +25,17 @@ const name, file = "regions", "regions.safetensors"
 
 // After registers the phase, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return effects.Audited(phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "masks", Design: audit.EveryStage}, Variants: []phase.Method{
-		{Audit: auditedBoxes, Attack: audit.Attack{Name: "boxes", Design: audit.EveryStage}},
-	}}, labels, name, audited)
+	withLabels := func(r *phase.Run, steps int) error {
+		const many = 12 // so that their effects tell canaries apart
+		for j := range many {
+			r.Attributes = append(r.Attributes, attributes.Attribute{Name: strconv.Itoa(j), Kind: attributes.Binary, Values: []string{"0", "1"}})
+		}
+		return errors.Join(r.Add(labels), audited(r, steps))
+	}
+	return phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "model of masks", Design: audit.EveryStage}, Variants: []phase.Method{
+		{Audit: auditedBoxes, Attack: audit.Attack{Name: "model of boxes", Design: audit.EveryStage}},
+		{Audit: withLabels, Attack: audit.Attack{Name: name + "-effects", Design: audit.EveryStage}},
+	}}
 }
 
 type regionPhase struct {
