@@ -7,7 +7,7 @@ type Guide struct {
 	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest; beyond a sum of 0.99, both are scaled down.
 	// Below format 6, the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
-	// Steps is the number of noised sums. A little over half of them give the statistics, and the others train the classifier.
+	// Steps is the number of noised sums. Most give the statistics, and up to about a third train the classifier.
 	Steps int `yaml:"steps"`
 	// Encoder is a pre-trained DINOv2 whose features steer too: hf:OWNER/NAME or a folder. It must not have seen the private images.
 	Encoder string `yaml:"encoder,omitempty"`
