@@ -163,10 +163,10 @@ func loadCode(t *testing.T) *privateCode {
 	return c
 }
 
-// reachableFromTasks are the methods Task and Accumulate, those of a statistics.Network, the Reader of a mixture's block, and the functions that these name, transitively.
+// reachableFromTasks are the methods Task and Accumulate, those of a statistics.Network, the readers of a mixture's blocks, and the functions that these name, transitively.
 func (c *privateCode) reachableFromTasks(t *testing.T) (found []*ast.FuncDecl) {
 	for _, f := range c.functions {
-		if slices.Contains([]string{"Task", "Accumulate", "Record", "Augment", "Reader"}, f.Name.Name) {
+		if slices.Contains([]string{"Task", "Accumulate", "Record", "Augment"}, f.Name.Name) || strings.HasSuffix(f.Name.Name, "Reader") {
 			found = append(found, f)
 		}
 	}

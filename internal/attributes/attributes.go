@@ -1,4 +1,7 @@
 // Package attributes describes the labels that an image has beside its class. An image with one label has none.
+//
+// The class stays apart from them, since it is never unknown and so partitions the images. An image adds to one class's
+// row of a sum, so all classes' means cost the ε of one. Further labels overlap, and need a regression.
 package attributes
 
 // Limits of a Schema.

@@ -24,6 +24,9 @@ const (
 	Format       = 6 // `dploda init` writes it
 )
 
+// Current reports that there is such a section, and that it has the format which `dploda init` writes.
+func (g *Guide) Current() bool { return g != nil && g.Format == Format }
+
 // DefaultGuide is the section before its keys are read, if there is one.
 func DefaultGuide() *Guide { return &Guide{Share: 0.78, Steps: 48} }
 

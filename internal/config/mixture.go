@@ -14,6 +14,9 @@ type Mixture struct {
 	Noise float64 `yaml:"noise"`
 }
 
+// Current reports that there is such a section, and that it has the format which `dploda init` writes.
+func (m *Mixture) Current() bool { return m != nil && m.Format == Format }
+
 // DefaultMixture is the section before its keys are read, if there is one.
 func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 3} }
 

@@ -65,7 +65,7 @@ func (m *sharedModel) condition(g *sampler.Generator, s *results.Sampled) {
 	if !ok {
 		return
 	}
-	switch g.Where = whereRow(link.Schema(), s.Where); {
+	switch g.Where = whereRow(link.Table().Schema, s.Where); {
 	case !s.Proportional:
 	case s.Where == nil && s.WhereKinds == nil:
 		g.Turn = m.linked.Turn

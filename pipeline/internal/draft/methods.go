@@ -76,10 +76,7 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 }
 
 // usefulToMixture is the most μ² that a mixture of targets gains from.
-func usefulToMixture(r *phase.Run) float64 {
-	signal, read := mixture.Capacity(len(r.Classes), r.Spec.Nominal(), true)
-	return math.Pow(signal/float64(read), 2)
-}
+func usefulToMixture(r *phase.Run) float64 { return mixture.UsefulMuSquared(r) }
 
 // maxContrast is that of an image from -1 to 1.
 const maxContrast = 0.7

@@ -8,8 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/numeric/resample"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/worker"
-	"github.com/dploda/dploda/worker/task"
 )
 
 // Thumbnails are the worker's images as the base's network takes them.
@@ -106,17 +104,4 @@ func (c *Cache[T]) Get(image int, compute func() []T) []T {
 		c.entries[image] = entry
 	}
 	return entry
-}
-
-// CachedTask frees its caches when its phase is over.
-type CachedTask struct {
-	*task.Blocks
-	Caches []worker.Dropper
-}
-
-// Drop implements worker.Dropper.
-func (t CachedTask) Drop() {
-	for _, c := range t.Caches {
-		c.Drop()
-	}
 }

@@ -5,8 +5,6 @@ package phase
 
 import (
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"path/filepath"
 
 	"github.com/dploda/dploda/audit"
@@ -85,12 +83,6 @@ type Generative interface {
 	NetworkTrainer
 	Start() (*adapter.Adapter, error) // before any private step
 	Times() diffusion.Range           // at which the adapter is on
-}
-
-// Checker is a Phase that can fail on this machine. Check runs before the ledger knows the run,
-// on random public images.
-type Checker interface {
-	Check(context.Context, *Worker) error
 }
 
 // Info is what a run must know of a phase. Phases embed it.
@@ -184,7 +176,7 @@ type Learner interface {
 	Save(*Output) error
 }
 
-// AttributeLearner is the Learner that estimates which attributes go together. It precedes those that estimate their effects.
+// An AttributeLearner estimates which attributes go together. It precedes those that estimate their effects.
 type AttributeLearner interface {
 	Moments() attributes.Moments
 }
@@ -199,7 +191,7 @@ type Output struct {
 
 // Share writes a file into share/ and returns its SHA-256.
 func (o *Output) Share(name string, content []byte) (string, error) {
-	return fmt.Sprintf("%x", sha256.Sum256(content)), o.Folder.WriteFile(filepath.Join("share", name), content)
+	return sampler.Hash(content), o.Folder.WriteFile(filepath.Join("share", name), content)
 }
 
 // Forecast is what a phase costs and gives, whatever the run's ε.
@@ -238,10 +230,14 @@ type Outcome struct {
 	Observer     watch.Observer
 }
 
-// Find returns the first of the phases, tasks or learners that is a T.
+// Find returns the first of the phases, tasks or learners that is a T. A Fit stands for its Estimator too.
 func Find[T, E any](among []E) (found T, ok bool) {
 	for _, e := range among {
-		if found, ok = any(e).(T); ok {
+		found, ok = any(e).(T)
+		if fit, has := any(e).(*Fit); has && !ok {
+			found, ok = fit.Estimator.(T)
+		}
+		if ok {
 			break
 		}
 	}

@@ -4,19 +4,25 @@ import (
 	"context"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
 
 // PrefetchImages bounds the vectors that wait in memory for their units' turn.
 const PrefetchImages = 1024
 
-// A Prefetcher computes vectors of some units' images on the device, and then lets task.Blocks sum those units.
+// A Prefetcher is the task of a phase that caches what it measures of each image. It computes what some units are
+// missing on the device, and then lets task.Blocks sum those units.
 type Prefetcher struct {
 	*statistics.Extractor
 	Blocks task.Blocks
 	Data   dataset.Dataset
-	// Missing returns those of a unit's images that the next step reads and no cache holds.
+	Caches []worker.Dropper
+	// Compile, unless nil, makes the Extractor, which so takes the device's memory only from the phase's first step on.
+	Compile func() (*statistics.Extractor, error)
+	// Missing returns those of a unit's images that the next step reads and no cache holds. It is nil if none needs the device.
 	Missing func(images []uint32) []uint32
 	// Example, unless nil, is Worker.Example.
 	Example func(image, copy int) statistics.Example
@@ -26,12 +32,48 @@ type Prefetcher struct {
 	vectors map[int][]float32
 }
 
+// SetParameters implements worker.Task.
+func (p *Prefetcher) SetParameters(state []byte) (err error) {
+	if p.Extractor == nil && p.Compile != nil {
+		if p.Extractor, err = p.Compile(); err != nil {
+			return err
+		}
+	}
+	return p.Blocks.SetState(state)
+}
+
+// Drop implements worker.Dropper.
+func (p *Prefetcher) Drop() {
+	for _, c := range p.Caches {
+		c.Drop()
+	}
+	if p.Extractor != nil {
+		device.Close(p.Executable)
+	}
+	p.Extractor = nil
+}
+
 // Prefetched is a missing image's vector. It is wiped once its unit is summed.
 func (p *Prefetcher) Prefetched(image int) []float32 { return p.vectors[image] }
 
+type progressKey struct{}
+
+// WithProgress has a Prefetcher report 0 when a step begins, and then the share of the step's images that it
+// has reached, from any goroutine. Exact shares tell the number of images, so they must not be shown.
+func WithProgress(ctx context.Context, report func(share float64)) context.Context {
+	return context.WithValue(ctx, progressKey{}, report)
+}
+
 // Accumulate implements worker.Task.
 func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	report, all := progressOf(ctx), float64(len(ids))
+	if p.Missing == nil {
+		return p.Blocks.Accumulate(ctx, step, key, ids, sum)
+	}
+	report, shown := ctx.Value(progressKey{}).(func(float64))
+	if !shown {
+		report = func(float64) {}
+	}
+	all := float64(len(ids))
 	for report(0); len(ids) > 0; {
 		n, err := p.prefetch(ctx, ids, func(units float64) { report(1 - (float64(len(ids))-units)/all) })
 		if err == nil {

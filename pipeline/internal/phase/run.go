@@ -12,11 +12,13 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -111,6 +113,17 @@ func Step(t worker.Task, m plan.Mechanism, n int) *bench.Step {
 		clear(sum)
 		return t.Accumulate(ctx, 0, [32]byte{1}, ids, sum)
 	}}
+}
+
+// Timed is the Step of a Work that passes images of a shape through a network.
+func (r *Run) Timed(n statistics.Network, shape device.Shape) func(context.Context, *Worker) (*bench.Step, error) {
+	return func(_ context.Context, w *Worker) (*bench.Step, error) {
+		e, err := statistics.NewExtractor(n, shape, r.Encoder, w.Device, 1)
+		if err != nil {
+			return nil, err
+		}
+		return e.Step(w.Data), nil
+	}
 }
 
 // Subsampled calibrates so many steps to cost epsilon. Each takes all units or, where there are more than

@@ -4,7 +4,6 @@ import (
 	"math"
 
 	"github.com/dploda/dploda/dp/account"
-	"github.com/dploda/dploda/internal/config"
 )
 
 // Gaussian mechanisms compose exactly by adding their μ², where μ is the inverse of the noise multiplier of one
@@ -38,10 +37,10 @@ func (r *Run) ShareEpsilon(share float64) (float64, error) {
 
 // shares is the sum of the config's shares of μ².
 func (r *Run) shares() (sum float64) {
-	if m := r.Spec.Mixture; m != nil && m.Format == config.Format {
+	if m := r.Spec.Mixture; m.Current() {
 		sum += m.Share
 	}
-	if g := r.Spec.Guide; g != nil && g.Format == config.Format {
+	if g := r.Spec.Guide; g.Current() {
 		sum += g.Share
 	}
 	if r.Spec.Regions != nil {

@@ -47,6 +47,21 @@ func (f Fields) SetState(state []byte) error {
 	return nil
 }
 
+// AppendSection puts its length before it.
+func AppendSection(dst, section []byte) []byte {
+	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(section))), section...)
+}
+
+// CutSection is the inverse of AppendSection.
+func CutSection(data []byte) (section, rest []byte, whole bool) {
+	var size uint32
+	n, err := binary.Decode(data, binary.LittleEndian, &size)
+	if rest = data[n:]; err != nil || int64(size) > int64(len(rest)) {
+		return nil, nil, false
+	}
+	return rest[:size], rest[size:], true
+}
+
 // CheckStep refuses a sum that is not the mechanism's next.
 func CheckStep(m plan.Mechanism, next, step int, sum []float32) error {
 	if step != next || step >= m.Steps || len(sum) != m.Dim {

@@ -26,12 +26,8 @@ func (c Coins) Of(images []uint32) float64 { return c[images[0]] }
 // not their number: a Poisson sample of a fixed number would shrink as the data grow. The cap is about what 32,000 units give at ε = 10.
 func (r *Run) Thinning(m plan.Mechanism) float64 {
 	const signalPerEpsilon, minEpsilon = 5300, 10
-	return r.ThinningTo(m, signalPerEpsilon*max(r.Spec.Privacy.Epsilon, minEpsilon))
-}
-
-// ThinningTo is the fraction of the units that gives a Signal. With hardly any noise a mean still needs units, so it gives more.
-func (r *Run) ThinningTo(m plan.Mechanism, signal float64) float64 {
-	return min(1, signal*max(1, 1/m.NoiseMultiplier())/r.Signal(m))
+	signal := signalPerEpsilon * max(r.Spec.Privacy.Epsilon, minEpsilon) * max(1, 1/m.NoiseMultiplier()) // with hardly any noise, a mean still needs units
+	return min(1, signal/r.Signal(m))
 }
 
 // Misses is the expected number of misses of a Cache with entries of this size, over a mechanism's steps on a fraction of the units.

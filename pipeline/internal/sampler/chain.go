@@ -31,7 +31,6 @@ type Link any
 
 // An Attributer draws the attributes of an image, given its class. None of them is unknown. Goroutines call it at once.
 type Attributer interface {
-	Schema() attributes.Schema
 	Table() attributes.Table
 	Row(g *Generator, index int) attributes.Row
 	// Matching estimates how many units of each class have the known values of where, and gives the noise of a count.

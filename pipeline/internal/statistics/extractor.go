@@ -33,7 +33,10 @@ func NewExtractor(n Network, shape device.Shape, encoder *vit.Model, dev device.
 	vector := n.Record(g)
 	g.Output(outputName, vector)
 	p, err := g.Compile(dev)
-	return &Extractor{p, n, g.Shape(vector).Len(), dev.Lanes(), dev.Streams(max(1, threads))}, err
+	if err != nil {
+		return nil, err
+	}
+	return &Extractor{p, n, g.Shape(vector).Len(), dev.Lanes(), dev.Streams(max(1, threads))}, nil
 }
 
 // An Example is an image from -1 to 1, or else its bytes, and the source of its augmentation.

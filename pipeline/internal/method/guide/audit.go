@@ -12,32 +12,24 @@ import (
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
-// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short. With an encoder,
-// which is tiny and has random weights, all steps are its block's. Components add a step that sums by them.
-func audited(format int, encoder bool, components int) func(*phase.Run, int) error {
-	return func(r *phase.Run, _ int) error {
-		r.Classes = r.Classes[:3]
-		r.Spec.Guide = &config.Guide{Format: format, Share: 0.1, Steps: 7}
-		if encoder {
-			r.Encoder = vit.Random(1)
-		}
-		return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
-			p := &guide{run: r, settings: settingsOf(r), lastOnly: encoder}
-			err := p.calibrate()
-			p.trust, p.settings.Components = 1, components
-			models := newRelease(p.settings).models
-			p.Mechanisms[0].Dim = max(p.Mechanisms[0].Dim, models[len(models)-1].sumDim())
-			return p, err
-		}})
-	}
+// audited has steps of every stage, two of them for the classifier. Few classes keep its sums short.
+func audited(r *phase.Run, _ int) error {
+	r.Classes, r.Spec.Guide = r.Classes[:3], &config.Guide{Format: config.Format, Share: 0.1, Steps: 7}
+	return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+		p := &guide{run: r, settings: settingsOf(r)}
+		err := p.calibrate()
+		p.trust = 1
+		return p, err
+	}})
 }
 
 // After is Method, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return effects.Audited(Method, labels, name, audited(config.TokenFormat, false, 0))
+	return effects.Audited(Method, labels, name, auditedEffects)
 }
 
 // membership writes each class's released means as a combination of the candidates' features, by ridge regression.
@@ -50,16 +42,12 @@ func membership(ctx context.Context, content []byte, encoder *vit.Model, candida
 	}
 	features, means := make([][]float32, candidates.Len()), make([][]float32, r.Classes) // of all models, end to end
 	for _, m := range r.models {
-		e, err := statistics.NewExtractor(m.kind, r.image(), encoder, dev, 1)
+		own, err := m.features(ctx, &sampler.Generator{Encoder: encoder, Device: dev}, r.image(), candidates.Len(), func(i int) statistics.Example { return statistics.ExampleOf(candidates.Image(i)) })
 		if err != nil {
 			return nil, err
 		}
-		own, err := e.Extract(ctx, candidates.Len(), func(i int) statistics.Example { return statistics.ExampleOf(candidates.Image(i)) })
-		if device.Close(e.Executable); err != nil {
-			return nil, err
-		}
 		for i, f := range own {
-			linalg.Clamp(m.standardise(f, f), maxFeature)
+			linalg.Clamp(f, maxFeature)
 			features[i] = append(features[i], f...)
 		}
 		for class := range means {

@@ -2,16 +2,19 @@ package guide
 
 import (
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/method/guide/components"
 	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
@@ -44,19 +47,46 @@ func quirksIn(format int) quirks {
 	return quirks{coarse: format == firstFormat, clusters: format > firstFormat, pooled: format < config.TokenFormat}
 }
 
-var earlierVariants = []phase.Method{
-	{Audit: audited(config.LayoutFormat, false, 2), Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
-	{Audit: audited(config.TokenFormat, true, 0), Attack: audit.Attack{Name: name + "-tokens", Design: audit.EveryStage}},
-	// The tiny encoder has too few features to tell many canaries apart in one sum.
-	{Audit: audited(config.LayoutFormat, true, 2), Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
+// auditedEarlier is audited for a format. With an encoder, which is tiny and has random weights, all steps are its block's.
+// Components add a step that sums by them.
+func auditedEarlier(format int, encoder bool, components int) func(*phase.Run, int) error {
+	return func(r *phase.Run, _ int) error {
+		r.Classes = r.Classes[:3]
+		r.Spec.Guide = &config.Guide{Format: format, Share: 0.1, Steps: 7}
+		if encoder {
+			r.Encoder = vit.Random(1)
+		}
+		return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
+			p := &guide{run: r, settings: settingsOf(r), blocksOnly: encoder}
+			err := p.calibrate()
+			p.trust, p.settings.Components = 1, components
+			models := newRelease(p.settings).models
+			p.Mechanisms[0].Dim = max(p.Mechanisms[0].Dim, models[len(models)-1].sumDim())
+			return p, err
+		}})
+	}
 }
 
-var pooledBlock = blockType{"pooled", func() statistics.Settings { return new(pooled.Settings) }, func(r *phase.Run, s settings) statistics.Settings {
-	if r.Encoder == nil || !s.pooled {
-		return nil
+// auditedEffects runs today's task for the effects. Format 5 only divides ε and the steps otherwise.
+var auditedEffects = auditedEarlier(config.TokenFormat, false, 0)
+
+var earlierVariants = []phase.Method{
+	{Audit: auditedEarlier(config.LayoutFormat, false, 2), Attack: audit.Attack{Name: name + "-components", Design: audit.EveryStage}},
+	{Audit: auditedEarlier(config.TokenFormat, true, 0), Attack: audit.Attack{Name: name + "-tokens", Design: audit.EveryStage}},
+	// The tiny encoder has too few features to tell many canaries apart in one sum.
+	{Audit: auditedEarlier(config.LayoutFormat, true, 2), Attack: audit.Attack{Name: name + "-encoder", Design: audit.OneByOne}},
+}
+
+// chooseEarlier sets the quirks and the one block that such a format has room for.
+func (s *settings) chooseEarlier(r *phase.Run) {
+	switch s.quirks = quirksOf(r); {
+	case r.Encoder == nil:
+	case s.pooled:
+		s.Blocks = []block{{"pooled", pooled.ForRun(r.Encoder, s.image(), r.Spec.Guide)}}
+	default:
+		s.Blocks = []block{{"tokens", tokens.ForRun(r.Encoder, s.image(), r.Spec.Guide)}}
 	}
-	return pooled.ForRun(r.Encoder, s.image(), r.Spec.Guide)
-}}
+}
 
 // earlierBlocks are how formats 4 and 5 store their one block. They are nil outside a file.
 type earlierBlocks struct {
@@ -64,8 +94,25 @@ type earlierBlocks struct {
 	Tokens  *tokens.Settings `json:"tokens,omitempty"`
 }
 
-// storedEarlier returns the settings as a file has them, and the earliest format that can hold them.
-func (s settings) storedEarlier() (_ settings, format int) {
+func containerOf(format int) sampler.Container {
+	return sampler.Container{Kind: name, Version: strconv.Itoa(format)}
+}
+
+// decodeEarlier leaves any other file to today's container, which says what is wrong with it.
+func decodeEarlier(content []byte) (*release, error) {
+	for format := firstFormat; format < config.Format; format++ {
+		if c := containerOf(format); c.Holds(content) {
+			return read(c, content, func(s *settings) {
+				s.quirks = quirksIn(format)
+				s.restoreBlocks()
+			})
+		}
+	}
+	return nil, container.Decode(content, nil, nil)
+}
+
+// storedEarlier returns the settings as a file has them, and the container of the earliest format that can hold them.
+func (s settings) storedEarlier() (settings, sampler.Container) {
 	for _, b := range s.Blocks {
 		switch own := b.Settings.(type) {
 		case *pooled.Settings:
@@ -76,11 +123,12 @@ func (s settings) storedEarlier() (_ settings, format int) {
 	}
 	switch s.Blocks = nil; {
 	case s.coarse:
-		return s, firstFormat
+		s.Steering = s.Steering.Coarsened()
+		return s, containerOf(firstFormat)
 	case s.Tokens != nil || len(s.Attributes) > 0:
-		return s, config.TokenFormat
+		return s, containerOf(config.TokenFormat)
 	}
-	return s, config.LayoutFormat
+	return s, containerOf(config.LayoutFormat)
 }
 
 // restoreBlocks is the inverse of storedEarlier.
@@ -102,8 +150,8 @@ func (p *guide) legacySelection(m *model, signal float64) selection {
 	return selection{1 / float64(every), uint32(every), validationEvery}
 }
 
-func (s *source) legacyReads(images []uint32, round int) bool {
-	return s.legacyEvery == 1 || (crc32.ChecksumIEEE(s.Data.Image(int(images[0])))+uint32(round))%s.legacyEvery == 0
+func (t *guideTask) legacyReads(images []uint32, round int) bool {
+	return t.legacyEvery == 1 || (crc32.ChecksumIEEE(t.Data.Image(int(images[0])))+uint32(round))%t.legacyEvery == 0
 }
 
 func (r *reader) legacyValidates(images []uint32) bool {
@@ -113,23 +161,50 @@ func (r *reader) legacyValidates(images []uint32) bool {
 type clustering = components.KMeans
 
 func (s *settings) chooseComponents(signal float64) {
-	s.Components = components.Count(signal / float64(s.Classes))
+	if s.clusters {
+		s.Components = components.Count(signal / float64(s.Classes))
+	}
+}
+
+// earlierMeans are those of a model's components.
+type earlierMeans struct {
+	components           int // of each class, or 0
+	offsets, proportions []float32
+}
+
+func (m *model) addComponents(n int) {
+	m.earlierMeans = earlierMeans{n, m.allocate("offsets", m.classes, n, m.dim), m.allocate("proportions", m.classes, n)}
 }
 
 func (m *model) byComponent() components.Means {
 	return components.Means{Classes: m.classes, N: m.components, Dim: m.dim, Offsets: m.offsets, Proportions: m.proportions}
 }
 
-func (t *training) newClustering() *clustering {
-	return components.NewKMeans(t.byComponent(), t.ends[deviationStage], t.ends[meanStage], t.sumDim())
+// addClustering is only for runs without attributes.
+func (t *training) addClustering() {
+	t.clustering = components.NewKMeans(t.byComponent(), t.ends[deviationStage], t.ends[meanStage], t.sumDim())
+	t.state = append(t.state, t.clustering.Fields()...)
 }
 
 func (t *training) contributeByComponent(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	t.clustering.Contribute(t.estimator(), dst, images, touch, func(i int) (int, []float32) {
 		features := r.cached(i)
 		linalg.Multiply(features, features, t.emphasis)
-		return r.label(i), features
+		return r.Data.Label(i), features
 	})
+}
+
+// earlierNotes are a report's sentences on what only these formats do.
+func (p *guide) earlierNotes(r *release) (notes string) {
+	for _, k := range p.settings.kinds() {
+		if !slices.ContainsFunc(r.models, func(m *model) bool { return m.Name == k.About().Name }) {
+			notes += " The guide leaves " + k.About().Short + " aside, since a classifier of them knew no class better than chance."
+		}
+	}
+	if n := r.divided(); n > 0 {
+		notes += fmt.Sprintf(" Two distinct modes were found, and are kept apart, in %d of the %d classes.", n, r.Classes)
+	}
+	return notes
 }
 
 // divided is the number of classes that have distinct components in some model.

@@ -32,15 +32,15 @@ func (t *training) gradient(dst []float32, images []uint32, touch func(from, to 
 	// Each of a unit's classes counts alike, so that what all its images share cancels out.
 	counts := map[int]int{}
 	for _, i := range images {
-		counts[r.label(int(i))]++
+		counts[r.Data.Label(int(i))]++
 	}
 	for _, i := range images {
-		weight := weight * float32(len(images)) / float32(len(counts)*counts[r.label(int(i))])
+		weight := weight * float32(len(images)) / float32(len(counts)*counts[r.Data.Label(int(i))])
 		logits := t.Logits(r.input, r.cached(int(i)))
 		for k, share := range t.shares {
 			logits[k] += linalg.Log(share)
 		}
-		residuals := logistic.Residual(logits, r.label(int(i)))
+		residuals := logistic.Residual(logits, r.Data.Label(int(i)))
 		linalg.Scale(residuals, 1/max(linalg.Norm(residuals), clipNorm))
 		for k, v := range residuals {
 			if from, to := k*len(r.input), (k+1)*len(r.input); linalg.Abs(v) > minResidual {
@@ -55,7 +55,7 @@ func (t *training) gradient(dst []float32, images []uint32, touch func(from, to 
 func (t *training) validate(tallies []float32, images []uint32, weight float32, r *reader) {
 	for _, i := range images {
 		answer := argmax(t.Logits(r.input, r.cached(int(i))))
-		if tallies[answer] -= float32(weight * t.shares[answer]); answer == r.label(int(i)) {
+		if tallies[answer] -= float32(weight * t.shares[answer]); answer == r.Data.Label(int(i)) {
 			tallies[answer] += weight
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
@@ -61,11 +62,8 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 
 func (p *direct) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	s, err := p.newSchedule(m)
-	if err != nil {
-		return nil, err
-	}
 	t := directTraining{s, p.run.Classes, c.TestMode}
-	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, nil
+	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, err
 }
 
 func (p *direct) Forecast() phase.Forecast { return p.cost() }
@@ -83,7 +81,7 @@ func (p *direct) Open(file []byte, dev device.Device, threads int) (task.Predict
 	if r.Image != p.settings.Image || r.Classes != p.settings.Classes {
 		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the config", r.Classes, r.Image)
 	}
-	return r.newPredictor(p.run.Encoder, dev, threads)
+	return predictor{r, &sampler.Generator{Encoder: p.run.Encoder, Device: dev, Threads: threads}}, nil
 }
 
 type directTraining struct {

@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/resample"
-	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
@@ -23,7 +22,11 @@ func (l link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnail
 	if l.SeesLayouts() {
 		m, shape = l.models[len(l.models)-1], l.image()
 	}
-	residuals, err := l.extractAt(ctx, g, m, shape, thumbnails)
+	residuals, err := m.features(ctx, g, shape, thumbnails.Len(), func(i int) statistics.Example {
+		image := make([]float32, shape.Len())
+		resample.Scale(resample.New(l.thumbnail(), shape.H, shape.W), image, phase.Levels(thumbnails.Image(i)))
+		return statistics.Example{Image: image, Random: draws.New(g.Key).Stream(uint64(i), 0, draws.Augment)} // each place in the set has a fixed augmentation
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -32,8 +35,6 @@ func (l link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnail
 	sums, counts := slices.Collect(slices.Chunk(make([]float32, m.classes*len(metric)), len(metric))), make([]int, m.classes)
 	for i, r := range residuals {
 		class := thumbnails.Label(i)
-		linalg.AddScaled(r, -1, m.centre[first:])
-		linalg.Multiply(r, r, m.gains[first:])
 		linalg.AddScaled(r, -1, m.means[class*m.dim:][first:m.dim])
 		linalg.AddScaled(sums[class], 1, r)
 		counts[class]++
@@ -49,19 +50,4 @@ func (l link) Discrepancies(ctx context.Context, g *sampler.Generator, thumbnail
 		terms[i] = float64(product) / float64(n)
 	}
 	return terms, nil
-}
-
-// extractAt returns a model's statistics of thumbnails that are scaled to a shape. Each place in the set has a fixed augmentation.
-func (l link) extractAt(ctx context.Context, g *sampler.Generator, m *model, shape device.Shape, thumbnails dataset.Dataset) ([][]float32, error) {
-	e, err := statistics.NewExtractor(m.kind, shape, g.Encoder, g.Device, g.Threads)
-	if err != nil {
-		return nil, err
-	}
-	defer device.Close(e.Executable)
-	return e.Extract(ctx, thumbnails.Len(), func(i int) statistics.Example {
-		small, image := make([]float32, l.thumbnail().Len()), make([]float32, shape.Len())
-		diffusion.Levels(small, thumbnails.Image(i))
-		resample.Scale(resample.New(l.thumbnail(), shape.H, shape.W), image, small)
-		return statistics.Example{Image: image, Random: draws.New(g.Key).Stream(uint64(i), 0, draws.Augment)}
-	})
 }

@@ -30,17 +30,11 @@ func (t *training) typicalNorm() float32 { return t.totals.Radius / t.margin }
 
 func (t *training) contributeEffects(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	t.productMeans().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-		class, residual := r.label(i), r.cached(i)
+		class, residual := r.Data.Label(i), r.cached(i)
 		linalg.AddScaled(residual, -1, t.means[class*t.dim:][:t.dim])
 		linalg.Multiply(residual, residual, t.emphasis)
-		t.effects.Add(row(0), class, r.row(i), residual, t.typicalNorm())
+		t.effects.Add(row(0), class, r.worker.Row(i), residual, t.typicalNorm())
 	})
-}
-
-func (t *training) updateEffects(sum []float32) {
-	if t.productMeans().Add(sum); int(t.step)+1 == t.ends[effectStage] {
-		t.setEffects(t.Structure())
-	}
 }
 
 func (t *training) setEffects(s shrinkage.Structure) {

@@ -9,24 +9,18 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/jsonfile"
 	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
-// isToday reports that a config has today's format. A direct guide has not.
-func isToday(r *phase.Run) bool { return r.Spec.Guide != nil && r.Spec.Guide.Format == config.Format }
+var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}
 
-func container(format int) sampler.Container {
-	return sampler.Container{Kind: name, Version: strconv.Itoa(format)}
-}
-
-// stored returns the settings as a file has them, and its format.
-func (s settings) stored() (_ settings, format int) {
+// stored returns the settings as a file has them, and its container.
+func (s settings) stored() (settings, sampler.Container) {
 	if !s.piloted {
 		return s.storedEarlier()
 	}
-	return s, config.Format
+	return s, container
 }
 
 // UnmarshalJSON reads the settings of the type that the name has.
@@ -47,8 +41,8 @@ func (b *block) UnmarshalJSON(text []byte) error {
 }
 
 func (r *release) encode() ([]byte, error) {
-	s, format := r.stored()
-	return container(format).Encode(s, r.tensors())
+	s, c := r.stored()
+	return c.Encode(s, r.tensors())
 }
 
 // fit reports that a file of this many values has room for the tensors, which are about to be allocated.
@@ -61,25 +55,23 @@ func (s settings) fit(values int) bool {
 	return constants <= values && s.Classes <= values/dim/(1+s.Components) && effects.Fits(s.Attributes, s.Classes, dim, values)
 }
 
-func decode(content []byte) (r *release, _ error) {
-	format := firstFormat
-	for format < config.Format && !container(format).Holds(content) {
-		format++
+func decode(content []byte) (*release, error) {
+	if !container.Holds(content) {
+		return decodeEarlier(content)
 	}
-	s := settings{piloted: format == config.Format}
-	err := container(format).Decode(content, &s, func(values int) []safetensors.Tensor {
-		if !s.piloted {
-			s.quirks = quirksIn(format)
-			s.restoreBlocks()
-		}
+	return read(container, content, func(s *settings) { s.piloted = true })
+}
+
+// read lets complete add to the settings what the format implies.
+func read(c sampler.Container, content []byte, complete func(*settings)) (r *release, _ error) {
+	var s settings
+	err := c.Decode(content, &s, func(values int) []safetensors.Tensor {
+		complete(&s)
 		if !s.valid() || s.earlierBlocks != (earlierBlocks{}) || !s.fit(values) {
 			return nil
 		}
 		r = newRelease(s)
 		return r.tensors()
 	})
-	if err != nil {
-		return nil, err
-	}
-	return r, nil
+	return r, err
 }

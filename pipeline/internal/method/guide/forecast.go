@@ -1,20 +1,12 @@
 package guide
 
 import (
-	"context"
 	"fmt"
 
-	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
-
-// details is what `dploda plan --json` says.
-type details struct {
-	Epsilon float64 `json:"epsilon"` // alone, its reserve included
-	Sigma   float64 `json:"noise_multiplier"`
-}
 
 // pilotGain is how many units one counts for in the verdict, by the curves in docs/results.
 const pilotGain = 2
@@ -22,7 +14,7 @@ const pilotGain = 2
 func (p *guide) Forecast() phase.Forecast {
 	f := p.cost()
 	f.Summary = fmt.Sprintf("guide: ε %.3g by itself at ε %g; %s and a classifier, which steer the images", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
-	f.Details = details{p.Epsilon, p.Mechanisms[0].NoiseMultiplier()}
+	f.Details = map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": p.Mechanisms[0].NoiseMultiplier()}
 	if f.ClassSignal = p.run.ClassSignal(p.Mechanisms[0]); p.settings.piloted {
 		f.ClassSignal *= pilotGain
 	}
@@ -38,13 +30,13 @@ func (p *guide) cost() (f phase.Forecast) {
 			entry += 4 * t.dim
 		}
 		f.CacheBytes, deviceBytes = max(f.CacheBytes, p.run.CacheSize(entry)), deviceBytes+cost.DeviceBytes
-		work := phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.timeStatistics(t.kind)}
+		work := phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.run.Timed(t.kind, p.settings.image())}
 		if p.settings.piloted { // at most
 			work.Images += pilotCohorts * p.settings.Steering.Cohort * (pilotVariations + work.PerSample)
 		}
 		if t.Int8 { // steering has a rate of its own
 			f.Work = append(f.Work, phase.Work{Name: work.Name, Images: work.Images, Step: work.Step})
-			work = phase.Work{Name: work.Name + " in 8 bits", PerSample: work.PerSample, Step: p.timeStatistics(asInSteering{t.kind})}
+			work = phase.Work{Name: work.Name + " in 8 bits", PerSample: work.PerSample, Step: p.run.Timed(asInSteering{t.kind}, p.settings.image())}
 		}
 		thinned := t.ends[deviationStage]
 		if t.Slow {
@@ -92,14 +84,4 @@ type asInSteering struct{ statistics.Network }
 func (n asInSteering) Record(g *statistics.Graph) device.Value {
 	g.Steers = true
 	return n.Network.Record(g)
-}
-
-func (p *guide) timeStatistics(k statistics.Network) func(context.Context, *phase.Worker) (*bench.Step, error) {
-	return func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
-		e, err := statistics.NewExtractor(k, p.settings.image(), p.run.Encoder, w.Device, 1)
-		if err != nil {
-			return nil, err
-		}
-		return e.Step(w.Data), nil
-	}
 }

@@ -1,39 +1,9 @@
 package guide
 
-import (
-	"slices"
-	"sync"
-
-	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/vit"
-)
+import "github.com/dploda/dploda/internal/numeric/linalg"
 
 // minPriorScale bounds how far noised deviations can shrink their prior.
 const minPriorScale = 0.1
-
-// priors caches each kind's prior, which takes seconds on large images, for all tasks and learners of a phase.
-type priors struct {
-	mu     sync.Mutex
-	states map[string][]byte
-}
-
-func (p *priors) apply(t *training, encoder *vit.Model) (err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	linalg.Fill(t.gains, 1)
-	fields := append(fieldsOf(slices.Concat(t.Constant, t.Fitted)), &t.totals.Radius, t.centre, t.deviations)
-	if state, ok := p.states[t.Name]; ok {
-		return fields.SetState(state)
-	}
-	if t.totals.Radius, err = t.kind.Prior(encoder, t.centre, t.deviations); err != nil {
-		return err
-	}
-	if p.states == nil {
-		p.states = map[string][]byte{}
-	}
-	p.states[t.Name] = fields.State()
-	return nil
-}
 
 // setGains evens the statistics' deviations out, and returns the factor by which the vectors of the means are longer than the statistics.
 func (t *training) setGains(deviations []float32, noise float32) (stretch float32) {

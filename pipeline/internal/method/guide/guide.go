@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"sync"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
@@ -16,13 +17,12 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/worker"
 )
 
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited(config.Format, false, 0), Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: earlierVariants}
+var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: earlierVariants}
 
 type guide struct {
 	phase.Info
@@ -30,9 +30,12 @@ type guide struct {
 	settings settings
 	descent  float64 // the classifier's share of the steps
 	trust    float64 // in a piloted guide, the descent has only this part of that share
-	priors   priors
-	// lastOnly gives the last block all steps, so that an audit's few reach it.
-	lastOnly bool
+	// The priors take seconds on large images, so all tasks and learners of a phase share their state.
+	priorOnce sync.Once
+	priors    []byte
+	priorErr  error
+	// blocksOnly gives the textures no steps, so that an audit's few reach the blocks.
+	blocksOnly bool
 }
 
 const (
@@ -98,7 +101,7 @@ func (p *guide) mentionBlocks() {
 
 // subsampled calibrates a mechanism, and sets the depth that its noise allows.
 func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan.Mechanism, error) {
-	if parts := p.divideSteps(steps); len(parts) > 1 && !p.lastOnly && slices.Min(parts) < config.MinGuideSteps {
+	if parts := p.divideSteps(steps); len(parts) > 1 && !p.blocksOnly && slices.Min(parts) < config.MinGuideSteps {
 		return plan.Mechanism{}, fmt.Errorf("a guide of %s needs at least %d steps, not %d", p.settings.statistics(), (len(parts)+1)*config.MinGuideSteps, steps)
 	}
 	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) (dim int) {
@@ -108,8 +111,7 @@ func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan
 		}
 		if p.settings.piloted {
 			p.trust = trust(total / float64(p.settings.Classes))
-		}
-		if p.settings.clusters {
+		} else {
 			p.settings.chooseComponents(total)
 		}
 		for _, m := range newRelease(p.settings).models {
@@ -119,19 +121,8 @@ func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan
 	})
 }
 
-func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	s, err := p.newSchedule(m)
-	if err != nil {
-		return nil, err
-	}
-	return newTask(s, p.run.Encoder, w), nil
-}
-
 func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	s, err := p.newSchedule(m)
-	if err != nil {
-		return nil, err
-	}
 	s.coordinator = c
 	fit := &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.AddFile(file, hash)
@@ -139,29 +130,20 @@ func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, 
 	if p.settings.piloted {
 		fit.PostProcess = func(ctx context.Context) ([]byte, error) { return p.piloted(ctx, s) }
 	}
-	return fit, nil
+	return fit, err
 }
 
 func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 	l, _ := sampler.First[link](o.Generator)
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
-	for _, k := range p.settings.kinds() {
-		if !slices.ContainsFunc(l.models, func(m *model) bool { return m.Name == k.About().Name }) {
-			section.Summary += " The guide leaves " + k.About().Short + " aside, since a classifier of them knew no class better than chance."
-		}
-	}
 	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
 	}
-	if n := l.divided(); n > 0 {
-		section.Summary += fmt.Sprintf(" Two distinct modes were found, and are kept apart, in %d of the %d classes.", n, l.Classes)
+	if !l.piloted {
+		section.Summary += p.earlierNotes(l.release)
 	}
 	if p.run.Baselines() {
-		own, err := l.newPredictor(p.run.Encoder, o.Device, o.Generator.Threads)
-		if err != nil {
-			return err
-		}
-		predicted, err := own.Predict(ctx, o.Test)
+		predicted, err := predictor{l.release, &sampler.Generator{Encoder: p.run.Encoder, Device: o.Device, Threads: o.Generator.Threads}}.Predict(ctx, o.Test)
 		if err != nil {
 			return err
 		}

@@ -18,13 +18,12 @@ type model struct {
 	statistics.Info
 	kind         statistics.Kind
 	classes, dim int
-	components   int // of each class, or 0
+	tensors      []safetensors.Tensor // of its file, which share its memory
+	earlierMeans
 
 	centre, gains []float32
 	means         []float32 // [class][feature]
 	noise         []float32 // [class]: the standard deviation of the noise in its means
-	offsets       []float32 // [class][component][feature]: the components' means, less their class's
-	proportions   []float32 // [class][component]; zero in a class without distinct ones
 	logistic.Classifier
 	counts []float32 // the noised units of each class
 	known  []float32 // 1 for a class that the classifier recognises more often than chance, else 0
@@ -34,39 +33,33 @@ type model struct {
 }
 
 func newModel(k statistics.Kind, classes, components int, schema attributes.Schema) *model {
-	m := &model{Info: k.About(), kind: k, classes: classes, components: components, dim: k.About().Dim()}
-	m.effects, m.effectWidth = effects.New(schema, classes, m.dim), effects.Width(schema, m.dim)
-	for _, t := range m.layout() {
-		size := 1
-		for _, n := range t.dims {
-			size *= n
-		}
-		*t.data = make([]float32, size)
+	dim := k.About().Dim()
+	m := &model{Info: k.About(), kind: k, classes: classes, dim: dim, effects: effects.New(schema, classes, dim), effectWidth: effects.Width(schema, dim)}
+	m.tensors = slices.Concat(m.Constant, m.Fitted, m.effects.Tensors(m.Prefix))
+	if components > 0 {
+		m.addComponents(components)
 	}
+	m.centre = m.allocate("centre", dim)
+	m.gains = m.allocate("gains", dim)
+	m.means = m.allocate("means", classes, dim)
+	m.noise = m.allocate("noise", classes)
+	m.Pooled = m.allocate("pooled", dim)
+	m.Relevance = m.allocate("relevance", dim)
+	m.Weights = m.allocate("weights", classes, logistic.Inputs(dim))
+	m.counts = m.allocate("counts", classes)
+	m.known = m.allocate("known", classes)
 	return m
 }
 
-type tensor struct {
-	name string
-	data *[]float32
-	dims []int
-}
-
-func (m *model) layout() (tensors []tensor) {
-	if m.components > 0 {
-		tensors = append(tensors, tensor{"offsets", &m.offsets, []int{m.classes, m.components, m.dim}}, tensor{"proportions", &m.proportions, []int{m.classes, m.components}})
+// allocate appends a tensor. Checkpoints depend on their order.
+func (m *model) allocate(name string, dims ...int) []float32 {
+	size := 1
+	for _, n := range dims {
+		size *= n
 	}
-	return append(tensors, []tensor{
-		{"centre", &m.centre, []int{m.dim}},
-		{"gains", &m.gains, []int{m.dim}},
-		{"means", &m.means, []int{m.classes, m.dim}},
-		{"noise", &m.noise, []int{m.classes}},
-		{"pooled", &m.Pooled, []int{m.dim}},
-		{"relevance", &m.Relevance, []int{m.dim}},
-		{"weights", &m.Weights, []int{m.classes, logistic.Inputs(m.dim)}},
-		{"counts", &m.counts, []int{m.classes}},
-		{"known", &m.known, []int{m.classes}},
-	}...)
+	data := make([]float32, size)
+	m.tensors = append(m.tensors, safetensors.Tensor{Name: m.name(name), Dims: dims, Data: data})
+	return data
 }
 
 // name is that of one of the model's tensors, in the file and on a device.
@@ -79,20 +72,11 @@ func fieldsOf(tensors []safetensors.Tensor) (fields phase.Fields) {
 	return fields
 }
 
-// tensors share the model's memory.
-func (m *model) tensors() []safetensors.Tensor {
-	tensors := slices.Concat(m.Constant, m.Fitted, m.effects.Tensors(m.Prefix))
-	for _, t := range m.layout() {
-		tensors = append(tensors, safetensors.Tensor{Name: m.name(t.name), Dims: t.dims, Data: *t.data})
-	}
-	return tensors
-}
-
-// standardise writes the features of an image's statistics.
+// standardise writes the features of an image's statistics, which may be only the last ones.
 func (m *model) standardise(features, values []float32) []float32 {
-	copy(features, values)
-	linalg.AddScaled(features, -1, m.centre)
-	linalg.Multiply(features, features, m.gains)
+	first := m.dim - copy(features, values)
+	linalg.AddScaled(features, -1, m.centre[first:])
+	linalg.Multiply(features, features, m.gains[first:])
 	return features
 }
 

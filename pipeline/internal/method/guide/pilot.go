@@ -11,7 +11,6 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/numeric/linalg"
-	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
@@ -25,10 +24,8 @@ const (
 	pilotCohorts, pilotVariations = 8, 3 // of each image
 	pilotAxes                     = 256
 	pilotSteps                    = 12 // of a pass, at most
+	pilotThreads                  = 4  // at most, since each holds an encoder's activations, and a coordinator may have little memory
 )
-
-// pilotThreads are few, since each holds an encoder's activations, and a coordinator may have little memory.
-func pilotThreads() int { return min(runtime.GOMAXPROCS(0), 4) }
 
 // A starter is the learner of a mixture.
 type starter interface {
@@ -39,10 +36,7 @@ type starter interface {
 // every coordinator finds the same bytes.
 func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error) {
 	s, err := p.newSchedule(finished.mechanism) // the learner's state stays as the checkpoints have it
-	if err != nil {
-		return nil, err
-	}
-	if err := s.SetState(finished.State()); err != nil {
+	if err = errors.Join(err, s.SetState(finished.State())); err != nil {
 		return nil, err
 	}
 	draw := func(_, _ int, random *draws.Stream) []float32 { return statistics.DeadLeaves(s.thumbnail(), random) }
@@ -51,8 +45,8 @@ func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error)
 			return nil, err
 		}
 	}
-	r := s.release()
-	images, err := r.pilot(ctx, draw, p.run.Encoder)
+	r, g := s.release(), &sampler.Generator{Device: cpu.New(), Encoder: p.run.Encoder, Threads: min(runtime.GOMAXPROCS(0), pilotThreads)}
+	images, err := r.pilot(ctx, g, draw)
 	if err != nil {
 		return nil, err
 	}
@@ -60,7 +54,7 @@ func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error)
 		if !slices.Contains(r.models, t.model) || t.stage() < meanStage {
 			continue
 		}
-		samples, err := t.pilotFeatures(ctx, images, r.image(), p.run.Encoder)
+		samples, err := t.pilotFeatures(ctx, g, images, r.image())
 		if err != nil {
 			return nil, err
 		}
@@ -88,21 +82,21 @@ func (r *release) pilotPasses() []pass {
 }
 
 // pilot steers the starts of all classes toward the pooled means. Toward the classes' own, it would take on their noise.
-func (r *release) pilot(ctx context.Context, draw func(class, ordinal int, random *draws.Stream) []float32, encoder *vit.Model) (images [][]float32, _ error) {
+func (r *release) pilot(ctx context.Context, g *sampler.Generator, draw func(class, ordinal int, random *draws.Stream) []float32) (images [][]float32, _ error) {
 	pooled := &release{settings: r.settings}
 	for _, m := range r.models {
 		own := *m
 		own.means, own.known, own.effects = slices.Repeat(m.Pooled, m.classes), make([]float32, m.classes), effects.New(nil, m.classes, m.dim)
 		pooled.models = append(pooled.models, &own)
 	}
-	s, err := pooled.compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder}, pooled.pilotPasses())
+	s, err := pooled.compile(g, pooled.pilotPasses())
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
 	cohorts := make([]sampler.Cohort, pilotCohorts)
 	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(pilotThreads())
+	group.SetLimit(g.Threads)
 	for i := range cohorts {
 		group.Go(func() error {
 			c := &cohorts[i]
@@ -122,19 +116,14 @@ func (r *release) pilot(ctx context.Context, draw func(class, ordinal int, rando
 }
 
 // pilotFeatures are those of variations of the images, emphasised and centred.
-func (t *training) pilotFeatures(ctx context.Context, images [][]float32, shape device.Shape, encoder *vit.Model) ([][]float32, error) {
-	e, err := statistics.NewExtractor(t.kind, shape, encoder, cpu.New(), pilotThreads())
-	if err != nil {
-		return nil, err
-	}
-	defer device.Close(e.Executable)
+func (t *training) pilotFeatures(ctx context.Context, g *sampler.Generator, images [][]float32, shape device.Shape) ([][]float32, error) {
 	variation, mean := statistics.NewVariation(shape), make([]float32, t.dim)
-	samples, err := e.Extract(ctx, pilotVariations*len(images), func(i int) statistics.Example {
+	samples, err := t.features(ctx, g, shape, pilotVariations*len(images), func(i int) statistics.Example {
 		random := pilotStream(i, draws.Augment)
 		return statistics.Example{Image: variation.Of(images[i%len(images)], random), Random: random}
 	})
 	for _, x := range samples {
-		linalg.Clamp(t.standardise(x, x), maxFeature)
+		linalg.Clamp(x, maxFeature)
 		linalg.Multiply(x, x, t.emphasis)
 		linalg.AddScaled(mean, 1/float32(len(samples)), x)
 	}

@@ -62,7 +62,7 @@ func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.S
 	r := newRelease(s)
 	for _, m := range r.models {
 		fit := &training{model: m, deviations: make([]float32, m.dim), emphasis: make([]float32, m.dim)}
-		if err := new(priors).apply(fit, encoder); err != nil {
+		if _, err := m.kind.Prior(encoder, m.centre, fit.deviations); err != nil {
 			t.Fatal(err)
 		}
 		fit.setGains(slices.Clone(fit.deviations), 0)

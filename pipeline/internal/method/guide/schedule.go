@@ -2,6 +2,7 @@ package guide
 
 import (
 	"encoding/binary"
+	"errors"
 	"math"
 	"slices"
 
@@ -24,12 +25,10 @@ type schedule struct {
 func (p *guide) divideSteps(steps int) []int {
 	kinds, total := p.settings.kinds(), 0
 	parts := make([]int, len(kinds))
-	if p.lastOnly {
-		parts[len(parts)-1] = steps
-		return parts
-	}
-	for _, k := range kinds {
-		total += k.About().Share
+	for i, k := range kinds {
+		if i > 0 || !p.blocksOnly {
+			total += k.About().Share
+		}
 	}
 	parts[0] = steps
 	for i := 1; i < len(kinds); i++ {
@@ -50,15 +49,22 @@ func (p *guide) plan(m plan.Mechanism) (trainings []*training) {
 	return trainings
 }
 
+// newSchedule fails only if a prior does, and returns the schedule all the same.
 func (p *guide) newSchedule(m plan.Mechanism) (*schedule, error) {
-	s := &schedule{settings: p.settings, mechanism: m, trainings: p.plan(m)}
+	s, priors := &schedule{settings: p.settings, mechanism: m, trainings: p.plan(m)}, phase.Fields{}
 	for _, t := range s.trainings {
-		if err := p.priors.apply(t, p.run.Encoder); err != nil {
-			return nil, err
-		}
-		s.Fields = append(s.Fields, t.fields()...)
+		linalg.Fill(t.gains, 1)
+		s.Fields = append(s.Fields, t.state...)
+		priors = slices.Concat(priors, fieldsOf(t.Constant), fieldsOf(t.Fitted), phase.Fields{&t.totals.Radius, t.centre, t.deviations})
 	}
-	return s, nil
+	p.priorOnce.Do(func() {
+		for _, t := range s.trainings {
+			radius, err := t.kind.Prior(p.run.Encoder, t.centre, t.deviations)
+			t.totals.Radius, p.priorErr = radius, errors.Join(p.priorErr, err)
+		}
+		p.priors = priors.State()
+	})
+	return s, errors.Join(p.priorErr, priors.SetState(p.priors))
 }
 
 // current is the index of the training under way, or of the last.
@@ -119,9 +125,6 @@ func (s *schedule) release() *release {
 	first := s.trainings[0]
 	r, skill := &release{s.settings, []*model{first.model}}, float32(-math.MaxFloat32)
 	r.Blocks, r.Steering = nil, textures.SteeringFor(linalg.Dot(first.shares, first.noise))
-	if r.coarse {
-		r.Steering = r.Steering.Coarsened()
-	}
 	for i, t := range s.trainings[1:] {
 		if t.informative() {
 			r.Blocks, r.models, skill = append(r.Blocks, s.Blocks[i]), append(r.models, t.model), max(skill, t.skill())

@@ -51,25 +51,25 @@ func (s selection) scale(m *model) float64 {
 }
 
 // selected are those of a unit's images that the next step reads.
-func (s *source) selected(images []uint32) []uint32 {
-	most, round := maxUncached, int(s.step)
-	if s.Slow {
+func (t *guideTask) selected(images []uint32) []uint32 {
+	most, round := maxUncached, int(t.step)
+	if t.Slow {
 		most, round = maxSlow, 0
-	} else if s.stage() >= meanStage {
+	} else if t.stage() >= meanStage {
 		return images
 	}
-	if !s.reads(images, round) {
+	if !t.reads(images, round) {
 		return nil
 	}
 	return phase.Subsample(images, most, round)
 }
 
 // reads takes other units in each round.
-func (s *source) reads(images []uint32, round int) bool {
-	if s.legacyEvery > 0 {
-		return s.legacyReads(images, round)
+func (t *guideTask) reads(images []uint32, round int) bool {
+	if t.legacyEvery > 0 {
+		return t.legacyReads(images, round)
 	}
-	return math.Mod(s.coins.Of(images)+float64(float64(round)*s.fraction), 1) < s.fraction
+	return math.Mod(t.coins.Of(images)+float64(float64(round)*t.fraction), 1) < t.fraction
 }
 
 // validates reads the coin's last bits, which say nothing of whether the unit is read.

@@ -36,7 +36,7 @@ func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
 	}
 
 	w := &phase.Worker{Data: data, Units: dataset.Grouped(unitOf)}
-	s, read := &source{training: &training{selection: selection{fraction: 0.5}}, coins: w.Coins(name)}, 0
+	s, read := &guideTask{training: &training{selection: selection{fraction: 0.5}}, coins: w.Coins(name)}, 0
 	for u := range units {
 		first := s.reads(w.Units.Images(u), 0)
 		if first == s.reads(w.Units.Images(u), 1) {

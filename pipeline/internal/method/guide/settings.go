@@ -48,9 +48,8 @@ type blockType struct {
 }
 
 var blockTypes = []blockType{
-	pooledBlock,
 	{"tokens", func() statistics.Settings { return new(tokens.Block) }, func(r *phase.Run, s settings) statistics.Settings {
-		if r.Encoder == nil || s.pooled {
+		if r.Encoder == nil {
 			return nil
 		}
 		return tokens.ForRun(r.Encoder, s.image(), r.Spec.Guide)
@@ -64,12 +63,13 @@ func settingsOf(r *phase.Run) settings {
 }
 
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), piloted: isToday(r)}
-	if !s.piloted {
-		s.quirks = quirksOf(r)
-	}
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), piloted: r.Spec.Guide.Current()}
 	if len(r.Attributes) > 0 {
 		s.Attributes, s.Effects = r.Attributes, defaultEffects
+	}
+	if !s.piloted {
+		s.chooseEarlier(r)
+		return s
 	}
 	for _, t := range blockTypes {
 		if own := t.of(r, s); own != nil {
@@ -123,7 +123,7 @@ func (r *release) texture() *model { return r.models[0] }
 
 func (r *release) tensors() (tensors []safetensors.Tensor) {
 	for _, m := range r.models {
-		tensors = append(tensors, m.tensors()...)
+		tensors = append(tensors, m.tensors...)
 	}
 	return tensors
 }

@@ -78,11 +78,7 @@ func compiled(t *testing.T, r *release, encoder *vit.Model) sampler.Steering {
 // right is the number of images that the guide classifies rightly.
 func right(t *testing.T, r *release, encoder *vit.Model, data dataset.Dataset) (n int) {
 	t.Helper()
-	p, err := r.newPredictor(encoder, cpu.New(), 2)
-	if err != nil {
-		t.Fatal(err)
-	}
-	predicted, err := p.Predict(t.Context(), data)
+	predicted, err := predictor{r, &sampler.Generator{Encoder: encoder, Device: cpu.New(), Threads: 2}}.Predict(t.Context(), data)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +169,7 @@ func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
 	for format, spec := range map[int]config.RunSpec{3: guideAt(400, 7), 4: format4At(400, 7)} {
 		file := phasetest.Fit(t, Method, spec, data, nil)
 		for key, of := range map[string]int{"coarse": 3, "window": 4, "components": 4} {
-			if bytes.Contains(file, []byte(key)) != (of == format) || container(4).Holds(file) != (format == 4) {
+			if bytes.Contains(file, []byte(key)) != (of == format) || containerOf(4).Holds(file) != (format == 4) {
 				t.Errorf("format %d is wrong about the key %s", format, key)
 			}
 		}
@@ -191,7 +187,7 @@ func FuzzDecode(f *testing.F) {
 	m := newRelease(s)
 	linalg.Fill(m.texture().gains, 1)
 	open := func(text []byte) (*release, error) {
-		file, _ := container(4).Encode(json.RawMessage(text), m.tensors())
+		file, _ := containerOf(4).Encode(json.RawMessage(text), m.tensors())
 		return decode(file)
 	}
 	for _, s.Classes = range []int{2, 0, 3, 1 << 40} {

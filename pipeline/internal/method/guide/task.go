@@ -1,18 +1,16 @@
 package guide
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"sync"
 
-	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/logistic"
-	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/task"
 )
 
@@ -22,28 +20,26 @@ const quantum = 1.0 / 6
 // maxFeature is the largest that a byte holds.
 const maxFeature = 127 * quantum
 
-// guideTask follows the schedule from one training to the next.
+// guideTask follows the schedule from one training to the next, and has the statistics of a worker's images for it.
 type guideTask struct {
-	worker   *phase.Worker
-	encoder  *vit.Model
-	schedule *schedule
-	coins    phase.Coins
-	source   *source // of the training under way
-}
-
-// A source has the statistics of a worker's images for one training.
-type source struct {
-	*training
+	*training // under way
 	phase.Prefetcher
-	row     func(image int) attributes.Row
-	coins   phase.Coins
-	codes   *phase.Cache[uint8]   // the quantised features
-	encoded *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains; else nil
-	readers sync.Pool
+	schedule *schedule
+	worker   *phase.Worker
+	coins    phase.Coins
+	codes    *phase.Cache[uint8]   // the quantised features
+	encoded  *phase.Cache[float32] // slow statistics, which outlast the changes of centre and gains
+	readers  *sync.Pool
 }
 
-func newTask(s *schedule, encoder *vit.Model, w *phase.Worker) *guideTask {
-	return &guideTask{worker: w, encoder: encoder, schedule: s, coins: w.Coins(name)}
+func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+	s, err := p.newSchedule(m)
+	t := &guideTask{schedule: s, worker: w, coins: w.Coins(name)}
+	t.Prefetcher = phase.Prefetcher{Data: w.Data, Example: w.Example, Missing: t.missing, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit}}
+	t.Blocks.SetState, t.Compile = t.setKey, func() (*statistics.Extractor, error) {
+		return statistics.NewExtractor(t.kind, s.image(), p.run.Encoder, w.Device, w.Threads)
+	}
+	return t, err
 }
 
 // SetParameters implements worker.Task.
@@ -52,75 +48,46 @@ func (t *guideTask) SetParameters(state []byte) error {
 	if err != nil {
 		return err
 	}
-	if t.source == nil || t.source.training != current {
+	if n, dim := t.Data.Len(), current.dim; t.training != current {
 		t.Drop()
-		if t.source, err = t.newSource(current); err != nil {
-			return err
-		}
+		t.training, t.codes, t.encoded = current, phase.NewCache[uint8](n, dim), phase.NewCache[float32](n, 4*dim)
+		t.Caches = []worker.Dropper{t.codes, t.encoded}
+		t.readers = &sync.Pool{New: func() any { return &reader{t, make([]float32, dim), make([]float32, logistic.Inputs(dim))} }}
 	}
-	key := [][]float32{current.centre, current.gains}
-	for _, tensor := range current.Fitted {
-		key, err = append(key, tensor.Data), errors.Join(err, t.source.SetParam(tensor.Name, tensor.Data))
+	return t.Prefetcher.SetParameters(state)
+}
+
+// setKey gives the device and the cache what the features depend on.
+func (t *guideTask) setKey([]byte) (err error) {
+	key := [][]float32{t.centre, t.gains}
+	for _, tensor := range t.Fitted {
+		key, err = append(key, tensor.Data), errors.Join(err, t.SetParam(tensor.Name, tensor.Data))
 	}
-	t.source.codes.SetKey(key...)
+	t.codes.SetKey(key...)
 	return err
 }
 
-func (t *guideTask) newSource(of *training) (*source, error) {
-	w := t.worker
-	e, err := statistics.NewExtractor(of.kind, t.schedule.image(), t.encoder, w.Device, w.Threads)
-	if err != nil {
-		return nil, err
-	}
-	s := &source{training: of, row: w.Row, coins: t.coins, codes: phase.NewCache[uint8](w.Data.Len(), of.dim)}
-	s.Prefetcher = phase.Prefetcher{Extractor: e, Data: w.Data, Example: w.Example, Missing: s.missing, Blocks: task.Blocks{Mechanism: t.schedule.mechanism, Units: w.Units, Threads: w.Threads, Unit: s.unit}}
-	if of.Slow {
-		s.encoded = phase.NewCache[float32](w.Data.Len(), 4*of.dim)
-	}
-	s.readers.New = func() any { return &reader{s, make([]float32, of.dim), make([]float32, logistic.Inputs(of.dim))} }
-	return s, nil
-}
-
-// Drop implements worker.Dropper.
-func (t *guideTask) Drop() {
-	if s := t.source; s != nil {
-		device.Close(s.Executable)
-		s.codes.Drop()
-		if s.encoded != nil {
-			s.encoded.Drop()
-		}
-	}
-	t.source = nil
-}
-
-// Accumulate implements worker.Task.
-func (t *guideTask) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
-	return t.source.Accumulate(ctx, step, key, ids, sum)
-}
-
-func (s *source) missing(images []uint32) []uint32 {
-	return slices.DeleteFunc(slices.Clone(s.selected(images)), func(i uint32) bool {
-		return s.stage() >= meanStage && s.codes.Has(int(i)) || s.encoded != nil && s.encoded.Has(int(i))
+func (t *guideTask) missing(images []uint32) []uint32 {
+	return slices.DeleteFunc(slices.Clone(t.selected(images)), func(i uint32) bool {
+		return t.stage() >= meanStage && t.codes.Has(int(i)) || t.encoded.Has(int(i))
 	})
 }
 
-func (s *source) unit(dst []float32, images []uint32, touch func(from, to int)) {
-	r := s.readers.Get().(*reader)
-	defer s.readers.Put(r)
-	s.contribute(dst, s.selected(images), touch, r)
+func (t *guideTask) unit(dst []float32, images []uint32, touch func(from, to int)) {
+	r := t.readers.Get().(*reader)
+	defer t.readers.Put(r)
+	t.contribute(dst, t.selected(images), touch, r)
 }
 
-// A reader gives one thread the features of a source's images. Each call overwrites the last one's result.
+// A reader gives one thread the features of a task's images. Each call overwrites the last one's result.
 type reader struct {
-	*source
+	*guideTask
 	features, input []float32
 }
 
-func (r *reader) label(i int) int { return r.Data.Label(i) }
-
 func (r *reader) exact(i int) []float32 {
 	values := r.Prefetched(i)
-	if r.encoded != nil {
+	if r.Slow {
 		values = r.encoded.Get(i, func() []float32 { return append([]float32(nil), values...) })
 	}
 	return r.standardise(r.features, values)

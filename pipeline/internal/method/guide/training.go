@@ -30,6 +30,7 @@ type training struct {
 	margin    float32
 	selection
 
+	state      phase.Fields // what a checkpoint has
 	step       int32
 	deviations []float32 // their prior
 	emphasis   []float32 // the features' weights in the sums of the means
@@ -56,29 +57,20 @@ func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *trainin
 		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
+	t.state = append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
 	centred := p.centreSteps(m, part)
 	descent := max(centred+2, part.Steps-int(p.trust*p.descent*float64(part.Steps-centred)))
 	t.ends = [...]int{centred, centred + 1, descent, descent}
 	if !m.effects.Empty() { // they take half of the means' steps, and a third of the classifier's
 		t.ends[meanStage], t.ends[effectStage] = (centred+2+descent)/2, descent+(part.Steps-descent)/3
 		t.products.Rows = floats(clipped.Dim(1, m.effectWidth))
+		t.state = append(t.state, t.products.Fields()...)
 	}
 	if m.components > 0 {
-		t.clustering = t.newClustering()
+		t.addClustering()
 	}
+	t.state = append(t.state, fieldsOf(t.tensors)...)
 	return t
-}
-
-// fields are its state.
-func (t *training) fields() phase.Fields {
-	fields := append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
-	if t.clustering != nil {
-		fields = append(fields, t.clustering.Fields()...)
-	}
-	if !t.effects.Empty() {
-		fields = append(fields, t.products.Fields()...)
-	}
-	return append(fields, fieldsOf(t.tensors())...)
 }
 
 // centreSteps are more where the noise is large. Each divides the centre's squared error by one plus its
@@ -148,7 +140,7 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 		t.contributeByComponent(dst, images, touch, r)
 	case stage == meanStage:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-			linalg.AddMultiplied(row(r.label(i)), t.emphasis, r.cached(i))
+			linalg.AddMultiplied(row(r.Data.Label(i)), t.emphasis, r.cached(i))
 		})
 	default:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
@@ -183,7 +175,9 @@ func (t *training) update(sum []float32) {
 			t.products.Radius = e.Radius
 		}
 	case effectStage:
-		t.updateEffects(sum)
+		if t.productMeans().Add(sum); int(t.step)+1 == t.ends[effectStage] {
+			t.setEffects(t.Structure())
+		}
 	case descentStage:
 		t.descend(sum[:len(t.Weights)])
 		t.tally(sum[len(t.Weights):][:t.classes])

@@ -123,7 +123,8 @@ func (e *estimator) estimateMeans() {
 	}
 }
 
-func (e *estimator) moments() attributes.Moments {
+// Moments implements phase.AttributeLearner.
+func (e *estimator) Moments() attributes.Moments {
 	m := attributes.Moments{Means: slices.Clone(e.means), Covariance: linalg.Unpack(e.products, e.width), Noise: 1}
 	if e.productSteps() == 0 {
 		return m
@@ -172,7 +173,7 @@ func (e *estimator) knownTogether() []float32 {
 // relations are the covariances between different attributes, as if all cells were known.
 // Each pair's are shrunk by the share of them that noise explains.
 func (e *estimator) relations() []float32 {
-	m, together := e.moments(), e.knownTogether()
+	m, together := e.Moments(), e.knownTogether()
 	for j, a := range e.Schema {
 		for l, b := range e.Schema {
 			var energy, factor float32

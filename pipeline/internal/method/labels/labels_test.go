@@ -37,6 +37,11 @@ func (r rows) values(column int) (names []string) {
 	return names
 }
 
+type learner struct {
+	*phase.Fit
+	estimator *estimator
+}
+
 // release takes so many steps of the phase in a run of this ε, with seeded noise.
 func (r rows) release(t testing.TB, epsilon float64, steps, seed int) learner {
 	run := &phase.Run{Spec: &config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon, Delta: 1e-5}, Data: config.Data{NominalSize: len(r), Table: config.Table{Label: "label"}}}, Classes: r.values(0)}
@@ -65,7 +70,7 @@ func (r rows) release(t testing.TB, epsilon float64, steps, seed int) learner {
 		}
 		must(t, l.Apply(step, sum[:m.Dim]))
 	}
-	return l.(learner)
+	return learner{l.(*phase.Fit), l.(*phase.Fit).Estimator.(*estimator)}
 }
 
 func (l learner) generator(t testing.TB) *sampler.Generator {
@@ -185,7 +190,7 @@ func TestMomentsAreThoseOfTheCentredRows(t *testing.T) {
 	l := real.release(t, 10, steps, 1)
 	restored := real.release(t, 10, 0, 1)
 	must(t, restored.UnmarshalState(l.State()))
-	m, e := phase.AttributeLearner(restored).Moments(), l.estimator
+	m, e := restored.estimator.Moments(), l.estimator
 	for _, row := range real {
 		x := e.Schema.Centred(row[1:], e.row(m.Means, int(row[0])))
 		for i := range m.Covariance {
@@ -201,8 +206,8 @@ func TestEveryStepLeavesAModel(t *testing.T) {
 	for _, epsilon := range []float64{0.5, 500} {
 		for _, n := range []int{0, 1, radiusStep + 1, steps} {
 			l := rows{{2, 1, 0, 3}, {0, attributes.Unknown, 0, 0}}.release(t, epsilon, n, 1)
-			if got := drawn(l.generator(t), 3); len(got.values(0)) != 3 || l.Finish() != (n == steps) || math.IsNaN(total(l.Moments().Covariance)) {
-				t.Errorf("ε %v, %d steps: rows %v, moments %v", epsilon, n, got, l.Moments())
+			if got := drawn(l.generator(t), 3); len(got.values(0)) != 3 || l.Finish() != (n == steps) || math.IsNaN(total(l.estimator.Moments().Covariance)) {
+				t.Errorf("ε %v, %d steps: rows %v, moments %v", epsilon, n, got, l.estimator.Moments())
 			}
 		}
 	}

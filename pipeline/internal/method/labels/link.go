@@ -47,9 +47,8 @@ func describe(content []byte) (string, error) {
 	return fmt.Sprintf("the noised frequencies and pairwise relations of the labels %s", strings.Join(l.Table().Columns(), ", ")), nil
 }
 
-func (l link) Schema() attributes.Schema { return l.model.Schema }
-func (l link) Table() attributes.Table   { return l.model.Table }
-func (l link) ClassCounts() []float32    { return l.model.sizes }
+func (l link) Table() attributes.Table { return l.model.Table }
+func (l link) ClassCounts() []float32  { return l.model.sizes }
 
 func (l link) Row(g *sampler.Generator, index int) attributes.Row {
 	return l.model.draw(g.Class(index), g.Where, draws.New(g.Key).Stream(uint64(index), 0, draws.Condition))

@@ -66,18 +66,10 @@ func (p *labelsPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, erro
 	}, nil
 }
 
-// learner implements phase.AttributeLearner.
-type learner struct {
-	*phase.Fit
-	estimator *estimator
-}
-
-func (l learner) Moments() attributes.Moments { return l.estimator.moments() }
-
 func (p *labelsPhase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	e := newEstimator(p.layout, m)
 	describe := func(recipe *results.Recipe, hash string) { recipe.AddFile(file, hash) }
-	return learner{&phase.Fit{Estimator: e, Broadcast: e.query.fields, Mechanism: m, File: file, Describe: describe}, e}, nil
+	return &phase.Fit{Estimator: e, Broadcast: e.query.fields, Mechanism: m, File: file, Describe: describe}, nil
 }
 
 // countNoise is the standard deviation of a value's count in a class, among all units.

@@ -36,7 +36,7 @@ type block struct {
 	// network, unless nil, computes a vector of each image on the device. At most one block of a code has it.
 	// Unless fitted, it serves only to be timed.
 	network func(r *phase.Run, fitted bool) (statistics.Network, error)
-	// read is a method named Reader, by which the conformance suite knows that it sees private images.
+	// read calls a function whose name ends in Reader, by which the conformance suite knows that it sees private images.
 	read func(*phase.Run, *phase.Worker) reader
 }
 

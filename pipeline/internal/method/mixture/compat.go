@@ -14,74 +14,65 @@ import (
 	"github.com/dploda/dploda/pipeline/results"
 )
 
-// withFormat5 lets a method run and audit that format too. The registry has the earlier ones.
-func withFormat5(m, labels phase.Method) phase.Method {
-	m.New = func(r *phase.Run) (phase.Phase, error) {
-		if c := r.Spec.Mixture; c != nil && c.Format == config.TokenFormat {
-			return joint.Method.New(r)
-		}
-		return newPhase(r)
+// This file has what only formats 3 to 5 need.
+
+// earlierPhase is that of format 5, or nil. The registry has the others.
+func earlierPhase(r *phase.Run) (phase.Phase, error) {
+	if c := r.Spec.Mixture; c != nil && c.Format == config.TokenFormat {
+		return joint.Method.New(r)
 	}
+	return nil, nil
+}
+
+// withEarlierAudits adds those of format 5.
+func withEarlierAudits(m, labels phase.Method) phase.Method {
 	m.Variants = append(m.Variants, joint.Method)
 	return effects.Audited(m, labels, joint.Method.Attack.Name, joint.AuditedOnPixels)
 }
 
-// format reads the file of every release.
-var format = sampler.Format{
-	File: file,
-	Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
-		d, err := read(content)
-		if err != nil {
-			return nil, err
-		}
-		if d == nil {
-			return format3.Format.Open(g, recipe, content)
-		}
-		return d.open(g, recipe)
-	},
-	Describe: func(content []byte) (string, error) {
-		d, err := read(content)
-		if err != nil {
-			return "", err
-		}
-		if d == nil {
-			return format3.Format.Describe(content)
-		}
-		return d.String(), nil
-	},
+func openEarlier(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+	l, description, err := readEarlier(content)
+	if err != nil {
+		return nil, err
+	}
+	if description == "" {
+		return format3.Format.Open(g, recipe, content)
+	}
+	return l.attach(g, recipe)
 }
 
-// read returns nil for any other file, which may be of format 3.
-func read(content []byte) (*distribution, error) {
+func describeEarlier(content []byte) (string, error) {
+	if _, description, err := readEarlier(content); err != nil || description != "" {
+		return description, err
+	}
+	return format3.Format.Describe(content)
+}
+
+// readEarlier has no description of any other file than one of format 4 or 5.
+func readEarlier(content []byte) (l link, description string, _ error) {
 	switch {
-	case container.Holds(content):
-		m, err := decode(content)
-		if err != nil {
-			return nil, err
-		}
-		return m.distribution(), nil
 	case joint.Container.Holds(content):
 		m, err := joint.Decode(content)
 		if err != nil {
-			return nil, err
+			return l, "", err
 		}
-		d := &distribution{Stringer: m, attributes: m.Attributes, start: m.Start}
-		if d.classes, d.shape = m.Dims(); m.HasTargets() {
-			d.targets = func(class, ordinal int, row attributes.Row, random *draws.Stream) sample {
+		l = link{spec: spec{Shape: m.Shape, Classes: m.Classes, Attributes: m.Attributes}, start: m.Start}
+		if m.HasTargets() {
+			l.targets = func(class, ordinal int, row attributes.Row, random *draws.Stream) sample {
 				return sample{tokenmap.Name: m.Target(class, ordinal, row, random)}
 			}
 		}
-		return d, nil
+		return l, m.String(), nil
 	case format4.Container.Holds(content):
 		m, err := format4.Decode(content)
 		if err != nil {
-			return nil, err
+			return l, "", err
 		}
-		d := &distribution{Stringer: m, start: func(class, _ int, _ attributes.Row, random *draws.Stream) ([]float32, float32) {
+		classes, i := m.Dims()
+		l = link{spec: spec{Shape: [3]int{i.C, i.H, i.W}, Classes: classes}, start: func(class, _ int, _ attributes.Row, random *draws.Stream) ([]float32, float32) {
 			return m.Start(class, random)
 		}}
-		d.classes, d.shape = m.Dims()
-		return d, nil
+		return l, m.String(), nil
 	}
-	return nil, nil
+	return l, "", nil
 }

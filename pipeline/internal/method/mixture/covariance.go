@@ -44,8 +44,11 @@ func (f *fit) Finish() (usable bool) {
 	return f.stage() > covarianceStage || f.stage() == covarianceStage && f.totals.Steps > 0
 }
 
-// Encode implements phase.Estimator. Each group's covariance is shrunk toward the shared one.
-func (f *fit) Encode() ([]byte, error) {
+// Encode implements phase.Estimator.
+func (f *fit) Encode() ([]byte, error) { return f.result().encode() }
+
+// result shares the fit's means. Each group's covariance is shrunk toward the shared one.
+func (f *fit) result() *model {
 	const inflation = 1.15 // makes up for the variance that clipping and shrinkage lose
 	m, e, variances, axes := *f.model, f.estimator(), f.variances, f.axes
 	if f.stage() == covarianceStage {
@@ -69,5 +72,5 @@ func (f *fit) Encode() ([]byte, error) {
 		}
 		m.locals = append(m.locals, local...)
 	}
-	return m.encode()
+	return &m
 }

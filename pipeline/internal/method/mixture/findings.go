@@ -18,13 +18,6 @@ func (s spec) finding() finding.Shape {
 	return f
 }
 
-func (s spec) newSearch() finding.Search {
-	if !s.Findings {
-		return finding.Search{}
-	}
-	return finding.NewSearch(s.finding(), s.Classes)
-}
-
 func (m *model) findingTerms(x sample) []float32 {
 	return append(m.dct.Forward(x[thumbnailName]), x[tokenmap.Name]...)
 }

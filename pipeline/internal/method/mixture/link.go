@@ -3,15 +3,11 @@ package mixture
 import (
 	_ "embed"
 	"fmt"
-	"slices"
 
 	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -21,48 +17,53 @@ import (
 //go:embed mixture4.py
 var module []byte
 
-// A distribution is what a file decodes to.
-type distribution struct {
-	fmt.Stringer
-	classes    int
-	shape      device.Shape
-	attributes attributes.Schema
+var format = sampler.Format{File: file, Open: open, Describe: describe}
+
+// link starts images from the samples of a mixture.
+type link struct {
+	spec
 	// start draws an image from -1 to 1, and the standard deviation of its pixels. ordinal counts those of its class.
 	start func(class, ordinal int, row attributes.Row, random *draws.Stream) (image []float32, contrast float32)
 	// targets, unless nil, draws the blocks that go with that image, given an equal stream.
 	targets func(class, ordinal int, row attributes.Row, random *draws.Stream) sample
+	noise   float64 // added to a sample, in multiples of its contrast
 }
 
-func (m *model) distribution() *distribution {
-	start := func(class, ordinal int, row attributes.Row, random *draws.Stream) ([]float32, float32) {
-		image := m.draw(class, ordinal, row, random)[thumbnailName]
-		centred := slices.Clone(image)
-		for plane := range slices.Chunk(centred, m.Shape[1]*m.Shape[2]) {
-			pose.Centred(plane)
-		}
-		return image, linalg.Norm(centred) / linalg.Sqrt(float32(len(image)))
+func open(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+	if !container.Holds(content) {
+		return openEarlier(g, recipe, content)
 	}
-	d := &distribution{m.spec, m.Classes, m.shape(), m.Attributes, start, nil}
+	m, err := decode(content)
+	if err != nil {
+		return nil, err
+	}
+	l := link{spec: m.spec, start: m.start}
 	if len(m.blocks) > 1 {
-		d.targets = m.draw
+		l.targets = m.draw
 	}
-	return d
+	return l.attach(g, recipe)
 }
 
-// link starts images from the samples of a mixture.
-type link struct {
-	*distribution
-	noise float64 // added to a sample, in multiples of its contrast
+func describe(content []byte) (string, error) {
+	if !container.Holds(content) {
+		return describeEarlier(content)
+	}
+	m, err := decode(content)
+	if err != nil {
+		return "", err
+	}
+	return m.String(), nil
 }
 
-func (d *distribution) open(g *sampler.Generator, recipe *results.Recipe) (sampler.Link, error) {
+func (l link) attach(g *sampler.Generator, recipe *results.Recipe) (sampler.Link, error) {
 	if recipe.Mixture == nil {
 		return nil, nil
 	}
-	if d.classes != len(g.Classes) || d.shape != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
-		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", d.classes, d.shape)
+	if l.Classes != len(g.Classes) || l.shape() != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
+		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", l.Classes, l.shape())
 	}
-	return link{d, recipe.Mixture.Noise}, effects.Check(d.attributes, g)
+	l.noise = recipe.Mixture.Noise
+	return l, effects.Check(l.Attributes, g)
 }
 
 func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) {
@@ -85,7 +86,7 @@ func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Dr
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {
-	settings := map[string]any{"noise": l.noise, "refine_noise": g.Settings.RefineNoise, "end": g.Times.To, "shape": []int{l.shape.C, l.shape.H, l.shape.W}}
+	settings := map[string]any{"noise": l.noise, "refine_noise": g.Settings.RefineNoise, "end": g.Times.To, "shape": l.Shape[:]}
 	return sampler.Export{File: file, Module: module, RunSteps: true, Settings: settings}
 }
 
@@ -95,7 +96,7 @@ func (l link) Trace(_ *sampler.Compiled, requests []diffusion.Request) []safeten
 		values, from = append(values, r.Start...), append(from, float32(r.From))
 	}
 	return []safetensors.Tensor{
-		{Name: "start", Dims: []int{len(requests), l.shape.C, l.shape.H, l.shape.W}, Data: values},
+		{Name: "start", Dims: append([]int{len(requests)}, l.Shape[:]...), Data: values},
 		{Name: "start_timestep", Dims: []int{len(requests)}, Data: from},
 	}
 }

@@ -173,10 +173,9 @@ func TestANewKindOfBlockIsFittedStoredResumedAndDrawn(t *testing.T) {
 	if !m.Findings || m.Covariances < 2 || len(m.blocks) != 3 {
 		t.Errorf("some stages are left out: %+v", m.spec)
 	}
-	d := m.distribution()
 	for i := range 32 {
-		image, _ := d.start(i%2, i/2, attributes.Row{0}, phasetest.Random(i))
-		if toy := d.targets(i%2, i/2, attributes.Row{0}, phasetest.Random(i))["toy"][0]; toy*leaning(image) < 0.5 {
+		image, _ := m.start(i%2, i/2, attributes.Row{0}, phasetest.Random(i))
+		if toy := m.draw(i%2, i/2, attributes.Row{0}, phasetest.Random(i))["toy"][0]; toy*leaning(image) < 0.5 {
 			t.Errorf("a start leans by %v, and its target by %v", leaning(image), toy)
 		}
 	}
@@ -273,8 +272,8 @@ func TestLittleSignalGoesToTheClassesMeans(t *testing.T) {
 func TestAnEncoderReadsABoundedNumberOfUnits(t *testing.T) {
 	for _, units := range []int{100, 50_000, 3_000_000} {
 		p := planned(t, 500, units, 2, vit.Random(1))
-		if _, read := Capacity(500, units, true); math.Abs(p.fraction*float64(units)-float64(read)) > 1 || read > 32_000 {
-			t.Errorf("of %d units it reads %v, and Capacity says %d", units, p.fraction, read)
+		if read := p.fraction * float64(units); math.Abs(read-float64(min(units, 32_000))) > 1 {
+			t.Errorf("of %d units it reads %v", units, read)
 		}
 	}
 }
@@ -287,7 +286,7 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 			if err != nil || damaged != nil {
 				t.Fatal(err, damaged)
 			}
-			if image, contrast := m.distribution().start(0, 0, make(attributes.Row, len(m.Attributes)), phasetest.Random(1)); !linalg.Clamp(append(image, contrast), 1) {
+			if image, contrast := m.start(0, 0, make(attributes.Row, len(m.Attributes)), phasetest.Random(1)); !linalg.Clamp(append(image, contrast), 1) {
 				t.Fatalf("a sample is %v", image)
 			}
 		}

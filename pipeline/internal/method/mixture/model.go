@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/finding"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/pose"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
@@ -36,12 +37,16 @@ type model struct {
 
 func newModel(s spec) *model {
 	floats := func(n int, value float32) []float32 { return slices.Repeat([]float32{value}, n) }
-	return &model{
+	m := &model{
 		spec: s, dct: dct.New(s.shape()), shares: floats(s.Classes*s.Components, 1/float32(s.Components)), means: floats(s.Components*s.terms, 0),
-		offsets: floats(s.Classes*s.terms, 0), effects: effects.New(s.Attributes, s.Classes, s.terms+s.Components), search: s.newSearch(),
+		offsets: floats(s.Classes*s.terms, 0), effects: effects.New(s.Attributes, s.Classes, s.terms+s.Components),
 		varying: floats(s.Varying, 0), spreads: floats(s.Components, 1), groups: floats(s.Components, 0),
 		locals: floats(s.Covariances*s.Local*s.Local, 0), factor: floats(s.Varying*s.Varying, 0),
 	}
+	if s.Findings {
+		m.search = finding.NewSearch(s.finding(), s.Classes)
+	}
+	return m
 }
 
 // addMean adds that of a component in a class, times a sign.
@@ -79,6 +84,16 @@ func (m *model) draw(class, ordinal int, labels attributes.Row, random *draws.St
 		m.addFinding(x, class, random)
 	}
 	return x
+}
+
+// start is a draw's thumbnail, and the standard deviation of its pixels.
+func (m *model) start(class, ordinal int, labels attributes.Row, random *draws.Stream) (image []float32, contrast float32) {
+	image = m.draw(class, ordinal, labels, random)[thumbnailName]
+	centred := slices.Clone(image)
+	for plane := range slices.Chunk(centred, m.Shape[1]*m.Shape[2]) {
+		pose.Centred(plane)
+	}
+	return image, linalg.Norm(centred) / linalg.Sqrt(float32(len(image)))
 }
 
 var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}

@@ -68,7 +68,7 @@ func TestPyTorchSamplesAlike(t *testing.T) {
 		uniform, z = append(uniform, []float32{float32(random.Float64())}), append(z, make([]float32, m.Varying))
 		random.Normals(z[i])
 		rows, places = append(rows, attributes.Row{int16(i / 2 % 2), int16(i / 4)}), append(places, []float32{float32(random.Float64()), float32(random.Float64())})
-		image, contrast := m.distribution().start(i%2, i/2, rows[i], phasetest.Random(i))
+		image, contrast := m.start(i%2, i/2, rows[i], phasetest.Random(i))
 		images, contrasts, targets = append(images, image), append(contrasts, []float32{contrast}), append(targets, m.draw(i%2, i/2, rows[i], phasetest.Random(i))[tokenmap.Name])
 	}
 	file, encoding := m.encode()

@@ -7,11 +7,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
+	"math"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/vit"
@@ -31,7 +30,7 @@ var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack
 
 // After is Method, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return withFormat5(effects.Audited(Method, labels, name, audited), labels)
+	return withEarlierAudits(effects.Audited(Method, labels, name, audited), labels)
 }
 
 type mixturePhase struct {
@@ -41,20 +40,24 @@ type mixturePhase struct {
 	fraction float64 // of the units, which is read
 }
 
-// Capacity is the most signal that the mixture can use, and how many of a run's units it reads. Its signal is these units over
-// the noise multiplier of one release at its ε, so it needs no more ε than a multiplier of read/signal costs.
-func Capacity(classes, units int, encoder bool) (signal float64, read int) {
-	const ample, perClass, maxEncoded = 12_000, 600, 32_000
-	if encoder { // which gains more from ε in the guide
-		return float64(max(ample, perClass*classes)), min(units, maxEncoded)
+// UsefulMuSquared is the most that a mixture with an encoder gains from, beyond which the guide gains more. Its signal is μ times the units that it reads.
+func UsefulMuSquared(r *phase.Run) float64 {
+	const ample, perClass = 12_000, 600
+	return math.Pow(float64(max(ample, perClass*len(r.Classes)))/unitsRead(r, true), 2)
+}
+
+func unitsRead(r *phase.Run, encoded bool) float64 {
+	const maxEncoded = 32_000
+	if encoded {
+		return float64(min(r.Spec.Nominal(), maxEncoded))
 	}
-	return float64(max(2*ample, perClass*classes)), units
+	return float64(r.Spec.Nominal())
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
-	if c == nil || c.Format != config.Format {
-		return nil, nil
+	if !c.Current() {
+		return earlierPhase(r)
 	}
 	epsilon, err := r.ShareEpsilon(c.Share)
 	noise, calibrating := r.Calibrate(epsilon, 1)
@@ -64,8 +67,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if !phase.DrawsPixels(r.Base) {
 		return nil, fmt.Errorf("mixture.format %d is for grey or RGB pixels, and base %s draws latents or other channels: leave the key out", c.Format, r.Base.Source)
 	}
-	_, read := Capacity(len(r.Classes), r.Spec.Nominal(), r.Encoder != nil)
-	return calibrate(r, epsilon, float64(read)/noise)
+	return calibrate(r, epsilon, unitsRead(r, r.Encoder != nil)/noise)
 }
 
 func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
@@ -73,8 +75,13 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	if !ok {
 		return nil, fmt.Errorf("a mixture takes sides of at most %d and up to %d components, not images of %v and %d", statistics.MaxSide, maxComponents, s.Shape, s.Components)
 	}
-	p := &mixturePhase{spec: s, run: r}
-	batch := p.thin(epsilon)
+	// A network reads a fixed part of the units, since fresh samples in all steps would take it longer and cost more ε for the same signal.
+	const maxThinnedBatch, minRead = 256_000, 2000.0
+	encoded, batch := s.onDevice() >= 0, maxThinnedBatch
+	if !encoded {
+		batch = r.BatchFor(epsilon, len(s.schedule()))
+	}
+	p := &mixturePhase{spec: s, run: r, fraction: max(unitsRead(r, encoded)/float64(r.Spec.Nominal()), minRead/maxThinnedBatch)}
 	m, err := r.Subsampled(name, epsilon, len(s.schedule()), batch, func(float64) int { return s.dim() })
 	p.Info = phase.Info{
 		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower mixture.share", File: file,
@@ -90,41 +97,19 @@ func calibrate(r *phase.Run, epsilon, signal float64) (phase.Phase, error) {
 	return p, err
 }
 
-// thin sets the fraction, and returns the size of a step's Poisson sample. A network reads a fixed part of the
-// units, since fresh samples in all steps would take it longer and cost more ε for the same signal.
-func (p *mixturePhase) thin(epsilon float64) (batch int) {
-	const maxThinnedBatch, minRead = 256_000, 2000.0
-	units := p.run.Spec.Nominal()
-	_, read := Capacity(p.spec.Classes, units, p.spec.onDevice() >= 0)
-	if p.fraction = max(float64(read)/float64(units), minRead/maxThinnedBatch); p.spec.onDevice() < 0 {
-		return p.run.BatchFor(epsilon, len(p.spec.schedule()))
-	}
-	return maxThinnedBatch
-}
-
 func (p *mixturePhase) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
 	f := newFit(p.spec, m)
 	f.coordinator = c
-	return learner{&phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
+	return &phase.Fit{Estimator: f, Broadcast: f.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
 		recipe.Mixture = &results.Starts{Hash: hash, Noise: p.run.Spec.Mixture.Noise}
-	}}}, nil
+	}}, nil
 }
 
-type learner struct{ *phase.Fit }
-
 // Starts draws thumbnails from -1 to 1 from the mixture as it is now, without the attributes' effects. Goroutines may share draw.
-func (l learner) Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, err error) {
-	content, err := l.Encode()
-	if err != nil {
-		return nil, err
-	}
-	m, err := decode(content)
-	if err != nil {
-		return nil, err
-	}
-	unknown := slices.Repeat(attributes.Row{attributes.Unknown}, len(m.Attributes))
+func (f *fit) Starts() (draw func(class, ordinal int, random *draws.Stream) []float32, _ error) {
+	m := f.result()
 	return func(class, ordinal int, random *draws.Stream) []float32 {
-		return m.draw(class, ordinal, unknown, random)[thumbnailName]
+		return m.draw(class, ordinal, nil, random)[thumbnailName]
 	}, nil
 }
 
@@ -142,14 +127,8 @@ func (p *mixturePhase) Forecast() phase.Forecast {
 	}}
 	for _, b := range p.spec.blocks {
 		if cached += p.run.CacheSize(termBytes * b.terms); b.network != nil {
-			work.Images, work.Step = int(p.run.Misses(m, p.fraction, termBytes*b.terms)), func(_ context.Context, w *phase.Worker) (*bench.Step, error) {
-				network, _ := b.network(p.run, false) // only fitting fails
-				e, err := p.extractor(network, w)
-				if err != nil {
-					return nil, err
-				}
-				return e.Step(w.Data), nil
-			}
+			network, _ := b.network(p.run, false) // only fitting fails
+			work.Images, work.Step = int(p.run.Misses(m, p.fraction, termBytes*b.terms)), p.run.Timed(network, p.run.Base.Codec().Image)
 		}
 	}
 	return phase.Forecast{

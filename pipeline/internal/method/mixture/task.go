@@ -6,7 +6,6 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
@@ -29,23 +28,22 @@ type mixtureTask struct {
 	readers  []reader             // of each block
 	terms    []*phase.Cache[byte] // likewise
 	codes    sync.Pool            // of *[]float32, all zeros
-	caches   []worker.Dropper
 	selected func(images []uint32) []uint32
 }
 
 func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 	t := &mixtureTask{fit: newFit(p.spec, m), row: w.Row}
+	t.Prefetcher = phase.Prefetcher{Data: w.Data, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.setState}}
 	for _, b := range p.spec.blocks {
 		cache := phase.NewCache[byte](w.Data.Len(), termBytes*b.terms)
-		t.readers, t.terms, t.caches = append(t.readers, b.read(p.run, w)), append(t.terms, cache), append(t.caches, cache)
+		t.readers, t.terms, t.Caches = append(t.readers, b.read(p.run, w)), append(t.terms, cache), append(t.Caches, cache)
 	}
-	t.Prefetcher = phase.Prefetcher{Data: w.Data, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.setState}}
 	t.codes.New = func() any { return new(make([]float32, p.spec.terms)) }
-	t.register()
-	cached, i := phase.CachedTask{Blocks: &t.Blocks, Caches: t.caches}, p.spec.onDevice()
+	_ = t.setState(t.fit.broadcast().State()) // a forecast times a step without setting any
+	i := p.spec.onDevice()
 	if i < 0 {
 		t.selected = func(images []uint32) []uint32 { return phase.Subsample(images, maxImages, int(t.fit.step)) }
-		return cached, nil
+		return t, nil
 	}
 	coins := w.Coins(name)
 	t.selected = func(images []uint32) (some []uint32) {
@@ -58,20 +56,14 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 		return slices.DeleteFunc(t.selected(images), func(image uint32) bool { return t.terms[i].Has(int(image)) })
 	}
 	network, err := p.spec.blocks[i].network(p.run, true)
-	return deviceTask{t, func() (*statistics.Extractor, error) { return p.extractor(network, w) }}, err
-}
-
-func (p *mixturePhase) extractor(n statistics.Network, w *phase.Worker) (*statistics.Extractor, error) {
-	return statistics.NewExtractor(n, p.run.Base.Codec().Image, p.run.Encoder, w.Device, w.Threads)
+	t.Compile = func() (*statistics.Extractor, error) {
+		return statistics.NewExtractor(network, p.run.Base.Codec().Image, p.run.Encoder, w.Device, w.Threads)
+	}
+	return t, err
 }
 
 func (t *mixtureTask) setState(state []byte) error {
 	err := t.fit.broadcast().SetState(state)
-	t.register()
-	return err
-}
-
-func (t *mixtureTask) register() {
 	for i, b := range t.fit.blocks {
 		if register := t.readers[i].register; register != nil {
 			means := rows(t.fit.templates, t.fit.terms)
@@ -82,6 +74,7 @@ func (t *mixtureTask) register() {
 			t.terms[i].SetKey(means...)
 		}
 	}
+	return err
 }
 
 func (t *mixtureTask) unit(dst []float32, images []uint32, touch func(from, to int)) {
@@ -101,29 +94,4 @@ func (t *mixtureTask) add(image int, group func(int) []float32) {
 		_ = floatbits.AddBFloat16(b.of(code), 1, rounded) // the lengths agree
 	}
 	t.fit.contribute(code, t.Data.Label(image), t.row(image), group)
-}
-
-// deviceTask has its network on the device from the phase's first step on. It implements worker.Task.
-type deviceTask struct {
-	*mixtureTask
-	compile func() (*statistics.Extractor, error)
-}
-
-func (t deviceTask) SetParameters(state []byte) error {
-	if t.Extractor == nil {
-		e, err := t.compile()
-		if err != nil {
-			return err
-		}
-		t.Extractor = e
-	}
-	return t.setState(state)
-}
-
-// Drop implements worker.Dropper.
-func (t deviceTask) Drop() {
-	if (phase.CachedTask{Caches: t.caches}).Drop(); t.Extractor != nil {
-		device.Close(t.Executable)
-	}
-	t.Extractor = nil
 }

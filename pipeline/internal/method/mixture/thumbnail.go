@@ -31,11 +31,12 @@ func openThumbnail(s spec, settings json.RawMessage) *block {
 	t := layout.New(shape, terms)
 	linalg.Scale(t.Weights[:leading], 3)
 	for j, i := range t.Order { // these grow with the root of the frequency, which spreads a norm over the terms with the least error in the pixels
-		f := frequency(i, shape.H, shape.W)
+		f := layout.Frequency(i, shape.H, shape.W)
 		t.Weights[leading+j] *= 1.7 * linalg.Sqrt(f+0.03) / (f + 0.1)
 	}
 	return &block{
-		subject: "thumbnails", terms: terms, weight: 0.35, read: thumbnail{t}.Reader,
+		subject: "thumbnails", terms: terms, weight: 0.35,
+		read:    func(r *phase.Run, w *phase.Worker) reader { return thumbnailReader(t, r, w) },
 		tensors: []safetensors.Tensor{tensor("order", floatsOf(t.Order)), tensor("weights", t.Weights)},
 		decode: func(terms []float32) []float32 {
 			image, _ := t.Image(terms)
@@ -44,10 +45,8 @@ func openThumbnail(s spec, settings json.RawMessage) *block {
 	}
 }
 
-type thumbnail struct{ *layout.Transform }
-
-// Reader registers each image to its class's mean.
-func (t thumbnail) Reader(r *phase.Run, w *phase.Worker) reader {
+// thumbnailReader registers each image to its class's mean.
+func thumbnailReader(t *layout.Transform, r *phase.Run, w *phase.Worker) reader {
 	const stiffness = 0.4
 	data, templates := w.Thumbnails(r.Base), make([]*pose.Template, len(r.Classes))
 	return reader{
@@ -61,10 +60,4 @@ func (t thumbnail) Reader(r *phase.Run, w *phase.Worker) reader {
 			}
 		},
 	}
-}
-
-// frequency is that of a term of a plane's DCT, where Nyquist's is 1.
-func frequency(i, rows, columns int) float32 {
-	u, v := float32(i/columns%rows)/float32(rows), float32(i%columns)/float32(columns)
-	return linalg.Sqrt(float32(u*u) + float32(v*v))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/layout"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokenmap"
@@ -30,7 +31,7 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 	}
 	ranks, side := make([]float32, s.Len()), linalg.Sqrt(float32(s.Grid[0]*s.Grid[1]))
 	for i := range ranks {
-		ranks[i] = (frequency(i/s.Channels, s.Grid[0], s.Grid[1]) + 0.25) * linalg.Sqrt(float32(i%s.Channels+8))
+		ranks[i] = (layout.Frequency(i/s.Channels, s.Grid[0], s.Grid[1]) + 0.25) * linalg.Sqrt(float32(i%s.Channels+8))
 	}
 	order := floatsOf(argsort(ranks)[:min(s.Len(), maxTerms)])
 	var fit sync.Once
@@ -54,16 +55,11 @@ func openTokens(_ spec, settings json.RawMessage) *block {
 				return s.Transform(g, p.Project(g, net))
 			}}, err
 		},
-		read: tokens{order, side}.Reader,
+		read: func(*phase.Run, *phase.Worker) reader { return tokenReader(order, side) },
 	}
 }
 
-type tokens struct {
-	order []float32
-	side  float32 // the root of a map's tokens: its terms have the norm of one
-}
-
-// Reader takes the network's map.
-func (t tokens) Reader(*phase.Run, *phase.Worker) reader {
-	return reader{terms: func(_ int, tokenMap []float32) []float32 { return linalg.Scaled(1/t.side, gather(tokenMap, t.order)) }}
+// tokenReader takes the network's map. side is the root of its tokens, so that its terms have the norm of one.
+func tokenReader(order []float32, side float32) reader {
+	return reader{terms: func(_ int, tokenMap []float32) []float32 { return linalg.Scaled(1/side, gather(tokenMap, order)) }}
 }

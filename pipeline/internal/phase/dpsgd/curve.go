@@ -35,16 +35,6 @@ func (c *curve) add(updateNorm float64, noised []int32, m plan.Mechanism) {
 	}
 }
 
-// smoothed is the exponentially weighted mean of the released losses, or nil
-// before the first.
-func (c *curve) smoothed() *float64 {
-	if c.weight == 0 {
-		return nil
-	}
-	v := c.lossSum / c.weight
-	return &v
-}
-
 // Stats are computed from the release of one step, its noise included.
 type Stats struct {
 	// UpdateNorm is the L2 norm of the released mean gradient.
@@ -61,9 +51,9 @@ type Stats struct {
 // Stats are those of the last step.
 func (l *Learner) Stats() (t Stats) {
 	c := l.curve
-	t.UpdateNorm, t.LossSmoothed = c.updateNorm, c.smoothed()
-	if t.LossSmoothed != nil {
-		t.Loss = &c.loss
+	t.UpdateNorm = c.updateNorm
+	if c.weight > 0 { // a loss was released
+		t.Loss, t.LossSmoothed = &c.loss, new(c.lossSum/c.weight)
 	}
 	if l.mechanism.ClipDelta > 0 && c.updateNorm > 0 { // a step was released
 		t.Clipped = &c.clipped
@@ -72,8 +62,4 @@ func (l *Learner) Stats() (t Stats) {
 		t.ClipNorm = l.mechanism.ClipNorm
 	}
 	return t
-}
-
-func (c *curve) scalars() []*float64 {
-	return []*float64{&c.updateNorm, &c.loss, &c.clipped, &c.lossSum, &c.weight}
 }

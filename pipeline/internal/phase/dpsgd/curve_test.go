@@ -105,14 +105,14 @@ func TestReleasedCurveIsUnbiased(t *testing.T) {
 // The smoothed loss is the weighted mean that its comment says.
 func TestSmoothedLoss(t *testing.T) {
 	m := sideMechanism(t)
-	var c curve
-	if c.smoothed() != nil {
+	var learner Learner
+	if learner.Stats().LossSmoothed != nil {
 		t.Error("a loss before the first step")
 	}
 	var losses []float64
 	for i := range 40 {
 		noised := []int32{0, int32(i*i*1000 - 30_000), 0}
-		c.add(1, noised, m)
+		learner.curve.add(1, noised, m)
 		losses = append(losses, float64(noised[1])*m.LossScale())
 		var sum, weight float64
 		for j, l := range losses {
@@ -120,7 +120,7 @@ func TestSmoothedLoss(t *testing.T) {
 			sum += w * l
 			weight += w
 		}
-		if got := *c.smoothed(); math.Abs(got-sum/weight) > 1e-12 {
+		if got := *learner.Stats().LossSmoothed; math.Abs(got-sum/weight) > 1e-12 {
 			t.Fatalf("after %d steps the smoothed loss is %v, want %v", i+1, got, sum/weight)
 		}
 	}

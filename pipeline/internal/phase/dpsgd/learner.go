@@ -1,7 +1,6 @@
 package dpsgd
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -172,20 +171,18 @@ func (l *Learner) MarshalState() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var scalars []byte
-	for _, v := range l.scalars() {
-		scalars = binary.LittleEndian.AppendUint64(scalars, math.Float64bits(*v))
-	}
+	scalars := l.scalars().State()
 	out := make([]byte, 0, 4*4+4*len(l.Weights)+len(moments)+len(average)+len(scalars)) // after every step, so in one piece
 	for _, section := range [][]byte{floatbits.Append(nil, l.Weights), moments, average, scalars} {
-		out = append(binary.LittleEndian.AppendUint32(out, uint32(len(section))), section...)
+		out = phase.AppendSection(out, section)
 	}
 	return out, nil
 }
 
 // scalars are the state beside the vectors, in their order.
-func (l *Learner) scalars() []*float64 {
-	s := append(l.curve.scalars(), &l.mechanism.ClipNorm)
+func (l *Learner) scalars() phase.Fields {
+	c := &l.curve
+	s := phase.Fields{&c.updateNorm, &c.loss, &c.clipped, &c.lossSum, &c.weight, &l.mechanism.ClipNorm}
 	if l.adaptive != nil {
 		s = append(s, &l.adaptive.noise, &l.adaptive.weight)
 	}
@@ -194,36 +191,18 @@ func (l *Learner) scalars() []*float64 {
 
 // UnmarshalState implements coordinator.Learner.
 func (l *Learner) UnmarshalState(state []byte) error {
-	sections, err := readSections(state, 4)
-	if err != nil {
+	var sections [4][]byte
+	for i := range sections {
+		var whole bool
+		if sections[i], state, whole = phase.CutSection(state); !whole {
+			return fmt.Errorf("checkpoint of the fine-tuning: section %d of %d is cut short", i+1, len(sections))
+		}
+	}
+	if len(state) != 0 {
+		return fmt.Errorf("checkpoint of the fine-tuning: %d bytes after the last section", len(state))
+	}
+	if err := l.scalars().SetState(sections[3]); err != nil {
 		return fmt.Errorf("checkpoint of the fine-tuning: %w", err)
 	}
-	scalars := l.scalars()
-	if len(sections[3]) != 8*len(scalars) {
-		return fmt.Errorf("checkpoint of the fine-tuning: %d bytes of scalars, not %d", len(sections[3]), 8*len(scalars))
-	}
-	for i, v := range scalars {
-		*v = math.Float64frombits(binary.LittleEndian.Uint64(sections[3][8*i:]))
-	}
 	return errors.Join(l.optimizer.UnmarshalState(sections[1]), l.average.UnmarshalState(sections[2]), floatbits.Read(l.Weights, sections[0]))
-}
-
-// readSections splits n length-prefixed sections that fill data.
-func readSections(data []byte, n int) ([][]byte, error) {
-	sections := make([][]byte, n)
-	for i := range sections {
-		if len(data) < 4 {
-			return nil, fmt.Errorf("section %d of %d is missing", i+1, n)
-		}
-		size := binary.LittleEndian.Uint32(data)
-		data = data[4:]
-		if uint64(size) > uint64(len(data)) {
-			return nil, fmt.Errorf("section %d of %d is cut short", i+1, n)
-		}
-		sections[i], data = data[:size], data[size:]
-	}
-	if len(data) != 0 {
-		return nil, fmt.Errorf("%d bytes after the last section", len(data))
-	}
-	return sections, nil
 }

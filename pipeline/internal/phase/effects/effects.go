@@ -34,7 +34,7 @@ func Fits(s attributes.Schema, classes, dim, values int) bool {
 // Check refuses a generator that draws other attributes than a file has effects of.
 func Check(s attributes.Schema, g *sampler.Generator) error {
 	same := func(a, b attributes.Attribute) bool { return a.Name == b.Name && slices.Equal(a.Values, b.Values) }
-	if a, ok := sampler.First[sampler.Attributer](g); len(s) > 0 && !(ok && slices.EqualFunc(a.Schema(), s, same)) {
+	if a, ok := sampler.First[sampler.Attributer](g); len(s) > 0 && !(ok && slices.EqualFunc(a.Table().Schema, s, same)) {
 		return errors.New("its labels are not those of the adapter's run")
 	}
 	return nil
@@ -71,10 +71,10 @@ func (m *Model) regressors(class int, row attributes.Row) []float32 {
 	return linalg.Apply(m.Basis, m.schema.Centred(row, m.Means[class*n:][:n]))
 }
 
-// Predict returns the sum of a row's effects.
+// Predict returns the sum of a row's effects. A nil row, like one that is all unknown, has none.
 func (m *Model) Predict(class int, row attributes.Row) []float32 {
 	effect := make([]float32, m.dim)
-	if !m.Empty() {
+	if !m.Empty() && row != nil {
 		linalg.AddRows(effect, m.regressors(class, row), m.Weights)
 	}
 	return effect

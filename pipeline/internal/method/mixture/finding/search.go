@@ -29,14 +29,11 @@ const DetectionRadius, Radius = 2, 1
 
 const placeWeight = 0.5 // beside a token
 
-// NewSearch is empty for no classes.
+// NewSearch has blank detectors.
 func NewSearch(s Shape, classes int) Search {
 	const side = 10
 	floats := func(n int) []float32 { return make([]float32, classes*n) }
 	f := Search{Shape: s, Detectors: floats(s.Map.Channels), Shares: floats(1), ZScores: floats(1), Findings: floats(s.Len())}
-	if classes == 0 {
-		return f
-	}
 	filter := func(grid [2]int) func(at [2]float32) []float32 {
 		middle := bump(grid, [2]float32{})
 		return func(at [2]float32) []float32 {

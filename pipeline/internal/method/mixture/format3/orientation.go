@@ -107,7 +107,7 @@ func orientationOf(plane []float32, side int) (a pose.Affine, axial float32) {
 func (m *Mixture) orientedFeatures(planes, coefficients []float32) (layout, edges []float32) {
 	side := m.Shape[1]
 	a, axial := orientationOf(m.idct.Apply(m.scatter(m.lowest(coefficients))[:m.area()]), side)
-	turned, placement := a.Warp(planes, side, side), pose.Affine{axial * m.axisUnit(), rectilinearity(planes, side) * m.rectilinearityUnit()}
+	turned, placement := warped(a, planes, side, side), pose.Affine{axial * m.axisUnit(), rectilinearity(planes, side) * m.rectilinearityUnit()}
 	return append(m.lowest(m.dct.Apply(turned)), placement[:]...), m.edgesAtLevel(turned, m.edges.appendFeatures(nil, planes[:m.area()]))
 }
 
@@ -158,7 +158,7 @@ func (m *Mixture) drawRotation(k int, random *draws.Stream) pose.Affine {
 // rotate turns a start, and the edge amplitudes toward which it guides.
 func (s *Start) rotate(a pose.Affine) {
 	m := s.mixture
-	planes := a.Warp(m.planesOf(s.Values), m.Shape[1], m.Shape[2])
+	planes := warped(a, m.planesOf(s.Values), m.Shape[1], m.Shape[2])
 	s.Edges = m.edgesAtLevel(planes, s.Edges)
 	s.Values = s.match(planes, guideSteps, false)
 }

@@ -62,7 +62,7 @@ func TestOrientationTurnsEdgesHorizontal(t *testing.T) {
 		angle := degrees * math.Pi / 180
 		plane := bar(angle, 0.5)
 		a, axial := orientationOf(plane, barSide)
-		turned := a.Warp(plane, barSide, barSide)
+		turned := warped(a, plane, barSide, barSide)
 		// Which side counts as bright is open for a bar.
 		if d := min(distance(disc(turned), disc(bar(0, 0.5))), distance(disc(turned), disc(bar(0, -0.5)))); d > 0.1 || math.Abs(float64(axial)-math.Cos(4*angle)) > 0.2 {
 			t.Errorf("%g°: %.3f from a horizontal bar, and cos 4θ is %.2f", degrees, d, axial)
@@ -73,7 +73,7 @@ func TestOrientationTurnsEdgesHorizontal(t *testing.T) {
 // crookedness is the share of a plane's variance that lies along its dominant edges, and cos 4θ of these.
 func crookedness(plane []float32) (share float64, axial float32) {
 	a, axial := orientationOf(plane, barSide)
-	turned := a.Warp(plane, barSide, barSide)
+	turned := warped(a, plane, barSide, barSide)
 	_, whole := meanAndDeviation(turned)
 	for y := range barSide {
 		_, along := meanAndDeviation(turned[y*barSide:][:barSide])

@@ -64,7 +64,7 @@ func (s Spec) poseUnit() float32 { return 2 * linalg.Sqrt(float32(s.area())) }
 // layoutOf returns the lowest frequencies of planes, which have these coefficients, after a warps them, and a.
 func (m *Mixture) layoutOf(planes, coefficients []float32, a pose.Affine) []float32 {
 	if a != (pose.Affine{}) {
-		coefficients = m.dct.Apply(a.Warp(planes, m.Shape[1], m.Shape[2]))
+		coefficients = m.dct.Apply(warped(a, planes, m.Shape[1], m.Shape[2]))
 	}
 	linalg.Scale(a[:], m.poseUnit())
 	return append(m.lowest(coefficients), a[:]...)
@@ -79,5 +79,11 @@ func (m *Mixture) posed(layout []float32) []float32 {
 	if a == (pose.Affine{}) {
 		return m.scatter(layout)
 	}
-	return m.dct.Apply(a.Inverse().Warp(m.idct.Apply(m.scatter(layout)), m.Shape[1], m.Shape[2]))
+	return m.dct.Apply(warped(a.Inverse(), m.idct.Apply(m.scatter(layout)), m.Shape[1], m.Shape[2]))
+}
+
+func warped(a pose.Affine, planes []float32, h, w int) []float32 {
+	dst := make([]float32, len(planes))
+	a.WarpTo(dst, planes, h, w)
+	return dst
 }

@@ -40,10 +40,10 @@ func randomPose(i int) (a pose.Affine) {
 func TestWarpAgainstTheDrawnPose(t *testing.T) {
 	for i := range 20 {
 		a := randomPose(i)
-		if d := distance(a.Warp(ring(pose.Affine{}), ringHeight, ringWidth), ring(a)); d > 0.03 {
+		if d := distance(warped(a, ring(pose.Affine{}), ringHeight, ringWidth), ring(a)); d > 0.03 {
 			t.Errorf("%v: the warped ring is %.3f from the drawn one", a, d)
 		}
-		if d := distance(a.Inverse().Warp(ring(a), ringHeight, ringWidth), ring(pose.Affine{})); d > 0.03 {
+		if d := distance(warped(a.Inverse(), ring(a), ringHeight, ringWidth), ring(pose.Affine{})); d > 0.03 {
 			t.Errorf("%v: its inverse leaves %.3f", a, d)
 		}
 	}
@@ -90,7 +90,7 @@ func TestRegistrationUndoesAPoseAtAnyContrast(t *testing.T) {
 		faint := slices.Clone(plane)
 		linalg.Scale(faint, []float32{0.3, 1.5}[i%2])
 		a, explained := m.register(faint, 0)
-		before, after := distance(plane, ring(pose.Affine{})), distance(a.Warp(plane, ringHeight, ringWidth), ring(pose.Affine{}))
+		before, after := distance(plane, ring(pose.Affine{})), distance(warped(a, plane, ringHeight, ringWidth), ring(pose.Affine{}))
 		if after > before/4 || explained < 0.9 {
 			t.Errorf("pose %d: %.3f from the template, and was %.3f; explained %.2f", i, after, before, explained)
 		}
@@ -115,7 +115,7 @@ func TestMovingObjectsKeepOneOutline(t *testing.T) {
 	for i := range drawn {
 		x := m.Sample(0, random.Stream(uint64(i), 0, draws.Mixture)).Values
 		a, _ := m.register(x, 0)
-		fromRing += distance(a.Warp(x, ringHeight, ringWidth), ring(pose.Affine{})) / drawn
+		fromRing += distance(warped(a, x, ringHeight, ringWidth), ring(pose.Affine{})) / drawn
 		fromCentred += distance(x, ring(pose.Affine{})) / drawn
 	}
 	if fromRing > fromCentred/2 {

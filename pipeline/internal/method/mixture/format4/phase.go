@@ -80,7 +80,7 @@ func (p *mixturePhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, err
 		class := data.Label(i)
 		return cache.Get(i, func() []float32 { return f.Measure(phase.Levels(thumbnail(i)), templates[class]) }), class
 	}
-	return phase.CachedTask{Caches: caches, Blocks: &task.Blocks{
+	return &phase.Prefetcher{Caches: caches, Blocks: task.Blocks{
 		Mechanism: m, Units: w.Units, Threads: w.Threads,
 		SetState: func(state []byte) error {
 			err := f.broadcast().SetState(state)

@@ -101,7 +101,10 @@ func newFit(s spec, m plan.Mechanism) *fit {
 		spec: s, coder: newCoder(s), mechanism: m, totals: clipped.Totals{Radius: 1.3, Rows: floats(s.dim())},
 		centre: floats(n), gains: slices.Repeat([]float32{1}, n), order: floats(n), axes: floats(s.latentDim() * s.Varying), centroids: floats(s.Components * s.latentDim()),
 		means: floats(s.Components * n), offsets: floats(s.Classes * n), shares: floats(s.Classes * s.Components), spreads: floats(s.Components),
-		schedule: s.stages(), effects: s.newEffects(), search: finding.NewSearch(s.finding(), s.findingClasses()),
+		schedule: s.stages(), effects: s.newEffects(),
+	}
+	if s.Findings {
+		f.search = finding.NewSearch(s.finding(), s.Classes)
 	}
 	for i := range f.order {
 		f.order[i] = float32(i)

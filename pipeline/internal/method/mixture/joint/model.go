@@ -77,9 +77,6 @@ func (s spec) newEffects() *effects.Model {
 	return effects.New(s.Attributes, s.Classes, s.codeLen()+s.Components)
 }
 
-// Dims are those of its samples.
-func (s spec) Dims() (classes int, image device.Shape) { return s.Classes, s.shape() }
-
 // A Model draws a code as a component's mean, plus its class's offset and finding, its attributes' effects,
 // and a Gaussian residual. Its codes have no weights.
 type Model struct {

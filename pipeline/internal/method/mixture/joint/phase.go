@@ -88,7 +88,7 @@ func signalOf(r *phase.Run) float64 {
 // fraction of the units is read.
 func (p *jointPhase) fraction(m plan.Mechanism) float64 {
 	if p.spec.HasTargets() {
-		return p.run.ThinningTo(m, maxSignal)
+		return min(1, maxSignal*max(1, 1/m.NoiseMultiplier())/p.run.Signal(m))
 	}
 	return 1
 }

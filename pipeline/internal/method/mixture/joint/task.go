@@ -27,7 +27,6 @@ const (
 type jointTask struct {
 	phase.Prefetcher
 	fit        *fit
-	compile    func() (*statistics.Extractor, error)
 	row        func(image int) attributes.Row
 	thumbnails dataset.Dataset
 	codes      *phase.Cache[byte]
@@ -40,13 +39,12 @@ func (p *jointPhase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error
 		fit: newFit(p.spec, m), row: w.Row, thumbnails: w.Thumbnails(p.run.Base),
 		codes: phase.NewCache[byte](w.Data.Len(), termBytes*p.spec.codeLen()), coins: w.Coins(name), fraction: p.fraction(m),
 	}
-	t.Prefetcher = phase.Prefetcher{Data: w.Data, Missing: t.missing, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit}}
+	t.Prefetcher = phase.Prefetcher{Data: w.Data, Caches: []worker.Dropper{t.codes}, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit, SetState: t.fit.broadcast().SetState}}
 	if !p.spec.HasTargets() {
-		t.Blocks.SetState = t.fit.broadcast().SetState
-		return phase.CachedTask{Blocks: &t.Blocks, Caches: []worker.Dropper{t.codes}}, nil
+		return t, nil
 	}
 	projection, err := p.projection()
-	t.compile = func() (*statistics.Extractor, error) { return p.extractor(projection, w) }
+	t.Missing, t.Compile = t.missing, func() (*statistics.Extractor, error) { return p.extractor(projection, w) }
 	return t, err
 }
 
@@ -55,26 +53,6 @@ func (p *jointPhase) extractor(projection *tokenmap.Projection, w *phase.Worker)
 	return statistics.NewExtractor(tokenmap.View{Layers: s.Layers, Grid: s.Grid, Box: tokenmap.WholeBox, Head: func(g *statistics.Graph, net *vit.Network) device.Value {
 		return s.Transform(g, projection.Project(g, net))
 	}}, p.run.Base.Codec().Image, p.run.Encoder, w.Device, w.Threads)
-}
-
-// SetParameters puts the encoder on the device at the phase's first step.
-func (t *jointTask) SetParameters(state []byte) error {
-	if t.Extractor == nil {
-		e, err := t.compile()
-		if err != nil {
-			return err
-		}
-		t.Extractor = e
-	}
-	return t.fit.broadcast().SetState(state)
-}
-
-// Drop implements worker.Dropper.
-func (t *jointTask) Drop() {
-	if t.codes.Drop(); t.Extractor != nil {
-		device.Close(t.Executable)
-	}
-	t.Extractor = nil
 }
 
 func (t *jointTask) selected(images []uint32) (some []uint32) {

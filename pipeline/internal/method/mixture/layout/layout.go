@@ -39,14 +39,19 @@ func Leading(channels int) int { return channels + 1 + pose.Size }
 // All is the number of features that lose nothing.
 func All(s device.Shape) int { return Leading(s.C) + s.Len() - s.C }
 
+// Frequency is that of a term of a plane's DCT, where Nyquist's is 1.
+func Frequency(i, rows, columns int) float32 {
+	u, v := float32(i/columns%rows)/float32(rows), float32(i%columns)/float32(columns)
+	return linalg.Sqrt(float32(u*u) + float32(v*v))
+}
+
 // New keeps so many features, from Leading to All.
 func New(s device.Shape, features int) *Transform {
 	t := &Transform{Shape: s, thumbnail: pose.NewThumbnail(s.H, s.W)}
 	t.dct, t.idct = dct.Planes(s.H, s.W)
 	rank, weights := make([]float32, s.Len()), make([]float32, s.Len())
 	for i := range rank {
-		u, v := float32(i%t.area()/s.W)/float32(s.H), float32(i%s.W)/float32(s.W)
-		rank[i] = linalg.Sqrt(float32(u*u) + float32(v*v))
+		rank[i] = Frequency(i, s.H, s.W)
 		weights[i] = (rank[i] + frequencyOffset) / linalg.Sqrt(float32(t.area()))
 		if i >= t.area() {
 			rank[i], weights[i] = chromaRank*rank[i], chromaWeight*weights[i]

@@ -22,15 +22,8 @@ func (a Affine) Inverse() Affine {
 // Coordinate is that of the centre of pixel i of n.
 func Coordinate(i, n int) float32 { return float32(float32(2*i+1-n) / float32(n)) }
 
-// Warp returns planes of h x w in which each point has the value at the point that a maps it to, by
-// bicubic interpolation. Beyond the border, its pixels repeat.
-func (a Affine) Warp(planes []float32, h, w int) []float32 {
-	warped := make([]float32, len(planes))
-	a.WarpTo(warped, planes, h, w)
-	return warped
-}
-
-// WarpTo is Warp into dst, which may be planes.
+// WarpTo writes planes of h x w in which each point has the value at the point that a maps it to, by
+// bicubic interpolation. Beyond the border, its pixels repeat. dst may be planes.
 func (a Affine) WarpTo(dst, planes []float32, h, w int) {
 	us := make([]float32, w)
 	for x := range us {

@@ -36,7 +36,9 @@ func TestWarpAgreesWithFloat64(t *testing.T) {
 				values[i] = 2*r.Float32() - 1
 			}
 		}
-		for i, got := range a.Warp(planes, h, w) {
+		warped := make([]float32, len(planes))
+		a.WarpTo(warped, planes, h, w)
+		for i, got := range warped {
 			y, x := float64(i/w%h), float64(i%w)
 			u, v := (2*x+1)/float64(w)-1, (2*y+1)/float64(h)-1
 			x += (float64(a[0])*u + float64(a[1])*v + float64(a[2])) * float64(w) / 2
