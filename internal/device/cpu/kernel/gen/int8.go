@@ -110,9 +110,12 @@ func (t *target) int8Product(family string, tokens int) {
 				for j := range n {
 					if family == "int8Dots" {
 						t.p("VPDPBUSD %s, %s, %s", weight(i), input(j), acc(i, j))
-						continue
+					} else {
+						t.p("VPMADDUBSW %s, %s, %s", weight(i), input(j), product(j))
 					}
-					t.p("VPMADDUBSW %s, %s, %s", weight(i), input(j), product(j))
+				}
+				// If products and sums alternate, Zen 3 gives more of the sums to the pipes that multiply.
+				for j := 0; j < n && family == "int8Pairs"; j++ {
 					t.p("VPADDW %s, %[2]s, %[2]s", product(j), acc(i, j))
 				}
 			}
