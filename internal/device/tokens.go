@@ -35,6 +35,8 @@ type Dense struct {
 	Transposed   bool
 	// Int8 allows a device to round both factors to 8 bits. Processors of all kinds do, and to the same bits.
 	Int8 bool
+	// Columns, unless nil, has the only column of each row of W that is not zero. A device may skip the others.
+	Columns []int
 }
 
 // LayerNorm sets Y, and Stats (2·Tokens numbers) for its backward op.
@@ -96,25 +98,33 @@ func (b *Builder) Patches(x Value, size, skip int) Value {
 // Dense multiplies every token of x by the frozen w [out, in], and adds the frozen bias [out] and
 // the sequence addend, which may be [NoParam] and [NoValue].
 func (b *Builder) Dense(x Value, w, bias ParamID, addend Value) Value {
-	return b.dense(x, w, bias, addend, false)
+	return b.dense(Dense{X: x, W: w, Bias: bias, Addend: addend})
 }
 
 // Int8Dense is Dense where errors of a few percent do not matter, in its result and in its gradient.
 func (b *Builder) Int8Dense(x Value, w, bias ParamID, addend Value) Value {
-	return b.dense(x, w, bias, addend, true)
+	return b.dense(Dense{X: x, W: w, Bias: bias, Addend: addend, Int8: true})
 }
 
-func (b *Builder) dense(x Value, w, bias ParamID, addend Value, inInt8 bool) Value {
-	d := b.dims(w, 2)
-	b.checkVector("bias", bias, d[0])
-	b.checkFrozen(w, bias)
-	tokens := b.tokens(x, d[1])
-	y := b.value(Shape{tokens * d[0], 1, 1})
-	b.tokens(y, d[0])
-	if addend != NoValue {
-		b.checkSame("add", y, addend)
+// Select is Dense for a w that is zero but for the given column of each row.
+func (b *Builder) Select(x Value, w ParamID, columns []int) Value {
+	if d := b.dims(w, 2); len(columns) != d[0] || slices.ContainsFunc(columns, func(c int) bool { return c < 0 || c >= d[1] }) {
+		b.fail("%q needs one of its %d columns for each of its %d rows", b.name(w), d[1], d[0])
 	}
-	return b.record(y, &Dense{Y: y, X: x, Addend: addend, W: w, Bias: bias, Tokens: tokens, Int8: inInt8})
+	return b.dense(Dense{X: x, W: w, Bias: NoParam, Addend: NoValue, Columns: columns})
+}
+
+func (b *Builder) dense(o Dense) Value {
+	d := b.dims(o.W, 2)
+	b.checkVector("bias", o.Bias, d[0])
+	b.checkFrozen(o.W, o.Bias)
+	o.Tokens = b.tokens(o.X, d[1])
+	o.Y = b.value(Shape{o.Tokens * d[0], 1, 1})
+	b.tokens(o.Y, d[0])
+	if o.Addend != NoValue {
+		b.checkSame("add", o.Y, o.Addend)
+	}
+	return b.record(o.Y, &o)
 }
 
 // LayerNorm gives every token of x mean 0 and variance 1 (Ba et al. 2016, arXiv 1607.06450). It has
@@ -233,7 +243,7 @@ func (o *Dense) params() []ParamID { return nil }
 func (o *Dense) backward(r *reverse) {
 	dy := r.gradient(o.Y)
 	if dx, add := r.contribute(o.X); dx != NoValue {
-		back := &Dense{Y: dx, X: dy, Addend: NoValue, W: o.W, Bias: NoParam, Tokens: o.Tokens, Transposed: true, Int8: o.Int8}
+		back := &Dense{Y: dx, X: dy, Addend: NoValue, W: o.W, Bias: NoParam, Tokens: o.Tokens, Transposed: true, Int8: o.Int8, Columns: o.Columns}
 		if add {
 			back.Addend = dx
 		}

@@ -119,8 +119,7 @@ func (c *compiler) tokenwise(o *tokenwise) step {
 	}
 	groups := (o.tokens + kernel.Int8Tokens - 1) / kernel.Int8Tokens
 	return func(s *stream) {
-		shares := max(1, s.share.Of)
-		for i := groups * s.share.Index / shares; i < groups*(s.share.Index+1)/shares; i++ {
+		for i, end := s.share.Span(groups); i < end; i++ {
 			first := o.tokens * i / groups
 			for _, f := range steps {
 				f(tokenGroup{s, first, o.tokens*(i+1)/groups - first})

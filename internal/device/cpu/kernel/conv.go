@@ -210,7 +210,7 @@ func Conv(dst, x, w, bias []float32, s *ConvSpec, accumulate bool) {
 	if parts > 1 {
 		block = s.halves
 	}
-	for p, end := s.share.span(s.pixels); p < end; p += block.pixels {
+	for p, end := s.share.Span(s.pixels); p < end; p += block.pixels {
 		from, to := p*parts, min(p+block.pixels, end)*parts
 		for k := 0; k == 0 || k < len(s.k); k += block.k {
 			t := convTile{

@@ -87,7 +87,7 @@ func (d Dense) ScratchLen() int { return (denseRows + denseTokens*2*denseChain) 
 // Run sets a share of the tokens of y; w comes from Pack. A sum begins with that of Addend and Bias,
 // to which the chains are added in their order, each of fused multiply-adds from 0, or exact in int16.
 func (d Dense) Run(y DenseResult, x, w, scratch []float32, share Share) {
-	from, to := share.span(len(x) / (d.In * Lanes))
+	from, to := share.Span(len(x) / (d.In * Lanes))
 	checkLen("result", len(y.Y), to*d.Out*Lanes)
 	checkLen("packed weights", len(w), d.PackedLen())
 	checkLen("scratch", len(scratch), d.ScratchLen())

@@ -53,8 +53,8 @@ func checkLen(name string, have, need int) {
 // A Share is one of several equal parts of a kernel's work. The zero Share is all of it.
 type Share struct{ Index, Of int }
 
-// span is the share's items [from, to) of n.
-func (s Share) span(n int) (from, to int) {
+// Span is the share's items [from, to) of n.
+func (s Share) Span(n int) (from, to int) {
 	if s.Of == 0 {
 		return 0, n
 	}

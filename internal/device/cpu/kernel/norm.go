@@ -34,7 +34,7 @@ func (n GroupNorm) Forward(dst, x View, gamma, beta, stats []float32) {
 	n.check(gamma, beta, stats)
 	check2(n.Extent, dst, x)
 	per, op := n.C/n.Groups, choose(n.SiLU, choose(n.Base2, opSiLUBase2, opAffineSiLU), opAffine)
-	for g, end := n.Share.span(n.Groups); g < end; g++ {
+	for g, end := n.Share.Span(n.Groups); g < end; g++ {
 		mean, rstd := stats[g*2*Lanes:][:Lanes], stats[g*2*Lanes+Lanes:][:Lanes]
 		n.statistics(x, g*per, per, mean, rstd)
 		var v [3 * Lanes]float32
@@ -104,7 +104,7 @@ func (n GroupNorm) Backward(dx, dy, x View, gamma, beta, stats, dgamma, dbeta, s
 	check3(n.Extent, dx, x, dy)
 	checkLen("group norm scratch", len(scratch), n.ScratchLen())
 	per := n.C / n.Groups
-	for g, end := n.Share.span(n.Groups); g < end; g++ {
+	for g, end := n.Share.Span(n.Groups); g < end; g++ {
 		mean, rstd := stats[g*2*Lanes:][:Lanes], stats[g*2*Lanes+Lanes:][:Lanes]
 		dz := dy.from(g * per)
 		if n.SiLU {

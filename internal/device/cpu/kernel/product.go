@@ -20,7 +20,7 @@ type ProductSpec struct {
 
 // Part is a share of the right factors.
 func (s ProductSpec) Part(share Share) ProductSpec {
-	from, to := share.span(len(s.B))
+	from, to := share.Span(len(s.B))
 	s.B, s.DstT = s.B[from:to], s.DstT[from:to]
 	return s
 }

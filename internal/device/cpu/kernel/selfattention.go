@@ -71,7 +71,7 @@ func (a *SelfAttention) probabilities(p, q, k []float32, n int) {
 // Forward sets a share of the heads of y [token][head][feature][16].
 func (a *SelfAttention) Forward(y, x, scratch []float32, share Share) {
 	checkLen("scratch", len(scratch), a.ScratchLen())
-	for h, end := share.span(a.heads); h < end; h++ {
+	for h, end := share.Span(a.heads); h < end; h++ {
 		at, part := h*a.width*Lanes, a.part()
 		q, rest := a.copyHead(scratch, x[at:], 3*part)
 		k, rest := a.copyHead(rest, x[at+part:], 3*part)
@@ -86,7 +86,7 @@ func (a *SelfAttention) Forward(y, x, scratch []float32, share Share) {
 // Backward sets a share of the heads of dx. It computes the probabilities again.
 func (a *SelfAttention) Backward(dx, dy, x, scratch []float32, share Share) {
 	checkLen("scratch", len(scratch), a.ScratchLen())
-	for h, end := share.span(a.heads); h < end; h++ {
+	for h, end := share.Span(a.heads); h < end; h++ {
 		at, part := h*a.width*Lanes, a.part()
 		q, rest := a.copyHead(scratch, x[at:], 3*part)
 		k, rest := a.copyHead(rest, x[at+part:], 3*part)

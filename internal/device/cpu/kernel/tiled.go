@@ -78,7 +78,7 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyRun: 4 * square, dyGroup: 4 * tileLen,
 		xRow: 4 * c.rowLen(), xRun: 4 * Lanes,
 	}
-	from, to := share.span(len(c.tiles))
+	from, to := share.Span(len(c.tiles))
 	for start := from; start < to; start += size {
 		block, later := cut(c.tiles[start:to], min(size, to-start))
 		var lines ahead

@@ -124,15 +124,18 @@ func (k *Kind) record(g *statistics.Graph) (values, centred device.Value, _ *vit
 	centred = g.MixTokens(k.projection.Project(g, net), g.Constant("tokens.centring", centring, n, n))
 
 	// Each side of the product selects one channel of every pair, half whitened.
-	left, right, pair := make([]float32, pairs*channels), make([]float32, pairs*channels), 0
-	gain := func(c int) float32 { return channelGain / linalg.Sqrt(k.projection.Deviations[c]+minDeviation) }
+	var left, right []int
 	for i := range channels {
-		for j := i; j < channels; j, pair = j+1, pair+1 {
-			left[pair*channels+i], right[pair*channels+j] = gain(i), gain(j)
+		for j := i; j < channels; j++ {
+			left, right = append(left, i), append(right, j)
 		}
 	}
-	side := func(name string, selection []float32) device.Value {
-		return g.Dense(centred, g.Constant(name, selection, pairs, channels), device.NoParam, device.NoValue)
+	side := func(name string, columns []int) device.Value {
+		gains := make([]float32, pairs*channels)
+		for pair, c := range columns {
+			gains[pair*channels+c] = channelGain / linalg.Sqrt(k.projection.Deviations[c]+minDeviation)
+		}
+		return g.Select(centred, g.Constant(name, gains, pairs, channels), append(columns, make([]int, pairs-len(columns))...))
 	}
 	products := g.Multiply(side("tokens.left", left), side("tokens.right", right))
 	return g.Concat(features, g.MixTokens(products, g.Constant("tokens.mean", slices.Repeat([]float32{1 / float32(n)}, n), 1, n))), centred, net
