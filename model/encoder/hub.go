@@ -1,9 +1,11 @@
 package encoder
 
 import (
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"math"
 	"os"
@@ -191,13 +193,16 @@ func normOf(conv string) (norm, name string) {
 // Shards are hashed as one file.
 func WeightsHash(folder string) (string, error) {
 	files, err := safetensors.WeightFiles(filepath.Join(folder, weightsFile))
-	var all []byte
-	for _, file := range files {
-		content, err := os.ReadFile(file)
+	hash := sha256.New()
+	for _, path := range files {
+		file, err := os.Open(path)
 		if err != nil {
 			return "", err
 		}
-		all = append(all, content...)
+		_, err = io.Copy(hash, file)
+		if err := errors.Join(err, file.Close()); err != nil {
+			return "", err
+		}
 	}
-	return hashOf(all), err
+	return fmt.Sprintf("%x", hash.Sum(nil)), err
 }
