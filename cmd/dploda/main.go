@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -29,7 +30,13 @@ const (
 	exitUsage  = 2
 )
 
+// garbagePercent of the live heap is half of Go's default. The heap is mostly numbers, which a collection need not read.
+const garbagePercent = 50
+
 func main() {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(garbagePercent)
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the program at once: no moment is a wrong one.
 	context.AfterFunc(ctx, stop)
