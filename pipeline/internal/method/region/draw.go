@@ -103,8 +103,11 @@ func (m *model) draw(class int, labels attributes.Row, where map[int]bool, start
 	objects, layout := m.drawKinds(class, labels, where, random), m.layouts.of(start, m.thumbnail())
 	for i := range objects {
 		var least float32
+		normals := make([]float32, codeTerms)
+		random.Normals(normals)
 		for attempt := 0; attempt < attempts && (attempt == 0 || least > 0); attempt++ {
-			candidate := m.drawCode(objects[i], &objects[0], layout, random)
+			random.Normals(normals[:outline.PlaceTerms]) // small objects fit more often, so the size is drawn only once
+			candidate := m.decodeObject(objects[i], &objects[0], layout, slices.Clone(normals))
 			if misfit := m.misfit(&candidate, objects[:i], start); attempt == 0 || misfit < least {
 				objects[i], least = candidate, misfit
 			}
@@ -114,10 +117,10 @@ func (m *model) draw(class int, labels attributes.Row, where map[int]bool, start
 	return objects
 }
 
-func (m *model) drawCode(o object, primary *object, layout []float32, random *draws.Stream) object {
+// decodeObject turns normal numbers into an object's code, in place.
+func (m *model) decodeObject(o object, primary *object, layout, code []float32) object {
 	const outlier = 2.5
-	g, code := o.group(), make([]float32, codeTerms)
-	random.Normals(code)
+	g := o.group()
 	copy(code, linalg.Combine(row(m.factors, g, frameTerms*frameTerms), code[:frameTerms]))
 	linalg.AddRows(code[:frameTerms], layout, row(m.loadings, g, layoutTerms*frameTerms))
 	linalg.Clamp(code, outlier)

@@ -1,6 +1,7 @@
 package region
 
 import (
+	"bytes"
 	"math"
 	"slices"
 	"testing"
@@ -212,6 +213,26 @@ func TestLesionsStayInTheBody(t *testing.T) {
 	})
 	if inBody < 0.95*all {
 		t.Errorf("%.2f of the lesions' pixels lie in the body, and by chance half", inBody/all)
+	}
+}
+
+// Small lesions fit more often. The tolerance is three standard errors, from 600 units and 400 draws.
+func TestLesionsKeepTheirSizesInATightBody(t *testing.T) {
+	t.Parallel()
+	tight := func(random *draws.Stream) scene {
+		s, y, x, radius := newScene(-1), random.Uniform(10, 22), random.Uniform(10, 22), 1.5*math.Exp(random.Uniform(0, 1.3))
+		s.ellipse(y, x, 10, 10, -1, flat(0.2))
+		s.ellipse(y, x, radius, radius, 0, flat(0.4))
+		return s
+	}
+	m := fitted(t, regions.Schema{Kinds: []string{"lesion"}}, tight, nil)
+	clear(m.loadings) // so that many places misfit
+	var ratio float64
+	drawn(m, tight, nil, func(s scene, a regions.Annotation) {
+		ratio += math.Log(float64(1+bytes.Count(a.Mask, []byte{1}))/float64(1+bytes.Count(s.mask, []byte{1}))) / 400
+	})
+	if math.Abs(ratio) > 0.2 {
+		t.Errorf("the drawn lesions have %.2f times the area of the real ones", math.Exp(ratio))
 	}
 }
 

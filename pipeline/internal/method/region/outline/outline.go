@@ -17,7 +17,7 @@ type Outline [Terms]float32
 // The terms of an Outline.
 const (
 	top, left, logSize, tall, skew = 0, 1, 2, 3, 4
-	FrameTerms                     = 5          // so many come first
+	PlaceTerms, FrameTerms         = 2, 5       // so many come first
 	radiusAt                       = FrameTerms // the Fourier series of the radius, less 2
 	orders                         = 8
 	Terms                          = radiusAt + 1 + 2*orders
