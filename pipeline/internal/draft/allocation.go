@@ -35,7 +35,7 @@ const (
 // priorities are the allocations that growing hours pass through, from a tenth of the default one to the full chain.
 // bound keeps a number of images within the run's limits. Nothing falls from one to the next, except the
 // images where the encoder begins.
-func priorities(usual allocation, full chain, minEncoderSteps int, bound func(images int) int) []allocation {
+func priorities(usual allocation, full chain, guided bool, minEncoderSteps int, bound func(images int) int) []allocation {
 	a := usual
 	order := []allocation{{images: bound(a.images / 10), gradients: a.gradients / 10}, a}
 	raise := func(value *int, to int) {
@@ -53,8 +53,8 @@ func priorities(usual allocation, full chain, minEncoderSteps int, bound func(im
 		raise(&a.gradients, minGradients)
 	}
 	// `dploda sample` draws more images at any time, but cannot train more.
-	if a.images = bound(2 * usual.images); a.encoder {
-		return append(order, a) // the encoder redraws what the network has learnt
+	if a.images = bound(2 * usual.images); guided {
+		return append(order, a) // steering redraws what further gradients would teach
 	}
 	raise(&a.gradients, 2*a.gradients)
 	raise(&a.gradients, maxSteps*maxBatch*maxCopies)

@@ -15,7 +15,7 @@ import (
 
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
 const (
-	// These have been measured (docs/planning.md). Hours buy at least minGradients, the fewest that are known to pay.
+	// These have been measured (docs/planning.md). Hours buy minGradients, where the gain ends.
 	fewestMeasured, measuredGradients = 5000, 30_000
 	minGradients                      = 10_000
 	layoutNoise, layoutSteps          = 2.5, 2

@@ -59,7 +59,7 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 	full := chain{encoder: d.Encoder != "" || d.Hub != nil && d.encodable()}
 	full.layouts = layouts && !full.encoder // beside the encoder, a large base has added nothing
 	usual, costs := d.usual(), map[chain]cost{}
-	order := priorities(usual, full, d.minEncoderSteps(), d.boundImages)
+	order := priorities(usual, full, d.settings.Guide != nil, d.minEncoderSteps(), d.boundImages)
 	least := func(c chain) allocation {
 		return order[slices.IndexFunc(order, func(a allocation) bool { return a.chain == c })]
 	}
@@ -92,7 +92,7 @@ func (d *draft) fitToHours(ctx context.Context, surveyed draft, layouts bool) (_
 	if full.layouts && d.estimateLayouts(c).hours(least(full)) <= d.Hours {
 		if large, err = d.onLargeBase(ctx, surveyed); err != nil {
 			d.notes = append(d.notes, fmt.Sprintf("there is time for %s, but the config keeps %s, unless --base names another: %v", pretrained.Published, pretrained.General, err))
-			order = priorities(usual, chain{}, d.minEncoderSteps(), d.boundImages)
+			order = priorities(usual, chain{}, true, d.minEncoderSteps(), d.boundImages)
 		} else if costs[full], err = large.measureCost(ctx, least(full)); err != nil {
 			return nil, err
 		}

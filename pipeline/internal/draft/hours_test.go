@@ -53,8 +53,9 @@ func TestAmpleHoursNameThePublishedBase(t *testing.T) {
 		d, err := New(t.Context(), c.dir, o)
 		must(t, err)
 		said := slices.ContainsFunc(d.Problems, func(p string) bool { return strings.Contains(p, pretrained.Published) && strings.Contains(p, c.said) })
-		if d.Spec.Base != c.base || d.Spec.Finetune.Steps != maxSteps || d.Spec.Encoder() != o.Encoder || !said {
-			t.Errorf("%s: base %s, %d steps, notes %q", c.said, d.Spec.Base, d.Spec.Finetune.Steps, d.Problems)
+		gradients := gradientsOf(d.Spec.Finetune)
+		if d.Spec.Base != c.base || gradients > minGradients || gradients > fewestMeasured != (c.base != pretrained.General) || d.Spec.Encoder() != o.Encoder || !said {
+			t.Errorf("%s: base %s, %d gradients, notes %q", c.said, d.Spec.Base, gradients, d.Problems)
 		}
 	}
 }
