@@ -135,7 +135,7 @@ func (f *fit) setPrimaries(e clipped.Means) {
 func (f *fit) setOthers(e clipped.Means) {
 	for primary, own := range rows(f.others, e.Width) {
 		p, noise := e.Mean(primary, primary+1)
-		dropNoise(p, 1.25*noise) // most bins are empty
+		dropNoise(p, float32(1.25*noise)) // most bins are empty
 		for histogram := range slices.Chunk(p, bins) {
 			linalg.Scale(histogram, 1/max(linalg.Sum(histogram), 1))
 		}
@@ -198,7 +198,7 @@ func (f *fit) setCovariances(e clipped.Means) {
 		if e.Units(g) > 4*e.UnitsNoise() {
 			covariance = linalg.Shrink(linalg.Unpack(moments, n), prior, n, noise)
 			for i, v := range moments[linalg.Triangle(n):] {
-				loadings[i] = v * garrote(v, 1.5*noise) / (1 + float32(4*noise*noise)) // most are near 0, and all below 1
+				loadings[i] = v * garrote(v, float32(1.5*noise)) / (1 + float32(4*noise*noise)) // most are near 0, and all below 1
 			}
 		}
 		residual := slices.Clone(covariance)

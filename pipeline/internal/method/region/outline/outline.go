@@ -95,7 +95,7 @@ func (f frame) of(p point) point {
 func ellipse(centre point, yy, xy, xx float32) (o Outline) {
 	squaredSize := linalg.Sqrt(max(float32(yy*xx)-float32(xy*xy), 1e-14))
 	size := linalg.Sqrt(squaredSize)
-	scale := size * linalg.Sqrt(yy+xx+float32(2*squaredSize))
+	scale := float32(size * linalg.Sqrt(yy+xx+float32(2*squaredSize)))
 	return Outline{top: centre[0], left: centre[1], logSize: linalg.Log(size / typicalSize), tall: (yy - xx) / (2 * scale), skew: xy / scale}
 }
 
