@@ -287,13 +287,16 @@ func (p *Proposal) ignoreMasks() error {
 }
 
 // labelTables are those of some tables that may label whole images. Beside annotations, text, JSON and
-// XML files are theirs.
+// XML files are theirs, unless the owner asks for labels.
 func (p *Proposal) labelTables(tables []string) []string {
 	if p.Annotations == nil {
 		return tables
 	}
 	return slices.DeleteFunc(tables, func(file string) bool {
-		return !datadir.IsTable(file) || annotation.NamesKinds(file) || slices.Contains(p.boxTables, file) && p.Layout.Table == (layout.Table{})
+		if p.Layout.Table == (layout.Table{}) {
+			return !datadir.IsTable(file) || annotation.NamesKinds(file) || slices.Contains(p.boxTables, file)
+		}
+		return !datadir.IsTable(file) && p.annotated.claimed[file] || annotation.NamesKinds(file)
 	})
 }
 
