@@ -2,10 +2,10 @@ package config
 
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
 type Guide struct {
-	// Format is the version of the method, which is 6 today. Lower ones, and a config without the key, keep the results of earlier releases.
+	// Format is the version of the method, which init writes. Lower ones, and a config without the key, keep the results of earlier releases.
+	// docs/compatibility.md says what the other keys mean there.
 	Format int `yaml:"format,omitempty"`
 	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest; beyond a sum of 0.99, both are scaled down.
-	// Below format 6, the guide alone would cost this fraction of privacy.epsilon.
 	Share float64 `yaml:"share"`
 	// Steps is the number of noised sums. Most give the statistics, and up to about a third train the classifier.
 	Steps int `yaml:"steps"`

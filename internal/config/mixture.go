@@ -2,15 +2,15 @@ package config
 
 // Mixture configures a private mixture of Gaussians, from whose samples diffusion starts.
 type Mixture struct {
-	// Format is the version of the method, which is 6 today. Lower ones keep the results of earlier releases. Without the key it is 3, which
-	// needs no guide and also works on latents.
+	// Format is the version of the method, which init writes. Lower ones, and a config without the key, keep the results of earlier releases.
+	// docs/compatibility.md says what the other keys mean there.
 	Format int `yaml:"format,omitempty"`
-	// Share is the mixture's fraction of the privacy budget, as μ². Below format 6, the mixture alone would cost this fraction of privacy.epsilon.
+	// Share is the mixture's fraction of the privacy budget, as μ².
 	Share float64 `yaml:"share"`
-	// Components is the number of Gaussians, which all classes share; below format 5, each class has that many. With 0 there are as many as the noise allows.
+	// Components is the number of Gaussians, which all classes share. With 0 there are as many as the noise allows.
 	Components int `yaml:"components"`
 	// Noise is the amount of noise that is added to a sample before the network denoises it, in standard deviations of its
-	// Gaussian or, from format 4 on, of its pixels. With more, the network changes more; with 0, the mixture's samples are the output.
+	// pixels. With more, the network changes more; with 0, the mixture's samples are the output.
 	Noise float64 `yaml:"noise"`
 }
 
