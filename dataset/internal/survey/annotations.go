@@ -286,6 +286,11 @@ func (p *Proposal) ignoreMasks() error {
 	return nil
 }
 
+// annotatedOutside reports that some annotations do not lie in a folder, which so cannot stand for the whole.
+func (p *Proposal) annotatedOutside(folder string) bool {
+	return p.annotated != nil && slices.ContainsFunc(slices.Collect(maps.Keys(p.annotated.claimed)), func(file string) bool { return !strings.HasPrefix(file, folder+"/") })
+}
+
 // labelTables are those of some tables that may label whole images. Beside annotations, text, JSON and
 // XML files are theirs, unless the owner asks for labels.
 func (p *Proposal) labelTables(tables []string) []string {

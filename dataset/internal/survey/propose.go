@@ -408,9 +408,17 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 	case s.deepest == 1:
 		return fmt.Errorf("%s has images in %s, which are parts of a collection and no classes, and no table beside them gives each image a class: put the images into a folder for each class, or beside them a table with the columns image and label", t.Where, layout.Joined(layout.Quoted(names)))
 	case len(names) == 1 && s.depths[0] == 0:
-		if _, mounted := t.FS.(archive.FS); !mounted && p.Layout.Split.Train == "" {
+		if _, mounted := t.FS.(archive.FS); !mounted && p.Layout.Split.Train == "" && !p.annotatedOutside(names[0]) {
 			p.Within = names[0]
 			return nil
+		}
+		if inner, err := borrowed(t).Descend(names[0]); err == nil && p.Layout.Split.Train == "" && p.Layout.Split.Test == nil {
+			guess := layout.GuessFolders(inner, false)
+			p.Layout.Split.Train = path.Join(names[0], guess.Train)
+			for _, test := range guess.Test {
+				p.Layout.Split.Test = append(p.Layout.Split.Test, path.Join(layout.Literal(names[0]), test))
+			}
+			return proposeClasses(t, p, all)
 		}
 		p.Layout.Split.Train = path.Join(p.Layout.Split.Train, names[0])
 		for i, test := range p.Layout.Split.Test {
