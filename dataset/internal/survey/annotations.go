@@ -123,6 +123,9 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	}
 	if stray := slices.DeleteFunc(files[annotation.Masks], func(file string) bool { return best.claimed[file] }); best.spec.Format == annotation.Masks && len(stray) > 0 && !given.None {
 		p.Remarks = append(p.Remarks, fmt.Sprintf("not used: %s that no image takes, such as %s", terminal.Count(len(stray), "mask"), stray[0]))
+		if own, other := best.alternative(stray); own != "" && given.Places == nil {
+			p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each kind", own, other)
+		}
 	}
 	best.declareFlawless()
 	p.Annotations, p.annotated = &best.spec, best

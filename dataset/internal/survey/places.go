@@ -65,6 +65,23 @@ func (p *pairing) add(place annotation.Place, images, files []string) {
 	}
 }
 
+// alternative returns a claimed file and a stray one of the same name, in folders side by side that may stand for kinds of region.
+func (p *pairing) alternative(stray []string) (own, other string) {
+	key := func(file string) string { return path.Join(path.Dir(path.Dir(file)), path.Base(file)) }
+	claimed := map[string]string{}
+	for _, file := range slices.Sorted(maps.Keys(p.claimed)) {
+		if folder := path.Base(path.Dir(file)); !isGeneric(folder) && !onlyMasks.MatchString(folder) {
+			claimed[key(file)] = file
+		}
+	}
+	for _, file := range stray {
+		if own, ok := claimed[key(file)]; ok {
+			return own, file
+		}
+	}
+	return "", ""
+}
+
 // A cut is a file's name in three parts, of which an image and its annotation share the middle.
 type cut struct{ file, before, name, after string }
 

@@ -308,7 +308,7 @@ func (s shape) generic() bool {
 
 var collectionName = regexp.MustCompile(`(?i)^(.*[^a-z])?(images?|imgs?|pictures?|pics|photos?|jpe?g(images)?|png|data|dataset|raw|all|files|(part|fold|batch|chunk|shard|folder|subset|set|disk|cd|dvd)[-_ .]?[0-9a-h])([-_ .]?\d+)?$`)
 
-var imagesFolder = regexp.MustCompile(`(?i)^(jpeg|raw|original|input)?[-_ ]?(images?|imgs?)$`)
+var imagesFolder = regexp.MustCompile(`(?i)^(jpeg|raw|original|input)?[-_ ]?(images?|imgs?|img_dir)$`)
 
 // checkFolders asks about folders that are rather people than classes: the names of
 // classes are published.

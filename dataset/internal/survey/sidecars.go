@@ -158,12 +158,12 @@ func maskFilesOf(all []datadir.File) []string {
 	return slices.Sorted(maps.Keys(found))
 }
 
-const maskWords = `masks|ground[-_ ]?truths?|gt|segmentations?|annotations?|overlays|labels(t[rs])?|segmentation(class|object)`
+const maskWords = `masks|ground[-_ ]?truths?|gt|segmentations?|annotations?|ann_dir|manualmask|overlays|labels(t[rs])?|segmentation(class|object)`
 
 var (
 	maskFile   = regexp.MustCompile(`(?i)^(.+?)([-_ .](?:mask|segmentation|seg|gt|ground_?truth|annotation|overlay|trimap|superpixel|label)s?)(?:[-_ ]?\d+)?$`)
 	onlyMask   = regexp.MustCompile(`(?i)^((?:mask|segmentation|seg|gt|ground_?truth|label)s?\.|segmentation[-_])`)
-	maskFolder = regexp.MustCompile(`(?i)^(.*[^a-z])?(mask|label|seg|` + maskWords + `)$`)
+	maskFolder = regexp.MustCompile(`(?i)^(.*[^a-z])?(mask|label|lab|ann|seg|` + maskWords + `)$`)
 	onlyMasks  = regexp.MustCompile(`(?i)^((train|training|test|val|validation|binary|seg|segmentation)[-_ .]*)?(` + maskWords + `)$`)
 )
 

@@ -1,15 +1,54 @@
 package draft
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
+	"image"
+	"image/png"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/pipeline/inputs"
 )
+
+func TestInitAsksWhichFolderOfMasksIsMeant(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for i := range 16 {
+		writePNG(t, filepath.Join(dir, "images", fmt.Sprint(i, ".png")), 28, 28, false, uint8(i))
+		for j, folder := range []string{"masks/left", "masks/right", "by Ann"} {
+			mask := image.NewGray(image.Rect(0, 0, 28, 28))
+			mask.Pix[j] = 255
+			var content bytes.Buffer
+			must(t, errors.Join(png.Encode(&content, mask), os.MkdirAll(filepath.Join(dir, folder), 0o755)))
+			must(t, os.WriteFile(filepath.Join(dir, folder, fmt.Sprint(i, ".png")), content.Bytes(), 0o644))
+		}
+	}
+	draft := func(ignore string, places ...string) (*Draft, error) {
+		known := dataset.Known{Layout: dataset.Layout{Ignore: []string{ignore}}, Annotations: dataset.KnownAnnotations{Places: places}}
+		return New(t.Context(), dir, Options{Epsilon: 8, Nominal: unsampled, Known: &known})
+	}
+	if _, err := draft("by Ann"); err == nil || !strings.Contains(inputs.ForOwner(err), "masks in several folders") {
+		t.Errorf("got %v", err)
+	}
+	for _, c := range []struct {
+		ignore, place string
+		want          []uint8
+	}{{"by Ann", "masks/right", []uint8{0, 1, 0}}, {"masks", "by Ann", []uint8{0, 0, 1}}} {
+		d, err := draft(c.ignore, c.place)
+		must(t, err)
+		train, err := inputs.Train(d.Spec.Data, "")
+		must(t, err)
+		if got := dataset.AnnotationsOf(train)(0).Mask[:3]; !slices.Equal(got, c.want) {
+			t.Errorf("%s gives %v", c.place, got)
+		}
+	}
+}
 
 func TestInitPublishesOnlyCommonKindsOfRegion(t *testing.T) {
 	t.Parallel()

@@ -157,7 +157,10 @@ func (d *draft) namesToIgnore() (names []string) {
 		for _, class := range d.found.Classes {
 			rest = strings.ReplaceAll(rest, strings.ToLower(class), "")
 		}
-		if !strings.HasPrefix(name, "*") && !slices.Contains(d.Known.Ignore, name) && !besideImages.MatchString(rest) && !besideImages.MatchString(strings.ToLower(name)) {
+		given := slices.Contains(d.Known.Ignore, name) || slices.ContainsFunc(d.Known.Annotations.Places, func(place string) bool {
+			return slices.Contains(strings.FieldsFunc(place, func(r rune) bool { return r == '/' || r == '=' }), name)
+		})
+		if !strings.HasPrefix(name, "*") && !given && !besideImages.MatchString(rest) && !besideImages.MatchString(strings.ToLower(name)) {
 			names = append(names, fmt.Sprintf("%q", name))
 		}
 	}
@@ -165,7 +168,7 @@ func (d *draft) namesToIgnore() (names []string) {
 }
 
 // besideImages are names that tell of nobody: what usually lies beside images.
-var besideImages = regexp.MustCompile(`^[-_ .]*((masks?|ground|truths?|gt|seg|segmentations?|annotations?|overlays?|labels?(t[rs])?|train|training|test|val|validation|binary|class|object|trimaps?|boxes|bbox(es)?|captions?|notes?|docs?|documents?|documentation|readme|licen[cs]es?|info|meta|metadata|data|raw|images?|texts?|txt|csv|xml|json|ya?ml|tables?|lists?|splits?|scripts?|code|src|tools?|models?|results?|reports?|logs?|misc|other|old|backup|te?mp)[-_ .]*)*$`)
+var besideImages = regexp.MustCompile(`^[-_ .]*((masks?|ground|truths?|gt|seg|segmentations?|annotations?|ann|dir|manual|overlays?|lab|labels?(t[rs])?|train|training|test|val|validation|binary|class|object|trimaps?|boxes|bbox(es)?|captions?|notes?|docs?|documents?|documentation|readme|licen[cs]es?|info|meta|metadata|data|raw|images?|texts?|txt|csv|xml|json|ya?ml|tables?|lists?|splits?|scripts?|code|src|tools?|models?|results?|reports?|logs?|misc|other|old|backup|te?mp)[-_ .]*)*$`)
 
 // unitName is the word for what the nominal size counts.
 func (d *draft) unitName() string {
