@@ -58,6 +58,7 @@ ROWS = {
     "cifar10": Row("cifar10", "CIFAR-10"),
     "cifar10-epsilon1": Row("cifar10", "CIFAR-10 at ε = 1", epsilon=1),
     "blood": Row("blood", "blood cells", 640, without=PARTS, picture="both"),
+    "blood-epsilon1": Row("blood", "blood cells at ε = 1", 640, 1),
     "malaria-patients": Row("malaria", "malaria cells, by patient", patients=True),
     "histology": Row("histology", "histology"),
     "histology-epsilon1": Row("histology", "histology at ε = 1", epsilon=1, repeats=2),
