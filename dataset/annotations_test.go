@@ -325,6 +325,7 @@ func TestAnnotationsAsPeopleHaveThem(t *testing.T) {
 		"parts within":     {set().images("images/train/%/#.png", "masks/train/%/#.png", "images/test/%/t#.png", "masks/test/%/t#.png"), Known{}, "12 12 [cut hole] [region]"},
 		"XML beside":       {set().images("images/%/#.jpg").texts("annotations/#.xml", vocBox), Known{}, "12 0 [cut hole] [cat dog]"},
 		"MMSegmentation":   {set().images("img_dir/train/#.jpg", "ann_dir/train/#.png", "img_dir/val/v#.jpg", "ann_dir/val/v#.png"), Known{}, "12 12 [images] [region]"},
+		"a class lab":      {set().images("lab/#.png", "field/#.png", "lab/#_mask.png", "field/#_mask.png"), Known{}, "24 0 [field lab] [region]"},
 		"DeepCrack":        {set().images("train_img/#.jpg", "train_lab/#.png"), Known{}, "12 0 [images] [region]"},
 		"labels beside":    {set().images("images/#.png", "masks/#.png").text("labels.csv", "image,label\n"+joined("$n$.png,$kind$", "\n")), Known{}, "12 0 [cat dog] [region]"},
 		"nnU-Net":          {set().images("imagesTr/la_#_0000.png").drawn("labelsTr/la_#.png", 1, 2).text("dataset.json", `{"labels": {"0": "background", "1": "cat", "2": "dog"}}`), Known{}, "12 0 [images] [cat dog]"},

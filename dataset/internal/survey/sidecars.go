@@ -163,7 +163,7 @@ const maskWords = `masks|ground[-_ ]?truths?|gt|segmentations?|annotations?|ann_
 var (
 	maskFile   = regexp.MustCompile(`(?i)^(.+?)([-_ .](?:mask|segmentation|seg|gt|ground_?truth|annotation|overlay|trimap|superpixel|label)s?)(?:[-_ ]?\d+)?$`)
 	onlyMask   = regexp.MustCompile(`(?i)^((?:mask|segmentation|seg|gt|ground_?truth|label)s?\.|segmentation[-_])`)
-	maskFolder = regexp.MustCompile(`(?i)^(.*[^a-z])?(mask|label|lab|ann|seg|` + maskWords + `)$`)
+	maskFolder = regexp.MustCompile(`(?i)^(.*[^a-z])?(mask|label|(train|test|val)_lab|seg|` + maskWords + `)$`)
 	onlyMasks  = regexp.MustCompile(`(?i)^((train|training|test|val|validation|binary|seg|segmentation)[-_ .]*)?(` + maskWords + `)$`)
 )
 
