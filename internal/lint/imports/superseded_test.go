@@ -17,7 +17,7 @@ var superseded = []string{
 // supersededImporters keep released configs and API working. The list must not grow.
 var supersededImporters = []string{
 	"pipeline/compat.go", "pipeline/internal/forecast/compat.go", "pipeline/internal/method/finetune/finetune.go", "pipeline/internal/runplan/phases.go",
-	"pipeline/internal/method/guide/compat.go", "pipeline/internal/method/mixture/compat.go",
+	"pipeline/internal/method/guide/compat_components.go", "pipeline/internal/method/mixture/compat.go",
 	"pipeline/pretraining/prototypes.go", "pipeline/sampling/compat.go", "pipeline/sampling/generator.go",
 	"worker/task/clusters.go", "worker/task/gradient.go", "worker/task/prototypes.go", "worker/task/sources.go", "worker/task/teacher.go",
 }

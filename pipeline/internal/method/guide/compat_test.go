@@ -17,6 +17,15 @@ func format4At(epsilon float64, steps int) config.RunSpec {
 	return spec
 }
 
+func earlier(t *testing.T, file []byte) earlierLink {
+	t.Helper()
+	l, err := readEarlier(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l
+}
+
 // barred has a bar on its left, and another on its right, of these brightnesses.
 func barred(left, right float32, random *draws.Stream) []float32 {
 	image := textured(plain, random)
@@ -47,9 +56,9 @@ func TestTwoLooksOfAClassDoNotBlend(t *testing.T) {
 		return barred(0, 0.8, random)
 	})
 	// blending is the farthest that a steered image's bars are from both looks.
-	blending := func(r *release) (farthest float32) {
+	blending := func(r earlierLink) (farthest float32) {
 		var left float32
-		for _, image := range steeredCohort(t, r, 0, func() []float32 {
+		for _, image := range steeredBy(t, r, 0, func() []float32 {
 			left += 0.05
 			return barred(left-0.2, 1-left, random)
 		}) {
@@ -57,8 +66,8 @@ func TestTwoLooksOfAClassDoNotBlend(t *testing.T) {
 		}
 		return farthest
 	}
-	r := decoded(t, phasetest.Fit(t, Method, format4At(100, 24), data, nil))
-	proportions := r.texture().proportions
+	r := earlier(t, phasetest.Fit(t, Method, format4At(100, 24), data, nil))
+	proportions := r.components[0].Proportions
 	if smaller := min(proportions[0], proportions[1]); r.divided() != 1 || linalg.Abs(smaller-0.25) > 0.03 {
 		t.Fatalf("the proportions are %v", proportions)
 	}
@@ -72,12 +81,12 @@ func TestTwoLooksOfAClassDoNotBlend(t *testing.T) {
 func TestClusteringEndsWhereClassesHaveOneLook(t *testing.T) {
 	random, byComponent := phasetest.Random(1), 0
 	data := phasetest.Images(t, square, 2, 400, func(int) []float32 { return textured(plain, random) })
-	r := decoded(t, phasetest.Fit(t, Method, format4At(100, 24), data, func(f *phase.Fit) {
-		if t := f.Estimator.(*schedule).trainings[0]; t.clustering.Sums(int(t.step)) {
+	r := earlier(t, phasetest.Fit(t, Method, format4At(100, 24), data, func(f *phase.Fit) {
+		if t := f.Estimator.(earlierSchedule).trainings[0]; t.classSums.(clustering).Sums(int(t.step)) {
 			byComponent++
 		}
 	}))
-	if r.Components != 2 || r.divided() != 0 || byComponent != 3 {
-		t.Errorf("%d classes have %d components, after %d steps by component", r.divided(), r.Components, byComponent)
+	if r.stored.Components != 2 || r.divided() != 0 || byComponent != 3 {
+		t.Errorf("%d classes have %d components, after %d steps by component", r.divided(), r.stored.Components, byComponent)
 	}
 }

@@ -24,7 +24,7 @@ const (
 // rare classes are learnt too (Menon et al. 2021, logit adjustment).
 func (t *training) gradient(dst []float32, images []uint32, touch func(from, to int), r *reader) {
 	weight := 1 / linalg.Sqrt(float32(len(images)))
-	if !t.direct && r.validates(images) {
+	if t.validates(r, images) {
 		t.validate(dst[len(t.Weights):], images, weight, r)
 		touch(len(t.Weights), len(t.Weights)+t.classes)
 		return
@@ -105,5 +105,5 @@ func aboveChance(tallies, variances []float32) []float32 {
 
 // skill is how many more answers were right than a guess's, in a whole batch of the finished descent. The first step has no weights yet.
 func (t *training) skill() float32 {
-	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[effectStage]-1)) / float32(t.scale(t.model))
+	return linalg.Sum(t.tallies) / float32(max(1, t.mechanism.Steps-t.ends[effectStage]-1)) / float32(t.scale)
 }

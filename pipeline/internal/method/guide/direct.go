@@ -1,6 +1,7 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,8 +18,9 @@ import (
 	"github.com/dploda/dploda/worker/task"
 )
 
-// direct is a guide that is trained for its classifier alone. It implements phase.Trainer.
-type direct struct{ *guide }
+// direct is a guide that is trained for its classifier alone. It has no pilot, and so writes the earliest format that
+// holds its statistics. It implements phase.Trainer.
+type direct struct{ *earlierGuide }
 
 const (
 	directDescentShare = 0.85
@@ -29,21 +31,21 @@ const (
 func newDirect(r *phase.Run) (phase.Phase, error) {
 	image := [3]int(r.Spec.Direct.Image)
 	s := newSettings(r, image, [2]int(image[1:]))
-	s.Direct = true
+	s.Blocks = earlierBlocks(r, s)
 	if !s.valid() || s.Classes < 2 || s.Classes > maxClasses {
 		return nil, fmt.Errorf("direct.kind guide takes sides of 1 to %d pixels and 2 to %d classes, not %dx%d and %d", statistics.MaxSide, maxClasses, image[1], image[2], s.Classes)
 	}
 	for t := &s.Thumbnail; t[0]*t[1] > maxMappedArea; {
 		t[0], t[1] = (t[0]+1)/2, (t[1]+1)/2
 	}
-	p := &direct{&guide{run: r, settings: s, descent: directDescentShare, trust: 1}}
+	p := &direct{&earlierGuide{guide: &guide{run: r, settings: s, descent: directDescentShare, trust: 1}, quirks: quirksOf(r)}}
+	p.direct = true
 	// This mechanism only sizes the statistics and the forecast. The run calibrates the one that it charges.
-	m, err := p.subsampled(privacy.PhaseDirect, r.Spec.Privacy.Epsilon, r.Spec.Finetune.Steps, r.Spec.Finetune.Batch)
-	if err != nil {
+	if err := cmp.Or(p.checkSteps(r.Spec.Finetune.Steps), p.calibrate(privacy.PhaseDirect, r.Spec.Privacy.Epsilon, r.Spec.Finetune.Steps, r.Spec.Finetune.Batch, p.size)); err != nil {
 		return nil, err
 	}
 	p.Info = phase.Info{
-		Name: "direct", Mechanisms: []plan.Mechanism{m},
+		Name: "direct", Mechanisms: p.Mechanisms,
 		Releases: results.ClassifierFile + " also holds each class's noised count, and noised means of the private images' texture statistics and edge maps",
 	}
 	p.mentionBlocks()
@@ -61,12 +63,12 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 }
 
 func (p *direct) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	s, err := p.newSchedule(m)
-	t := directTraining{s, p.run.Classes, c.TestMode}
+	s, err := p.newSchedule(m, p.plan(m))
+	t := directTraining{earlierSchedule{s, p.quirks}, p.run.Classes, c.TestMode}
 	return &phase.Fit{Estimator: t, Broadcast: t.broadcast, Mechanism: m, File: results.ClassifierFile, Describe: func(*results.Recipe, string) {}}, err
 }
 
-func (p *direct) Forecast() phase.Forecast { return p.cost() }
+func (p *direct) Forecast() phase.Forecast { return p.cost(p.plan(p.Mechanisms[0]), 0) }
 
 func (p *direct) Report(ctx context.Context, o *phase.Outcome) error {
 	return p.run.ReportDirect(ctx, o, &results.Classifier{Name: name, Network: "linear classifier of " + p.settings.statistics(), Parameters: p.Mechanisms[0].Dim})
@@ -85,7 +87,7 @@ func (p *direct) Open(file []byte, dev device.Device, threads int) (task.Predict
 }
 
 type directTraining struct {
-	*schedule
+	earlierSchedule
 	names    []string
 	testMode bool
 }
@@ -98,7 +100,7 @@ func (t directTraining) Finish() (usable bool) {
 
 // Encode adds the metadata that every classifier's file has.
 func (t directTraining) Encode() ([]byte, error) {
-	file, err := t.schedule.Encode()
+	file, err := t.earlierSchedule.Encode()
 	if err != nil {
 		return nil, err
 	}

@@ -52,7 +52,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 		for range r.Steering.Cohort {
 			c.Images = append(c.Images, textured(plain, random))
 		}
-		if err := compiled(t, r, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
+		if err := compiled(t, link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
 			t.Fatal(err)
 		}
 		const crops = 256
@@ -128,7 +128,7 @@ func TestAnEncoderLeavesFlatGroundFlat(t *testing.T) {
 		for range s.Steering.Cohort {
 			c.Images = append(c.Images, slices.Clone(start))
 		}
-		if err := compiled(t, r, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
+		if err := compiled(t, link{r}, encoder).Enlarge(t.Context(), []sampler.Cohort{c}); err != nil {
 			t.Fatal(err)
 		}
 		var ground, thing float32

@@ -15,14 +15,6 @@ import (
 
 var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Format)}
 
-// stored returns the settings as a file has them, and its container.
-func (s settings) stored() (settings, sampler.Container) {
-	if !s.piloted {
-		return s.storedEarlier()
-	}
-	return s, container
-}
-
 // UnmarshalJSON reads the settings of the type that the name has.
 func (b *block) UnmarshalJSON(text []byte) error {
 	var raw struct {
@@ -40,11 +32,6 @@ func (b *block) UnmarshalJSON(text []byte) error {
 	return jsonfile.DecodeStrict(raw.Settings, b.Settings)
 }
 
-func (r *release) encode() ([]byte, error) {
-	s, c := r.stored()
-	return c.Encode(s, r.tensors())
-}
-
 // fit reports that a file of this many values has room for the tensors, which are about to be allocated.
 func (s settings) fit(values int) bool {
 	dim, constants := 1000, 0 // the textures have more
@@ -52,22 +39,16 @@ func (s settings) fit(values int) bool {
 		d, c := b.Settings.Dims()
 		dim, constants = dim+d, constants+c
 	}
-	return constants <= values && s.Classes <= values/dim/(1+s.Components) && effects.Fits(s.Attributes, s.Classes, dim, values)
+	return constants <= values && s.Classes <= values/dim && effects.Fits(s.Attributes, s.Classes, dim, values)
 }
 
-func decode(content []byte) (*release, error) {
+func decode(content []byte) (r *release, _ error) {
 	if !container.Holds(content) {
 		return decodeEarlier(content)
 	}
-	return read(container, content, func(s *settings) { s.piloted = true })
-}
-
-// read lets complete add to the settings what the format implies.
-func read(c sampler.Container, content []byte, complete func(*settings)) (r *release, _ error) {
 	var s settings
-	err := c.Decode(content, &s, func(values int) []safetensors.Tensor {
-		complete(&s)
-		if !s.valid() || s.earlierBlocks != (earlierBlocks{}) || !s.fit(values) {
+	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
+		if !s.valid() || !s.fit(values) {
 			return nil
 		}
 		r = newRelease(s)

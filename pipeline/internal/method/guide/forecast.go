@@ -2,6 +2,7 @@ package guide
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/pipeline/internal/phase"
@@ -12,29 +13,29 @@ import (
 const pilotGain = 2
 
 func (p *guide) Forecast() phase.Forecast {
-	f := p.cost()
-	f.Summary = fmt.Sprintf("guide: ε %.3g by itself at ε %g; %s and a classifier, which steer the images", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
-	f.Details = map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": p.Mechanisms[0].NoiseMultiplier()}
-	if f.ClassSignal = p.run.ClassSignal(p.Mechanisms[0]); p.settings.piloted {
-		f.ClassSignal *= pilotGain
-	}
+	f := p.summarised(p.cost(p.plan(p.Mechanisms[0]), pilotCohorts*p.settings.Steering.Cohort))
+	f.ClassSignal *= pilotGain
 	return f
 }
 
-// cost forecasts time and memory.
-func (p *guide) cost() (f phase.Forecast) {
+func (p *guide) summarised(f phase.Forecast) phase.Forecast {
+	f.Summary = fmt.Sprintf("guide: ε %.3g by itself at ε %g; %s and a classifier, which steer the images", p.Epsilon, p.run.Spec.Privacy.Epsilon, p.settings.statistics())
+	f.Details, f.ClassSignal = map[string]float64{"epsilon": p.Epsilon, "noise_multiplier": p.Mechanisms[0].NoiseMultiplier()}, p.run.ClassSignal(p.Mechanisms[0])
+	return f
+}
+
+// cost forecasts time and memory, with a pilot of so many images.
+func (p *guide) cost(trainings []*training, pilot int) (f phase.Forecast) {
 	var deviceBytes int64
-	for i, t := range p.plan(p.Mechanisms[0]) {
+	for i, t := range trainings {
 		cost, entry := t.kind.Cost(p.load(i)), t.dim
 		if t.Slow {
 			entry += 4 * t.dim
 		}
 		f.CacheBytes, deviceBytes = max(f.CacheBytes, p.run.CacheSize(entry)), deviceBytes+cost.DeviceBytes
 		work := phase.Work{Name: cost.Name, Images: int(p.passes(t, cost)), PerSample: int(cost.Steering), Step: p.run.Timed(t.kind, p.settings.image())}
-		if p.settings.piloted { // at most
-			work.Images += pilotCohorts * p.settings.Steering.Cohort * (pilotVariations + work.PerSample)
-		}
-		if t.Int8 { // steering has a rate of its own
+		work.Images += pilot * (pilotVariations + work.PerSample) // at most
+		if t.Int8 {                                               // steering has a rate of its own
 			f.Work = append(f.Work, phase.Work{Name: work.Name, Images: work.Images, Step: work.Step})
 			work = phase.Work{Name: work.Name + " in 8 bits", PerSample: work.PerSample, Step: p.run.Timed(asInSteering{t.kind}, p.settings.image())}
 		}
@@ -56,7 +57,7 @@ func (p *guide) load(i int) statistics.Load {
 	}
 	for _, pass := range s.passes() {
 		switch {
-		case !pass.takes(s.models[i]):
+		case !slices.Contains(pass.models, s.models[i]):
 		case pass.shape == s.image():
 			l.Steps += pass.Steps
 		default:

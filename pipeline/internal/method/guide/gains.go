@@ -21,8 +21,8 @@ func (t *training) setGains(deviations []float32, noise float32) (stretch float3
 	if t.RawMetric {
 		linalg.InverseSqrt(t.emphasis, t.gains)
 	}
-	for i := 0; i < len(t.Emphasis) && t.piloted; i++ {
-		linalg.Fill(t.emphasis[t.Blocks[i].From:t.Blocks[i].To], t.Emphasis[i])
+	for i, weight := range t.Emphasis {
+		linalg.Fill(t.emphasis[t.Blocks[i].From:t.Blocks[i].To], weight)
 	}
 	linalg.Multiply(deviations, deviations, t.gains)
 	linalg.Multiply(deviations, deviations, t.emphasis)

@@ -3,6 +3,7 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -28,14 +29,12 @@ type guide struct {
 	phase.Info
 	run      *phase.Run
 	settings settings
-	descent  float64 // the classifier's share of the steps
-	trust    float64 // in a piloted guide, the descent has only this part of that share
+	descent  float64 // the most of the steps that the classifier gets
+	trust    float64 // the part of these that it does get
 	// The priors take seconds on large images, so all tasks and learners of a phase share their state.
 	priorOnce sync.Once
 	priors    []byte
 	priorErr  error
-	// blocksOnly gives the textures no steps, so that an audit's few reach the blocks.
-	blocksOnly bool
 }
 
 const (
@@ -55,42 +54,42 @@ func Fits(r *phase.Run) bool {
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
-	if r.Spec.Direct.IsGuide() {
-		return newDirect(r)
+	c := r.Spec.Guide
+	if !c.Current() {
+		return earlierPhase(r)
 	}
-	if r.Spec.Guide == nil {
-		return nil, nil
+	p, err := newGuide(r, blocksOf)
+	if err != nil {
+		return nil, err
 	}
-	if !Fits(r) || !settingsOf(r).valid() {
-		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", statistics.MaxSide, maxClasses)
+	epsilon, err := r.ShareEpsilon(c.Share)
+	if err != nil {
+		return nil, fmt.Errorf("%s: calibrate the noise: %w", name, err)
 	}
-	p := &guide{run: r, settings: settingsOf(r), trust: 1}
-	return p, p.calibrate()
+	return p, cmp.Or(p.checkSteps(c.Steps), p.calibrate(name, epsilon, c.Steps, r.BatchFor(epsilon, c.Steps), func(signal float64) int {
+		p.trust = trust(signal / float64(p.settings.Classes))
+		return newRelease(p.settings).sumDim()
+	}))
 }
 
-func (p *guide) calibrate() error {
-	r := p.run
-	epsilon, batch := r.Spec.Guide.Share*r.Spec.Privacy.Epsilon, phase.UsualBatch
-	if p.settings.piloted {
-		var err error
-		if epsilon, err = r.ShareEpsilon(r.Spec.Guide.Share); err != nil {
-			return fmt.Errorf("%s: calibrate the noise: %w", name, err)
-		}
-		batch = r.BatchFor(epsilon, r.Spec.Guide.Steps)
+// newGuide is not yet calibrated.
+func newGuide(r *phase.Run, blocks func(*phase.Run, settings) []block) (*guide, error) {
+	p := &guide{run: r, settings: newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:])), trust: 1}
+	if p.settings.Blocks = blocks(r, p.settings); !Fits(r) || !p.settings.valid() {
+		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", statistics.MaxSide, maxClasses)
 	}
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
-	m, err := p.subsampled(name, epsilon, r.Spec.Guide.Steps, batch)
 	p.Info = phase.Info{
-		Name: name, Mechanisms: []plan.Mechanism{m}, Epsilon: epsilon, Cheaper: "lower guide.share", File: file,
+		Name: name, Cheaper: "lower guide.share", File: file,
 		Releases: file + " holds each class's noised count, noised means of the private images' texture statistics and edge maps, and a classifier fitted to noised sums; these steer the drawn images",
 	}
 	p.mentionBlocks()
 	if len(r.Attributes) > 0 {
 		p.Releases += ". Each further label has a noised effect on the means"
 	}
-	return err
+	return p, nil
 }
 
 func (p *guide) mentionBlocks() {
@@ -99,58 +98,52 @@ func (p *guide) mentionBlocks() {
 	}
 }
 
-// subsampled calibrates a mechanism, and sets the depth that its noise allows.
-func (p *guide) subsampled(name string, epsilon float64, steps, batch int) (plan.Mechanism, error) {
-	if parts := p.divideSteps(steps); len(parts) > 1 && !p.blocksOnly && slices.Min(parts) < config.MinGuideSteps {
-		return plan.Mechanism{}, fmt.Errorf("a guide of %s needs at least %d steps, not %d", p.settings.statistics(), (len(parts)+1)*config.MinGuideSteps, steps)
+func (p *guide) checkSteps(steps int) error {
+	if parts := p.divideSteps(steps); len(parts) > 1 && slices.Min(parts) < config.MinGuideSteps {
+		return fmt.Errorf("a guide of %s needs at least %d steps, not %d", p.settings.statistics(), (len(parts)+1)*config.MinGuideSteps, steps)
 	}
-	return p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) (dim int) {
-		total := signal * math.Sqrt(float64(steps))
-		if total < minFullSignal {
+	return nil
+}
+
+// calibrate sets the mechanism, and the depth that its noise allows. size takes the units over the noise of all steps together, and returns a sum's length.
+func (p *guide) calibrate(name string, epsilon float64, steps, batch int, size func(signal float64) int) error {
+	m, err := p.run.Subsampled(name, epsilon, steps, batch, func(signal float64) int {
+		if signal *= math.Sqrt(float64(steps)); signal < minFullSignal {
 			p.settings.Depth = compactDepth
 		}
-		if p.settings.piloted {
-			p.trust = trust(total / float64(p.settings.Classes))
-		} else {
-			p.settings.chooseComponents(total)
-		}
-		for _, m := range newRelease(p.settings).models {
-			dim = max(dim, m.sumDim())
-		}
-		return dim
+		return size(signal)
 	})
+	p.Mechanisms, p.Epsilon = []plan.Mechanism{m}, epsilon
+	return err
 }
 
 func (p *guide) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
-	s, err := p.newSchedule(m)
-	s.coordinator = c
-	fit := &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: m, File: file, Describe: func(recipe *results.Recipe, hash string) {
-		recipe.AddFile(file, hash)
-	}}
-	if p.settings.piloted {
-		fit.PostProcess = func(ctx context.Context) ([]byte, error) { return p.piloted(ctx, s) }
-	}
+	s, err := p.newSchedule(m, p.plan(m))
+	fit := s.learner(c)
+	fit.PostProcess = func(ctx context.Context) ([]byte, error) { return p.piloted(ctx, s) }
 	return fit, err
 }
 
 func (p *guide) Report(ctx context.Context, o *phase.Outcome) error {
 	l, _ := sampler.First[link](o.Generator)
+	return p.report(ctx, o, l)
+}
+
+func (p *guide) report(ctx context.Context, o *phase.Outcome, l link) error {
 	section := &results.Phase{Summary: l.Note(), EpsilonAlone: o.EpsilonAlone}
 	if n := l.Classes - l.texture().steered(); n > 0 && l.Classes > 1 {
 		section.Summary += fmt.Sprintf(" The classifier knows %d of the %d classes no better than chance, and does not steer their images.", n, l.Classes)
 	}
-	if !l.piloted {
-		section.Summary += p.earlierNotes(l.release)
-	}
-	if p.run.Baselines() {
-		predicted, err := predictor{l.release, &sampler.Generator{Encoder: p.run.Encoder, Device: o.Device, Threads: o.Generator.Threads}}.Predict(ctx, o.Test)
-		if err != nil {
-			return err
-		}
-		section.Ablations = []*results.Ablation{{
-			TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
-		}}
-	}
 	o.Report.Phases[name] = section
+	if !p.run.Baselines() {
+		return nil
+	}
+	predicted, err := predictor{l.release, &sampler.Generator{Encoder: p.run.Encoder, Device: o.Device, Threads: o.Generator.Threads}}.Predict(ctx, o.Test)
+	if err != nil {
+		return err
+	}
+	section.Ablations = []*results.Ablation{{
+		TrainedOn: "the guide itself", Meaning: "A linear classifier of the real images, by its share of ε.", Accuracy: new(classifier.Accuracy(o.Test, predicted)),
+	}}
 	return nil
 }

@@ -23,24 +23,35 @@ var format = sampler.Format{File: file, Open: open, Describe: describe}
 type link struct{ *release }
 
 func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
+	if !container.Holds(content) {
+		return openEarlier(g, content)
+	}
 	r, err := decode(content)
 	if err != nil {
 		return nil, err
 	}
+	return link{r}, r.check(g)
+}
+
+func (r *release) check(g *sampler.Generator) error {
 	if r.Classes != len(g.Classes) || r.image() != g.Base.Codec().Image || r.thumbnail() != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
-		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", r.Classes, r.Image)
+		return fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", r.Classes, r.Image)
 	}
-	return link{r}, effects.Check(r.Attributes, g)
+	return effects.Check(r.Attributes, g)
 }
 
 func describe(content []byte) (string, error) {
+	if !container.Holds(content) {
+		return describeEarlier(content)
+	}
 	r, err := decode(content)
 	if err != nil {
 		return "", err
 	}
-	if r.Direct {
-		return fmt.Sprintf("a direct classifier of %s, for %d classes and images of %v", r.statistics(), r.Classes, r.Image), nil
-	}
+	return r.String(), nil
+}
+
+func (r *release) String() string {
 	text := fmt.Sprintf("a guide whose classifier knows %d of %d classes", r.texture().steered(), r.Classes)
 	for i, m := range r.models[1:] {
 		if i == 0 {
@@ -48,7 +59,7 @@ func describe(content []byte) (string, error) {
 		}
 		text += fmt.Sprintf(", and %d by %s", m.steered(), m.Short)
 	}
-	return text, nil
+	return text
 }
 
 // statistics names them for people.
@@ -73,8 +84,7 @@ func (l link) Export(g *sampler.Generator) sampler.Export {
 	if l.enlarges() {
 		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail[0], l.Thumbnail[1])
 	}
-	stored, _ := l.stored()
-	settings := map[string]any{"guide": stored}
+	settings := map[string]any{"guide": l.settings}
 	if i := slices.IndexFunc(l.models, func(m *model) bool { return m.Encoder != "" }); i >= 0 {
 		settings["encoder_settings"] = g.Encoder.Settings()
 		card += ". The pipeline needs transformers for the encoder, and takes it from the folder in DPLODA_ENCODER"

@@ -5,15 +5,37 @@ import (
 
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
-	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
 // minUnits keeps a noised count positive.
 const minUnits = 1e-3
 
+// classSums are the steps of the meanStage.
+type classSums interface {
+	broadcast() phase.Fields // what only they need
+	contribute(dst []float32, images []uint32, touch func(from, to int), r *reader)
+	add(sum []float32)
+	finish()
+}
+
+// classMeans have a row for each class.
+type classMeans struct{ t *training }
+
+func (classMeans) broadcast() phase.Fields { return nil }
+func (c classMeans) add(sum []float32)     { c.t.estimator().Add(sum) }
+func (c classMeans) finish()               { c.t.setMeans(c.t.Structure()) }
+
+func (c classMeans) contribute(dst []float32, images []uint32, touch func(from, to int), r *reader) {
+	c.t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+		linalg.AddMultiplied(row(r.Data.Label(i)), c.t.emphasis, r.cached(i))
+	})
+}
+
 // setMeans denoises the released means. Noise that is left in a class's mean shows in all its images, and a
 // classifier that learns from these takes it for a mark of the class.
-func (t *training) setMeans(e clipped.Means, s shrinkage.Structure) {
+func (t *training) setMeans(s shrinkage.Structure) {
+	e := t.estimator()
 	pooled, pooledNoise := e.Mean(0, t.classes)
 	for k := range t.classes {
 		t.counts[k], t.shares[k] = e.Units(k)/float32(t.mechanism.SampleRate()), max(e.Units(k), e.UnitsNoise(), minUnits)
@@ -39,9 +61,6 @@ func (t *training) setMeans(e clipped.Means, s shrinkage.Structure) {
 	if t.stage() == meanStage { // a trained classifier keeps its inputs
 		copy(t.Relevance, between)
 		t.setRelevance()
-	}
-	if t.clustering != nil {
-		t.clustering.Finish(e, t.Structure(), restore)
 	}
 }
 

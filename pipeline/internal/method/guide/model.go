@@ -19,7 +19,6 @@ type model struct {
 	kind         statistics.Kind
 	classes, dim int
 	tensors      []safetensors.Tensor // of its file, which share its memory
-	earlierMeans
 
 	centre, gains []float32
 	means         []float32 // [class][feature]
@@ -32,13 +31,10 @@ type model struct {
 	effectWidth int
 }
 
-func newModel(k statistics.Kind, classes, components int, schema attributes.Schema) *model {
+func newModel(k statistics.Kind, classes int, schema attributes.Schema) *model {
 	dim := k.About().Dim()
 	m := &model{Info: k.About(), kind: k, classes: classes, dim: dim, effects: effects.New(schema, classes, dim), effectWidth: effects.Width(schema, dim)}
 	m.tensors = slices.Concat(m.Constant, m.Fitted, m.effects.Tensors(m.Prefix))
-	if components > 0 {
-		m.addComponents(components)
-	}
 	m.centre = m.allocate("centre", dim)
 	m.gains = m.allocate("gains", dim)
 	m.means = m.allocate("means", classes, dim)

@@ -16,7 +16,7 @@ import (
 
 // The names of the op list's inputs and outputs.
 const (
-	className, targetName, statisticsName               = "class", "target", "statistics"
+	className, targetName                               = "class", "target"
 	velocityName, varianceName, rateName, averagingName = "velocity", "variance", "rate", "averaging"
 	regionalVarianceName                                = "regions.variance"
 )
@@ -48,19 +48,13 @@ func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, er
 		g.Regional = o.regional
 	}
 	plane := device.Shape{C: 1, H: p.shape.H, W: p.shape.W}
-	for _, m := range r.models {
-		if !p.takes(m) {
-			continue
-		}
+	for _, m := range p.models {
 		t := term{model: m}
 		gradient := m.kind.Gradient(g, func(values device.Value) device.Value {
-			if m.components > 0 {
-				g.Output(m.name(statisticsName), values)
-			}
 			t.length = g.Shape(values).Len()
 			t.Objective = m.kind.Objective(p.Pass, m.gains, m.dim-t.length)
 			return t.withEffects(g, r.Effects, values, func(values device.Value) device.Value {
-				return g.Match(values, class, g.Index(m.name(targetName), m.classes*(1+m.components)), t.matching(g, r.Steering.Cohort))
+				return g.Match(values, class, g.Index(m.name(targetName), len(m.means)/m.dim), t.matching(g, r.Steering.Cohort))
 			})
 		})
 		if annotated {
@@ -92,7 +86,7 @@ func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
 		Cohort: cohort, Classifier: t.Objective.Classifier, Temperature: t.Temperature, Skews: t.Skews,
 		Centre: vector("centre", t.centre), Gains: vector("gains", t.gains), Metric: vector("metric", t.Metric),
 		Pooled: vector("pooled", t.Pooled), Relevance: vector("relevance", t.Relevance), Known: vector("known", t.known),
-		Means:   g.Constant(t.name("means"), t.targets(cohort), t.classes*(1+t.components), t.dim),
+		Means:   g.Constant(t.name("means"), t.means, len(t.means)/t.dim, t.dim),
 		Weights: g.Constant(t.name("weights"), t.Weights, t.classes, logistic.Inputs(t.dim)),
 	}
 }
@@ -137,9 +131,6 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 			}
 			for _, r := range regional {
 				err = errors.Join(err, r.Observe(s))
-			}
-			if step == 0 && err == nil && o.Components > 0 {
-				err = o.retarget(s, members)
 			}
 		}
 		if err != nil {

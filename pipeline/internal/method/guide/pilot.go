@@ -35,7 +35,7 @@ type starter interface {
 // piloted is the file of a finished schedule, denoised along a pilot's axes. It runs on the processor, so that
 // every coordinator finds the same bytes.
 func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error) {
-	s, err := p.newSchedule(finished.mechanism) // the learner's state stays as the checkpoints have it
+	s, err := p.newSchedule(finished.mechanism, p.plan(finished.mechanism)) // the learner's state stays as the checkpoints have it
 	if err = errors.Join(err, s.SetState(finished.State())); err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error)
 			return nil, err
 		}
 	}
-	r, g := s.release(), &sampler.Generator{Device: cpu.New(), Encoder: p.run.Encoder, Threads: min(runtime.GOMAXPROCS(0), pilotThreads)}
+	r, g := s.release((*training).hasMeans), &sampler.Generator{Device: cpu.New(), Encoder: p.run.Encoder, Threads: min(runtime.GOMAXPROCS(0), pilotThreads)}
 	images, err := r.pilot(ctx, g, draw)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func (p *guide) piloted(ctx context.Context, finished *schedule) ([]byte, error)
 			return nil, err
 		}
 		along := t.Structure().Along(samples, pilotAxes)
-		t.setMeans(t.estimator(), along)
+		t.setMeans(along)
 		if !t.effects.Empty() && t.stage() > effectStage {
 			t.setEffects(along)
 		}

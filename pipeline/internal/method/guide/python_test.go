@@ -67,40 +67,58 @@ func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.S
 		}
 		fit.setGains(slices.Clone(fit.deviations), 0)
 		m.known[1] = 1
-		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights, m.offsets, m.effects.Means, m.effects.Basis, m.effects.Weights} {
+		for _, values := range [][]float32{m.means, m.Pooled, m.Relevance, m.Weights, m.effects.Means, m.effects.Basis, m.effects.Weights} {
 			random.Normals(values)
 		}
-		copy(m.proportions, []float32{0, 0, 0.3, 0.7})
 	}
 	return r
 }
 
-// pyTorchCase has what such a guide computes. folder is that of an encoder, or "".
-func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]any {
+// asStored returns a release's link, file and stored settings. With quirks these are of an earlier format, and any components are random.
+func asStored(r *release, q *quirks, random *draws.Stream) (_ sampler.Steerer, file []byte, stored any, err error) {
+	if q == nil {
+		file, err = container.Encode(r.settings, r.tensors())
+		return link{r}, file, r.settings, err
+	}
+	for i := 0; i < len(r.models) && q.components > 0; i++ {
+		means := addComponents(r.models[i], q.components)
+		random.Normals(means.Offsets)
+		copy(means.Proportions, []float32{0, 0, 0.3, 0.7})
+	}
+	stored, c := q.store(r.settings)
+	file, err = c.Encode(stored, r.tensors())
+	l, reading := readEarlier(file)
+	return l, file, stored, errors.Join(err, reading)
+}
+
+// pyTorchCase has what such a guide computes. folder is that of an encoder, or "". Beside components, it has no tokens.
+func pyTorchCase(t *testing.T, s settings, q *quirks, class int, folder string) map[string]any {
 	s.Classes, s.Steering = 3, textures.SteeringFor(1)
 	s.Steering.Cohort, s.Steering.Prepare.Steps, s.Steering.Finish.Steps, s.Steering.Enlarge.Steps = 3, 2, 1, 1
-	if s.coarse {
+	if q != nil && q.coarse {
 		s.Steering = s.Steering.Coarsened()
 	}
 	s.Steering.Classifier = 1 // so that its weight is not clipped
 	var encoder *vit.Model
+	var own *pooled.Settings
+	random, targets := phasetest.Random(0), slices.Repeat([][]float32{{}}, s.Steering.Cohort)
 	if folder != "" {
 		encoder = loaded(t, folder)
-		s.Encoder = pooled.NewSettings(encoder, s.image())
-		s.Encoder.Pass.Steps, s.Encoder.Classifier = 2, 1
+		own = pooled.NewSettings(encoder, s.image())
+		own.Pass.Steps, own.Classifier = 2, 1
+		s.Blocks = []block{{"pooled", own}}
 	}
-	random, targets := phasetest.Random(0), make([][]float32, s.Steering.Cohort)
-	for i := range targets {
-		if targets[i] = []float32{}; s.Tokens != nil {
-			s.Tokens = tokens.NewSettings(encoder, s.image(), s.Encoder.Size)
-			targets[i] = make([]float32, s.Tokens.Map.Len())
+	if own != nil && (q == nil || q.components == 0) {
+		b := &tokens.Block{Encoder: own, Tokens: tokens.NewSettings(encoder, s.image(), own.Size)}
+		s.Blocks = []block{{"tokens", b}}
+		for i := range targets {
+			targets[i] = make([]float32, b.Tokens.Map.Len())
 			random.Normals(targets[i])
 			linalg.Scale(targets[i], 0.2)
 		}
 	}
-	blocks := s
-	blocks.restoreBlocks()
-	r, rows := randomRelease(t, blocks, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
+	r, rows := randomRelease(t, s, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
+	l, file, stored, encoding := asStored(r, q, random)
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
 		image := make([]float32, shape.Len())
@@ -114,16 +132,15 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 		prepared, finished = append(prepared, slices.Clone(starts[i])), append(finished, slices.Clone(starts[i]))
 		cohortDraws.Normals(grain[i])
 	}
-	for s.Encoder != nil && len(boxes) < s.Encoder.Pass.Steps*s.Steering.Cohort {
-		boxes = append(boxes, s.Encoder.Box(cohortDraws))
+	for own != nil && len(boxes) < own.Pass.Steps*s.Steering.Cohort {
+		boxes = append(boxes, own.Box(cohortDraws))
 	}
-	m, image, passes := r.texture(), noise(s.image()), compiled(t, r, encoder)
+	m, image, passes := r.texture(), noise(s.image()), compiled(t, l, encoder)
 	e, err := statistics.NewExtractor(m.kind, s.image(), nil, cpu.New(), 1)
 	if err != nil {
 		t.Fatal(err)
 	}
 	vectors, extracting := e.Extract(t.Context(), 1, func(int) statistics.Example { return statistics.Example{Image: image} })
-	file, encoding := r.encode()
 	cohorts := []sampler.Cohort{{Class: class, Images: finished, Attributes: rows, Targets: map[string][][]float32{tokenmap.Name: targets}, Random: phasetest.Random(1)}}
 	err = errors.Join(extracting, encoding, passes.Prepare(t.Context(), []sampler.Cohort{{Class: class, Images: prepared, Attributes: rows}}),
 		passes.Finish(t.Context(), cohorts), passes.Enlarge(t.Context(), cohorts))
@@ -131,7 +148,6 @@ func pyTorchCase(t *testing.T, s settings, class int, folder string) map[string]
 		t.Fatal(err)
 	}
 	features := m.standardise(vectors[0], vectors[0])
-	stored, _ := r.stored()
 	return map[string]any{
 		"file": file, "settings": stored, "class": class, "attributes": rows, "encoder": folder, "image": image, "features": features,
 		"logits": m.Logits(make([]float32, logistic.Inputs(m.dim)), features),
@@ -153,14 +169,14 @@ func TestPyTorchSteersAlike(t *testing.T) {
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with torch, transformers and safetensors to run this test")
 	}
-	withTokens := earlierBlocks{Tokens: new(tokens.Settings)}
+	halves := &quirks{components: 2}
 	cases, err := json.Marshal([]any{
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth, quirks: quirksIn(3)}, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth, Components: 2}, 0, ""),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth, Components: 2}, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Components: 2}, 1, vittest.WithOwnPixels(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens}, 1, vittest.Write(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, earlierBlocks: withTokens, piloted: true, Attributes: phasetest.Binary(2), Effects: defaultEffects}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth}, &quirks{coarse: true}, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth}, halves, 0, ""),
+		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth}, halves, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, halves, 1, vittest.WithOwnPixels(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, &quirks{}, 1, vittest.Write(t, 1)),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Attributes: phasetest.Binary(2), Effects: defaultEffects}, nil, 1, vittest.Write(t, 1)),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/results"
 )
 
 // A schedule trains a guide's models one after the other, in the steps of one mechanism. It implements phase.Estimator.
@@ -24,37 +25,35 @@ type schedule struct {
 // divideSteps gives each kind its share, and the first what rounding leaves.
 func (p *guide) divideSteps(steps int) []int {
 	kinds, total := p.settings.kinds(), 0
-	parts := make([]int, len(kinds))
-	for i, k := range kinds {
-		if i > 0 || !p.blocksOnly {
-			total += k.About().Share
-		}
+	for _, k := range kinds {
+		total += k.About().Share
 	}
-	parts[0] = steps
-	for i := 1; i < len(kinds); i++ {
-		parts[i] = steps * kinds[i].About().Share / total
-		parts[0] -= parts[i]
+	parts := []int{steps}
+	for _, k := range kinds[1:] {
+		own := steps * k.About().Share / total
+		parts = append(parts, own)
+		parts[0] -= own
 	}
 	return parts
 }
 
-// plan returns the trainings of a mechanism, without their priors.
+// plan returns the trainings of a mechanism, without their priors. The pilot denoises the pooled mean again, so the centre needs few steps.
 func (p *guide) plan(m plan.Mechanism) (trainings []*training) {
 	steps := p.divideSteps(m.Steps)
 	for i, model := range newRelease(p.settings).models {
 		part := m
 		part.Steps = steps[i]
-		trainings = append(trainings, p.newTraining(model, part, p.selection(model, m)))
+		trainings = append(trainings, p.newTraining(model, part, p.selection(model, m), max(part.Steps/6, min(part.Steps/3, minCentreSteps))))
 	}
 	return trainings
 }
 
 // newSchedule fails only if a prior does, and returns the schedule all the same.
-func (p *guide) newSchedule(m plan.Mechanism) (*schedule, error) {
-	s, priors := &schedule{settings: p.settings, mechanism: m, trainings: p.plan(m)}, phase.Fields{}
+func (p *guide) newSchedule(m plan.Mechanism, trainings []*training) (*schedule, error) {
+	s, priors := &schedule{settings: p.settings, mechanism: m, trainings: trainings}, phase.Fields{}
 	for _, t := range s.trainings {
 		linalg.Fill(t.gains, 1)
-		s.Fields = append(s.Fields, t.state...)
+		s.Fields = slices.Concat(s.Fields, t.state, fieldsOf(t.tensors))
 		priors = slices.Concat(priors, fieldsOf(t.Constant), fieldsOf(t.Fitted), phase.Fields{&t.totals.Radius, t.centre, t.deviations})
 	}
 	p.priorOnce.Do(func() {
@@ -65,6 +64,13 @@ func (p *guide) newSchedule(m plan.Mechanism) (*schedule, error) {
 		p.priors = priors.State()
 	})
 	return s, errors.Join(p.priorErr, priors.SetState(p.priors))
+}
+
+func (s *schedule) learner(c *phase.Coordinator) *phase.Fit {
+	s.coordinator = c
+	return &phase.Fit{Estimator: s, Broadcast: s.broadcast, Mechanism: s.mechanism, File: file, Describe: func(recipe *results.Recipe, hash string) {
+		recipe.AddFile(file, hash)
+	}}
 }
 
 // current is the index of the training under way, or of the last.
@@ -118,15 +124,18 @@ func (s *schedule) Update(step int, sum []float32) error {
 }
 
 // Encode implements phase.Estimator.
-func (s *schedule) Encode() ([]byte, error) { return s.release().encode() }
+func (s *schedule) Encode() ([]byte, error) {
+	r := s.release((*training).hasMeans)
+	return container.Encode(r.settings, r.tensors())
+}
 
-// release shares the models of the trainings, and leaves out the blocks that have learnt nothing.
-func (s *schedule) release() *release {
+// release shares the models of the textures, and of the blocks whose training is useful.
+func (s *schedule) release(useful func(*training) bool) *release {
 	first := s.trainings[0]
 	r, skill := &release{s.settings, []*model{first.model}}, float32(-math.MaxFloat32)
 	r.Blocks, r.Steering = nil, textures.SteeringFor(linalg.Dot(first.shares, first.noise))
 	for i, t := range s.trainings[1:] {
-		if t.informative() {
+		if useful(t) {
 			r.Blocks, r.models, skill = append(r.Blocks, s.Blocks[i]), append(r.models, t.model), max(skill, t.skill())
 		}
 	}
@@ -141,7 +150,7 @@ func (s *schedule) Finish() (usable bool) {
 	t := s.trainings[0]
 	usable = int(t.step) > t.ends[deviationStage]
 	if usable && t.stage() == meanStage {
-		t.setMeans(t.estimator(), t.Structure())
+		t.classSums.finish()
 	}
 	return usable
 }

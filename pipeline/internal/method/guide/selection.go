@@ -20,21 +20,19 @@ const (
 
 // A selection says which of a step's units are read, and which of these validate. A unit's own pixels decide both.
 type selection struct {
-	fraction float64 // that is read in the steps which thin the units
-	// legacyEvery is 0 unless phase.Run.LegacySelection. Then one unit in legacyEvery is read.
-	legacyEvery     uint32
+	fraction        float64 // that is read in the steps which thin the units
+	scale           float64 // the fraction of a batch that is in the means and tallies
 	validationEvery int
+	reads           func(t *guideTask, images []uint32, round int) bool
+	validates       func(r *reader, images []uint32) bool
 }
 
 // selection is for a model's steps within the whole mechanism.
 func (p *guide) selection(m *model, whole plan.Mechanism) selection {
-	signal := p.run.Batch(whole) / max(whole.NoiseMultiplier(), 1)
-	if p.run.LegacySelection {
-		return p.legacySelection(m, signal)
-	}
-	s := selection{fraction: min(1, uncachedSignal/signal), validationEvery: validationEvery}
+	s := selection{min(1, uncachedSignal/p.stepSignal(whole)), 1, validationEvery, readsByCoin, validatesByCoin}
 	if m.Slow {
 		s.fraction = p.run.Thinning(whole)
+		s.scale = s.fraction
 	}
 	if p.run.Spec.Nominal() < fewUnits {
 		s.validationEvery /= 2
@@ -42,12 +40,8 @@ func (p *guide) selection(m *model, whole plan.Mechanism) selection {
 	return s
 }
 
-// scale is the fraction of a batch that is in a model's means and tallies. A legacy run takes them for whole.
-func (s selection) scale(m *model) float64 {
-	if m.Slow && s.legacyEvery == 0 {
-		return s.fraction
-	}
-	return 1
+func (p *guide) stepSignal(m plan.Mechanism) float64 {
+	return p.run.Batch(m) / max(m.NoiseMultiplier(), 1)
 }
 
 // selected are those of a unit's images that the next step reads.
@@ -58,24 +52,18 @@ func (t *guideTask) selected(images []uint32) []uint32 {
 	} else if t.stage() >= meanStage {
 		return images
 	}
-	if !t.reads(images, round) {
+	if !t.reads(t, images, round) {
 		return nil
 	}
 	return phase.Subsample(images, most, round)
 }
 
-// reads takes other units in each round.
-func (t *guideTask) reads(images []uint32, round int) bool {
-	if t.legacyEvery > 0 {
-		return t.legacyReads(images, round)
-	}
+// readsByCoin takes other units in each round.
+func readsByCoin(t *guideTask, images []uint32, round int) bool {
 	return math.Mod(t.coins.Of(images)+float64(float64(round)*t.fraction), 1) < t.fraction
 }
 
-// validates reads the coin's last bits, which say nothing of whether the unit is read.
-func (r *reader) validates(images []uint32) bool {
-	if r.legacyEvery > 0 {
-		return r.legacyValidates(images)
-	}
+// validatesByCoin reads the coin's last bits, which say nothing of whether the unit is read.
+func validatesByCoin(r *reader, images []uint32) bool {
 	return uint64(r.coins.Of(images)*0x1p53)%uint64(r.validationEvery) == 0
 }

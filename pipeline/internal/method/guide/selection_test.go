@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/pretrained"
@@ -38,8 +41,8 @@ func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
 	w := &phase.Worker{Data: data, Units: dataset.Grouped(unitOf)}
 	s, read := &guideTask{training: &training{selection: selection{fraction: 0.5}}, coins: w.Coins(name)}, 0
 	for u := range units {
-		first := s.reads(w.Units.Images(u), 0)
-		if first == s.reads(w.Units.Images(u), 1) {
+		first := readsByCoin(s, w.Units.Images(u), 0)
+		if first == readsByCoin(s, w.Units.Images(u), 1) {
 			t.Fatalf("unit %d is not read once in two rounds", u)
 		} else if first {
 			read++
@@ -71,7 +74,7 @@ func TestThinningLosesNoSignalAsTheUnitsGrow(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, r.LegacySelection = range []bool{false, true} {
-				for _, fit := range p.(*guide).plan(p.About().Mechanisms[0]) {
+				for _, fit := range p.(*earlierGuide).plan(p.About().Mechanisms[0]) {
 					c, signal := curve{fit.Name, r.LegacySelection}, fit.fraction*r.Signal(fit.mechanism)
 					best[c], falls[c] = max(best[c], signal), falls[c] || signal < 0.999*best[c]
 					t.Logf("ε %g, %d units, %v: %.0f in a step, from %.0f passes", epsilon, units, c, signal/math.Sqrt(float64(fit.mechanism.Steps)), r.Misses(fit.mechanism, fit.fraction, 9216))
@@ -88,9 +91,15 @@ func TestThinningLosesNoSignalAsTheUnitsGrow(t *testing.T) {
 
 func TestSkillsAreComparedOverWholeBatches(t *testing.T) {
 	t.Parallel()
-	whole := &training{model: new(model), tallies: []float32{100}, selection: selection{fraction: 0.1}} // thinned before its means only
-	thinned := &training{model: &model{Info: statistics.Info{Slow: true}}, tallies: []float32{25}, selection: selection{fraction: 0.25}}
-	if whole.skill() != thinned.skill() {
+	p := &guide{run: &phase.Run{Spec: &config.RunSpec{Data: config.Data{NominalSize: 1_000_000}}}}
+	m, err := plan.New(plan.Spec{Phase: name, SampleRate: 0.1, Nominal: 1_000_000, NoiseMultiplier: 1, ClipNorm: 1, Dim: 1, Steps: 48})
+	if err != nil {
+		t.Fatal(err)
+	}
+	whole := &training{tallies: []float32{100}, selection: p.selection(new(model), m)} // thinned before its means only
+	thinned := &training{selection: p.selection(&model{Info: statistics.Info{Slow: true}}, m)}
+	thinned.tallies = []float32{100 * float32(thinned.fraction)}
+	if max(whole.fraction, thinned.fraction) > 0.5 || linalg.Abs(whole.skill()-thinned.skill()) > 1e-3 {
 		t.Errorf("equally good classifiers have the skills %v and %v", whole.skill(), thinned.skill())
 	}
 }

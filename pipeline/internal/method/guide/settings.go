@@ -8,6 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/device/texture"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
@@ -18,20 +19,12 @@ type settings struct {
 	Image     [3]int `json:"image"`
 	Thumbnail [2]int `json:"thumbnail"`
 	texture.Depth
-	Classes int `json:"classes"`
-	// Components are those of each class that have means of their own; 0 if it has only one mean.
-	Components int               `json:"components,omitempty"`
+	Classes    int               `json:"classes"`
 	Steering   textures.Steering `json:"steering"`
-	// Direct guides steer nothing, so no unit is kept from the descent to validate them.
-	Direct bool `json:"direct,omitempty"`
-	earlierBlocks
 	Attributes attributes.Schema `json:"attributes,omitempty"`
 	Effects    effectSettings    `json:"effects,omitzero"`
 	// Blocks follow the textures, in the order of their training.
 	Blocks []block `json:"blocks,omitempty"`
-
-	piloted bool // the means are denoised along a pilot's axes, and the config's share is one of μ²
-	quirks
 }
 
 // A block is a kind of statistics with its settings.
@@ -58,25 +51,22 @@ var blockTypes = []blockType{
 
 var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
 
-func settingsOf(r *phase.Run) settings {
-	return newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:]))
-}
-
+// newSettings have no blocks.
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), piloted: r.Spec.Guide.Current()}
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0)}
 	if len(r.Attributes) > 0 {
 		s.Attributes, s.Effects = r.Attributes, defaultEffects
 	}
-	if !s.piloted {
-		s.chooseEarlier(r)
-		return s
-	}
+	return s
+}
+
+func blocksOf(r *phase.Run, s settings) (blocks []block) {
 	for _, t := range blockTypes {
 		if own := t.of(r, s); own != nil {
-			s.Blocks = append(s.Blocks, block{t.name, own})
+			blocks = append(blocks, block{t.name, own})
 		}
 	}
-	return s
+	return blocks
 }
 
 func (s settings) image() device.Shape {
@@ -93,7 +83,7 @@ func (s settings) valid() bool {
 	const maxLevels = 8
 	i, t := s.image(), s.thumbnail()
 	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= statistics.MaxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
-		s.Components >= 0 && s.Components <= textures.MaxCohort && s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
+		s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
 }
 
 // kinds are the textures and then the blocks'.
@@ -114,12 +104,20 @@ type release struct {
 func newRelease(s settings) *release {
 	r := &release{settings: s}
 	for _, k := range r.kinds() {
-		r.models = append(r.models, newModel(k, s.Classes, s.Components, s.Attributes))
+		r.models = append(r.models, newModel(k, s.Classes, s.Attributes))
 	}
 	return r
 }
 
 func (r *release) texture() *model { return r.models[0] }
+
+// sumDim is the length of the longest sum.
+func (r *release) sumDim() (dim int) {
+	for _, m := range r.models {
+		dim = max(dim, m.classDim(), clipped.Dim(1, m.effectWidth))
+	}
+	return dim
+}
 
 func (r *release) tensors() (tensors []safetensors.Tensor) {
 	for _, m := range r.models {

@@ -23,22 +23,22 @@ const (
 // A pass has its place in the sampling chain.
 type pass struct {
 	statistics.Pass
-	hook  hook
-	shape device.Shape
-	// Slow kinds steer only in their own pass, and those after it.
-	slow []*model
+	hook   hook
+	shape  device.Shape
+	models []*model // that steer in it
 }
 
-func (p pass) takes(m *model) bool { return !m.Slow || slices.Contains(p.slow, m) }
-
-// passes are the guide's, in their order.
+// passes are the guide's, in their order. A slow kind steers only in its own pass, and those after it.
 func (r *release) passes() []pass {
-	passes := []pass{{r.Steering.Prepare, prepare, r.thumbnail(), nil}, {r.Steering.Finish, finish, r.thumbnail(), nil}}
+	fast := func(models []*model) []*model {
+		return slices.DeleteFunc(slices.Clone(models), func(m *model) bool { return m.Slow })
+	}
+	passes := []pass{{r.Steering.Prepare, prepare, r.thumbnail(), fast(r.models)}, {r.Steering.Finish, finish, r.thumbnail(), fast(r.models)}}
 	if r.enlarges() {
-		passes = append(passes, pass{r.Steering.Enlarge, enlarge, r.image(), nil})
+		passes = append(passes, pass{r.Steering.Enlarge, enlarge, r.image(), fast(r.models)})
 	}
 	for i, m := range r.models {
-		passes = append(passes, pass{m.kind.LastPass(), enlarge, r.image(), r.models[:i+1]})
+		passes = append(passes, pass{m.kind.LastPass(), enlarge, r.image(), slices.Concat(r.models[:i+1], fast(r.models[i+1:]))})
 	}
 	return slices.DeleteFunc(passes, func(p pass) bool { return p.Steps <= 0 })
 }

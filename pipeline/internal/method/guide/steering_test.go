@@ -55,20 +55,25 @@ func decoded(t *testing.T, file []byte) *release {
 // steeredCohort takes a cohort through both passes.
 func steeredCohort(t *testing.T, r *release, class int, start func() []float32) [][]float32 {
 	t.Helper()
+	return steeredBy(t, link{r}, class, start)
+}
+
+func steeredBy(t *testing.T, l sampler.Steerer, class int, start func() []float32) [][]float32 {
+	t.Helper()
 	cohorts := []sampler.Cohort{{Class: class, Random: phasetest.Random(1)}}
-	for range r.Steering.Cohort {
+	for range l.CohortSize() {
 		cohorts[0].Images = append(cohorts[0].Images, start())
 	}
-	s := compiled(t, r, nil)
+	s := compiled(t, l, nil)
 	if err := errors.Join(s.Prepare(t.Context(), cohorts), s.Finish(t.Context(), cohorts), s.Enlarge(t.Context(), cohorts)); err != nil {
 		t.Fatal(err)
 	}
 	return cohorts[0].Images
 }
 
-func compiled(t *testing.T, r *release, encoder *vit.Model) sampler.Steering {
+func compiled(t *testing.T, l sampler.Steerer, encoder *vit.Model) sampler.Steering {
 	t.Helper()
-	s, err := link{r}.Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder})
+	s, err := l.Compile(&sampler.Generator{Device: cpu.New(), Encoder: encoder})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,27 +187,38 @@ func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
 
 // The settings are fuzzed, since changes at random places of a file would nearly all hit its tensors.
 func FuzzDecode(f *testing.F) {
-	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Components: 2, Steering: textures.SteeringFor(0)}
+	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0)}
 	s.Steering.Cohort = 1
-	m := newRelease(s)
-	linalg.Fill(m.texture().gains, 1)
-	open := func(text []byte) (*release, error) {
-		file, _ := containerOf(4).Encode(json.RawMessage(text), m.tensors())
-		return decode(file)
+	today, earlier := newRelease(s), newRelease(s)
+	addComponents(earlier.texture(), 2)
+	linalg.Fill(today.texture().gains, 1)
+	linalg.Fill(earlier.texture().gains, 1)
+	open := func(text []byte, current bool) (sampler.Steerer, *release, error) {
+		if current {
+			file, _ := container.Encode(json.RawMessage(text), today.tensors())
+			r, err := decode(file)
+			return link{r}, r, err
+		}
+		file, _ := containerOf(4).Encode(json.RawMessage(text), earlier.tensors())
+		l, err := readEarlier(file)
+		return l, l.release, err
 	}
 	for _, s.Classes = range []int{2, 0, 3, 1 << 40} {
-		text, _ := json.Marshal(s)
-		if _, err := open(text); (err == nil) != (s.Classes == 2) {
-			f.Errorf("%d classes: %v", s.Classes, err)
+		stored, _ := quirks{components: 2}.store(s)
+		for current, settings := range map[bool]any{true: s, false: stored} {
+			text, _ := json.Marshal(settings)
+			if _, _, err := open(text, current); (err == nil) != (s.Classes == 2) {
+				f.Errorf("%s: %v", text, err)
+			}
+			f.Add(text, current)
 		}
-		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text []byte) {
-		r, err := open(text)
+	f.Fuzz(func(t *testing.T, text []byte, current bool) {
+		l, r, err := open(text, current)
 		if err != nil || r.Steering.Cohort != 1 {
 			return
 		}
-		if s, err := (link{r}).Compile(&sampler.Generator{Device: cpu.New()}); err == nil { // it may fail, but not panic
+		if s, err := l.Compile(&sampler.Generator{Device: cpu.New()}); err == nil { // it may fail, but not panic
 			cohorts := []sampler.Cohort{{Images: [][]float32{make([]float32, r.thumbnail().Len())}, Random: phasetest.Random(1)}}
 			_, _ = s.Finish(t.Context(), cohorts), s.Enlarge(t.Context(), cohorts)
 		}

@@ -33,7 +33,11 @@ type guideTask struct {
 }
 
 func (p *guide) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	s, err := p.newSchedule(m)
+	return p.newTask(m, p.plan(m), w)
+}
+
+func (p *guide) newTask(m plan.Mechanism, trainings []*training, w *phase.Worker) (worker.Task, error) {
+	s, err := p.newSchedule(m, trainings)
 	t := &guideTask{schedule: s, worker: w, coins: w.Coins(name)}
 	t.Prefetcher = phase.Prefetcher{Data: w.Data, Example: w.Example, Missing: t.missing, Blocks: task.Blocks{Mechanism: m, Units: w.Units, Threads: w.Threads, Unit: t.unit}}
 	t.Blocks.SetState, t.Compile = t.setKey, func() (*statistics.Extractor, error) {

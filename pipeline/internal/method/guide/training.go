@@ -23,19 +23,17 @@ const (
 // training is a model under way.
 type training struct {
 	*model
-	direct    bool
-	piloted   bool
 	mechanism plan.Mechanism    // with its own steps alone
 	ends      [descentStage]int // the step after each stage's last
 	margin    float32
 	selection
 
-	state      phase.Fields // what a checkpoint has
+	state      phase.Fields // what a checkpoint has, beside the model
 	step       int32
 	deviations []float32 // their prior
 	emphasis   []float32 // the features' weights in the sums of the means
 	totals     clipped.Totals
-	clustering *clustering    // nil without components
+	classSums  classSums
 	products   clipped.Totals // of the effectStage
 	velocity   []float32      // as the weights
 	shares     []float32      // of the classes among the units
@@ -45,20 +43,15 @@ type training struct {
 // classDim is the length of a sum by class: of the means, or of the gradient and the tallies.
 func (m *model) classDim() int { return max(clipped.Dim(m.classes, m.dim), len(m.Weights)+m.classes) }
 
-// sumDim is that of the longest sum.
-func (m *model) sumDim() int {
-	return max(m.classDim(), clipped.Dim(m.classes*m.components, m.dim), clipped.Dim(1, m.effectWidth))
-}
-
-func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *training {
+func (p *guide) newTraining(m *model, part plan.Mechanism, s selection, maxCentreSteps int) *training {
 	floats := func(n int) []float32 { return make([]float32, n) }
 	t := &training{
-		model: m, direct: p.settings.Direct, piloted: p.settings.piloted, mechanism: part, margin: p.margin(part, s.scale(m)), selection: s,
+		model: m, mechanism: part, margin: p.margin(part, s.scale), selection: s,
 		deviations: floats(m.dim), emphasis: floats(m.dim), totals: clipped.Totals{Rows: floats(m.classDim())},
 		velocity: floats(len(m.Weights)), shares: floats(m.classes), tallies: floats(m.classes),
 	}
-	t.state = append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
-	centred := p.centreSteps(m, part)
+	t.classSums, t.state = classMeans{t}, append(t.totals.Fields(), &t.step, t.emphasis, t.velocity, t.shares, t.tallies)
+	centred := max(1, min(p.centreSteps(m, part), maxCentreSteps))
 	descent := max(centred+2, part.Steps-int(p.trust*p.descent*float64(part.Steps-centred)))
 	t.ends = [...]int{centred, centred + 1, descent, descent}
 	if !m.effects.Empty() { // they take half of the means' steps, and a third of the classifier's
@@ -66,23 +59,17 @@ func (p *guide) newTraining(m *model, part plan.Mechanism, s selection) *trainin
 		t.products.Rows = floats(clipped.Dim(1, m.effectWidth))
 		t.state = append(t.state, t.products.Fields()...)
 	}
-	if m.components > 0 {
-		t.addClustering()
-	}
-	t.state = append(t.state, fieldsOf(t.tensors)...)
 	return t
 }
+
+const minCentreSteps = 3
 
 // centreSteps are more where the noise is large. Each divides the centre's squared error by one plus its
 // squared signal-to-noise ratio, and what is left of that error takes up the clipping radius.
 func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
-	const least, perNoise = 3, 4
+	const perNoise = 4
 	signal := p.run.Batch(part) / part.NoiseMultiplier()
-	most := part.Steps / least
-	if p.settings.piloted { // the pooled mean is denoised again
-		most = max(most/2, min(most, least))
-	}
-	return max(1, min(least+int(perNoise*float64(m.classDim()/m.classes)/(signal*signal)), most))
+	return minCentreSteps + int(perNoise*float64(m.classDim()/m.classes)/(signal*signal))
 }
 
 // margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
@@ -98,10 +85,8 @@ func (t *training) stage() stage {
 
 func (t *training) done() bool { return int(t.step) >= t.mechanism.Steps }
 
-// informative reports that the means are there and, unless nothing validates it or attributes or a discriminant need them, that the classifier knows a class.
-func (t *training) informative() bool {
-	return t.stage() == descentStage && (t.direct || t.piloted || t.classes == 1 || !t.effects.Empty() || t.steered() > 0)
-}
+// hasMeans includes the effects.
+func (t *training) hasMeans() bool { return t.stage() == descentStage }
 
 func (t *training) sigma() float32 { return float32(phase.Sigma(t.mechanism)) }
 
@@ -122,10 +107,7 @@ func (t *training) broadcast() phase.Fields {
 	if t.stage() == descentStage {
 		fields = append(fields, t.Relevance, t.Weights, t.shares)
 	}
-	if t.clustering != nil {
-		fields = append(fields, t.clustering.Broadcast(int(t.step))...)
-	}
-	return fields
+	return append(fields, t.classSums.broadcast()...)
 }
 
 // contribute writes a unit's part of the next sum, from its selected images. Goroutines may share a training for it.
@@ -136,12 +118,8 @@ func (t *training) contribute(dst []float32, images []uint32, touch func(from, t
 		t.gradient(dst, images, touch, r)
 	case stage == effectStage:
 		t.contributeEffects(dst, images, touch, r)
-	case t.clustering != nil && t.clustering.Sums(int(t.step)):
-		t.contributeByComponent(dst, images, touch, r)
 	case stage == meanStage:
-		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
-			linalg.AddMultiplied(row(r.Data.Label(i)), t.emphasis, r.cached(i))
-		})
+		t.classSums.contribute(dst, images, touch, r)
 	default:
 		t.estimator().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
 			features := r.exact(i)
@@ -165,13 +143,8 @@ func (t *training) update(sum []float32) {
 		e.Add(sum)
 		e.Reset(e.Radius * t.setGains(e.Mean(0, 1)))
 	case meanStage:
-		if t.clustering != nil {
-			t.clustering.Add(e, int(t.step), sum)
-		} else {
-			e.Add(sum)
-		}
-		if int(t.step)+1 == t.ends[meanStage] {
-			t.setMeans(e, t.Structure())
+		if t.classSums.add(sum); int(t.step)+1 == t.ends[meanStage] {
+			t.classSums.finish()
 			t.products.Radius = e.Radius
 		}
 	case effectStage:

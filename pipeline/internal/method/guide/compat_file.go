@@ -1,0 +1,130 @@
+package guide
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/texture"
+	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
+)
+
+// earlierSettings are those in a file of formats 3 to 5.
+type earlierSettings struct {
+	Image     [3]int `json:"image"`
+	Thumbnail [2]int `json:"thumbnail"`
+	texture.Depth
+	Classes    int               `json:"classes"`
+	Components int               `json:"components,omitempty"`
+	Steering   textures.Steering `json:"steering"`
+	Direct     bool              `json:"direct,omitempty"`
+	Encoder    *pooled.Settings  `json:"encoder,omitempty"`
+	Tokens     *tokens.Settings  `json:"tokens,omitempty"`
+	Attributes attributes.Schema `json:"attributes,omitempty"`
+	Effects    effectSettings    `json:"effects,omitzero"`
+}
+
+func containerOf(format int) sampler.Container {
+	return sampler.Container{Kind: name, Version: strconv.Itoa(format)}
+}
+
+// store also returns the container of the earliest format that can hold the settings.
+func (q quirks) store(s settings) (earlierSettings, sampler.Container) {
+	e := earlierSettings{s.Image, s.Thumbnail, s.Depth, s.Classes, q.components, s.Steering, q.direct, nil, nil, s.Attributes, s.Effects}
+	for _, b := range s.Blocks {
+		switch own := b.Settings.(type) {
+		case *pooled.Settings:
+			e.Encoder = own
+		case *tokens.Block:
+			e.Encoder, e.Tokens = own.Encoder, own.Tokens
+		}
+	}
+	switch {
+	case q.coarse:
+		e.Steering = e.Steering.Coarsened()
+		return e, containerOf(firstFormat)
+	case e.Tokens != nil || len(e.Attributes) > 0:
+		return e, containerOf(config.TokenFormat)
+	}
+	return e, containerOf(config.LayoutFormat)
+}
+
+// restore is the inverse of store.
+func (e earlierSettings) restore() settings {
+	s := settings{e.Image, e.Thumbnail, e.Depth, e.Classes, e.Steering, e.Attributes, e.Effects, nil}
+	if e.Tokens != nil {
+		s.Blocks = []block{{"tokens", &tokens.Block{Encoder: e.Encoder, Tokens: e.Tokens}}}
+	} else if e.Encoder != nil {
+		s.Blocks = []block{{"pooled", e.Encoder}}
+	}
+	return s
+}
+
+// An earlierLink is such a file's.
+type earlierLink struct {
+	link
+	stored     earlierSettings
+	components []componentMeans // of each model, or nil
+}
+
+// readEarlier leaves any other file to today's container, which says what is wrong with it.
+func readEarlier(content []byte) (l earlierLink, _ error) {
+	for format := firstFormat; format < config.Format; format++ {
+		if c := containerOf(format); c.Holds(content) {
+			err := c.Decode(content, &l.stored, l.allocate)
+			return l, err
+		}
+	}
+	return l, container.Decode(content, nil, nil)
+}
+
+// allocate returns no tensors if the stored settings are impossible in a file of this many values.
+func (l *earlierLink) allocate(values int) []safetensors.Tensor {
+	s, n := l.stored.restore(), l.stored.Components
+	if !s.valid() || n < 0 || n > textures.MaxCohort || !s.fit(values) {
+		return nil
+	}
+	l.release = newRelease(s)
+	for i := 0; i < len(l.models) && n > 0; i++ {
+		if s.Classes*n*l.models[i].dim > values {
+			return nil
+		}
+		l.components = append(l.components, addComponents(l.models[i], n))
+	}
+	return l.tensors()
+}
+
+func decodeEarlier(content []byte) (*release, error) {
+	l, err := readEarlier(content)
+	return l.release, err
+}
+
+func openEarlier(g *sampler.Generator, content []byte) (sampler.Link, error) {
+	l, err := readEarlier(content)
+	if err != nil {
+		return nil, err
+	}
+	return l, l.check(g)
+}
+
+func describeEarlier(content []byte) (string, error) {
+	switch l, err := readEarlier(content); {
+	case err != nil:
+		return "", err
+	case l.stored.Direct:
+		return fmt.Sprintf("a direct classifier of %s, for %d classes and images of %v", l.statistics(), l.Classes, l.Image), nil
+	default:
+		return l.String(), nil
+	}
+}
+
+func (l earlierLink) Export(g *sampler.Generator) sampler.Export {
+	e := l.link.Export(g)
+	e.Settings["guide"] = l.stored
+	return e
+}
