@@ -68,10 +68,12 @@ func (f *fit) setShares(e clipped.Means) {
 		}
 		linalg.Scale(shares, 1/linalg.Sum(shares))
 	}
-	owners := make([]float32, f.Components)
+	owners, units := make([]float32, f.Components), make([]float32, f.Classes)
 	for k := range owners {
-		classes := f.classesOf(k, e)
-		owners[k] = float32(slices.Index(classes, slices.Max(classes)))
+		for class := range units {
+			units[class] = max(e.Units(class), 1) * f.shares[class*f.Components+k]
+		}
+		owners[k] = float32(slices.Index(units, slices.Max(units)))
 	}
 	for rank, k := range argsort(owners) {
 		f.groups[k] = float32(rank * f.Covariances / f.Components)
@@ -80,15 +82,6 @@ func (f *fit) setShares(e clipped.Means) {
 		f.search.Shares[class] = max(e.Units(class), 1)
 	}
 	linalg.Scale(f.search.Shares, 1/linalg.Sum(f.search.Shares))
-}
-
-// classesOf returns the classes' shares of a component, given means by class.
-func (f *fit) classesOf(component int, e clipped.Means) []float32 {
-	shares := make([]float32, f.Classes)
-	for class := range shares {
-		shares[class] = max(e.Units(class), 1) * f.shares[class*f.Components+component]
-	}
-	return linalg.Scaled(1/(linalg.Sum(shares)+1e-6), shares)
 }
 
 // significantZ is the z-score from which a value of the rows is not taken for noise. It rises as the true values get

@@ -11,10 +11,8 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
 
-const (
-	margin       = 0.9 // the clipping radius over a typical norm
-	spreadWeight = 0.4 // of a residual's norm beside the residual
-)
+// margin is the clipping radius over a typical norm.
+const margin = 0.9
 
 // fit is a mixture under way. It implements phase.Estimator.
 type fit struct {
@@ -55,7 +53,7 @@ func newFit(s spec, m plan.Mechanism) *fit {
 func (f *fit) broadcast() phase.Fields {
 	return phase.Fields{
 		&f.step, &f.totals.Radius, &f.norm, f.templates, f.centre, f.gains, f.order, f.clusters, f.anchors, f.centroids, f.axes,
-		f.means, f.offsets, f.shares, f.spreads, f.groups, f.search.Detectors, f.search.Shares, f.effects.Means, f.effects.Basis, f.effects.Weights,
+		f.means, f.offsets, f.shares, f.groups, f.search.Detectors, f.search.Shares, f.effects.Means, f.effects.Basis, f.effects.Weights,
 	}
 }
 
@@ -129,7 +127,6 @@ func (f *fit) contribute(x []float32, class int, labels attributes.Row, group fu
 }
 
 func (f *fit) addResidual(x []float32, k, class int, labels attributes.Row, group func(int) []float32) {
-	n, varying := len(x), func() []float32 { return linalg.Scaled(1/f.spreads[k], gather(x, f.varying)) }
 	switch f.stage() {
 	case centreStage:
 		linalg.AddScaled(group(0), 1, x)
@@ -139,20 +136,18 @@ func (f *fit) addResidual(x []float32, k, class int, labels attributes.Row, grou
 		linalg.Rectify(x)
 		linalg.AddScaled(group(0), 1, x)
 	case componentStage:
-		values := group(k)
-		linalg.AddScaled(values[:n], 1, x)
-		values[n] += float32(spreadWeight * f.spreads[k] * linalg.Norm(varying()))
+		linalg.AddScaled(group(k), 1, x)
 	case offsetStage:
 		values := group(class)
-		linalg.AddScaled(values[:n], 1, x)
-		values[n+k] += f.membershipWeight()
+		linalg.AddScaled(values[:len(x)], 1, x)
+		values[len(x)+k] += f.membershipWeight()
 	case effectStage:
 		membership := linalg.Scaled(-f.membershipWeight(), row(f.shares, class, f.Components))
 		membership[k] += f.membershipWeight()
 		f.effects.Add(group(0), class, labels, slices.Concat(x, membership), f.norm)
 	case covarianceStage:
-		linalg.AddOuter(group(0), varying())
+		linalg.AddOuter(group(0), gather(x, f.varying))
 	case localStage:
-		linalg.AddOuter(group(int(f.groups[k])), linalg.Apply(f.axes[:f.Local*f.Varying], varying()))
+		linalg.AddOuter(group(int(f.groups[k])), linalg.Apply(f.axes[:f.Local*f.Varying], gather(x, f.varying)))
 	}
 }

@@ -105,7 +105,7 @@ def draw6(
     components, codes = means_of(mixture, classes, randn, attributes)
     z, local = randn(len(classes), len(mixture["factor"])), mixture["locals"].shape[1]
     z[:, :local] = (z[:, None, :local] @ mixture["locals"][mixture["groups"][components].long()])[:, 0]
-    codes[:, mixture["varying"].long()] += mixture["spreads"][components, None] * z @ mixture["factor"]
+    codes[:, mixture["varying"].long()] += z @ mixture["factor"]
     thumbnails, tokens = codes.tensor_split([len(mixture["weights"])], 1)
     images, targets = images_of(mixture, shape, thumbnails)[0], None
     if "token_order" in mixture:

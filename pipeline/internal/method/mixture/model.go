@@ -27,9 +27,8 @@ type model struct {
 	effects *effects.Model // on the terms, and then on the shares
 	search  finding.Search
 
-	// A residual is normal numbers times the component's spread, the first of them times its group's local factor, and all times the factor.
+	// A residual is normal numbers, the first of them times the component's group's local factor, and all times the factor.
 	varying []float32 // the terms that have one
-	spreads []float32 // [component]
 	groups  []float32 // [component]
 	locals  []float32 // [group][local][local]
 	factor  []float32 // [varying][varying]
@@ -40,7 +39,7 @@ func newModel(s spec) *model {
 	m := &model{
 		spec: s, dct: dct.New(s.shape()), shares: floats(s.Classes*s.Components, 1/float32(s.Components)), means: floats(s.Components*s.terms, 0),
 		offsets: floats(s.Classes*s.terms, 0), effects: effects.New(s.Attributes, s.Classes, s.terms+s.Components),
-		varying: floats(s.Varying, 0), spreads: floats(s.Components, 1), groups: floats(s.Components, 0),
+		varying: floats(s.Varying, 0), groups: floats(s.Components, 0),
 		locals: floats(s.Covariances*s.Local*s.Local, 0), factor: floats(s.Varying*s.Varying, 0),
 	}
 	if s.Findings {
@@ -77,7 +76,7 @@ func (m *model) draw(class, ordinal int, labels attributes.Row, random *draws.St
 	random.Normals(z)
 	copy(z, linalg.Combine(row(m.locals, int(m.groups[k]), m.Local*m.Local), z[:m.Local]))
 	for j, v := range linalg.Combine(m.factor, z) {
-		code[int(m.varying[j])] += float32(m.spreads[k] * v)
+		code[int(m.varying[j])] += v
 	}
 	x := m.decode(code)
 	if m.Findings {
@@ -102,7 +101,7 @@ var container = sampler.Container{Kind: name, Version: strconv.Itoa(config.Forma
 func (m *model) tensors() []safetensors.Tensor {
 	tensors := append(m.effects.Tensors(""),
 		tensor("shares", m.shares, m.Classes), tensor("means", m.means, m.Components), tensor("offsets", m.offsets, m.Classes),
-		tensor("varying", m.varying), tensor("spreads", m.spreads), tensor("groups", m.groups),
+		tensor("varying", m.varying), tensor("groups", m.groups),
 		tensor("locals", m.locals, m.Covariances, m.Local), tensor("factor", m.factor, m.Varying),
 	)
 	if m.Findings {

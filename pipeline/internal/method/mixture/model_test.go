@@ -20,7 +20,7 @@ func randomModel() *model {
 	}
 	s.open()
 	m := newModel(s)
-	for i, values := range [][]float32{m.means, m.offsets, m.factor, m.locals, m.spreads, m.search.Findings, m.effects.Means, m.effects.Basis, m.effects.Weights} {
+	for i, values := range [][]float32{m.means, m.offsets, m.factor, m.locals, m.search.Findings, m.effects.Means, m.effects.Basis, m.effects.Weights} {
 		phasetest.Random(i).Normals(values)
 		linalg.Scale(values, 0.15)
 	}

@@ -18,7 +18,7 @@ const (
 	deviationStage               // absolute values, which order the terms and balance the blocks
 	principalStage               // outer products of the points that k-means sees, whose principal axes span a latent space
 	clusterStage                 // points of that space, by their nearest centroid: an iteration of k-means
-	componentStage               // by component, with the norm
+	componentStage               // by component
 	offsetStage                  // by class, with the component
 	detectorStage                // the tokens that each class's detector prefers: an iteration of multiple-instance learning
 	findingStage                 // the tokens, colour and place of an image's finding, by class
@@ -49,8 +49,7 @@ func (s spec) schedule() (steps []step) {
 	add(deviationStage, 1, 1)
 	add(principalStage, 1, part(3, splits, 8))
 	add(clusterStage, part(6, splits, 1), 1)
-	add(componentStage, 1, componentSteps/10) // rough means shorten the residuals, and with them the noise
-	add(componentStage, 1, componentSteps-componentSteps/10)
+	add(componentStage, 1, componentSteps)
 	add(offsetStage, 1, meanSteps-componentSteps)
 	if s.Findings {
 		add(detectorStage, 5, 1)
@@ -75,7 +74,7 @@ func (s spec) layout(stage stage) (groups, width int) {
 	case clusterStage:
 		return s.Components, 2 * s.latent()
 	case componentStage:
-		return s.Components, s.terms + 1
+		return s.Components, s.terms
 	case offsetStage:
 		return s.Classes, s.terms + s.Components
 	case detectorStage:

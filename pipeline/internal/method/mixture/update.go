@@ -165,39 +165,19 @@ func smooth(values []float32, noise float32) {
 
 // setComponents moves those that may have no units to the centre, lest a share that is noise should draw from them.
 func (f *fit) setComponents(e clipped.Means) {
-	const minSpread, maxSpread = 0.3, 2
 	means := rows(f.means, f.terms)
 	centre := f.refine(means, make([]float32, f.terms), e)
-	pooled, noise := e.Mean(0, e.Groups)
 	for k, mean := range means {
-		own, _ := e.Mean(k, k+1)
 		doubt := min(2*e.UnitsNoise()/max(e.Units(k), 1e-6), 1)
-		trust, spread := 1-float32(doubt*doubt), min(max(own[f.terms]/max(pooled[f.terms], noise, 1e-12), minSpread), maxSpread)
-		linalg.WeightedSum(mean, trust, mean, 1, centre)
-		f.spreads[k] = 1 + float32(trust*(spread-1))
+		linalg.WeightedSum(mean, 1-float32(doubt*doubt), mean, 1, centre)
 	}
 }
 
-// setOffsets then goes on to the least squares of means and offsets together (backfitting). Else a class that prefers
-// a view would show a ghost of it in the others.
+// setOffsets moves what all classes share to the components.
 func (f *fit) setOffsets(e clipped.Means) {
-	const rounds = 4
-	offsets, means, changes := rows(f.offsets, f.terms), rows(f.means, f.terms), slices.Clone(f.offsets)
-	shift := f.refine(offsets, f.centre, e)
+	shift := f.refine(rows(f.offsets, f.terms), f.centre, e)
 	linalg.AddScaled(shift, -1, f.centre)
 	linalg.AddScaled(f.means, 1, slices.Repeat(shift, f.Components))
-	linalg.WeightedSum(changes, 1, f.offsets, -1, changes)
-	for range rounds {
-		var shifts []float32
-		for k, mean := range means {
-			shifts = append(shifts, linalg.Combine(changes, f.classesOf(k, e))...)
-			linalg.AddScaled(mean, -1, shifts[k*f.terms:])
-		}
-		for class, offset := range offsets {
-			copy(changes[class*f.terms:], linalg.Combine(shifts, row(f.shares, class, f.Components)))
-			linalg.AddScaled(offset, 1, row(changes, class, f.terms))
-		}
-	}
 }
 
 func (f *fit) setEffects(e clipped.Means) {
