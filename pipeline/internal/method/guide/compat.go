@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"hash/crc32"
@@ -13,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 	"github.com/dploda/dploda/worker"
@@ -73,20 +73,25 @@ func earlierPhase(r *phase.Run) (phase.Phase, error) {
 	if r.Spec.Guide == nil {
 		return nil, nil
 	}
-	p, err := newEarlier(r)
-	if p == nil {
+	p := newEarlier(r)
+	if err := p.check(); err != nil {
 		return nil, err
 	}
-	return p, cmp.Or(p.checkSteps(r.Spec.Guide.Steps), err)
+	return p, p.calibrateShare()
 }
 
-func newEarlier(r *phase.Run) (*earlierGuide, error) {
-	g, err := newGuide(r, earlierBlocks)
-	if err != nil {
-		return nil, err
-	}
-	p := &earlierGuide{guide: g, quirks: quirksOf(r)}
-	return p, p.calibrate(name, r.Spec.Guide.Share*r.Spec.Privacy.Epsilon, r.Spec.Guide.Steps, phase.UsualBatch, p.size)
+// earlierWarmup has more steps than today's, with less momentum.
+var earlierWarmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
+
+func newEarlier(r *phase.Run) *earlierGuide {
+	p := &earlierGuide{guide: newGuide(r, earlierBlocks), quirks: quirksOf(r)}
+	p.settings.warmup = earlierWarmup
+	return p
+}
+
+func (p *earlierGuide) calibrateShare() error {
+	c := p.run.Spec
+	return p.calibrate(name, c.Guide.Share*c.Privacy.Epsilon, c.Guide.Steps, phase.UsualBatch, p.size)
 }
 
 // plan gives the centre up to a third of the steps, and all of a kind's blocks the same weight.
@@ -191,8 +196,8 @@ func auditedEarlier(format int, encoder bool, components int) func(*phase.Run, i
 			r.Encoder = vit.Random(1)
 		}
 		return r.Add(phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
-			p, err := newEarlier(r)
-			if err != nil {
+			p := newEarlier(r)
+			if err := p.calibrateShare(); err != nil {
 				return nil, err
 			}
 			p.blockOnly, p.components = encoder, components

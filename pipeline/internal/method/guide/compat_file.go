@@ -56,7 +56,7 @@ func (q quirks) store(s settings) (earlierSettings, sampler.Container) {
 
 // restore is the inverse of store.
 func (e earlierSettings) restore() settings {
-	s := settings{e.Image, e.Thumbnail, e.Depth, e.Classes, e.Steering, e.Attributes, e.Effects, nil}
+	s := settings{Image: e.Image, Thumbnail: e.Thumbnail, Depth: e.Depth, Classes: e.Classes, Steering: e.Steering, Attributes: e.Attributes, Effects: e.Effects}
 	if e.Tokens != nil {
 		s.Blocks = []block{{"tokens", &tokens.Block{Encoder: e.Encoder, Tokens: e.Tokens}}}
 	} else if e.Encoder != nil {

@@ -53,7 +53,7 @@ func (p *guide) cost(trainings []*training, pilot int) (f phase.Forecast) {
 func (p *guide) load(i int) statistics.Load {
 	s, l := newRelease(p.settings), statistics.Load{Encoder: p.run.Encoder}
 	if len(s.Blocks) > 0 {
-		s.Steering.Enlarge = warmup
+		s.Steering.Enlarge = s.warmup
 	}
 	for _, pass := range s.passes() {
 		switch {

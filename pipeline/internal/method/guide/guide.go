@@ -3,7 +3,6 @@
 package guide
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -54,30 +53,20 @@ func Fits(r *phase.Run) bool {
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
-	c := r.Spec.Guide
-	if !c.Current() {
+	if !r.Spec.Guide.Current() {
 		return earlierPhase(r)
 	}
-	p, err := newGuide(r, blocksOf)
-	if err != nil {
+	p := newGuide(r, blocksOf)
+	if err := p.check(); err != nil {
 		return nil, err
 	}
-	epsilon, err := r.ShareEpsilon(c.Share)
-	if err != nil {
-		return nil, fmt.Errorf("%s: calibrate the noise: %w", name, err)
-	}
-	return p, cmp.Or(p.checkSteps(c.Steps), p.calibrate(name, epsilon, c.Steps, r.BatchFor(epsilon, c.Steps), func(signal float64) int {
-		p.trust = trust(signal / float64(p.settings.Classes))
-		return newRelease(p.settings).sumDim()
-	}))
+	return p, p.calibrateShare()
 }
 
 // newGuide is not yet calibrated.
-func newGuide(r *phase.Run, blocks func(*phase.Run, settings) []block) (*guide, error) {
+func newGuide(r *phase.Run, blocks func(*phase.Run, settings) []block) *guide {
 	p := &guide{run: r, settings: newSettings(r, r.Base.Traits.Image, [2]int(r.Base.Thumbnails().Traits.Image[1:])), trust: 1}
-	if p.settings.Blocks = blocks(r, p.settings); !Fits(r) || !p.settings.valid() {
-		return nil, fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", statistics.MaxSide, maxClasses)
-	}
+	p.settings.Blocks = blocks(r, p.settings)
 	if len(r.Classes) > 1 {
 		p.descent = descentShare
 	}
@@ -89,7 +78,7 @@ func newGuide(r *phase.Run, blocks func(*phase.Run, settings) []block) (*guide, 
 	if len(r.Attributes) > 0 {
 		p.Releases += ". Each further label has a noised effect on the means"
 	}
-	return p, nil
+	return p
 }
 
 func (p *guide) mentionBlocks() {
@@ -98,11 +87,30 @@ func (p *guide) mentionBlocks() {
 	}
 }
 
+func (p *guide) check() error {
+	if !Fits(p.run) || !p.settings.valid() {
+		return fmt.Errorf("a guide needs a base that draws grey or RGB pixels, sides of at most %d, and at most %d classes: leave the section guide out", statistics.MaxSide, maxClasses)
+	}
+	return p.checkSteps(p.run.Spec.Guide.Steps)
+}
+
 func (p *guide) checkSteps(steps int) error {
 	if parts := p.divideSteps(steps); len(parts) > 1 && slices.Min(parts) < config.MinGuideSteps {
 		return fmt.Errorf("a guide of %s needs at least %d steps, not %d", p.settings.statistics(), (len(parts)+1)*config.MinGuideSteps, steps)
 	}
 	return nil
+}
+
+func (p *guide) calibrateShare() error {
+	c := p.run.Spec.Guide
+	epsilon, err := p.run.ShareEpsilon(c.Share)
+	if err != nil {
+		return fmt.Errorf("%s: calibrate the noise: %w", name, err)
+	}
+	return p.calibrate(name, epsilon, c.Steps, p.run.BatchFor(epsilon, c.Steps), func(signal float64) int {
+		p.trust = trust(signal / float64(p.settings.Classes))
+		return newRelease(p.settings).sumDim()
+	})
 }
 
 // calibrate sets the mechanism, and the depth that its noise allows. size takes the units over the noise of all steps together, and returns a sum's length.

@@ -25,6 +25,8 @@ type settings struct {
 	Effects    effectSettings    `json:"effects,omitzero"`
 	// Blocks follow the textures, in the order of their training.
 	Blocks []block `json:"blocks,omitempty"`
+
+	warmup statistics.Pass // while they are trained
 }
 
 // A block is a kind of statistics with its settings.
@@ -53,7 +55,7 @@ var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth
 
 // newSettings have no blocks.
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0)}
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), warmup: warmup}
 	if len(r.Attributes) > 0 {
 		s.Attributes, s.Effects = r.Attributes, defaultEffects
 	}

@@ -44,14 +44,14 @@ func (r *release) passes() []pass {
 }
 
 // warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
-var warmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks: 0.02}
+var warmup = statistics.Pass{Steps: 7, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
 
 // weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
 // clearly less would fix the wrong outlines. Their classifier then makes small images teach less, though enlarged ones more.
 func (r *release) weighKinds(textures, encoder float32) {
 	const clearly = 1.1
 	trails := encoder > clearly*textures
-	if r.Steering.Enlarge = warmup; trails {
+	if r.Steering.Enlarge = r.warmup; trails {
 		r.Steering.Enlarge = statistics.Pass{}
 	}
 	if !slices.ContainsFunc(r.models, func(m *model) bool { return m.Targets }) {
