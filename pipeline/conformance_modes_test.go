@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -117,6 +118,8 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 			must(t, err)
 			// The guide then has all its statistics, and its first steps take half of the units.
 			r.Spec.Data.NominalSize, r.Spec.Privacy.Epsilon, r.Phases = 3000, 80, nil
+		case m.legacy && audit.name == "guide": // today's format has no legacy selection
+			r.Spec.Guide.Format, r.Phases = config.TokenFormat, nil
 		case m.enlarged && audit.name == "region": // it then reads half of the units
 			r.Spec.Data.NominalSize, r.Phases = 16_000, nil
 		case audit.name == "format3" || (audit.name == "mixture" || audit.name == "format4") && !m.latent:
