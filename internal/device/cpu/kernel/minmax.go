@@ -1,5 +1,7 @@
 package kernel
 
+import "slices"
+
 // ArgMinMax returns the first indices of the least and of the greatest value. With a NaN in x, they are any indices.
 func ArgMinMax(x []float32) (low, high int) {
 	whole := len(x) / Lanes * Lanes
@@ -9,16 +11,9 @@ func ArgMinMax(x []float32) (low, high int) {
 	if whole > 0 {
 		var lows, highs [Lanes]float32
 		runFlat(opMinMax, &flatArgs{dst: &lows[0], x: &x[0], y: &highs[0], n: whole / Lanes})
-		low, _ = scan(lows[:], 1, 0, 0)
-		_, high = scan(highs[:], 1, 0, 0)
-		low, high = findInLanes(x[:whole], &lows, lows[low]), findInLanes(x[:whole], &highs, highs[high])
+		low, high = findInLanes(x[:whole], &lows, slices.Min(lows[:])), findInLanes(x[:whole], &highs, slices.Max(highs[:]))
 	}
-	return scan(x, whole, low, high)
-}
-
-// scan continues ArgMinMax from an index on.
-func scan(x []float32, from, low, high int) (int, int) {
-	for i := from; i < len(x); i++ {
+	for i := whole; i < len(x); i++ {
 		if x[i] < x[low] {
 			low = i
 		} else if x[i] > x[high] {
