@@ -121,6 +121,9 @@ func (p *Proposal) takeLabel(c *labelColumn, rows *table.Table, first, only bool
 		p.Layout.Table.Label = c.Name
 		return nil
 	}
+	if n := len(c.with(c.unknown)); first && !measured && !c.declared && c.Kind == attributes.Category && n > 0 {
+		p.Remarks = append(p.Remarks, fmt.Sprintf("%q is unknown for %s, and so is not the class. Images show a class more clearly than another label: to make it the class and leave these out, name each value with --class NAME", c.Name, terminal.Count(n, "image")))
+	}
 	return c.guessValues(rows.Separator)
 }
 

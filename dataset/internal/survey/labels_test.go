@@ -105,3 +105,24 @@ func TestColumnsAsPeopleWriteThem(t *testing.T) {
 		}
 	}
 }
+
+func TestAFirstLabelThatMissesBeingTheClassIsPointedOut(t *testing.T) {
+	for empty, want := range map[int]bool{0: false, strayCells: false, strayCells + 1: true} {
+		files, text := testfiles.Empty(testfiles.Numbered(120, "i#.png")...), "image,dx\n"
+		for i := range 120 {
+			cell := []string{"cyst", "mass", "polyp"}[i%3]
+			if i < empty {
+				cell = ""
+			}
+			text += fmt.Sprintf("i%d.png,%s\n", i, cell)
+		}
+		files["labels.csv"] = &fstest.MapFile{Data: []byte(text)}
+		p, err := propose(datadir.Dir{FS: files}, layout.Layout{Table: layout.Table{Label: "dx"}}, Given{Labels: Labels{Columns: []string{"dx"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if said := strings.Contains(fmt.Sprint(p.Remarks), "is not the class"); said != want || (p.Layout.Table.Label == "") != want {
+			t.Errorf("with %d empty cells the class is %q, and the remarks are %q", empty, p.Layout.Table.Label, p.Remarks)
+		}
+	}
+}
