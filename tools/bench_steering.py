@@ -42,7 +42,7 @@ def main(share: pathlib.Path, turns: int) -> None:
     guide = Guide(load_file(share / "guide.safetensors"), settings, encoder="facebook/dinov2-small")
     shape = [settings["steering"]["cohort"], settings["image"][0], *settings["thumbnail"]]
     theirs(guide, [2, *shape[1:]])  # warm-up
-    pairs = [(ours(share, shape[0] * settings["classes"]), theirs(guide, shape)) for _ in range(turns)]  # a cohort of each class
+    pairs = [(ours(share, 4 * shape[0] * settings["classes"]), theirs(guide, shape)) for _ in range(turns)]  # whole cohorts, so many that the start counts little
     dploda, pytorch, ratio = (statistics.median(values) for values in zip(*((a, b, b / a) for a, b in pairs), strict=True))
     print(f"an image takes {1000 * dploda:.0f} ms in dploda, and its steering {1000 * pytorch:.0f} ms in PyTorch {torch.__version__}: {ratio:.1f} times as long")
 

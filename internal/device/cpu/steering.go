@@ -96,21 +96,30 @@ func (c *compiler) keepsChannels(p *texture.Pyramid) bool {
 	return !slices.ContainsFunc(between, func(op device.Op) bool { return writes(op, forward[0].X) })
 }
 
-// extractors are those of the lanes, and all the same unless they keep their channels.
-func extractors(s *stream, p *texture.Pyramid, keep bool) []*steering.Extractor {
-	return perStream(s, p, func() []*steering.Extractor {
-		all := slices.Repeat([]*steering.Extractor{steering.NewExtractor(p)}, lanes)
-		for lane := 1; lane < lanes && keep; lane++ {
-			all[lane] = all[0].Sibling()
+// An extractor serves all lanes in turn.
+type extractor struct {
+	*steering.Extractor
+	snapshots []steering.Snapshot // of each lane, if it keeps their channels
+}
+
+func extractorOf(s *stream, p *texture.Pyramid, keep bool) extractor {
+	return perStream(s, p, func() extractor {
+		e := extractor{Extractor: steering.NewExtractor(p)}
+		for keep && len(e.snapshots) < lanes {
+			e.snapshots = append(e.snapshots, e.NewSnapshot())
 		}
-		return all
+		return e
 	})
 }
 
 func (c *compiler) texture(o *device.Texture) step {
 	y, x, whitening, keep := c.layout(o.Y), c.layout(o.X), c.raw(o.Whitening), c.keepsChannels(o.Pyramid)
 	return eachLane(func(s *stream, lane int) {
-		e := extractors(s, o.Pyramid, keep)[lane].Describe(x.read(s, lane))
+		e := extractorOf(s, o.Pyramid, keep)
+		if e.Describe(x.read(s, lane)); keep {
+			e.Prefetch(e.snapshots[lane])
+			defer e.Save(e.snapshots[lane])
+		}
 		y.update(s, lane, func(statistics []float32) { e.Statistics(statistics, whitening.of(s)) })
 	})
 }
@@ -118,8 +127,11 @@ func (c *compiler) texture(o *device.Texture) step {
 func (c *compiler) textureBackward(o *device.TextureBackward) step {
 	dx, dy, x, whitening, kept := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.raw(o.Whitening), c.keepsChannels(o.Pyramid)
 	return eachLane(func(s *stream, lane int) {
-		e := extractors(s, o.Pyramid, kept)[lane]
-		if !kept {
+		e := extractorOf(s, o.Pyramid, kept)
+		if kept {
+			e.Restore(e.snapshots[lane])
+			e.Prefetch(e.snapshots[(lane+1)%lanes])
+		} else {
 			e.Describe(x.read(s, lane))
 		}
 		gradient := e.Gradient(dy.read(s, lane), whitening.of(s))

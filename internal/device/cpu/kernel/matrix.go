@@ -88,7 +88,8 @@ func copyPanels(panels, x []float32, rows, stride, groups int) {
 
 // MixRows sets rows of dst to those of w [n][n] times the n rows of x, but for the rows [skip[0], skip[1]). Each sum is one chain of fused
 // multiply-adds from 0. Rows are stride apart; n and their length are multiples of 16, and scratch has 32·n floats.
-func MixRows(dst, w, x, scratch []float32, n, length, stride int, skip [2]int) {
+// Meanwhile it prefetches next or, without that, its own operands.
+func MixRows(dst, w, x, scratch, next []float32, n, length, stride int, skip [2]int) {
 	checkLen("dst", len(dst), (n-1)*stride+length)
 	checkLen("w", len(w), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
@@ -101,9 +102,10 @@ func MixRows(dst, w, x, scratch []float32, n, length, stride int, skip [2]int) {
 	}
 	const fetched = 8 * Lanes // of a row at once
 	var lines ahead
+	lines.addAll(next)
 	a := summedArgs{dstRow: 4 * stride, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyRun: 4 * square, dyGroup: 4 * n * Lanes}
 	for at := 0; at < length; at += 2 * Lanes {
-		if at%fetched == 0 && at+fetched < length {
+		if next == nil && at%fetched == 0 && at+fetched < length {
 			lines.reset()
 			lines.add(View{Data: x[at+fetched:], Chan: stride}, n, 1)
 			lines.add(View{Data: dst[at+fetched:], Chan: stride}, n, 1)
@@ -123,12 +125,14 @@ func MixRows(dst, w, x, scratch []float32, n, length, stride int, skip [2]int) {
 const GramScratchLen = 2 * summedPixels * square
 
 // Gram sets dst [n][n] to the inner products of n rows of x, which are stride apart. n and their length are multiples of 16.
-// It sums in the order of [SummedGradient], but mirrors what it can.
-func Gram(dst, x, scratch []float32, n, length, stride int) {
+// It sums in the order of [SummedGradient], but mirrors what it can. Meanwhile it prefetches next.
+func Gram(dst, x, scratch, next []float32, n, length, stride int) {
 	checkLen("dst", len(dst), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
 	checkLen("scratch", len(scratch), GramScratchLen)
 	_, most := summedTile()
+	var lines ahead
+	lines.addAll(next)
 	eachPart(length/Lanes, summedPixels, func(first, runs int) {
 		for row := 0; row < n; row += most * Lanes {
 			x, groups := x[row*stride+first*Lanes:], min(most, (n-row)/Lanes)
@@ -138,11 +142,12 @@ func Gram(dst, x, scratch []float32, n, length, stride int) {
 					src: &x[g*Lanes*stride], srcRow: 4 * stride, srcStep: 4 * Lanes,
 				}.run()
 			}
-			summedArgs{
+			a := summedArgs{
 				dst: &dst[row*n+row], dstRow: 4 * n, dstGroup: 4 * Lanes, accumulate: first > 0,
 				x: &x[0], xRow: 4 * stride, xRun: 4 * Lanes,
 				dy: &scratch[0], dyRun: 4 * square, dyGroup: 4 * runs * square, runs: runs,
-			}.multiply(n-row, groups)
+			}
+			a.multiplyCut(cutRows(n-row), groups, &lines)
 		}
 	})
 	for row := most * Lanes; row < n; row += Lanes {

@@ -15,7 +15,7 @@ func TestGramAgainstFloat64(t *testing.T) {
 			use(t, level)
 			dst, check := fenced(n * n)
 			scratch, checkScratch := fenced(GramScratchLen)
-			if Gram(dst, x, scratch, n, length, stride); first == nil {
+			if Gram(dst, x, scratch, x, n, length, stride); first == nil {
 				first = dst
 			}
 			check(t)
@@ -50,7 +50,7 @@ func TestMixRowsIsAChainAndSkipsRows(t *testing.T) {
 			dst, check := fenced(n * stride)
 			scratch, checkScratch := fenced(2 * n * Lanes)
 			clear(dst)
-			MixRows(dst, w, x, scratch, n, length, stride, skip)
+			MixRows(dst, w, x, scratch, nil, n, length, stride, skip)
 			check(t)
 			checkScratch(t)
 			sameBits(t, level, want, dst)

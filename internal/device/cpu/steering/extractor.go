@@ -25,18 +25,9 @@ type Extractor struct {
 func NewExtractor(p *texture.Pyramid) *Extractor {
 	e := &Extractor{matrix: floats(texture.WhiteningSize), scratch: floats(max(2*texture.WhiteningSize, kernel.GramScratchLen))}
 	for i := range p.Levels {
-		e.layers = append(e.layers, newLevel(p, i).newWorkspace().newLayer())
+		e.layers = append(e.layers, newLayer(newLevel(p, i)))
 	}
 	return e
-}
-
-// Sibling returns one that keeps the channels of another image, and shares all other memory.
-func (e *Extractor) Sibling() *Extractor {
-	s := &Extractor{matrix: e.matrix, scratch: e.scratch}
-	for _, a := range e.layers {
-		s.layers = append(s.layers, a.newLayer())
-	}
-	return s
 }
 
 // mapped yields the channels that have maps, each with its part of the statistics.
@@ -71,7 +62,7 @@ func (e *Extractor) Describe(image []float32) *Extractor {
 func (e *Extractor) Statistics(statistics, whitening []float32) {
 	for i, a := range e.layers {
 		gram := e.matrix[:a.Channels*a.Channels]
-		kernel.Gram(gram, a.features, e.scratch, a.Channels, a.padded, a.stride)
+		kernel.Gram(gram, a.features, e.scratch, a.next, a.Channels, a.padded, a.stride)
 		kernel.Combine(gram, 1/float32(a.area), gram, 0, gram)
 		kernel.Congruence(gram, whitening[i*texture.WhiteningSize:], e.scratch, a.Channels, true)
 		linalg.Pack(statistics[a.At:], gram, a.Channels)
@@ -107,7 +98,7 @@ func (e *Extractor) Gradient(d, whitening []float32) []float32 {
 		kernel.Congruence(dGram, whitening[i*texture.WhiteningSize:], e.scratch, n, false)
 		kernel.Transpose(e.scratch, dGram, n, n)
 		positions := [2]int{texture.PositionAt, min(n, texture.InheritedAt)} // have no gradient
-		kernel.MixRows(a.gradient[a.margin:], e.scratch, a.features, e.scratch[n*n:], n, a.padded, a.stride, positions)
+		kernel.MixRows(a.gradient[a.margin:], e.scratch, a.features, e.scratch[n*n:], a.next, n, a.padded, a.stride, positions)
 		for j, at := range a.peaks {
 			a.gradient[a.margin+at] += float32(texture.PeakWeight * dPeaks[j])
 		}

@@ -6,31 +6,29 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
-// A workspace is the memory that a level needs within one call.
-type workspace struct {
+// A layer describes one image at a level.
+type layer struct {
 	*level
+	image, features []float32
+	responses       []float32 // of the tones
+	root, gain      []float32 // the contrast's root, and its inverse
+	summary
 	dImage, sum []float32
 	planes      []float32 // unfolded, of the image or of its gradient
 	gradient    []float32 // of the features, and in the end of the responses
+	next        []float32 // which its products prefetch
 }
 
-func (l *level) newWorkspace() workspace {
-	return workspace{l, floats(l.Len()), floats(l.area), floats(len(l.shifts) * l.unfolded), floats(l.margin + l.Channels*l.stride)}
+// A summary is what a layer knows of its channels as a whole.
+type summary struct {
+	means [texture.Globals + texture.Anisotropies]float32
+	peaks [texture.PeakCount]int // their places in features
 }
 
-// A layer describes one image at a level.
-type layer struct {
-	workspace
-	image, features []float32
-	responses       []float32              // of the tones
-	root, gain      []float32              // the contrast's root, and its inverse
-	peaks           [texture.PeakCount]int // their places in features
-}
-
-func (w workspace) newLayer() *layer {
+func newLayer(w *level) *layer {
 	a := &layer{
-		workspace: w, image: floats(w.Len()), features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride),
-		root: floats(w.area), gain: floats(w.area),
+		level: w, image: floats(w.Len()), features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride), root: floats(w.area), gain: floats(w.area),
+		dImage: floats(w.Len()), sum: floats(w.area), planes: floats(len(w.shifts) * w.unfolded), gradient: floats(w.margin + w.Channels*w.stride),
 	}
 	planes := texture.PositionPlanes(w.H, w.W)
 	for c := range min(w.Channels, texture.InheritedAt) - texture.PositionAt {
@@ -68,6 +66,24 @@ func (a *layer) forward() {
 	for from := 0; from < a.area; from += strip {
 		a.normalise(from, min(from+strip, a.area))
 	}
+	a.setTones()
+	clear(a.means[:])
+	for c := range texture.Globals {
+		a.means[c] = a.mean(a.feature(texture.ContrastAt + c))
+	}
+	for c := range texture.Oriented {
+		i, sign := texture.Anisotropy(c)
+		a.means[texture.Globals+i] += float32(sign * a.mean(a.feature(texture.MagnitudeAt+c)))
+	}
+	a.setGlobals()
+	for j, c := range texture.Peaked {
+		low, high := kernel.ArgMinMax(a.feature(c))
+		a.peaks[2*j], a.peaks[2*j+1] = c*a.stride+low, c*a.stride+high
+	}
+}
+
+// setTones also sets the contrast.
+func (a *layer) setTones() {
 	kernel.Combine(a.feature(texture.ContrastAt), 1, a.root, -texture.Flatness, a.gain)
 	for c := range texture.Tones {
 		if tone := a.response(c); c < a.C {
@@ -76,20 +92,11 @@ func (a *layer) forward() {
 			kernel.MultiplySign(a.feature(texture.ToneAt+c), tone, tone)
 		}
 	}
-	var means [texture.Globals + texture.Anisotropies]float32
-	for c := range texture.Globals {
-		means[c] = a.mean(a.feature(texture.ContrastAt + c))
-	}
-	for c := range texture.Oriented {
-		i, sign := texture.Anisotropy(c)
-		means[texture.Globals+i] += float32(sign * a.mean(a.feature(texture.MagnitudeAt+c)))
-	}
-	for c, mean := range means {
+}
+
+func (a *layer) setGlobals() {
+	for c, mean := range a.means {
 		kernel.Combine(a.feature(texture.GlobalAt+c), 2*mean, a.halves(), 0, a.halves())
-	}
-	for j, c := range texture.Peaked {
-		low, high := kernel.ArgMinMax(a.feature(c))
-		a.peaks[2*j], a.peaks[2*j+1] = c*a.stride+low, c*a.stride+high
 	}
 }
 
