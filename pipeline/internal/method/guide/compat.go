@@ -117,9 +117,8 @@ func (p *earlierGuide) selection(m *model, whole plan.Mechanism) selection {
 	if p.run.LegacySelection {
 		s = p.legacySelection(m, whole)
 	}
-	if p.direct {
-		s.validates = func(*reader, []uint32) bool { return false }
-	}
+	validates := s.validates
+	s.validates = func(r *reader, images []uint32) bool { return !p.direct && validates(r, images) }
 	return s
 }
 
