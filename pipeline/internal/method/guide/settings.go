@@ -26,7 +26,7 @@ type settings struct {
 	// Blocks follow the textures, in the order of their training.
 	Blocks []block `json:"blocks,omitempty"`
 
-	warmup statistics.Pass // while they are trained
+	warmup statistics.Pass // takes the place of Steering.Enlarge if a block is released
 }
 
 // A block is a kind of statistics with its settings.
