@@ -36,6 +36,9 @@ func rewrite(l *device.OpList, a arithmetic) *rewriting {
 		r.findParts()
 		r.keepScores()
 	}
+	if !a.int16Dense() {
+		r.fuseCovariances()
+	}
 	r.joinTokenwise()
 	return r
 }

@@ -25,6 +25,10 @@ func (c *compiler) tokenStep(op device.Op) step {
 		return c.dense(o)
 	case *tokenwise:
 		return c.tokenwise(o)
+	case *covariance:
+		return c.covariance(o)
+	case *covarianceBackward:
+		return c.covarianceBackward(o)
 	case *device.LayerNorm:
 		y, x, stats := c.layout(o.Y), c.layout(o.X), c.layout(o.Stats)
 		n := kernel.LayerNorm{Tokens: o.Tokens, Width: x.C / o.Tokens, Eps: o.Eps}
@@ -79,13 +83,12 @@ func eachPatch(s *stream, tokens, image *layout, size, skip int, f func(e kernel
 	}
 }
 
+// int16Dense includes bfloat16: its processors have VNNI, which is as fast as their pairs and more exact.
+func (a arithmetic) int16Dense() bool { return a.int16 || a.bf16 != nil }
+
 func (c *compiler) dense(o *device.Dense) step {
 	y, x := c.layout(o.Y), c.layout(o.X)
-	// Processors with bfloat16 have VNNI, which is as fast as their pairs and more exact.
-	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16 || c.bf16 != nil}
-	if o.Columns != nil && !d.Int16 {
-		return c.selection(o)
-	}
+	d := kernel.Dense{In: x.C / o.Tokens, Out: y.C / o.Tokens, Int16: c.int16Dense()}
 	w, bias, addend := c.store.reserve(packing{param: o.W, dense: d, transposed: o.Transposed}, d.PackedLen()), c.raw(o.Bias), &layout{}
 	if o.Addend != device.NoValue {
 		addend = c.layout(o.Addend)
@@ -93,24 +96,6 @@ func (c *compiler) dense(o *device.Dense) step {
 	c.scratch = max(c.scratch, d.ScratchLen())
 	return func(s *stream) {
 		d.Run(kernel.DenseResult{Y: y.buffer(s), Bias: bias.of(s), Addend: addend.buffer(s)}, x.buffer(s), w.of(s), s.scratch, s.share)
-	}
-}
-
-func (c *compiler) selection(o *device.Dense) step {
-	y, x, w := c.layout(o.Y), c.layout(o.X), c.raw(o.W)
-	k := kernel.Selection{Columns: o.Columns, Width: c.store.params[o.W].Len() / len(o.Columns)}
-	c.scratch = max(c.scratch, o.Tokens*k.Width*lanes)
-	return func(s *stream) {
-		from, to := s.share.Span(o.Tokens)
-		share := func(l *layout) []float32 { return l.buffer(s)[from*l.C/o.Tokens*lanes : to*l.C/o.Tokens*lanes] }
-		if !o.Transposed {
-			k.Select(share(y), share(x), w.of(s))
-			return
-		}
-		if o.Addend == device.NoValue { // or else it is Y
-			clear(share(y))
-		}
-		k.AddAdjoint(share(y), share(x), w.of(s), s.scratch)
 	}
 }
 
