@@ -144,7 +144,7 @@ func (m matrices) product(x, y matrices, accumulate bool) {
 	summedArgs{
 		dst: &m.data[0], dstRow: 4 * Lanes, dstGroup: 4 * m.step(), accumulate: accumulate,
 		x: &x.data[0], xRow: 4 * Lanes, xRun: 4 * x.step(), runs: y.rows / Lanes, tail: y.rows % Lanes,
-		dy: &y.data[0], dyRun: 4 * square, dyGroup: 4 * y.step(),
+		dy: &y.data[0], dyLane: 4 * Lanes, dyGroup: 4 * y.step(),
 	}.multiply(m.rows, m.groups)
 }
 

@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
 func TestBandedAgainstFloat64(t *testing.T) {
 	restore := active
 	t.Cleanup(func() { active = restore })
-	for _, sizes := range [][2][2]int{{{1, 1}, {1, 1}}, {{16, 32}, {16, 32}}, {{7, 19}, {7, 19}}, {{50, 17}, {25, 9}}, {{3, 18}, {17, 53}}} {
+	for _, sizes := range [][2][2]int{{{1, 1}, {1, 1}}, {{16, 32}, {16, 32}}, {{7, 19}, {7, 19}}, {{50, 17}, {25, 9}}, {{3, 18}, {17, 53}}, {{32, 32}, {8, 8}}, {{16, 6}, {8, 3}}} {
 		in, out := sizes[0], sizes[1]
 		weight := func(axis, to, from int) float32 {
 			if d := from - to*in[axis]/out[axis]; d < -2 || d > 3 {
@@ -23,15 +24,20 @@ func TestBandedAgainstFloat64(t *testing.T) {
 		for i := range x {
 			x[i] = normal(r)
 		}
-		b, first := NewBanded(in, out, weight), []float32(nil)
+		var b *Banded
+		var first []float32
 		for _, level := range Levels() {
 			use(t, level)
+			b = NewBanded(in, out, weight)
 			dst, check := fenced(2 * outArea)
 			if b.Apply(dst, x); first == nil {
-				first = dst
+				first = slices.Clone(dst)
 			}
-			check(t)
 			sameBits(t, level, first, dst)
+			b.Add(dst, x)
+			Combine(dst, 0.5, dst, 0, dst)
+			sameBits(t, level+", added", first, dst)
+			check(t)
 		}
 		for i, got := range first {
 			var want float64

@@ -169,7 +169,7 @@ func (r *denseRun) multiply(first, n int) {
 		words := choose(r.Int16, size/2, size)
 		a := summedArgs{
 			dstRow: 4 * Lanes, dstGroup: 4 * y.Row, accumulate: begun, quantized: r.Int16,
-			xRow: 4 * floats, xRun: 4 * Lanes, runs: words / Lanes, tail: words % Lanes, dyRun: 4 * square, dyGroup: 4 * step,
+			xRow: 4 * floats, xRun: 4 * Lanes, runs: words / Lanes, tail: words % Lanes, dyLane: 4 * Lanes, dyGroup: 4 * step,
 		}
 		for o := 0; o < r.rows; o += denseCall {
 			a.dst, a.x, a.dy = &y.Data[o*Lanes], &w[o*floats], &r.inputs[0]

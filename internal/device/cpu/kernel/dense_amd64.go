@@ -2,10 +2,12 @@ package kernel
 
 import "golang.org/x/sys/cpu"
 
+func hasEightRows() bool { return active == avx512 }
+
 // multiplyDense is multiplyCut for a multiple of 8 rows and up to 3 groups. With AVX-512 such a tile
 // takes a sixth fewer instructions than those of summedTile.
 func (a *summedArgs) multiplyDense(rows, groups int, lines *ahead) {
-	if active != avx512 {
+	if !hasEightRows() {
 		a.multiplyCut(cutRows(rows), groups, lines)
 		return
 	}

@@ -65,13 +65,13 @@ func int16ProductPortable(rows, groups int, a *summedArgs) {
 			dy := offset(a.dy, group*a.dyGroup/4)
 			for k := range pairs {
 				w := int32(math.Float32bits(*offset(x, k)))
-				for l, pair := range pixel(dy, k*Lanes) {
+				for l, pair := range pixel(dy, k*a.dyLane/4) {
 					v := int32(math.Float32bits(pair))
 					sums[l] += w>>16*(v>>16) + int32(int16(w))*int32(int16(v))
 				}
 			}
 			dst := pixel(a.dst, (row*a.dstRow+group*a.dstGroup)/4)
-			for l, step := range pixel(dy, pairs*Lanes) {
+			for l, step := range pixel(dy, pairs*a.dyLane/4) {
 				sum := float32(float32(sums[l]) * *offset(x, pairs) * step)
 				if a.accumulate {
 					sum += dst[l]

@@ -46,7 +46,7 @@ func TestInt16Extremes(t *testing.T) {
 				toInt16(&w[0], &w[0], n, 1)
 				lanesToInt16(x, n)
 				var got laneVector
-				summedArgs{dst: &got[0], x: &w[0], dy: &x[0], xRun: 4 * Lanes, dyRun: 4 * square, runs: n / 2 / Lanes, quantized: true}.multiply(1, 1)
+				summedArgs{dst: &got[0], x: &w[0], dy: &x[0], xRun: 4 * Lanes, dyLane: 4 * Lanes, runs: n / 2 / Lanes, quantized: true}.multiply(1, 1)
 				for l, size := range sizes {
 					want, sum := float64(size)*float64(nonzero), float64(got[l])
 					if finite := math.Abs(want) <= math.MaxFloat32; finite && !(math.Abs(sum-want) <= 1e-3*math.Abs(want)) || !finite && !math.IsNaN(sum) {

@@ -21857,7 +21857,7 @@ TEXT ·summed1x1NEON(SB), NOSPLIT, $0-8
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
 	MOVD summedArgs_xRun(R0), R5
-	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dyLane(R0), R6
 	MOVD summedArgs_dstRow(R0), R7
 	MOVD summedArgs_tiles(R0), R8
 	MOVBU summedArgs_accumulate(R0), R10
@@ -21877,105 +21877,120 @@ run:
 	FMOVQ 0(R11), F8
 	FLDPQ 0(R3), (F4, F5)
 	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
 	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
 	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
 	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
-	FLDPQ 64(R3), (F4, F5)
-	FLDPQ 96(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
 	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
 	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
 	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
-	FLDPQ 128(R3), (F4, F5)
-	FLDPQ 160(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
 	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
 	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
 	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
-	FLDPQ 192(R3), (F4, F5)
-	FLDPQ 224(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
 	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
 	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
 	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
 	FMOVQ 16(R11), F8
-	FLDPQ 256(R3), (F4, F5)
-	FLDPQ 288(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
 	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
 	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
 	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
-	FLDPQ 320(R3), (F4, F5)
-	FLDPQ 352(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
 	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
 	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
 	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
-	FLDPQ 384(R3), (F4, F5)
-	FLDPQ 416(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
 	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
 	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
 	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
-	FLDPQ 448(R3), (F4, F5)
-	FLDPQ 480(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
 	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
 	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
 	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
 	FMOVQ 32(R11), F8
-	FLDPQ 512(R3), (F4, F5)
-	FLDPQ 544(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
 	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
 	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
 	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
-	FLDPQ 576(R3), (F4, F5)
-	FLDPQ 608(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
 	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
 	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
 	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
-	FLDPQ 640(R3), (F4, F5)
-	FLDPQ 672(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
 	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
 	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
 	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
-	FLDPQ 704(R3), (F4, F5)
-	FLDPQ 736(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
 	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
 	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
 	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
 	FMOVQ 48(R11), F8
-	FLDPQ 768(R3), (F4, F5)
-	FLDPQ 800(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
 	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
 	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
 	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
-	FLDPQ 832(R3), (F4, F5)
-	FLDPQ 864(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81080 // fmla v0.4s, v4.4s, v8.s[1]
 	WORD $0x4fa810a1 // fmla v1.4s, v5.4s, v8.s[1]
 	WORD $0x4fa810c2 // fmla v2.4s, v6.4s, v8.s[1]
 	WORD $0x4fa810e3 // fmla v3.4s, v7.4s, v8.s[1]
-	FLDPQ 896(R3), (F4, F5)
-	FLDPQ 928(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881880 // fmla v0.4s, v4.4s, v8.s[2]
 	WORD $0x4f8818a1 // fmla v1.4s, v5.4s, v8.s[2]
 	WORD $0x4f8818c2 // fmla v2.4s, v6.4s, v8.s[2]
 	WORD $0x4f8818e3 // fmla v3.4s, v7.4s, v8.s[2]
-	FLDPQ 960(R3), (F4, F5)
-	FLDPQ 992(R3), (F6, F7)
+	FLDPQ 0(R3), (F4, F5)
+	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4fa81880 // fmla v0.4s, v4.4s, v8.s[3]
 	WORD $0x4fa818a1 // fmla v1.4s, v5.4s, v8.s[3]
 	WORD $0x4fa818c2 // fmla v2.4s, v6.4s, v8.s[3]
 	WORD $0x4fa818e3 // fmla v3.4s, v7.4s, v8.s[3]
 	ADD R5, R11
-	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
 
@@ -21988,11 +22003,11 @@ lane:
 	ADD $4, R11
 	FLDPQ 0(R3), (F4, F5)
 	FLDPQ 32(R3), (F6, F7)
+	ADD R6, R3
 	WORD $0x4f881080 // fmla v0.4s, v4.4s, v8.s[0]
 	WORD $0x4f8810a1 // fmla v1.4s, v5.4s, v8.s[0]
 	WORD $0x4f8810c2 // fmla v2.4s, v6.4s, v8.s[0]
 	WORD $0x4f8810e3 // fmla v3.4s, v7.4s, v8.s[0]
-	ADD $64, R3
 	SUBS $1, R9, R9
 	BNE lane
 
@@ -22020,7 +22035,7 @@ TEXT ·summed2x1NEON(SB), NOSPLIT, $0-8
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
 	MOVD summedArgs_xRun(R0), R5
-	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dyLane(R0), R6
 	MOVD summedArgs_dstRow(R0), R7
 	MOVD summedArgs_tiles(R0), R8
 	MOVBU summedArgs_accumulate(R0), R10
@@ -22047,6 +22062,7 @@ run:
 	FMOVQ 0(R12), F13
 	FLDPQ 0(R3), (F8, F9)
 	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
 	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
 	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
@@ -22055,8 +22071,9 @@ run:
 	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
 	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
 	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
-	FLDPQ 64(R3), (F8, F9)
-	FLDPQ 96(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
 	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
 	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
@@ -22065,8 +22082,9 @@ run:
 	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
 	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
 	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
-	FLDPQ 128(R3), (F8, F9)
-	FLDPQ 160(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
 	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
 	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
@@ -22075,8 +22093,9 @@ run:
 	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
 	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
 	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
-	FLDPQ 192(R3), (F8, F9)
-	FLDPQ 224(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
 	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
 	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
@@ -22087,8 +22106,9 @@ run:
 	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
 	FMOVQ 16(R11), F12
 	FMOVQ 16(R12), F13
-	FLDPQ 256(R3), (F8, F9)
-	FLDPQ 288(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
 	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
 	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
@@ -22097,8 +22117,9 @@ run:
 	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
 	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
 	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
-	FLDPQ 320(R3), (F8, F9)
-	FLDPQ 352(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
 	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
 	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
@@ -22107,8 +22128,9 @@ run:
 	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
 	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
 	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
-	FLDPQ 384(R3), (F8, F9)
-	FLDPQ 416(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
 	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
 	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
@@ -22117,8 +22139,9 @@ run:
 	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
 	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
 	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
-	FLDPQ 448(R3), (F8, F9)
-	FLDPQ 480(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
 	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
 	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
@@ -22129,8 +22152,9 @@ run:
 	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
 	FMOVQ 32(R11), F12
 	FMOVQ 32(R12), F13
-	FLDPQ 512(R3), (F8, F9)
-	FLDPQ 544(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
 	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
 	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
@@ -22139,8 +22163,9 @@ run:
 	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
 	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
 	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
-	FLDPQ 576(R3), (F8, F9)
-	FLDPQ 608(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
 	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
 	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
@@ -22149,8 +22174,9 @@ run:
 	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
 	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
 	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
-	FLDPQ 640(R3), (F8, F9)
-	FLDPQ 672(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
 	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
 	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
@@ -22159,8 +22185,9 @@ run:
 	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
 	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
 	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
-	FLDPQ 704(R3), (F8, F9)
-	FLDPQ 736(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
 	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
 	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
@@ -22171,8 +22198,9 @@ run:
 	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
 	FMOVQ 48(R11), F12
 	FMOVQ 48(R12), F13
-	FLDPQ 768(R3), (F8, F9)
-	FLDPQ 800(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
 	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
 	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
@@ -22181,8 +22209,9 @@ run:
 	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
 	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
 	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
-	FLDPQ 832(R3), (F8, F9)
-	FLDPQ 864(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1100 // fmla v0.4s, v8.4s, v12.s[1]
 	WORD $0x4fac1121 // fmla v1.4s, v9.4s, v12.s[1]
 	WORD $0x4fac1142 // fmla v2.4s, v10.4s, v12.s[1]
@@ -22191,8 +22220,9 @@ run:
 	WORD $0x4fad1125 // fmla v5.4s, v9.4s, v13.s[1]
 	WORD $0x4fad1146 // fmla v6.4s, v10.4s, v13.s[1]
 	WORD $0x4fad1167 // fmla v7.4s, v11.4s, v13.s[1]
-	FLDPQ 896(R3), (F8, F9)
-	FLDPQ 928(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1900 // fmla v0.4s, v8.4s, v12.s[2]
 	WORD $0x4f8c1921 // fmla v1.4s, v9.4s, v12.s[2]
 	WORD $0x4f8c1942 // fmla v2.4s, v10.4s, v12.s[2]
@@ -22201,8 +22231,9 @@ run:
 	WORD $0x4f8d1925 // fmla v5.4s, v9.4s, v13.s[2]
 	WORD $0x4f8d1946 // fmla v6.4s, v10.4s, v13.s[2]
 	WORD $0x4f8d1967 // fmla v7.4s, v11.4s, v13.s[2]
-	FLDPQ 960(R3), (F8, F9)
-	FLDPQ 992(R3), (F10, F11)
+	FLDPQ 0(R3), (F8, F9)
+	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4fac1900 // fmla v0.4s, v8.4s, v12.s[3]
 	WORD $0x4fac1921 // fmla v1.4s, v9.4s, v12.s[3]
 	WORD $0x4fac1942 // fmla v2.4s, v10.4s, v12.s[3]
@@ -22213,7 +22244,6 @@ run:
 	WORD $0x4fad1967 // fmla v7.4s, v11.4s, v13.s[3]
 	ADD R5, R11
 	ADD R5, R12
-	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
 
@@ -22228,6 +22258,7 @@ lane:
 	ADD $4, R12
 	FLDPQ 0(R3), (F8, F9)
 	FLDPQ 32(R3), (F10, F11)
+	ADD R6, R3
 	WORD $0x4f8c1100 // fmla v0.4s, v8.4s, v12.s[0]
 	WORD $0x4f8c1121 // fmla v1.4s, v9.4s, v12.s[0]
 	WORD $0x4f8c1142 // fmla v2.4s, v10.4s, v12.s[0]
@@ -22236,7 +22267,6 @@ lane:
 	WORD $0x4f8d1125 // fmla v5.4s, v9.4s, v13.s[0]
 	WORD $0x4f8d1146 // fmla v6.4s, v10.4s, v13.s[0]
 	WORD $0x4f8d1167 // fmla v7.4s, v11.4s, v13.s[0]
-	ADD $64, R3
 	SUBS $1, R9, R9
 	BNE lane
 
@@ -22276,7 +22306,7 @@ TEXT ·summed3x1NEON(SB), NOSPLIT, $0-8
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
 	MOVD summedArgs_xRun(R0), R5
-	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dyLane(R0), R6
 	MOVD summedArgs_dstRow(R0), R7
 	MOVD summedArgs_tiles(R0), R8
 	MOVBU summedArgs_accumulate(R0), R10
@@ -22310,6 +22340,7 @@ run:
 	FMOVQ 0(R13), F18
 	FLDPQ 0(R3), (F12, F13)
 	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
 	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
 	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
@@ -22322,8 +22353,9 @@ run:
 	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
 	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
 	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
-	FLDPQ 64(R3), (F12, F13)
-	FLDPQ 96(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
 	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
 	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
@@ -22336,8 +22368,9 @@ run:
 	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
 	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
 	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
-	FLDPQ 128(R3), (F12, F13)
-	FLDPQ 160(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
 	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
 	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
@@ -22350,8 +22383,9 @@ run:
 	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
 	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
 	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
-	FLDPQ 192(R3), (F12, F13)
-	FLDPQ 224(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
 	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
 	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
@@ -22367,8 +22401,9 @@ run:
 	FMOVQ 16(R11), F16
 	FMOVQ 16(R12), F17
 	FMOVQ 16(R13), F18
-	FLDPQ 256(R3), (F12, F13)
-	FLDPQ 288(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
 	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
 	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
@@ -22381,8 +22416,9 @@ run:
 	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
 	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
 	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
-	FLDPQ 320(R3), (F12, F13)
-	FLDPQ 352(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
 	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
 	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
@@ -22395,8 +22431,9 @@ run:
 	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
 	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
 	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
-	FLDPQ 384(R3), (F12, F13)
-	FLDPQ 416(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
 	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
 	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
@@ -22409,8 +22446,9 @@ run:
 	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
 	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
 	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
-	FLDPQ 448(R3), (F12, F13)
-	FLDPQ 480(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
 	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
 	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
@@ -22426,8 +22464,9 @@ run:
 	FMOVQ 32(R11), F16
 	FMOVQ 32(R12), F17
 	FMOVQ 32(R13), F18
-	FLDPQ 512(R3), (F12, F13)
-	FLDPQ 544(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
 	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
 	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
@@ -22440,8 +22479,9 @@ run:
 	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
 	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
 	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
-	FLDPQ 576(R3), (F12, F13)
-	FLDPQ 608(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
 	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
 	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
@@ -22454,8 +22494,9 @@ run:
 	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
 	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
 	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
-	FLDPQ 640(R3), (F12, F13)
-	FLDPQ 672(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
 	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
 	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
@@ -22468,8 +22509,9 @@ run:
 	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
 	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
 	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
-	FLDPQ 704(R3), (F12, F13)
-	FLDPQ 736(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
 	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
 	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
@@ -22485,8 +22527,9 @@ run:
 	FMOVQ 48(R11), F16
 	FMOVQ 48(R12), F17
 	FMOVQ 48(R13), F18
-	FLDPQ 768(R3), (F12, F13)
-	FLDPQ 800(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
 	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
 	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
@@ -22499,8 +22542,9 @@ run:
 	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
 	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
 	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
-	FLDPQ 832(R3), (F12, F13)
-	FLDPQ 864(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01180 // fmla v0.4s, v12.4s, v16.s[1]
 	WORD $0x4fb011a1 // fmla v1.4s, v13.4s, v16.s[1]
 	WORD $0x4fb011c2 // fmla v2.4s, v14.4s, v16.s[1]
@@ -22513,8 +22557,9 @@ run:
 	WORD $0x4fb211a9 // fmla v9.4s, v13.4s, v18.s[1]
 	WORD $0x4fb211ca // fmla v10.4s, v14.4s, v18.s[1]
 	WORD $0x4fb211eb // fmla v11.4s, v15.4s, v18.s[1]
-	FLDPQ 896(R3), (F12, F13)
-	FLDPQ 928(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901980 // fmla v0.4s, v12.4s, v16.s[2]
 	WORD $0x4f9019a1 // fmla v1.4s, v13.4s, v16.s[2]
 	WORD $0x4f9019c2 // fmla v2.4s, v14.4s, v16.s[2]
@@ -22527,8 +22572,9 @@ run:
 	WORD $0x4f9219a9 // fmla v9.4s, v13.4s, v18.s[2]
 	WORD $0x4f9219ca // fmla v10.4s, v14.4s, v18.s[2]
 	WORD $0x4f9219eb // fmla v11.4s, v15.4s, v18.s[2]
-	FLDPQ 960(R3), (F12, F13)
-	FLDPQ 992(R3), (F14, F15)
+	FLDPQ 0(R3), (F12, F13)
+	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4fb01980 // fmla v0.4s, v12.4s, v16.s[3]
 	WORD $0x4fb019a1 // fmla v1.4s, v13.4s, v16.s[3]
 	WORD $0x4fb019c2 // fmla v2.4s, v14.4s, v16.s[3]
@@ -22544,7 +22590,6 @@ run:
 	ADD R5, R11
 	ADD R5, R12
 	ADD R5, R13
-	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
 
@@ -22561,6 +22606,7 @@ lane:
 	ADD $4, R13
 	FLDPQ 0(R3), (F12, F13)
 	FLDPQ 32(R3), (F14, F15)
+	ADD R6, R3
 	WORD $0x4f901180 // fmla v0.4s, v12.4s, v16.s[0]
 	WORD $0x4f9011a1 // fmla v1.4s, v13.4s, v16.s[0]
 	WORD $0x4f9011c2 // fmla v2.4s, v14.4s, v16.s[0]
@@ -22573,7 +22619,6 @@ lane:
 	WORD $0x4f9211a9 // fmla v9.4s, v13.4s, v18.s[0]
 	WORD $0x4f9211ca // fmla v10.4s, v14.4s, v18.s[0]
 	WORD $0x4f9211eb // fmla v11.4s, v15.4s, v18.s[0]
-	ADD $64, R3
 	SUBS $1, R9, R9
 	BNE lane
 
@@ -22625,7 +22670,7 @@ TEXT ·summed4x1NEON(SB), NOSPLIT, $0-8
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
 	MOVD summedArgs_xRun(R0), R5
-	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dyLane(R0), R6
 	MOVD summedArgs_dstRow(R0), R7
 	MOVD summedArgs_tiles(R0), R8
 	MOVBU summedArgs_accumulate(R0), R10
@@ -22666,6 +22711,7 @@ run:
 	FMOVQ 0(R14), F23
 	FLDPQ 0(R3), (F16, F17)
 	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
 	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
 	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
@@ -22682,8 +22728,9 @@ run:
 	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
 	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
 	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
-	FLDPQ 64(R3), (F16, F17)
-	FLDPQ 96(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
 	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
 	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
@@ -22700,8 +22747,9 @@ run:
 	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
 	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
 	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
-	FLDPQ 128(R3), (F16, F17)
-	FLDPQ 160(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
 	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
 	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
@@ -22718,8 +22766,9 @@ run:
 	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
 	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
 	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
-	FLDPQ 192(R3), (F16, F17)
-	FLDPQ 224(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
 	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
 	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
@@ -22740,8 +22789,9 @@ run:
 	FMOVQ 16(R12), F21
 	FMOVQ 16(R13), F22
 	FMOVQ 16(R14), F23
-	FLDPQ 256(R3), (F16, F17)
-	FLDPQ 288(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
 	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
 	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
@@ -22758,8 +22808,9 @@ run:
 	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
 	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
 	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
-	FLDPQ 320(R3), (F16, F17)
-	FLDPQ 352(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
 	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
 	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
@@ -22776,8 +22827,9 @@ run:
 	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
 	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
 	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
-	FLDPQ 384(R3), (F16, F17)
-	FLDPQ 416(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
 	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
 	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
@@ -22794,8 +22846,9 @@ run:
 	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
 	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
 	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
-	FLDPQ 448(R3), (F16, F17)
-	FLDPQ 480(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
 	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
 	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
@@ -22816,8 +22869,9 @@ run:
 	FMOVQ 32(R12), F21
 	FMOVQ 32(R13), F22
 	FMOVQ 32(R14), F23
-	FLDPQ 512(R3), (F16, F17)
-	FLDPQ 544(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
 	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
 	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
@@ -22834,8 +22888,9 @@ run:
 	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
 	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
 	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
-	FLDPQ 576(R3), (F16, F17)
-	FLDPQ 608(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
 	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
 	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
@@ -22852,8 +22907,9 @@ run:
 	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
 	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
 	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
-	FLDPQ 640(R3), (F16, F17)
-	FLDPQ 672(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
 	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
 	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
@@ -22870,8 +22926,9 @@ run:
 	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
 	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
 	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
-	FLDPQ 704(R3), (F16, F17)
-	FLDPQ 736(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
 	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
 	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
@@ -22892,8 +22949,9 @@ run:
 	FMOVQ 48(R12), F21
 	FMOVQ 48(R13), F22
 	FMOVQ 48(R14), F23
-	FLDPQ 768(R3), (F16, F17)
-	FLDPQ 800(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
 	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
 	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
@@ -22910,8 +22968,9 @@ run:
 	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
 	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
 	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
-	FLDPQ 832(R3), (F16, F17)
-	FLDPQ 864(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41200 // fmla v0.4s, v16.4s, v20.s[1]
 	WORD $0x4fb41221 // fmla v1.4s, v17.4s, v20.s[1]
 	WORD $0x4fb41242 // fmla v2.4s, v18.4s, v20.s[1]
@@ -22928,8 +22987,9 @@ run:
 	WORD $0x4fb7122d // fmla v13.4s, v17.4s, v23.s[1]
 	WORD $0x4fb7124e // fmla v14.4s, v18.4s, v23.s[1]
 	WORD $0x4fb7126f // fmla v15.4s, v19.4s, v23.s[1]
-	FLDPQ 896(R3), (F16, F17)
-	FLDPQ 928(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941a00 // fmla v0.4s, v16.4s, v20.s[2]
 	WORD $0x4f941a21 // fmla v1.4s, v17.4s, v20.s[2]
 	WORD $0x4f941a42 // fmla v2.4s, v18.4s, v20.s[2]
@@ -22946,8 +23006,9 @@ run:
 	WORD $0x4f971a2d // fmla v13.4s, v17.4s, v23.s[2]
 	WORD $0x4f971a4e // fmla v14.4s, v18.4s, v23.s[2]
 	WORD $0x4f971a6f // fmla v15.4s, v19.4s, v23.s[2]
-	FLDPQ 960(R3), (F16, F17)
-	FLDPQ 992(R3), (F18, F19)
+	FLDPQ 0(R3), (F16, F17)
+	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4fb41a00 // fmla v0.4s, v16.4s, v20.s[3]
 	WORD $0x4fb41a21 // fmla v1.4s, v17.4s, v20.s[3]
 	WORD $0x4fb41a42 // fmla v2.4s, v18.4s, v20.s[3]
@@ -22968,7 +23029,6 @@ run:
 	ADD R5, R12
 	ADD R5, R13
 	ADD R5, R14
-	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
 
@@ -22987,6 +23047,7 @@ lane:
 	ADD $4, R14
 	FLDPQ 0(R3), (F16, F17)
 	FLDPQ 32(R3), (F18, F19)
+	ADD R6, R3
 	WORD $0x4f941200 // fmla v0.4s, v16.4s, v20.s[0]
 	WORD $0x4f941221 // fmla v1.4s, v17.4s, v20.s[0]
 	WORD $0x4f941242 // fmla v2.4s, v18.4s, v20.s[0]
@@ -23003,7 +23064,6 @@ lane:
 	WORD $0x4f97122d // fmla v13.4s, v17.4s, v23.s[0]
 	WORD $0x4f97124e // fmla v14.4s, v18.4s, v23.s[0]
 	WORD $0x4f97126f // fmla v15.4s, v19.4s, v23.s[0]
-	ADD $64, R3
 	SUBS $1, R9, R9
 	BNE lane
 
@@ -23067,7 +23127,7 @@ TEXT ·summed5x1NEON(SB), NOSPLIT, $0-8
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
 	MOVD summedArgs_xRun(R0), R5
-	MOVD summedArgs_dyRun(R0), R6
+	MOVD summedArgs_dyLane(R0), R6
 	MOVD summedArgs_dstRow(R0), R7
 	MOVD summedArgs_tiles(R0), R8
 	MOVBU summedArgs_accumulate(R0), R10
@@ -23115,6 +23175,7 @@ run:
 	FMOVQ 0(R15), F28
 	FLDPQ 0(R3), (F20, F21)
 	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
 	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
 	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
@@ -23135,8 +23196,9 @@ run:
 	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
 	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
 	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
-	FLDPQ 64(R3), (F20, F21)
-	FLDPQ 96(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
 	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
 	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
@@ -23157,8 +23219,9 @@ run:
 	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
 	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
 	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
-	FLDPQ 128(R3), (F20, F21)
-	FLDPQ 160(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
 	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
 	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
@@ -23179,8 +23242,9 @@ run:
 	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
 	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
 	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
-	FLDPQ 192(R3), (F20, F21)
-	FLDPQ 224(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
 	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
 	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
@@ -23206,8 +23270,9 @@ run:
 	FMOVQ 16(R13), F26
 	FMOVQ 16(R14), F27
 	FMOVQ 16(R15), F28
-	FLDPQ 256(R3), (F20, F21)
-	FLDPQ 288(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
 	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
 	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
@@ -23228,8 +23293,9 @@ run:
 	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
 	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
 	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
-	FLDPQ 320(R3), (F20, F21)
-	FLDPQ 352(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
 	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
 	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
@@ -23250,8 +23316,9 @@ run:
 	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
 	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
 	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
-	FLDPQ 384(R3), (F20, F21)
-	FLDPQ 416(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
 	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
 	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
@@ -23272,8 +23339,9 @@ run:
 	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
 	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
 	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
-	FLDPQ 448(R3), (F20, F21)
-	FLDPQ 480(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
 	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
 	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
@@ -23299,8 +23367,9 @@ run:
 	FMOVQ 32(R13), F26
 	FMOVQ 32(R14), F27
 	FMOVQ 32(R15), F28
-	FLDPQ 512(R3), (F20, F21)
-	FLDPQ 544(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
 	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
 	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
@@ -23321,8 +23390,9 @@ run:
 	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
 	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
 	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
-	FLDPQ 576(R3), (F20, F21)
-	FLDPQ 608(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
 	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
 	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
@@ -23343,8 +23413,9 @@ run:
 	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
 	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
 	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
-	FLDPQ 640(R3), (F20, F21)
-	FLDPQ 672(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
 	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
 	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
@@ -23365,8 +23436,9 @@ run:
 	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
 	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
 	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
-	FLDPQ 704(R3), (F20, F21)
-	FLDPQ 736(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
 	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
 	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
@@ -23392,8 +23464,9 @@ run:
 	FMOVQ 48(R13), F26
 	FMOVQ 48(R14), F27
 	FMOVQ 48(R15), F28
-	FLDPQ 768(R3), (F20, F21)
-	FLDPQ 800(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
 	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
 	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
@@ -23414,8 +23487,9 @@ run:
 	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
 	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
 	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
-	FLDPQ 832(R3), (F20, F21)
-	FLDPQ 864(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81280 // fmla v0.4s, v20.4s, v24.s[1]
 	WORD $0x4fb812a1 // fmla v1.4s, v21.4s, v24.s[1]
 	WORD $0x4fb812c2 // fmla v2.4s, v22.4s, v24.s[1]
@@ -23436,8 +23510,9 @@ run:
 	WORD $0x4fbc12b1 // fmla v17.4s, v21.4s, v28.s[1]
 	WORD $0x4fbc12d2 // fmla v18.4s, v22.4s, v28.s[1]
 	WORD $0x4fbc12f3 // fmla v19.4s, v23.4s, v28.s[1]
-	FLDPQ 896(R3), (F20, F21)
-	FLDPQ 928(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981a80 // fmla v0.4s, v20.4s, v24.s[2]
 	WORD $0x4f981aa1 // fmla v1.4s, v21.4s, v24.s[2]
 	WORD $0x4f981ac2 // fmla v2.4s, v22.4s, v24.s[2]
@@ -23458,8 +23533,9 @@ run:
 	WORD $0x4f9c1ab1 // fmla v17.4s, v21.4s, v28.s[2]
 	WORD $0x4f9c1ad2 // fmla v18.4s, v22.4s, v28.s[2]
 	WORD $0x4f9c1af3 // fmla v19.4s, v23.4s, v28.s[2]
-	FLDPQ 960(R3), (F20, F21)
-	FLDPQ 992(R3), (F22, F23)
+	FLDPQ 0(R3), (F20, F21)
+	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4fb81a80 // fmla v0.4s, v20.4s, v24.s[3]
 	WORD $0x4fb81aa1 // fmla v1.4s, v21.4s, v24.s[3]
 	WORD $0x4fb81ac2 // fmla v2.4s, v22.4s, v24.s[3]
@@ -23485,7 +23561,6 @@ run:
 	ADD R5, R13
 	ADD R5, R14
 	ADD R5, R15
-	ADD R6, R3
 	SUBS $1, R9, R9
 	BNE run
 
@@ -23506,6 +23581,7 @@ lane:
 	ADD $4, R15
 	FLDPQ 0(R3), (F20, F21)
 	FLDPQ 32(R3), (F22, F23)
+	ADD R6, R3
 	WORD $0x4f981280 // fmla v0.4s, v20.4s, v24.s[0]
 	WORD $0x4f9812a1 // fmla v1.4s, v21.4s, v24.s[0]
 	WORD $0x4f9812c2 // fmla v2.4s, v22.4s, v24.s[0]
@@ -23526,7 +23602,6 @@ lane:
 	WORD $0x4f9c12b1 // fmla v17.4s, v21.4s, v28.s[0]
 	WORD $0x4f9c12d2 // fmla v18.4s, v22.4s, v28.s[0]
 	WORD $0x4f9c12f3 // fmla v19.4s, v23.4s, v28.s[0]
-	ADD $64, R3
 	SUBS $1, R9, R9
 	BNE lane
 

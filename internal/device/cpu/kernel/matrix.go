@@ -43,8 +43,8 @@ func AddProduct(dst, a, b, scratch []float32, m, k, n int) {
 func packPanels(panels, b []float32, k, n int) {
 	checkLen("b", len(b), k*n)
 	checkLen("scratch", len(panels), k*n)
-	if k > 0 {
-		copyPanels(panels, b, k, n, n/Lanes)
+	for g := 0; g < n/Lanes && k > 0; g++ {
+		runPlane(opCopy, &planeArgs{dst: &panels[g*k*Lanes], dRow: Lanes, x: &b[g*Lanes], xRow: n, rows: k, cols: 1})
 	}
 }
 
@@ -54,46 +54,32 @@ func addPanelProduct(dst, a, panels []float32, m, k, n int) {
 	summedArgs{
 		dst: &dst[0], dstRow: 4 * n, dstGroup: 4 * Lanes, accumulate: true,
 		x: &a[0], xRow: 4 * k, xRun: 4 * Lanes, runs: k / Lanes,
-		dy: &panels[0], dyRun: 4 * square, dyGroup: 4 * k * Lanes,
+		dy: &panels[0], dyLane: 4 * Lanes, dyGroup: 4 * k * Lanes,
 	}.multiply(m, n/Lanes)
 }
 
 // Congruence sets m to w·m·w, which are [n][n] for a multiple of 16, in the order of [AddProduct]. With upper, only
-// the diagonal and what lies above it are valid. scratch has twice the length of m.
+// the diagonal and what lies above it are valid. scratch is as long as m.
 func Congruence(m, w, scratch []float32, n int, upper bool) {
 	checkLen("m", len(m), n*n)
 	checkLen("w", len(w), n*n)
-	checkLen("scratch", len(scratch), 2*n*n)
-	half, panels := cut(scratch, n*n)
-	_, most := summedTile()
-	a := summedArgs{dstRow: 4 * n, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyRun: 4 * square, dyGroup: 4 * n * Lanes}
-	product := func(dst, left, right []float32, upper bool) {
-		for at := 0; at < n; at += most * Lanes {
-			groups := min(most, (n-at)/Lanes)
-			copyPanels(panels, right[at:], n, n, groups)
-			a.dst, a.x, a.dy = &dst[at], &left[0], &panels[0]
-			a.multiplyCut(cutRows(choose(upper, at+groups*Lanes, n)), groups, nil)
-		}
-	}
-	product(half, w, m, false)
-	product(m, half, w, upper)
-}
-
-// copyPanels sets panels [groups][rows][16] to the first columns of x.
-func copyPanels(panels, x []float32, rows, stride, groups int) {
-	for g := range groups {
-		runPlane(opCopy, &planeArgs{dst: &panels[g*rows*Lanes], dRow: Lanes, x: &x[g*Lanes], xRow: stride, rows: rows, cols: 1})
+	checkLen("scratch", len(scratch), n*n)
+	a := summedArgs{dstRow: 4 * n, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyLane: 4 * n, dyGroup: 4 * Lanes}
+	a.dst, a.x, a.dy = &scratch[0], &w[0], &m[0]
+	a.multiplyCut(cutEights(n), n/Lanes, nil)
+	for row, rows := 0, choose(upper, Lanes, n); row < n; row += rows {
+		a.dst, a.x, a.dy = &m[row*n+row], &scratch[row*n], &w[row]
+		a.multiplyCut(cutEights(rows), (n-row)/Lanes, nil)
 	}
 }
 
 // MixRows sets rows of dst to those of w [n][n] times the n rows of x, but for the rows [skip[0], skip[1]). Each sum is one chain of fused
-// multiply-adds from 0. Rows are stride apart; n and their length are multiples of 16, and scratch has 32·n floats.
+// multiply-adds from 0. Rows are stride apart; n and their length are multiples of 16.
 // Meanwhile it prefetches next or, without that, its own operands.
-func MixRows(dst, w, x, scratch, next []float32, n, length, stride int, skip [2]int) {
+func MixRows(dst, w, x, next []float32, n, length, stride int, skip [2]int) {
 	checkLen("dst", len(dst), (n-1)*stride+length)
 	checkLen("w", len(w), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
-	checkLen("scratch", len(scratch), 2*n*Lanes)
 	var tiles [2]rowTiles
 	for i, rows := range [2]int{skip[0], n - skip[1]} {
 		if rows > 0 {
@@ -103,19 +89,17 @@ func MixRows(dst, w, x, scratch, next []float32, n, length, stride int, skip [2]
 	const fetched = 8 * Lanes // of a row at once
 	var lines ahead
 	lines.addAll(next)
-	a := summedArgs{dstRow: 4 * stride, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyRun: 4 * square, dyGroup: 4 * n * Lanes}
+	a := summedArgs{dstRow: 4 * stride, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyLane: 4 * stride, dyGroup: 4 * Lanes}
 	for at := 0; at < length; at += 2 * Lanes {
 		if next == nil && at%fetched == 0 && at+fetched < length {
 			lines.reset()
 			lines.add(View{Data: x[at+fetched:], Chan: stride}, n, 1)
 			lines.add(View{Data: dst[at+fetched:], Chan: stride}, n, 1)
 		}
-		groups := min(2, (length-at)/Lanes)
-		copyPanels(scratch, x[at:], n, stride, groups)
 		for i, row := range [2]int{0, skip[1]} {
 			if row < n {
-				a.dst, a.x, a.dy = &dst[row*stride+at], &w[row*n], &scratch[0]
-				a.multiplyCut(tiles[i], groups, &lines)
+				a.dst, a.x, a.dy = &dst[row*stride+at], &w[row*n], &x[at]
+				a.multiplyCut(tiles[i], min(2, (length-at)/Lanes), &lines)
 			}
 		}
 	}
@@ -125,7 +109,7 @@ func MixRows(dst, w, x, scratch, next []float32, n, length, stride int, skip [2]
 const GramScratchLen = 2 * summedPixels * square
 
 // Gram sets dst [n][n] to the inner products of n rows of x, which are stride apart. n and their length are multiples of 16.
-// It sums in the order of [SummedGradient], but mirrors what it can. Meanwhile it prefetches next.
+// It sums in the order of [SummedGradient], but mirrors what it can. Meanwhile it prefetches next or, without that, x.
 func Gram(dst, x, scratch, next []float32, n, length, stride int) {
 	checkLen("dst", len(dst), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
@@ -133,24 +117,32 @@ func Gram(dst, x, scratch, next []float32, n, length, stride int) {
 	_, most := summedTile()
 	var lines ahead
 	lines.addAll(next)
+	tiles := cutEights(Lanes)
 	eachPart(length/Lanes, summedPixels, func(first, runs int) {
-		for row := 0; row < n; row += most * Lanes {
-			x, groups := x[row*stride+first*Lanes:], min(most, (n-row)/Lanes)
-			for g := range groups {
-				transposeArgs{
-					dst: &scratch[g*runs*square], dstRow: 4 * Lanes, dstStep: 4 * square, n: runs,
-					src: &x[g*Lanes*stride], srcRow: 4 * stride, srcStep: 4 * Lanes,
-				}.run()
+		if later := (first + runs) * Lanes; next == nil && later < length {
+			lines.reset()
+			lines.add(View{Data: x[later:], Chan: stride}, n, 1)
+		}
+		a := summedArgs{
+			dstRow: 4 * n, dstGroup: 4 * Lanes, accumulate: first > 0,
+			xRow: 4 * stride, xRun: 4 * Lanes, dyLane: 4 * Lanes, dyGroup: 4 * runs * square, runs: runs,
+		}
+		x := x[first*Lanes:]
+		for column := 0; column < n; column += most * Lanes {
+			for row := column; row < n; row += Lanes {
+				g := (row - column) / Lanes
+				if g < most {
+					transposeArgs{
+						dst: &scratch[g*runs*square], dstRow: 4 * Lanes, dstStep: 4 * square, n: runs,
+						src: &x[row*stride], srcRow: 4 * stride, srcStep: 4 * Lanes,
+					}.run()
+				}
+				a.dst, a.x, a.dy = &dst[row*n+column], &x[row*stride], &scratch[0]
+				a.multiplyCut(tiles, min(g+1, most), &lines)
 			}
-			a := summedArgs{
-				dst: &dst[row*n+row], dstRow: 4 * n, dstGroup: 4 * Lanes, accumulate: first > 0,
-				x: &x[0], xRow: 4 * stride, xRun: 4 * Lanes,
-				dy: &scratch[0], dyRun: 4 * square, dyGroup: 4 * runs * square, runs: runs,
-			}
-			a.multiplyCut(cutRows(n-row), groups, &lines)
 		}
 	})
-	for row := most * Lanes; row < n; row += Lanes {
+	for row := Lanes; row < n; row += Lanes {
 		transposeArgs{
 			dst: &dst[row], dstRow: 4 * n, dstStep: 4 * Lanes * n, n: row / Lanes,
 			src: &dst[row*n], srcRow: 4 * n, srcStep: 4 * Lanes,

@@ -48,11 +48,9 @@ func TestMixRowsIsAChainAndSkipsRows(t *testing.T) {
 		for _, level := range Levels() {
 			use(t, level)
 			dst, check := fenced(n * stride)
-			scratch, checkScratch := fenced(2 * n * Lanes)
 			clear(dst)
-			MixRows(dst, w, x, scratch, nil, n, length, stride, skip)
+			MixRows(dst, w, x, nil, n, length, stride, skip)
 			check(t)
-			checkScratch(t)
 			sameBits(t, level, want, dst)
 		}
 	}

@@ -1,7 +1,5 @@
 package kernel
 
-import "slices"
-
 // ArgMinMax returns the first indices of the least and of the greatest value. With a NaN in x, they are any indices.
 func ArgMinMax(x []float32) (low, high int) {
 	whole := len(x) / Lanes * Lanes
@@ -11,7 +9,11 @@ func ArgMinMax(x []float32) (low, high int) {
 	if whole > 0 {
 		var lows, highs [Lanes]float32
 		runFlat(opMinMax, &flatArgs{dst: &lows[0], x: &x[0], y: &highs[0], n: whole / Lanes})
-		low, high = findInLanes(x[:whole], &lows, slices.Min(lows[:])), findInLanes(x[:whole], &highs, slices.Max(highs[:]))
+		least, greatest := lows[0], highs[0]
+		for lane := range lows { // min and max are slower, for they must handle NaN
+			least, greatest = choose(lows[lane] < least, lows[lane], least), choose(highs[lane] > greatest, highs[lane], greatest)
+		}
+		low, high = findInLanes(x[:whole], &lows, least), findInLanes(x[:whole], &highs, greatest)
 	}
 	for i := whole; i < len(x); i++ {
 		if x[i] < x[low] {

@@ -99,7 +99,7 @@ func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
 				summedArgs{
 					dst: &sums[t*Lanes], dstRow: 4 * len(s.Taps) * Lanes, dstGroup: 4 * s.sumsLen(), accumulate: r+c > 0,
 					x: &x[s.XBase+r*s.XRow+c*s.XPix+int(tap)], xRow: 4 * s.XChan, xRun: 4 * s.XPix,
-					dy: &transposed[0], dyRun: 4 * square, dyGroup: 4 * n * square, runs: n,
+					dy: &transposed[0], dyLane: 4 * Lanes, dyGroup: 4 * n * square, runs: n,
 				}.multiply(s.Cin, s.groups)
 			}
 		})
@@ -159,7 +159,7 @@ type summedArgs struct {
 	dst, x, dy       *float32
 	dstRow, dstGroup int
 	xRow, xRun       int
-	dyRun, dyGroup   int
+	dyLane, dyGroup  int
 	runs, tail       int
 	tiles            int
 	accumulate       bool
@@ -180,6 +180,14 @@ func cutRows(rows int) (t rowTiles) {
 		run.rows, run.tiles = size, parts
 	})
 	return t
+}
+
+// cutEights is cutRows for float32, in tiles of 8 rows where it can. A smaller tile of one group waits for its own sums.
+func cutEights(rows int) rowTiles {
+	if hasEightRows() && rows%8 == 0 {
+		return rowTiles{{8, rows / 8}}
+	}
+	return cutRows(rows)
 }
 
 func (a summedArgs) multiply(rows, groups int) { a.multiplyCut(cutRows(rows), groups, nil) }

@@ -18,7 +18,7 @@ func summedPortable(rows, groups int, a *summedArgs) {
 			for k := range a.runs*Lanes + a.tail {
 				run, lane := k/Lanes, k%Lanes
 				fillLanes(&x, *offset(a.x, (row*a.xRow+run*a.xRun)/4+lane))
-				fmaLanes(&acc, pixel(a.dy, (group*a.dyGroup+run*a.dyRun)/4+lane*Lanes), &x)
+				fmaLanes(&acc, pixel(a.dy, (group*a.dyGroup+k*a.dyLane)/4), &x)
 			}
 			dst := pixel(a.dst, (row*a.dstRow+group*a.dstGroup)/4)
 			if a.accumulate {

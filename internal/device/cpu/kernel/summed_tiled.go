@@ -61,7 +61,7 @@ func (g TiledGradient) Run(dst, bias []float32, dy View, x TiledInput, scratch [
 	totals := rest[:s.groups*Lanes]
 	clear(totals)
 	channels := cutRows(s.Cin)
-	product := summedArgs{dstRow: 4 * Lanes, dstGroup: 4 * s.Cin * Lanes, xRow: 4 * Lanes, xRun: 4 * s.Cin * Lanes, dyRun: 4 * square}
+	product := summedArgs{dstRow: 4 * Lanes, dstGroup: 4 * s.Cin * Lanes, xRow: 4 * Lanes, xRun: 4 * s.Cin * Lanes, dyLane: 4 * Lanes}
 	var begun [toomcook.MostPoints * toomcook.MostPoints]bool
 	eachPart(len(g.tiles), gradientTiles, func(start, size int) {
 		block := g.tiles[start:][:size]

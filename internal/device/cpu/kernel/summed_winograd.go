@@ -64,7 +64,7 @@ func (w *summedWinograd) gradient(dst, dy, x, scratch []float32) {
 			summedArgs{
 				dst: &sums[p*w.sumStep()], dstRow: 4 * Lanes, dstGroup: 4 * w.Cin * Lanes, accumulate: first > 0,
 				x: &inputs[p*w.xStep()], xRow: 4 * Lanes, xRun: 4 * w.Cin * Lanes,
-				dy: &gradients[p*w.dyStep()], dyRun: 4 * square, dyGroup: 4 * n * square, runs: n,
+				dy: &gradients[p*w.dyStep()], dyLane: 4 * Lanes, dyGroup: 4 * n * square, runs: n,
 			}.multiply(w.Cin, w.groups)
 		}
 	})

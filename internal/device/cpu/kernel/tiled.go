@@ -75,7 +75,7 @@ func (c TiledConv) Run(results []TiledResult, inputs []TiledInput, w, scratch []
 	in := out[step:]
 	tileLen, matrixLen, chain, rows := c.tileLen(), c.matrixLen(), c.chain(), cutRows(c.Cout)
 	product := summedArgs{
-		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyRun: 4 * square, dyGroup: 4 * tileLen,
+		dstRow: 4 * Lanes, dstGroup: 4 * tileLen, dyLane: 4 * Lanes, dyGroup: 4 * tileLen,
 		xRow: 4 * c.rowLen(), xRun: 4 * Lanes,
 	}
 	from, to := share.Span(len(c.tiles))

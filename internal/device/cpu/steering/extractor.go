@@ -23,7 +23,7 @@ type Extractor struct {
 
 // NewExtractor is for images of the pyramid's first level.
 func NewExtractor(p *texture.Pyramid) *Extractor {
-	e := &Extractor{matrix: floats(texture.WhiteningSize), scratch: floats(max(2*texture.WhiteningSize, kernel.GramScratchLen))}
+	e := &Extractor{matrix: floats(texture.WhiteningSize), scratch: floats(max(texture.WhiteningSize, kernel.GramScratchLen))}
 	for i := range p.Levels {
 		e.layers = append(e.layers, newLayer(newLevel(p, i)))
 	}
@@ -98,12 +98,12 @@ func (e *Extractor) Gradient(d, whitening []float32) []float32 {
 		kernel.Congruence(dGram, whitening[i*texture.WhiteningSize:], e.scratch, n, false)
 		kernel.Transpose(e.scratch, dGram, n, n)
 		positions := [2]int{texture.PositionAt, min(n, texture.InheritedAt)} // have no gradient
-		kernel.MixRows(a.gradient[a.margin:], e.scratch, a.features, e.scratch[n*n:], a.next, n, a.padded, a.stride, positions)
+		kernel.MixRows(a.gradient[a.margin:], e.scratch, a.features, a.next, n, a.padded, a.stride, positions)
 		for j, at := range a.peaks {
 			a.gradient[a.margin+at] += float32(texture.PeakWeight * dPeaks[j])
 		}
 		for c, values := range a.mapped(d) {
-			kernel.AddScaled(a.dFeature(c), 1, a.maps.Adjoint.Apply(a.sum, values))
+			a.maps.Adjoint.Add(a.dFeature(c), values)
 		}
 		clear(a.dImage)
 		if i+1 < len(e.layers) {

@@ -37,8 +37,7 @@ func (m *Matcher) Set(member int, statistics []float32) {
 	first := len(features) - len(statistics)
 	copy(features[:first], t.Pooled)
 	own := features[first:]
-	copy(own, statistics)
-	kernel.AddScaled(own, -1, t.Centre[first:])
+	kernel.Combine(own, 1, statistics, -1, t.Centre[first:])
 	kernel.Multiply(own, own, t.Gains[first:])
 }
 
@@ -60,12 +59,15 @@ func (m *Matcher) matchGroup(class, target int, members []int, n int, out func(m
 		kernel.AddScaled(m.mismatch, -1/float32(len(members)), m.features[member])
 	}
 	kernel.Multiply(m.mismatch, m.mismatch, t.Metric)
+	norm := linalg.Norm(m.mismatch)
 	for _, member := range members {
-		copy(m.direction, m.mismatch)
+		direction := m.mismatch
 		if t.Known[class] != 0 {
-			m.addAscent(m.features[member], class)
+			weight, ascent := m.ascend(m.features[member], class)
+			kernel.Combine(m.direction, 1, m.mismatch, weight*norm/linalg.Norm(ascent), ascent)
+			direction = m.direction
 		}
-		kernel.Multiply(m.direction, m.direction, t.Gains)
+		kernel.Multiply(m.direction, direction, t.Gains)
 		own := m.direction[dim-n:]
 		for _, s := range m.op.Skews {
 			if own[s.At] > 0 {
@@ -78,13 +80,13 @@ func (m *Matcher) matchGroup(class, target int, members []int, n int, out func(m
 	}
 }
 
-// addAscent adds the classifier's part to the direction.
-func (m *Matcher) addAscent(features []float32, class int) {
+// ascend returns the classifier's part of the direction, and its weight beside the mismatch.
+func (m *Matcher) ascend(features []float32, class int) (weight float32, _ []float32) {
 	t, ascent := m.targets, m.ascent[:len(features)]
 	r := logistic.Residual(linalg.Scaled(1/m.op.Temperature, t.Logits(m.input, features)), class)
 	clear(m.ascent)
 	kernel.AddRows(m.ascent, r, t.Weights)
 	kernel.AddScaled(ascent, -linalg.Inner(ascent, m.input), m.input[:len(features)]) // the input's norm is fixed
 	kernel.Multiply(ascent, ascent, t.Relevance)
-	kernel.AddScaled(m.direction, min(m.op.Classifier*r[class], 1)*linalg.Norm(m.direction)/linalg.Norm(ascent), ascent)
+	return min(m.op.Classifier*r[class], 1), ascent
 }

@@ -63,10 +63,13 @@ func (s Shape) cosines(box []float32, grid [2]int) (matrix []float32) {
 			axes[axis] = append(axes[axis], values)
 		}
 	}
+	matrix = make([]float32, 0, grid[0]*grid[1]*s.Grid[0]*s.Grid[1])
 	for _, down := range axes[0] {
 		for _, across := range axes[1] {
 			for _, v := range down {
-				matrix = append(matrix, linalg.Scaled(v, across)...)
+				for _, u := range across {
+					matrix = append(matrix, v*u)
+				}
 			}
 		}
 	}
@@ -74,9 +77,10 @@ func (s Shape) cosines(box []float32, grid [2]int) (matrix []float32) {
 }
 
 // Crop interpolates a map at the tokens of a grid within a box.
-func (s Shape) Crop(coefficients, box []float32, grid [2]int) (tokens []float32) {
-	for weights := range slices.Chunk(s.cosines(box, grid), s.Grid[0]*s.Grid[1]) {
-		tokens = append(tokens, linalg.Combine(coefficients, weights)...)
+func (s Shape) Crop(coefficients, box []float32, grid [2]int) []float32 {
+	tokens, cosines, n := make([]float32, grid[0]*grid[1]*s.Channels), s.cosines(box, grid), s.Grid[0]*s.Grid[1]
+	for i := range grid[0] * grid[1] {
+		linalg.AddRows(tokens[i*s.Channels:][:s.Channels], cosines[i*n:][:n], coefficients)
 	}
 	return tokens
 }

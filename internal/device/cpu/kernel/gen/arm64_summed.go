@@ -14,7 +14,7 @@ func (t *arm64) summed() {
 // summedProduct writes tiles of rows by one group of 16 output channels. A register holds
 // four lanes of a row's inputs, each of which multiplies the four registers of a gradient.
 func (t *arm64) summedProduct(rows int) {
-	const x, dst, dy, xRow, xRun, dyRun, dstRow, tiles, runs, accumulate = "R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9", "R10"
+	const x, dst, dy, xRow, xRun, dyLane, dstRow, tiles, runs, accumulate = "R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9", "R10"
 	args := func(field, register string) { t.field("summedArgs", field, register) }
 	t.begin("summed", fmt.Sprintf("summed%dx1", rows), fmt.Sprintf("[2]int{%d, 1}", rows), "summedArgs")
 	g := &group{arm64: t, size: 4}
@@ -23,7 +23,7 @@ func (t *arm64) summedProduct(rows int) {
 		sums = append(sums, g.wide())
 	}
 	gradient, inputs, pointers := g.wide(), g.take(rows), registers(11, rows)
-	for _, f := range [][2]string{{"x", x}, {"dst", dst}, {"xRow", xRow}, {"xRun", xRun}, {"dyRun", dyRun}, {"dstRow", dstRow}, {"tiles", tiles}} {
+	for _, f := range [][2]string{{"x", x}, {"dst", dst}, {"xRow", xRow}, {"xRun", xRun}, {"dyLane", dyLane}, {"dstRow", dstRow}, {"tiles", tiles}} {
 		args(f[0], f[1])
 	}
 	t.p("MOVBU summedArgs_accumulate(R0), %s", accumulate)
@@ -37,7 +37,8 @@ func (t *arm64) summedProduct(rows int) {
 	args("dy", dy)
 	args("runs", runs)
 	product := func(lane int) {
-		g.get(dy, 64*lane, gradient)
+		g.get(dy, 0, gradient)
+		t.p("ADD %s, %s", dyLane, dy)
 		for i := range rows {
 			for q := range 4 {
 				t.fmlaElement(sums[i].first+q, gradient.first+q, inputs+i, lane%4)
@@ -57,7 +58,6 @@ func (t *arm64) summedProduct(rows int) {
 	for _, r := range pointers {
 		t.p("ADD %s, %s", xRun, r)
 	}
-	t.p("ADD %s, %s", dyRun, dy)
 	t.next(runs, "run")
 	t.label("tail")
 	args("tail", runs)
@@ -68,7 +68,6 @@ func (t *arm64) summedProduct(rows int) {
 		t.p("ADD $4, %s", r)
 	}
 	product(0)
-	t.p("ADD $64, %s", dy)
 	t.next(runs, "lane")
 	t.label("summed")
 	for i, sum := range sums {

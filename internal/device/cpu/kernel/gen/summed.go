@@ -90,8 +90,9 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	t.p("MOVQ summedArgs_runs(DI), CX")
 	product := func(lane int) {
 		for j := range n {
-			t.p("VMOVUPS %s, %s", part(j, 64*lane, "DX", "R10"), gradient(j))
+			t.p("VMOVUPS %s, %s", part(j, 0, "DX", "R10"), gradient(j))
 		}
+		t.p("ADDQ summedArgs_dyLane(DI), DX")
 		for i := range rows {
 			x := gradient(n + i%2)
 			t.p("VBROADCASTSS %d%s, %s", 4*lane, place("AX", i), x)
@@ -119,7 +120,6 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	advance()
 	t.p("ADDQ summedArgs_xRun(DI), AX")
 	t.p("ADDQ summedArgs_xRun(DI), R15")
-	t.p("ADDQ summedArgs_dyRun(DI), DX")
 	t.p("DECQ CX")
 	t.p("JNZ run")
 	t.label("tail")
@@ -132,7 +132,6 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	t.label("lane")
 	product(0)
 	t.p("ADDQ $4, AX")
-	t.p("ADDQ $64, DX")
 	t.p("DECQ CX")
 	t.p("JNZ lane")
 
