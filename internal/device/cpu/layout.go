@@ -97,7 +97,7 @@ func (l *layout) clearHalo(s *stream) {
 // load sets one lane from data in the order [C][H][W].
 func (l *layout) load(s *stream, lane int, data []float32) {
 	if l.example > 0 {
-		copy(l.read(s, lane), data)
+		copy(l.lane(s, lane), data)
 		return
 	}
 	buf, i := l.buffer(s), 0
@@ -115,7 +115,7 @@ func (l *layout) load(s *stream, lane int, data []float32) {
 // store copies one lane to dst in the order [C][H][W].
 func (l *layout) store(s *stream, lane int, dst []float32) {
 	if l.example > 0 {
-		copy(dst, l.read(s, lane))
+		copy(dst, l.lane(s, lane))
 		return
 	}
 	buf, i := l.buffer(s), 0

@@ -29,7 +29,7 @@ func (c *compiler) stageInputs() {
 // longVector reports a value, such as a sequence of tokens, that lies as one row and does not fit the first cache.
 func (l *layout) longVector() bool {
 	const long = 1024
-	return l.C >= long && l.C%lanes == 0 && l.size == l.C*lanes && l.H*l.W == 1 && l.example == 0
+	return l.C >= long && l.size == l.C*lanes && l.H*l.W == 1 && l.example == 0
 }
 
 // stagedOutput transposes a long vector for all lanes at once, when it is first read after a run.
@@ -37,7 +37,7 @@ func (s *stream) stagedOutput(l *layout, lane int) []float32 {
 	stride := stagingStride(l.C)
 	if s.transposed != l {
 		s.examples = slices.Grow(s.examples[:0], stride*lanes)[:stride*lanes]
-		kernel.Deinterleave(s.examples, l.buffer(s), stride, l.C)
+		l.storeAll(s, s.examples, stride)
 		s.transposed = l
 	}
 	return s.examples[lane*stride:][:l.C]
@@ -48,19 +48,26 @@ func stagingStride(floats int) int { return ((floats+lanes-1)/lanes | 1) * lanes
 
 // loadAll sets all lanes from examples that lie a stride apart.
 func (l *layout) loadAll(s *stream, examples []float32, stride int) {
-	if l.longVector() {
-		kernel.Interleave(l.buffer(s), examples, stride, l.C)
-		return
-	}
-	if l.W < lanes || l.example > 0 {
+	l.transpose(s, examples, stride, l.load, func(row, examples []float32, n int) { kernel.Interleave(row, examples, stride, n) })
+}
+
+// storeAll is the inverse of loadAll.
+func (l *layout) storeAll(s *stream, examples []float32, stride int) {
+	l.transpose(s, examples, stride, l.store, func(row, examples []float32, n int) { kernel.Deinterleave(examples, row, stride, n) })
+}
+
+// transpose visits the value's rows if they are long enough, and else its lanes.
+func (l *layout) transpose(s *stream, examples []float32, stride int, byLane func(*stream, int, []float32), byRow func(row, examples []float32, n int)) {
+	switch {
+	case l.longVector():
+		byRow(l.buffer(s), examples, l.C)
+	case l.W < lanes || l.example > 0:
 		for lane := range lanes {
-			l.load(s, lane, examples[lane*stride:][:l.Len()])
+			byLane(s, lane, examples[lane*stride:][:l.Len()])
 		}
-		return
-	}
-	for c := range l.C {
-		for y := range l.H {
-			kernel.Interleave(l.buffer(s)[c*l.plane+l.pixel(y, 0):], examples[(c*l.H+y)*l.W:], stride, l.W)
+	default:
+		for i := range l.C * l.H {
+			byRow(l.buffer(s)[i/l.H*l.plane+l.pixel(i%l.H, 0):], examples[i*l.W:], l.W)
 		}
 	}
 }

@@ -34,23 +34,19 @@ func perStream[T any](s *stream, key any, create func() T) T {
 	return s.kept[key].(T)
 }
 
-// read returns a lane's values: in place if the value lies by example, and else a copy.
-func (l *layout) read(s *stream, lane int) []float32 {
+// examples returns the lanes one after another: in place if the value lies by example, and else the copy that a steering op works on.
+func (l *layout) examples(s *stream) (_ []float32, stride int) {
 	if l.example > 0 {
-		return l.buffer(s)[lane*l.example:][:l.Len()]
+		return l.buffer(s), l.example
 	}
-	values := perStream(s, l, func() []float32 { return make([]float32, l.Len()) })
-	l.store(s, lane, values)
-	return values
+	stride = stagingStride(l.Len())
+	return perStream(s, l, func() []float32 { return make([]float32, lanes*stride) }), stride
 }
 
-// update lets f change a lane's values.
-func (l *layout) update(s *stream, lane int, f func(values []float32)) {
-	values := l.read(s, lane)
-	f(values)
-	if l.example == 0 {
-		l.load(s, lane, values)
-	}
+// lane is one of the examples.
+func (l *layout) lane(s *stream, i int) []float32 {
+	examples, stride := l.examples(s)
+	return examples[i*stride:][:l.Len()]
 }
 
 func eachLane(f func(s *stream, lane int)) step {
@@ -61,7 +57,44 @@ func eachLane(f func(s *stream, lane int)) step {
 	}
 }
 
+// steering transposes the operands that do not lie by example.
 func (c *compiler) steering(op device.Op) step {
+	inLanes := func(values []device.Value) (layouts []*layout) {
+		for _, v := range values {
+			if l := c.layout(v); l.example == 0 {
+				layouts = append(layouts, l)
+			}
+		}
+		return layouts
+	}
+	f, read, written := c.exampleStep(op), inLanes(op.Reads()), inLanes(op.Writes())
+	if accumulates(op) {
+		read = append(read, written...)
+	}
+	return func(s *stream) {
+		for _, l := range read {
+			examples, stride := l.examples(s)
+			l.storeAll(s, examples, stride)
+		}
+		f(s)
+		for _, l := range written {
+			examples, stride := l.examples(s)
+			l.loadAll(s, examples, stride)
+		}
+	}
+}
+
+func accumulates(op device.Op) bool {
+	switch o := op.(type) {
+	case *device.TextureBackward:
+		return o.Accumulate
+	case *device.CropBackward:
+		return o.Accumulate
+	}
+	return false
+}
+
+func (c *compiler) exampleStep(op device.Op) step {
 	switch o := op.(type) {
 	case *device.Texture:
 		return c.texture(o)
@@ -81,10 +114,10 @@ func (c *compiler) steering(op device.Op) step {
 	return c.descend(op.(*device.Step))
 }
 
-// keptPixels are the most whose channels are worth keeping for all lanes. More would leave the caches, and are computed again.
-const keptPixels = 32 * 32
+// keptPixels bound the memory of the lanes' snapshots. Larger images are described again.
+const keptPixels = 128 * 128
 
-// keepsChannels reports that the list's only ops on a pyramid are the statistics of a small image and then, before it changes, their gradient.
+// keepsChannels reports that the list's only ops on a pyramid are the statistics of such an image and then, before it changes, their gradient.
 func (c *compiler) keepsChannels(p *texture.Pyramid) bool {
 	ops := c.list.Ops
 	forward := slices.DeleteFunc(opsOf[*device.Texture](ops), func(o *device.Texture) bool { return o.Pyramid != p })
@@ -116,37 +149,44 @@ func (c *compiler) texture(o *device.Texture) step {
 	y, x, whitening, keep := c.layout(o.Y), c.layout(o.X), c.raw(o.Whitening), c.keepsChannels(o.Pyramid)
 	return eachLane(func(s *stream, lane int) {
 		e := extractorOf(s, o.Pyramid, keep)
-		if e.Describe(x.read(s, lane)); keep {
-			e.Prefetch(e.snapshots[lane])
-			defer e.Save(e.snapshots[lane])
+		if keep {
+			e.Prefetch(e.snapshots[lane], y.lane(s, lane))
 		}
-		y.update(s, lane, func(statistics []float32) { e.Statistics(statistics, whitening.of(s)) })
+		e.Describe(x.lane(s, lane)).Statistics(y.lane(s, lane), whitening.of(s))
+		if keep && lane < lanes-1 {
+			e.Save(e.snapshots[lane])
+		}
 	})
 }
 
+// textureBackward begins with the last lane, which the extractor may still have.
 func (c *compiler) textureBackward(o *device.TextureBackward) step {
 	dx, dy, x, whitening, kept := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.raw(o.Whitening), c.keepsChannels(o.Pyramid)
-	return eachLane(func(s *stream, lane int) {
+	return func(s *stream) {
 		e := extractorOf(s, o.Pyramid, kept)
-		if kept {
-			e.Restore(e.snapshots[lane])
-			e.Prefetch(e.snapshots[(lane+1)%lanes])
-		} else {
-			e.Describe(x.read(s, lane))
+		for lane := lanes - 1; lane >= 0; lane-- {
+			if !kept {
+				e.Describe(x.lane(s, lane))
+			} else if lane < lanes-1 {
+				e.Restore(e.snapshots[lane], x.lane(s, lane))
+			}
+			if kept && lane > 0 {
+				e.Prefetch(e.snapshots[lane-1], dy.lane(s, lane-1))
+			}
+			gradient := e.Gradient(dy.lane(s, lane), whitening.of(s))
+			if o.Accumulate {
+				kernel.AddScaled(gradient, 1, dx.lane(s, lane))
+			}
+			copy(dx.lane(s, lane), gradient)
 		}
-		gradient := e.Gradient(dy.read(s, lane), whitening.of(s))
-		if o.Accumulate {
-			kernel.AddScaled(gradient, 1, dx.read(s, lane))
-		}
-		dx.load(s, lane, gradient)
-	})
+	}
 }
 
 func (c *compiler) crop(o *device.Crop) step {
 	y, x, box := c.layout(o.Y), c.layout(o.X), c.layout(o.Box)
 	return eachLane(func(s *stream, lane int) {
 		cropper := perStream(s, o, func() *steering.Cropper { return steering.NewCropper(x.Shape, y.Shape) })
-		y.update(s, lane, func(crop []float32) { cropper.Crop(crop, x.read(s, lane), box.read(s, lane)) })
+		cropper.Crop(y.lane(s, lane), x.lane(s, lane), box.lane(s, lane))
 	})
 }
 
@@ -154,12 +194,10 @@ func (c *compiler) cropBackward(o *device.CropBackward) step {
 	dx, dy, box := c.layout(o.DX), c.layout(o.DY), c.layout(o.Box)
 	return eachLane(func(s *stream, lane int) {
 		cropper := perStream(s, o, func() *steering.Cropper { return steering.NewCropper(dx.Shape, dy.Shape) })
-		dx.update(s, lane, func(gradient []float32) {
-			if !o.Accumulate {
-				clear(gradient)
-			}
-			cropper.AddAdjoint(gradient, dy.read(s, lane), box.read(s, lane))
-		})
+		if !o.Accumulate {
+			clear(dx.lane(s, lane))
+		}
+		cropper.AddAdjoint(dx.lane(s, lane), dy.lane(s, lane), box.lane(s, lane))
 	})
 }
 
@@ -174,15 +212,16 @@ func (c *compiler) match(o *device.Match) step {
 				Centre:     centre.of(s), Gains: gains.of(s), Metric: metric.of(s), Means: means.of(s), Known: known.of(s),
 			})
 		})
+		var statistics, directions [lanes][]float32
+		for lane := range lanes {
+			statistics[lane], directions[lane] = x.lane(s, lane), d.lane(s, lane)
+		}
 		whole := lanes - lanes%o.Cohort
 		for first := 0; first < whole; first += o.Cohort {
-			for member := range o.Cohort {
-				m.Set(member, x.read(s, first+member))
-			}
-			m.Match(s.indexes[o.Class][first], s.indexes[o.Target][first:][:o.Cohort], d.Len(), func(member int, direction []float32) { d.load(s, first+member, direction) })
+			m.Match(directions[first:], statistics[first:], s.indexes[o.Class][first], s.indexes[o.Target][first:][:o.Cohort])
 		}
-		for lane := whole; lane < lanes; lane++ {
-			d.update(s, lane, func(direction []float32) { clear(direction) })
+		for _, direction := range directions[whole:] {
+			clear(direction)
 		}
 	}
 }
@@ -191,20 +230,14 @@ func (c *compiler) momentum(o *device.Momentum) step {
 	velocities, variances, g, x, averaging := c.layout(o.Velocity), c.layout(o.Variance), c.layout(o.G), c.layout(o.X), c.layout(o.Averaging)
 	return eachLane(func(s *stream, lane int) {
 		p := perStream(s, o, func() *steering.Preconditioner { return steering.NewPreconditioner(o, g.Shape) })
-		velocities.update(s, lane, func(velocity []float32) {
-			variances.update(s, lane, func(variance []float32) {
-				p.Update(velocity, variance, g.read(s, lane), x.read(s, lane), averaging.read(s, lane)[0])
-			})
-		})
+		p.Update(velocities.lane(s, lane), variances.lane(s, lane), g.lane(s, lane), x.lane(s, lane), averaging.lane(s, lane)[0])
 	})
 }
 
 func (c *compiler) descend(o *device.Step) step {
 	x, velocity, rate := c.layout(o.X), c.layout(o.Velocity), c.layout(o.Rate)
 	return eachLane(func(s *stream, lane int) {
-		x.update(s, lane, func(image []float32) {
-			kernel.AddScaled(image, rate.read(s, lane)[0], velocity.read(s, lane))
-			kernel.Clamp(image, 1)
-		})
+		kernel.AddScaled(x.lane(s, lane), rate.lane(s, lane)[0], velocity.lane(s, lane))
+		kernel.Clamp(x.lane(s, lane), 1)
 	})
 }

@@ -29,11 +29,13 @@ func (a *ahead) add(v View, channels, rows int) {
 	}
 }
 
-// addAll adds adjacent floats.
-func (a *ahead) addAll(data []float32) {
+// addAll adds runs of adjacent floats.
+func (a *ahead) addAll(runs ...[]float32) {
 	const row = 8 * Lanes
-	if len(data) >= row {
-		a.add(View{Data: data, Chan: row}, len(data)/row, 1)
+	for _, data := range runs {
+		if len(data) >= row {
+			a.add(View{Data: data, Chan: row}, len(data)/row, 1)
+		}
 	}
 }
 

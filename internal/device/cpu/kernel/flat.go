@@ -11,49 +11,49 @@ import (
 // Combine sets dst[i] = a·x[i] + b·y[i], both products rounded; dst may be x or
 // y.
 func Combine(dst []float32, a float32, x []float32, b float32, y []float32) {
-	opCombine.run(dst, x, y, a, b)
+	opCombine.run(dst, x, y, y, a, b)
 }
 
 // AddScaled adds a·x[i], rounded, to dst[i].
 func AddScaled(dst []float32, a float32, x []float32) {
-	opAddScaled.run(dst, x, x, a, 0)
+	opAddScaled.run(dst, x, x, x, a, 0)
 }
 
 // DivideDifference sets dst[i] = (x[i] - b·y[i])/a, every operation rounded; dst
 // may be x or y.
 func DivideDifference(dst, x []float32, b float32, y []float32, a float32) {
-	opDivideDifference.run(dst, x, y, b, a)
+	opDivideDifference.run(dst, x, y, y, b, a)
 }
 
 // Multiply sets dst[i] = x[i]·y[i]; dst may be x or y.
-func Multiply(dst, x, y []float32) { opMultiply.run(dst, x, y, 0, 0) }
+func Multiply(dst, x, y []float32) { opMultiply.run(dst, x, y, y, 0, 0) }
 
 // AddMultiplied adds x[i]·y[i], rounded, to dst[i].
-func AddMultiplied(dst, x, y []float32) { opAddMultiplied.run(dst, x, y, 0, 0) }
+func AddMultiplied(dst, x, y []float32) { opAddMultiplied.run(dst, x, y, y, 0, 0) }
 
 // MultiplySign sets dst[i] = x[i], negated where y[i] has its sign bit set; dst may be x or y.
 func MultiplySign(dst, x, y []float32) {
-	opMultiplySign.run(dst, x, y, math.Float32frombits(1<<31), 0)
+	opMultiplySign.run(dst, x, y, y, math.Float32frombits(1<<31), 0)
 }
 
 // InverseSqrt sets dst[i] = a/√(x[i] + b), every operation rounded; dst may be x.
 func InverseSqrt(dst []float32, a float32, x []float32, b float32) {
-	opInverseSqrt.run(dst, x, x, a, b)
+	opInverseSqrt.run(dst, x, x, x, a, b)
 }
 
 // MultiplyAbs multiplies dst[i] by x[i], and sets abs[i] to the result's magnitude.
 func MultiplyAbs(dst, abs, x []float32) {
-	opMultiplyAbs.run(dst, abs, x, math.Float32frombits(signBit), 0)
+	opMultiplyAbs.run(dst, abs, x, x, math.Float32frombits(signBit), 0)
 }
 
 // AbsBackward adds to dx[i] what follows from dAbs[i] + b, the gradient of |x[i]|. It then adds dx[i]·x[i], rounded, to sum[i].
 func AbsBackward(dx, sum, dAbs []float32, b float32, x []float32) {
-	(&flat{op: opAbsBackward, dst: dx, x: sum, y: dAbs, z: x, s: flatScalars{math.Float32frombits(signBit), b}}).run()
+	opAbsBackward.run(dx, sum, dAbs, x, math.Float32frombits(signBit), b)
 }
 
 // AddProducts sets dst[i] = dst[i]·x[i] + y[i]·z[i], both products rounded.
 func AddProducts(dst, x, y, z []float32) {
-	(&flat{op: opAddProducts, dst: dst, x: x, y: y, z: z}).run()
+	opAddProducts.run(dst, x, y, z, 0, 0)
 }
 
 // Clamp limits x to [-limit, limit], limit > 0, and reports whether every value
@@ -140,14 +140,14 @@ type flatArgs struct {
 const maxFlat = 1 << 16
 
 // run calls the kernel at once where it can: on short vectors, a flat costs more than the arithmetic.
-func (op flatOp) run(dst, x, y []float32, s0, s1 float32) {
+func (op flatOp) run(dst, x, y, z []float32, s0, s1 float32) {
 	n := len(dst)
-	if active == portable || n == 0 || n%Lanes != 0 || n > maxFlat || len(x) != n || len(y) != n {
-		(&flat{op: op, dst: dst, x: x, y: y, s: flatScalars{s0, s1}}).run()
+	if active == portable || n == 0 || n%Lanes != 0 || n > maxFlat || len(x) != n || len(y) != n || len(z) != n {
+		(&flat{op: op, dst: dst, x: x, y: y, z: z, s: flatScalars{s0, s1}}).run()
 		return
 	}
 	var a flatArgs
-	a.dst, a.x, a.y, a.n, a.s[0], a.s[1] = &dst[0], &x[0], &y[0], n/Lanes, s0, s1
+	a.dst, a.x, a.y, a.z, a.n, a.s[0], a.s[1] = &dst[0], &x[0], &y[0], &z[0], n/Lanes, s0, s1
 	runFlat(op, &a)
 }
 

@@ -14,22 +14,22 @@ func Transpose(dst, src []float32, rows, cols int) {
 
 // Interleave sets dst [n][16] from 16 rows of n >= 16 floats, a stride apart.
 func Interleave(dst, rows []float32, stride, n int) {
-	checkLen("dst", len(dst), n*Lanes)
-	checkLen("rows", len(rows), (Lanes-1)*stride+n)
-	a := transposeArgs{dst: &dst[0], dstRow: 4 * Lanes, dstStep: 4 * square, src: &rows[0], srcRow: 4 * stride, srcStep: 4 * Lanes, n: n / Lanes}
-	a.run()
-	if n%Lanes != 0 { // the last square overlaps the one before
-		a.dst, a.src, a.n = &dst[(n-Lanes)*Lanes], &rows[n-Lanes], 1
-		a.run()
-	}
+	eachInterleaving(dst, rows, stride, n, transposeArgs.run)
 }
 
-// Deinterleave is the inverse of Interleave, for a multiple of 16 values.
+// Deinterleave is the inverse of Interleave.
 func Deinterleave(rows, src []float32, stride, n int) {
-	checkLen("src", len(src), n*Lanes)
+	eachInterleaving(src, rows, stride, n, func(a transposeArgs) { a.reversed().run() })
+}
+
+func eachInterleaving(lanes, rows []float32, stride, n int, f func(transposeArgs)) {
+	checkLen("lanes", len(lanes), n*Lanes)
 	checkLen("rows", len(rows), (Lanes-1)*stride+n)
-	a := transposeArgs{dst: &rows[0], dstRow: 4 * stride, dstStep: 4 * Lanes, src: &src[0], srcRow: 4 * Lanes, srcStep: 4 * square, n: n / Lanes}
-	a.run()
+	a := transposeArgs{dst: &lanes[0], dstRow: 4 * Lanes, dstStep: 4 * square, src: &rows[0], srcRow: 4 * stride, srcStep: 4 * Lanes, n: n / Lanes}
+	if f(a); n%Lanes != 0 { // the last square overlaps the one before
+		a.dst, a.src, a.n = &lanes[(n-Lanes)*Lanes], &rows[n-Lanes], 1
+		f(a)
+	}
 }
 
 // AddProduct adds a [m][k] times b [k][n] to dst [m][n], each sum one chain of fused
@@ -76,7 +76,7 @@ func Congruence(m, w, scratch []float32, n int, upper bool) {
 // MixRows sets rows of dst to those of w [n][n] times the n rows of x, but for the rows [skip[0], skip[1]). Each sum is one chain of fused
 // multiply-adds from 0. Rows are stride apart; n and their length are multiples of 16.
 // Meanwhile it prefetches next or, without that, its own operands.
-func MixRows(dst, w, x, next []float32, n, length, stride int, skip [2]int) {
+func MixRows(dst, w, x []float32, next [][]float32, n, length, stride int, skip [2]int) {
 	checkLen("dst", len(dst), (n-1)*stride+length)
 	checkLen("w", len(w), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
@@ -88,7 +88,7 @@ func MixRows(dst, w, x, next []float32, n, length, stride int, skip [2]int) {
 	}
 	const fetched = 8 * Lanes // of a row at once
 	var lines ahead
-	lines.addAll(next)
+	lines.addAll(next...)
 	a := summedArgs{dstRow: 4 * stride, dstGroup: 4 * Lanes, xRow: 4 * n, xRun: 4 * Lanes, runs: n / Lanes, dyLane: 4 * stride, dyGroup: 4 * Lanes}
 	for at := 0; at < length; at += 2 * Lanes {
 		if next == nil && at%fetched == 0 && at+fetched < length {
@@ -110,13 +110,13 @@ const GramScratchLen = 2 * summedPixels * square
 
 // Gram sets dst [n][n] to the inner products of n rows of x, which are stride apart. n and their length are multiples of 16.
 // It sums in the order of [SummedGradient], but mirrors what it can. Meanwhile it prefetches next or, without that, x.
-func Gram(dst, x, scratch, next []float32, n, length, stride int) {
+func Gram(dst, x, scratch []float32, next [][]float32, n, length, stride int) {
 	checkLen("dst", len(dst), n*n)
 	checkLen("x", len(x), (n-1)*stride+length)
 	checkLen("scratch", len(scratch), GramScratchLen)
 	_, most := summedTile()
 	var lines ahead
-	lines.addAll(next)
+	lines.addAll(next...)
 	tiles := cutEights(Lanes)
 	eachPart(length/Lanes, summedPixels, func(first, runs int) {
 		if later := (first + runs) * Lanes; next == nil && later < length {

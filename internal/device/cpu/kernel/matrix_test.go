@@ -15,7 +15,7 @@ func TestGramAgainstFloat64(t *testing.T) {
 			use(t, level)
 			dst, check := fenced(n * n)
 			scratch, checkScratch := fenced(GramScratchLen)
-			if Gram(dst, x, scratch, x, n, length, stride); first == nil {
+			if Gram(dst, x, scratch, [][]float32{x}, n, length, stride); first == nil {
 				first = dst
 			}
 			check(t)

@@ -44,12 +44,9 @@ func (l *level) mapped(statistics []float32) iter.Seq2[int, []float32] {
 
 // Describe computes and keeps the channels of an image from -1 to 1.
 func (e *Extractor) Describe(image []float32) *Extractor {
-	copy(e.layers[0].image, image)
 	for i, a := range e.layers {
-		if i > 0 {
-			a.reduce.Apply(a.image, e.layers[i-1].image)
-		}
-		a.forward()
+		image = a.filter(image)
+		a.summarise()
 		for c := range a.Channels - texture.InheritedAt {
 			pooled := a.pool.Apply(a.feature(texture.InheritedAt+c), e.layers[i-1].feature(texture.MagnitudeAt+c))
 			kernel.Combine(pooled, texture.InheritedGain, pooled, 0, pooled)
@@ -105,8 +102,9 @@ func (e *Extractor) Gradient(d, whitening []float32) []float32 {
 		for c, values := range a.mapped(d) {
 			a.maps.Adjoint.Add(a.dFeature(c), values)
 		}
-		clear(a.dImage)
-		if i+1 < len(e.layers) {
+		if i+1 == len(e.layers) {
+			clear(a.dImage)
+		} else {
 			coarser := e.layers[i+1]
 			coarser.reduce.Adjoint.Apply(a.dImage, coarser.dImage)
 			for c := range coarser.Channels - texture.InheritedAt {

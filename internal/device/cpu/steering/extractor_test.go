@@ -109,16 +109,16 @@ func TestAMirroredImageHasReflectedStatistics(t *testing.T) {
 }
 
 func TestARestoredImageHasTheSameGradient(t *testing.T) {
-	for _, shape := range []device.Shape{{C: 3, H: 32, W: 32}, {C: 1, H: 6, W: 21}} {
+	for _, shape := range []device.Shape{{C: 3, H: 32, W: 32}, {C: 1, H: 6, W: 21}, {C: 3, H: 90, W: 70}} {
 		p, e, whitening := randomlyWhitened(shape, [2]int{shape.H / 2, shape.W / 2})
 		d, s := normals(1, p.Dim, 1), e.NewSnapshot()
 		e.Describe(normals(2, shape.Len(), 0.4)).Save(s)
 		want := slices.Clone(e.Gradient(d, whitening))
-		e.Prefetch(s)
+		e.Prefetch(s, d)
 		if slices.Equal(e.Describe(normals(3, shape.Len(), 0.4)).Gradient(d, whitening), want) {
 			t.Fatalf("%v: another image has the same gradient", shape)
 		}
-		if e.Restore(s); !slices.Equal(e.Gradient(d, whitening), want) {
+		if e.Restore(s, normals(2, shape.Len(), 0.4)); !slices.Equal(e.Gradient(d, whitening), want) {
 			t.Errorf("%v: the restored image has another gradient", shape)
 		}
 	}

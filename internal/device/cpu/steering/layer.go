@@ -9,14 +9,15 @@ import (
 // A layer describes one image at a level.
 type layer struct {
 	*level
-	image, features []float32
-	responses       []float32 // of the tones
-	root, gain      []float32 // the contrast's root, and its inverse
+	features   []float32
+	reduced    []float32 // the finer level's image
+	responses  []float32 // of the tones
+	root, gain []float32 // the contrast's root, and its inverse
 	summary
 	dImage, sum []float32
-	planes      []float32 // unfolded, of the image or of its gradient
-	gradient    []float32 // of the features, and in the end of the responses
-	next        []float32 // which its products prefetch
+	planes      []float32   // unfolded, of the image or of its gradient
+	gradient    []float32   // of the features, and in the end of the responses
+	next        [][]float32 // which its products prefetch
 }
 
 // A summary is what a layer knows of its channels as a whole.
@@ -27,7 +28,7 @@ type summary struct {
 
 func newLayer(w *level) *layer {
 	a := &layer{
-		level: w, image: floats(w.Len()), features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride), root: floats(w.area), gain: floats(w.area),
+		level: w, reduced: floats(w.Len()), features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride), root: floats(w.area), gain: floats(w.area),
 		dImage: floats(w.Len()), sum: floats(w.area), planes: floats(len(w.shifts) * w.unfolded), gradient: floats(w.margin + w.Channels*w.stride),
 	}
 	planes := texture.PositionPlanes(w.H, w.W)
@@ -49,24 +50,38 @@ func (a *layer) halves() []float32 { return a.feature(texture.PositionAt) }
 // A strip has so few pixels that its channels stay in the second-level cache.
 const strip = 1024
 
-// forward computes the features of the layer's image, but for the inherited ones.
-func (a *layer) forward() {
-	planes, image := a.planes, a.image
+func (a *layer) strips() int { return (a.area + strip - 1) / strip }
+
+// filter takes the finer level's image, or the whole, and returns its own. It computes the channels that depend on a pixel's neighbours alone.
+func (a *layer) filter(image []float32) []float32 {
+	if a.reduce.Banded != nil {
+		image = a.reduce.Apply(a.reduced, image)
+	}
+	planes := a.planes
 	for p, at := range a.shifts {
 		copy(planes[at:], image[p*a.C/len(a.shifts)*a.area:][:a.area])
 	}
 	for _, t := range a.border {
 		planes[t.at] = image[t.from]
 	}
-	kernel.Conv(a.features, planes, a.bands.weights, a.bands.biases, a.bands.conv, false)
-	kernel.Conv(a.responses, planes, a.tones.weights, a.tones.biases, a.tones.conv, false)
+	for i := range a.strips() {
+		share := kernel.Share{Index: i, Of: a.strips()}
+		bands, tones := a.bands.conv.Part(share), a.tones.conv.Part(share)
+		kernel.Conv(a.features, planes, a.bands.weights, a.bands.biases, &bands, false)
+		kernel.Conv(a.responses, planes, a.tones.weights, a.tones.biases, &tones, false)
+		from, to := share.Span(vectors(a.area))
+		from, to = from*kernel.Lanes, min(to*kernel.Lanes, a.area)
+		a.normalise(from, to)
+		a.setTones(from, to)
+	}
 	for c := 0; c < texture.Bands && a.area < a.padded; c++ {
 		clear(a.features[c*a.stride:][a.area:a.padded])
 	}
-	for from := 0; from < a.area; from += strip {
-		a.normalise(from, min(from+strip, a.area))
-	}
-	a.setTones()
+	return image
+}
+
+// summarise also sets the global channels.
+func (a *layer) summarise() {
 	clear(a.means[:])
 	for c := range texture.Globals {
 		a.means[c] = a.mean(a.feature(texture.ContrastAt + c))
@@ -83,13 +98,13 @@ func (a *layer) forward() {
 }
 
 // setTones also sets the contrast.
-func (a *layer) setTones() {
-	kernel.Combine(a.feature(texture.ContrastAt), 1, a.root, -texture.Flatness, a.gain)
+func (a *layer) setTones(from, to int) {
+	kernel.Combine(a.feature(texture.ContrastAt)[from:to], 1, a.root[from:to], -texture.Flatness, a.gain[from:to])
 	for c := range texture.Tones {
-		if tone := a.response(c); c < a.C {
-			copy(a.feature(texture.ToneAt+c), tone)
+		if tone, response := a.feature(texture.ToneAt + c)[from:to], a.response(c)[from:to]; c < a.C {
+			copy(tone, response)
 		} else {
-			kernel.MultiplySign(a.feature(texture.ToneAt+c), tone, tone)
+			kernel.MultiplySign(tone, response, response)
 		}
 	}
 }

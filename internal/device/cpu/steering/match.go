@@ -15,68 +15,63 @@ type Targets struct {
 
 // A Matcher computes a [device.Match].
 type Matcher struct {
-	op                                 *device.Matching
-	targets                            Targets
-	features                           [][]float32 // of each member
-	mismatch, direction, input, ascent []float32
+	op                                *device.Matching
+	targets                           Targets
+	features, mismatch, input, ascent []float32
 }
 
 // NewMatcher reads the targets at every call.
 func NewMatcher(op *device.Matching, t Targets) *Matcher {
 	dim := len(t.Centre)
-	m := &Matcher{op: op, targets: t, mismatch: floats(dim), direction: floats(dim), input: floats(logistic.Inputs(dim)), ascent: floats(logistic.Inputs(dim))}
-	for range op.Cohort {
-		m.features = append(m.features, floats(dim))
-	}
-	return m
+	return &Matcher{op: op, targets: t, features: floats(dim), mismatch: floats(dim), input: floats(logistic.Inputs(dim)), ascent: floats(logistic.Inputs(dim))}
 }
 
-// Set takes a member's statistics.
-func (m *Matcher) Set(member int, statistics []float32) {
-	t, features := m.targets, m.features[member]
-	first := len(features) - len(statistics)
-	copy(features[:first], t.Pooled)
-	own := features[first:]
+// standardise returns a member's features, which the next call overwrites.
+func (m *Matcher) standardise(statistics []float32) []float32 {
+	t, first := m.targets, len(m.features)-len(statistics)
+	copy(m.features[:first], t.Pooled)
+	own := m.features[first:]
 	kernel.Combine(own, 1, statistics, -1, t.Centre[first:])
 	kernel.Multiply(own, own, t.Gains[first:])
+	return m.features
 }
 
-// Match takes each member's target. It calls out with the last n values of each one's direction, which the next call overwrites.
-func (m *Matcher) Match(class int, targets []int, n int, out func(member int, direction []float32)) {
+// Match sets the direction of each member of a cohort, from their statistics and targets.
+func (m *Matcher) Match(directions, statistics [][]float32, class int, targets []int) {
 	groups := map[int][]int{}
 	for member, target := range targets {
 		groups[target] = append(groups[target], member)
 	}
+	t, dim := m.targets, len(m.mismatch)
 	for target, members := range groups {
-		m.matchGroup(class, target, members, n, out)
+		copy(m.mismatch, t.Means[target*dim:])
+		for _, member := range members {
+			kernel.AddScaled(m.mismatch, -1/float32(len(members)), m.standardise(statistics[member]))
+		}
+		kernel.Multiply(m.mismatch, m.mismatch, t.Metric)
+		norm := linalg.Norm(m.mismatch)
+		for _, member := range members {
+			direction := m.mismatch
+			if t.Known[class] != 0 {
+				weight, ascent := m.ascend(m.standardise(statistics[member]), class)
+				kernel.Combine(ascent, 1, m.mismatch, weight*norm/linalg.Norm(ascent), ascent)
+				direction = ascent
+			}
+			m.unstandardise(directions[member], direction)
+		}
 	}
 }
 
-func (m *Matcher) matchGroup(class, target int, members []int, n int, out func(member int, direction []float32)) {
-	t, dim := m.targets, len(m.mismatch)
-	copy(m.mismatch, t.Means[target*dim:])
-	for _, member := range members {
-		kernel.AddScaled(m.mismatch, -1/float32(len(members)), m.features[member])
-	}
-	kernel.Multiply(m.mismatch, m.mismatch, t.Metric)
-	norm := linalg.Norm(m.mismatch)
-	for _, member := range members {
-		direction := m.mismatch
-		if t.Known[class] != 0 {
-			weight, ascent := m.ascend(m.features[member], class)
-			kernel.Combine(m.direction, 1, m.mismatch, weight*norm/linalg.Norm(ascent), ascent)
-			direction = m.direction
+// unstandardise takes a direction of the features to the last statistics.
+func (m *Matcher) unstandardise(dst, direction []float32) {
+	first := len(direction) - len(dst)
+	kernel.Multiply(dst, direction[first:], m.targets.Gains[first:])
+	for _, s := range m.op.Skews {
+		if dst[s.At] > 0 {
+			dst[s.At] *= s.Up
+		} else {
+			dst[s.At] *= s.Down
 		}
-		kernel.Multiply(m.direction, direction, t.Gains)
-		own := m.direction[dim-n:]
-		for _, s := range m.op.Skews {
-			if own[s.At] > 0 {
-				own[s.At] *= s.Up
-			} else {
-				own[s.At] *= s.Down
-			}
-		}
-		out(member, own)
 	}
 }
 

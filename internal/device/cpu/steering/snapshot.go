@@ -7,14 +7,18 @@ import (
 	"github.com/dploda/dploda/internal/device/texture"
 )
 
-// A Snapshot holds the half of an image's channels from which the others follow quickly, for each level.
+// A Snapshot holds, for each level of an image, what takes longer to compute again than to load.
 type Snapshot []struct {
 	summary
 	values []float32
 }
 
+// kept are the inherited channels and, if the level is one strip, the half of the others from which the rest follow quickly.
 func (a *layer) kept() [][]float32 {
 	inherited := a.features[min(a.Channels, texture.InheritedAt)*a.stride:]
+	if a.strips() > 1 {
+		return [][]float32{inherited}
+	}
 	return [][]float32{a.features[:texture.Bands*a.stride], a.responses, a.root, a.gain, inherited}
 }
 
@@ -27,10 +31,12 @@ func (e *Extractor) NewSnapshot() Snapshot {
 	return s
 }
 
-// Prefetch lets the following Statistics or Gradient bring a snapshot into the cache.
-func (e *Extractor) Prefetch(s Snapshot) {
+// Prefetch lets the following Statistics or Gradient bring a snapshot and a vector of statistics into the cache.
+func (e *Extractor) Prefetch(s Snapshot, statistics []float32) {
 	for i, a := range e.layers {
-		a.next = s[i].values
+		if a.strips() == 1 { // or else it would evict them
+			a.next = append(a.next[:0], statistics[a.At:a.MapsAt()+a.Maps()*a.Grid[0]*a.Grid[1]], s[i].values)
+		}
 	}
 }
 
@@ -46,16 +52,20 @@ func (e *Extractor) Save(s Snapshot) {
 }
 
 // Restore has the effect of describing the saved image again.
-func (e *Extractor) Restore(s Snapshot) {
+func (e *Extractor) Restore(s Snapshot, image []float32) {
 	for i, a := range e.layers {
 		a.summary = s[i].summary
 		rest := s[i].values
 		for _, part := range a.kept() {
 			rest = rest[copy(part, rest):]
 		}
-		signed := a.features[:texture.Bands*a.stride]
-		kernel.MultiplySign(a.features[texture.MagnitudeAt*a.stride:][:len(signed)], signed, signed)
-		a.setTones()
+		if a.strips() > 1 {
+			image = a.filter(image)
+		} else {
+			signed := a.features[:texture.Bands*a.stride]
+			kernel.MultiplySign(a.features[texture.MagnitudeAt*a.stride:][:len(signed)], signed, signed)
+			a.setTones(0, a.area)
+		}
 		a.setGlobals()
 	}
 }

@@ -30,8 +30,9 @@ func bump(grid [2]int, place [2]float32) (terms []float32) {
 		width := max(bumpWidth*float32(n), minBumpCells)
 		for i := range n {
 			z := (float32(i) + 0.5 - float32((place[axis]+1)*float32(n)/2)) / width
+			height := linalg.Exp(max(-z*z/2, -30))
 			for k := range n {
-				axes[axis][k] += float32(linalg.Exp(max(-z*z/2, -30)) * dct.Basis(k, i, n))
+				axes[axis][k] += float32(height * dct.Basis(k, i, n))
 			}
 		}
 	}
