@@ -85,8 +85,8 @@ func (c *compiler) covarianceKernel(selection *device.Dense) kernel.Covariance {
 }
 
 func (c *compiler) selection(o *device.Dense) func(*stream) kernel.Selection {
-	w := c.raw(o.W)
-	return func(s *stream) kernel.Selection { return kernel.Selection{Columns: o.Columns, W: w.of(s)} }
+	gains := c.store.reserve(packing{param: o.W, columns: o.Columns}, len(o.Columns))
+	return func(s *stream) kernel.Selection { return kernel.Selection{Columns: o.Columns, Gains: gains.of(s)} }
 }
 
 func (c *compiler) covariance(o *covariance) step {

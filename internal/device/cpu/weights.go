@@ -20,6 +20,7 @@ type packing struct {
 	part              kernel.TiledPart
 	dense             kernel.Dense     // unless zero, the parameter is its weights
 	int8              kernel.Int8Dense // likewise
+	columns           []int            // unless nil, only this one of each row is kept
 }
 
 func (p *packing) len() int {
@@ -108,6 +109,10 @@ func (w *weightStore) pack(p device.ParamID, values []float32) {
 			u.dense.Pack(dst, values, u.transposed)
 		case u.int8.In > 0:
 			u.int8.Pack(dst, values, u.transposed)
+		case u.columns != nil:
+			for row, column := range u.columns {
+				dst[row] = values[row*(len(values)/len(dst))+column]
+			}
 		case u.winograd:
 			kernel.PackWinograd(dst, values, u.cout, u.cin, u.transposed, u.flipped)
 		case u.pairs:

@@ -2,10 +2,10 @@ package kernel
 
 import "slices"
 
-// A Selection is a [Dense] in float32 whose matrix W is zero but for one column of each row.
+// A Selection is a [Dense] in float32 whose matrix is zero but for a gain in one column of each row.
 type Selection struct {
 	Columns []int
-	W       []float32
+	Gains   []float32
 }
 
 // Covariance computes, for each row of two selections, the weighted sum over a sequence's tokens of their product.
@@ -64,7 +64,7 @@ func (c Covariance) apply(op planeOp, dst, x []float32, v *laneVector) {
 // selected sets dst to a row of a selection.
 func (r *covarianceRun) selected(dst []float32, s Selection, row int) []float32 {
 	x := r.feature(r.x, s.Columns[row])
-	Combine(dst, s.W[row*r.Width+s.Columns[row]], x, 0, x)
+	Combine(dst, s.Gains[row], x, 0, x)
 	return dst
 }
 
@@ -95,7 +95,7 @@ func (c Covariance) AddBackward(dx, dy, x, weights []float32, own, other Selecti
 			clear(c.features(r.sums, from, to))
 			for i, column := range columns {
 				row := first + i
-				gain := broadcast(own.W[row*c.Width+column])
+				gain := broadcast(own.Gains[row])
 				c.apply(opScale, gradient, r.weights, (*laneVector)(dy[row*Lanes:]))
 				Multiply(gradient, gradient, r.selected(r.factor, other, row))
 				c.apply(opAxpy, c.feature(r.sums, column), gradient, &gain)
