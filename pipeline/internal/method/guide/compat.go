@@ -85,7 +85,7 @@ var earlierWarmup = statistics.Pass{Steps: 12, Rate: 0.09, Momentum: 0.8, Peaks:
 
 func newEarlier(r *phase.Run) *earlierGuide {
 	p := &earlierGuide{guide: newGuide(r, earlierBlocks), quirks: quirksOf(r)}
-	p.settings.warmup = earlierWarmup
+	p.settings.warmup, p.settings.Coast = earlierWarmup, 0
 	return p
 }
 

@@ -31,7 +31,7 @@ const (
 func newDirect(r *phase.Run) (phase.Phase, error) {
 	image := [3]int(r.Spec.Direct.Image)
 	s := newSettings(r, image, [2]int(image[1:]))
-	s.Blocks, s.warmup = earlierBlocks(r, s), earlierWarmup
+	s.Blocks, s.warmup, s.Coast = earlierBlocks(r, s), earlierWarmup, 0
 	if !s.valid() || s.Classes < 2 || s.Classes > maxClasses {
 		return nil, fmt.Errorf("direct.kind guide takes sides of 1 to %d pixels and 2 to %d classes, not %dx%d and %d", statistics.MaxSide, maxClasses, image[1], image[2], s.Classes)
 	}

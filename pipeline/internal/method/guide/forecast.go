@@ -59,9 +59,9 @@ func (p *guide) load(i int) statistics.Load {
 		switch {
 		case !slices.Contains(pass.models, s.models[i]):
 		case pass.shape == s.image():
-			l.Steps += pass.Steps
+			l.Steps += s.gradients(pass.Pass)
 		default:
-			l.ThumbnailSteps += pass.Steps
+			l.ThumbnailSteps += s.gradients(pass.Pass)
 		}
 	}
 	return l

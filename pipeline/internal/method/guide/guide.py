@@ -277,7 +277,7 @@ class Guide(Model):
         super().__init__({name: tensor.to(device) for name, tensor in tensors.items()}, settings["steering"])
         for block in settings.get("blocks", []):  # before format 6, a block's settings lie beside the others
             settings = settings | block["settings"]
-        self.mapped, self.effects = settings["mapped"], settings.get("effects", {})
+        self.mapped, self.effects, self.coast = settings["mapped"], settings.get("effects", {}), settings.get("coast", 0)
         self.attributes: Tensor | None = None  # [image, attribute] of those to be steered; without, they are their class's average
         self.thumbnail = len(tensors["whitening"]) - settings["levels"]  # its level in the pyramid
         self.sizes = [settings["image"][1:]]
@@ -352,14 +352,16 @@ class Guide(Model):
         s = SMOOTHING | self.steering
         assigned: Assigned = {}
         rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
-        for step in range(steps):
+        gradients = steps - int(self.coast * steps)
+        for step in range(gradients):
             averaging = 1 / min(step + 1, s["memory"])
             velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], averaging, s)
             if randn and (e := self.encoder):
                 gradient = e.gradient(cohort, k, e.boxes(len(cohort), randn), assigned, targets, step / steps)
                 smoothing = e.steering["smoothing"]
                 velocity += e.steering["gain"] * mask(cohort, smoothing) * precondition(gradient, variances[1], averaging, smoothing)
-            cohort = (cohort + rates * (1 - step / steps) * velocity).clamp(-1, 1)
+            taken = range(step, steps if step == gradients - 1 else step + 1)  # the last steps follow the momentum alone
+            cohort = (cohort + rates * sum(momentum ** (i - step) * (1 - i / steps) for i in taken) * velocity).clamp(-1, 1)
         return cohort
 
     @torch.inference_mode(False)

@@ -121,7 +121,7 @@ func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
 	}
 	return o.WithStream(func(s device.Stream) error {
 		err := o.load(s, members)
-		for step := 0; step < o.pass.Steps && err == nil; step++ {
+		for step := 0; step < o.gradients(o.pass.Pass) && err == nil; step++ {
 			err = errors.Join(ctx.Err(), o.schedule(s, members, step))
 			for _, r := range regional {
 				err = errors.Join(err, r.Schedule(s))
@@ -157,11 +157,20 @@ func (o *optimizer) load(s device.Stream, members []member) (err error) {
 	return err
 }
 
+// remaining is the number of steps left, to which a step's rate is proportional. The last gradient's step also takes those that coast.
+func (o *optimizer) remaining(step int) float32 {
+	left := float32(o.pass.Steps - step)
+	if step+1 < o.gradients(o.pass.Pass) || left == 1 {
+		return left
+	}
+	return left + float32(o.pass.Momentum*o.remaining(step+1))
+}
+
 // schedule sets the inputs that change from step to step.
 func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
 	averaging, rate := []float32{1 / float32(min(step+1, o.Steering.Memory))}, []float32{0}
 	for lane, m := range members {
-		rate[0] = m.rate * float32(o.pass.Steps-step) / float32(o.pass.Steps)
+		rate[0] = m.rate * o.remaining(step) / float32(o.pass.Steps)
 		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
 	}
 	for first := 0; first < len(members); first += o.Steering.Cohort {

@@ -19,8 +19,10 @@ type settings struct {
 	Image     [3]int `json:"image"`
 	Thumbnail [2]int `json:"thumbnail"`
 	texture.Depth
-	Classes    int               `json:"classes"`
-	Steering   textures.Steering `json:"steering"`
+	Classes  int               `json:"classes"`
+	Steering textures.Steering `json:"steering"`
+	// Coast is the fraction of a pass, at its end, that follows the momentum alone.
+	Coast      float32           `json:"coast,omitempty"`
 	Attributes attributes.Schema `json:"attributes,omitempty"`
 	Effects    effectSettings    `json:"effects,omitzero"`
 	// Blocks follow the textures, in the order of their training.
@@ -53,9 +55,12 @@ var blockTypes = []blockType{
 
 var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
 
+// In the last tenth of a pass the rate is so low that a gradient would hardly move a pixel.
+const coast = 0.1
+
 // newSettings have no blocks.
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
-	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), warmup: warmup}
+	s := settings{Image: image, Thumbnail: thumbnail, Depth: fullDepth, Classes: len(r.Classes), Steering: textures.SteeringFor(0), Coast: coast, warmup: warmup}
 	if len(r.Attributes) > 0 {
 		s.Attributes, s.Effects = r.Attributes, defaultEffects
 	}
@@ -81,11 +86,14 @@ func (s settings) thumbnail() device.Shape {
 
 func (s settings) enlarges() bool { return s.image() != s.thumbnail() }
 
+// gradients is the number of a pass's steps that compute one.
+func (s settings) gradients(p statistics.Pass) int { return p.Steps - int(s.Coast*float32(p.Steps)) }
+
 func (s settings) valid() bool {
 	const maxLevels = 8
 	i, t := s.image(), s.thumbnail()
 	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= statistics.MaxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
-		s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
+		s.Coast >= 0 && s.Coast < 1 && s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
 }
 
 // kinds are the textures and then the blocks'.
