@@ -11,7 +11,7 @@ import (
 type Network struct {
 	// These hold for the following calls of Features.
 	Damping Damping
-	Int8    bool // the blocks' linear layers are [device.Builder.Int8Dense]
+	Int8    bool // see Dense
 
 	model  *Model
 	b      *device.Builder
@@ -106,6 +106,14 @@ func (n *Network) PatchTokens(layer int) device.Value {
 	return n.b.MixTokens(n.normed[layer], n.param(fmt.Sprint("selection.", tokens), selection, tokens-leading, tokens))
 }
 
+// Dense is a linear layer on the network's tokens, in the arithmetic of its blocks.
+func (n *Network) Dense(x device.Value, w, bias device.ParamID, addend device.Value) device.Value {
+	if n.Int8 {
+		return n.b.Int8Dense(x, w, bias, addend)
+	}
+	return n.b.Dense(x, w, bias, addend)
+}
+
 func (n *Network) norm(x device.Value) device.Value {
 	return n.b.LayerNorm(x, n.model.Width, n.model.config.Eps)
 }
@@ -113,13 +121,9 @@ func (n *Network) norm(x device.Value) device.Value {
 // block appends block i to x, whose norm is there already.
 func (n *Network) block(i int, x, normed device.Value) device.Value {
 	m, b, w := n.model, n.b, n.model.blocks[i]
-	multiply := b.Dense
-	if n.Int8 {
-		multiply = b.Int8Dense
-	}
 	dense := func(name string, l linear, x, addend device.Value) device.Value {
 		name = fmt.Sprintf("%d.%s", i, name)
-		return multiply(x, n.param(name+".weight", l.w, l.out(), l.in()), n.param(name+".bias", l.bias, l.out()), addend)
+		return n.Dense(x, n.param(name+".weight", l.w, l.out(), l.in()), n.param(name+".bias", l.bias, l.out()), addend)
 	}
 	attended := b.SelfAttention(dense("qkv", w.qkv, normed, device.NoValue), m.Width, m.config.Heads)
 	x = dense("projection", w.projection, b.ScaleGradient(attended, 1-n.Damping.Attention), x)

@@ -45,7 +45,10 @@ func (l *level) mapped(statistics []float32) iter.Seq2[int, []float32] {
 // Describe computes and keeps the channels of an image from -1 to 1.
 func (e *Extractor) Describe(image []float32) *Extractor {
 	for i, a := range e.layers {
-		image = a.filter(image)
+		if i > 0 {
+			image = a.reduce.Apply(a.reduced, image)
+		}
+		a.filter(image)
 		a.summarise()
 		for c := range a.Channels - texture.InheritedAt {
 			pooled := a.pool.Apply(a.feature(texture.InheritedAt+c), e.layers[i-1].feature(texture.MagnitudeAt+c))

@@ -10,7 +10,7 @@ import (
 type layer struct {
 	*level
 	features   []float32
-	reduced    []float32 // the finer level's image
+	reduced    []float32 // the level's image, unless it is the first
 	responses  []float32 // of the tones
 	root, gain []float32 // the contrast's root, and its inverse
 	summary
@@ -28,8 +28,11 @@ type summary struct {
 
 func newLayer(w *level) *layer {
 	a := &layer{
-		level: w, reduced: floats(w.Len()), features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride), root: floats(w.area), gain: floats(w.area),
+		level: w, features: floats(w.Channels * w.stride), responses: floats(texture.Tones * w.stride), root: floats(w.area), gain: floats(w.area),
 		dImage: floats(w.Len()), sum: floats(w.area), planes: floats(len(w.shifts) * w.unfolded), gradient: floats(w.margin + w.Channels*w.stride),
+	}
+	if w.reduce.Banded != nil {
+		a.reduced = floats(w.Len())
 	}
 	planes := texture.PositionPlanes(w.H, w.W)
 	for c := range min(w.Channels, texture.InheritedAt) - texture.PositionAt {
@@ -52,11 +55,8 @@ const strip = 1024
 
 func (a *layer) strips() int { return (a.area + strip - 1) / strip }
 
-// filter takes the finer level's image, or the whole, and returns its own. It computes the channels that depend on a pixel's neighbours alone.
-func (a *layer) filter(image []float32) []float32 {
-	if a.reduce.Banded != nil {
-		image = a.reduce.Apply(a.reduced, image)
-	}
+// filter computes the channels of the level's image that depend on a pixel's neighbours alone.
+func (a *layer) filter(image []float32) {
 	planes := a.planes
 	for p, at := range a.shifts {
 		copy(planes[at:], image[p*a.C/len(a.shifts)*a.area:][:a.area])
@@ -77,7 +77,6 @@ func (a *layer) filter(image []float32) []float32 {
 	for c := 0; c < texture.Bands && a.area < a.padded; c++ {
 		clear(a.features[c*a.stride:][a.area:a.padded])
 	}
-	return image
 }
 
 // summarise also sets the global channels.

@@ -13,11 +13,11 @@ type Snapshot []struct {
 	values []float32
 }
 
-// kept are the inherited channels and, if the level is one strip, the half of the others from which the rest follow quickly.
+// kept are the inherited channels, and the level's image or, if that is one strip, the half of the channels from which the others follow quickly.
 func (a *layer) kept() [][]float32 {
 	inherited := a.features[min(a.Channels, texture.InheritedAt)*a.stride:]
 	if a.strips() > 1 {
-		return [][]float32{inherited}
+		return [][]float32{a.reduced, inherited}
 	}
 	return [][]float32{a.features[:texture.Bands*a.stride], a.responses, a.root, a.gain, inherited}
 }
@@ -59,8 +59,11 @@ func (e *Extractor) Restore(s Snapshot, image []float32) {
 		for _, part := range a.kept() {
 			rest = rest[copy(part, rest):]
 		}
+		if i > 0 {
+			image = a.reduced
+		}
 		if a.strips() > 1 {
-			image = a.filter(image)
+			a.filter(image)
 		} else {
 			signed := a.features[:texture.Bands*a.stride]
 			kernel.MultiplySign(a.features[texture.MagnitudeAt*a.stride:][:len(signed)], signed, signed)

@@ -352,7 +352,7 @@ class Guide(Model):
         s = SMOOTHING | self.steering
         assigned: Assigned = {}
         rates, velocity, variances = rate * (s["min_spread"] + spreads(cohort)), torch.zeros_like(cohort), [torch.zeros_like(cohort[:, :1]) for _ in range(2)]
-        gradients = steps - int(self.coast * steps)
+        gradients = steps - (self.coast and (steps + self.coast // 2) // self.coast)
         for step in range(gradients):
             averaging = 1 / min(step + 1, s["memory"])
             velocity = momentum * velocity + precondition(self.gradient(cohort, k, peaks, assigned), variances[0], averaging, s)

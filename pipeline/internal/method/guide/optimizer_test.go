@@ -10,14 +10,14 @@ import (
 )
 
 func TestTheLastGradientTakesTheStepsThatCoast(t *testing.T) {
-	for coast, want := range map[float32][]float32{0: {5, 4, 3, 2, 1}, 0.1: {5, 4, 3, 2, 1}, 0.5: {5, 4, 3 + 2*0.5 + 1*0.25}} {
+	for coast, want := range map[int][]float32{0: {5, 4, 3, 2, 1}, 12: {5, 4, 3, 2, 1}, 3: {5, 4, 3 + 2*0.5 + 1*0.25}} {
 		o := optimizer{settings: settings{Coast: coast}, pass: pass{Pass: statistics.Pass{Steps: 5, Momentum: 0.5}}}
 		var got []float32
 		for step := range o.gradients(o.pass.Pass) {
 			got = append(got, o.remaining(step))
 		}
 		if !slices.Equal(got, want) {
-			t.Errorf("with %v of the steps coasting, the rates are as %v, want %v", coast, got, want)
+			t.Errorf("with one in %d steps coasting, the rates are as %v, want %v", coast, got, want)
 		}
 	}
 }
@@ -28,18 +28,18 @@ func TestCoastingChangesAPassByLessThanAGreyLevel(t *testing.T) {
 	data := phasetest.Images(t, square, 3, 450, func(class int) []float32 { return textured(class, random) })
 	r := decoded(t, phasetest.Fit(t, Method, guideAt(40, 12), data, nil))
 	r.Steering.Prepare.Steps = 0
-	draw := func(coast float32) []float32 {
+	draw := func(coast int) []float32 {
 		random := phasetest.Random(2)
 		r.Coast = coast
 		return slices.Concat(steeredCohort(t, r, striped, func() []float32 { return textured(spotted, random) })...)
 	}
 	whole := draw(0)
-	change := func(coast float32) float32 {
+	change := func(coast int) float32 {
 		pixels := draw(coast)
 		linalg.AddScaled(pixels, -1, whole)
 		return linalg.Norm(pixels) / linalg.Sqrt(float32(len(pixels))) / level
 	}
-	if usual, long := change(coast), change(0.7); !(usual > 0.001 && usual < 1 && long > 1) {
-		t.Errorf("the pixels change by %v levels, and by %v if most steps coast", usual, long)
+	if usual, long := change(coast), change(1); !(usual > 0.001 && usual < 1 && long > 1) {
+		t.Errorf("the pixels change by %v levels, and by %v without any gradient", usual, long)
 	}
 }

@@ -173,7 +173,7 @@ func TestPyTorchSteersAlike(t *testing.T) {
 	cases, err := json.Marshal([]any{
 		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth}, &quirks{coarse: true}, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth}, halves, 0, ""),
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: compactDepth, Coast: 0.5}, nil, 1, ""),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: compactDepth, Coast: 3}, nil, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth}, halves, 1, ""),
 		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, halves, 1, vittest.WithOwnPixels(t, 1)),
 		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, &quirks{}, 1, vittest.Write(t, 1)),

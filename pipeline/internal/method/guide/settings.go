@@ -21,8 +21,8 @@ type settings struct {
 	texture.Depth
 	Classes  int               `json:"classes"`
 	Steering textures.Steering `json:"steering"`
-	// Coast is the fraction of a pass, at its end, that follows the momentum alone.
-	Coast      float32           `json:"coast,omitempty"`
+	// At the end of a pass, one in Coast of its steps follow the momentum alone. With 0, none do.
+	Coast      int               `json:"coast,omitempty"`
 	Attributes attributes.Schema `json:"attributes,omitempty"`
 	Effects    effectSettings    `json:"effects,omitzero"`
 	// Blocks follow the textures, in the order of their training.
@@ -55,8 +55,8 @@ var blockTypes = []blockType{
 
 var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
 
-// In the last tenth of a pass the rate is so low that a gradient would hardly move a pixel.
-const coast = 0.1
+// In the last twelfth of a pass the rate is so low that a gradient would hardly move a pixel.
+const coast = 12
 
 // newSettings have no blocks.
 func newSettings(r *phase.Run, image [3]int, thumbnail [2]int) settings {
@@ -87,13 +87,18 @@ func (s settings) thumbnail() device.Shape {
 func (s settings) enlarges() bool { return s.image() != s.thumbnail() }
 
 // gradients is the number of a pass's steps that compute one.
-func (s settings) gradients(p statistics.Pass) int { return p.Steps - int(s.Coast*float32(p.Steps)) }
+func (s settings) gradients(p statistics.Pass) int {
+	if s.Coast == 0 {
+		return p.Steps
+	}
+	return p.Steps - (p.Steps+s.Coast/2)/s.Coast
+}
 
 func (s settings) valid() bool {
-	const maxLevels = 8
+	const maxLevels, minCoast = 8, 3 // which leaves every pass a gradient
 	i, t := s.image(), s.thumbnail()
 	return (i.C == 1 || i.C == 3) && max(i.H, i.W) <= statistics.MaxSide && min(t.H, t.W, s.Classes, s.Levels) >= 1 && s.Levels <= maxLevels && t.H <= i.H && t.W <= i.W &&
-		s.Coast >= 0 && s.Coast < 1 && s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
+		(s.Coast == 0 || s.Coast >= minCoast) && s.Steering.Valid() && !slices.ContainsFunc(s.Blocks, func(b block) bool { return !b.Settings.Valid() })
 }
 
 // kinds are the textures and then the blocks'.

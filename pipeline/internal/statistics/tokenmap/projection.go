@@ -56,7 +56,7 @@ func NewProjection(s Shape, width int, grid [2]int) *Projection {
 func (p *Projection) Project(g *statistics.Graph, net *vit.Network) device.Value {
 	sum, size := g.Embedding(g.Constant("tokens.offsets", p.Offsets, 1, len(p.Offsets)), g.Index("tokens.row", 1)), len(p.Basis)/len(p.Layers)
 	for i, layer := range p.Layers {
-		sum = g.Dense(net.PatchTokens(layer), g.Constant(fmt.Sprint("tokens.basis.", i), p.Basis[i*size:][:size], p.Channels, size/p.Channels), device.NoParam, sum)
+		sum = net.Dense(net.PatchTokens(layer), g.Constant(fmt.Sprint("tokens.basis.", i), p.Basis[i*size:][:size], p.Channels, size/p.Channels), device.NoParam, sum)
 	}
 	return sum
 }
