@@ -7,10 +7,10 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
-// A list spells the covariance of tokens as the mean of the product of two selections. These have thousands of
+// An op list has the covariance of tokens as the mean of the product of two selections. These have thousands of
 // features, which would take longer to store than to compute.
 
-// covariance stands for the mean, see [kernel.Covariance].
+// covariance replaces the mean, see [kernel.Covariance].
 type covariance struct {
 	mean        *device.MixTokens
 	left, right *device.Dense
@@ -19,7 +19,7 @@ type covariance struct {
 func (o *covariance) Reads() []device.Value  { return o.left.Reads() }
 func (o *covariance) Writes() []device.Value { return o.mean.Writes() }
 
-// covarianceBackward stands for the adjoint of one selection.
+// covarianceBackward replaces the adjoint of one selection.
 type covarianceBackward struct {
 	mean           *device.MixTokens // transposed
 	adjoint, other *device.Dense

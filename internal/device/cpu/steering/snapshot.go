@@ -34,7 +34,7 @@ func (e *Extractor) NewSnapshot() Snapshot {
 // Prefetch lets the following Statistics or Gradient bring a snapshot and a vector of statistics into the cache.
 func (e *Extractor) Prefetch(s Snapshot, statistics []float32) {
 	for i, a := range e.layers {
-		if a.strips() == 1 { // or else it would evict them
+		if a.strips() == 1 { // a larger level would evict them
 			a.next = append(a.next[:0], statistics[a.At:a.MapsAt()+a.Maps()*a.Grid[0]*a.Grid[1]], s[i].values)
 		}
 	}

@@ -154,7 +154,7 @@ func (k *Kind) Prior(encoder *vit.Model, centre, deviations []float32) (radius f
 
 // Cost implements statistics.Kind.
 func (k *Kind) Cost(l statistics.Load) statistics.Cost {
-	const buffers, lanes = 6, 16 // of the product and its gradient
+	const buffers, lanes = 6, 16 // of the product and its gradient, on devices that do not fuse them
 	c := k.Kind.Cost(l)
 	c.DeviceBytes += int64(4 * buffers * lanes * k.settings.Grid[0] * k.settings.Grid[1] * k.settings.Pairs() * runtime.NumCPU())
 	return c
