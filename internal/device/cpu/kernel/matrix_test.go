@@ -55,3 +55,21 @@ func TestMixRowsIsAChainAndSkipsRows(t *testing.T) {
 		}
 	}
 }
+
+func TestDeinterleaveUndoesInterleave(t *testing.T) {
+	for _, n := range []int{Lanes, Lanes + 1, 3*Lanes - 1} {
+		stride := n + 3
+		rows := flatVectors(Lanes*stride, normal)[0]
+		lanes, checkLanes := fenced(n * Lanes)
+		back, checkBack := fenced((Lanes-1)*stride + n)
+		Interleave(lanes, rows, stride, n)
+		Deinterleave(back, lanes, stride, n)
+		checkLanes(t)
+		checkBack(t)
+		for i, v := range lanes {
+			if at := i%Lanes*stride + i/Lanes; v != rows[at] || back[at] != v {
+				t.Fatalf("value %d of %d in lane %d is %v, became %v and came back as %v", i/Lanes, n, i%Lanes, rows[at], v, back[at])
+			}
+		}
+	}
+}

@@ -182,7 +182,7 @@ func cutRows(rows int) (t rowTiles) {
 	return t
 }
 
-// cutEights is cutRows for float32, in tiles of 8 rows where it can. A smaller tile of one group is bound by latency.
+// cutEights is cutRows for float32, in tiles of 8 rows where it can, which need fewer loads.
 func cutEights(rows int) rowTiles {
 	if hasEightRows() && rows%8 == 0 {
 		return rowTiles{{8, rows / 8}}

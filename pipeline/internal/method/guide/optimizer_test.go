@@ -1,12 +1,14 @@
 package guide
 
 import (
+	"math"
 	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
+	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
 func TestTheLastGradientTakesTheStepsThatCoast(t *testing.T) {
@@ -41,5 +43,15 @@ func TestCoastingChangesAPassByLessThanAGreyLevel(t *testing.T) {
 	}
 	if usual, long := change(coast), change(1); !(usual > 0.001 && usual < 1 && long > 1) {
 		t.Errorf("the pixels change by %v levels, and by %v without any gradient", usual, long)
+	}
+}
+
+func TestAFileMustLeaveEveryPassAGradient(t *testing.T) {
+	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0)}
+	for coast, want := range map[int]bool{-1: false, 0: true, 1: false, 2: false, 3: true, math.MaxInt: true} {
+		s.Coast = coast
+		if n := s.gradients(statistics.Pass{Steps: 1}); s.valid() != want || want && n != 1 {
+			t.Errorf("a coast of %d is valid: %t, and leaves %d gradients of one", coast, s.valid(), n)
+		}
 	}
 }
