@@ -112,7 +112,7 @@ func (e Admit) appendFields(b []byte) []byte {
 		b = append(b, enc...)
 		b = binary.BigEndian.AppendUint64(b, e.Costs[i])
 	}
-	return binary.BigEndian.AppendUint64(b, e.Declared)
+	return e.Roster.appendFields(binary.BigEndian.AppendUint64(b, e.Declared))
 }
 
 func (e Register) appendFields(b []byte) []byte {
@@ -200,6 +200,8 @@ func (r *reader) entry() (Entry, error) {
 		e = p
 	case kindCharge:
 		e = Charge{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Charge: ChargeID(r.take(16))}
+	case kindSend:
+		e = Send{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Charge: ChargeID(r.take(16)), Blob: Hash(r.take(32))}
 	case kindCommit:
 		e = Commit{Run: run, Prev: prev, Plan: PlanID(r.take(32)), Charge: ChargeID(r.take(16)),
 			Blob: Hash(r.take(32)), PrevState: Hash(r.take(32)), NewState: Hash(r.take(32))}
@@ -237,7 +239,9 @@ func (r *reader) admit(run RunID, prev Hash) Admit {
 		}
 		e.Phases, e.Costs = append(e.Phases, m), append(e.Costs, r.uint64())
 	}
-	e.Declared = r.uint64()
+	if e.Declared = r.uint64(); e.Joint() {
+		e.Roster = r.roster()
+	}
 	return e
 }
 

@@ -12,7 +12,8 @@
 // and Machine.Apply refuses everything else: a second Charge of a Plan, a
 // Charge beyond what Admit reserved, a Commit without its Charge, a nonce that
 // was used before. Noise can be added only with a ChargeReceipt, which exists
-// only in the answer to a newly accepted Charge.
+// only in the answer to a newly accepted Charge. A step that several sites take
+// together has a Send between its Charge and its Commit.
 //
 // Every run is charged to a data domain, whose budget holds for all of its runs
 // together: see Register.
@@ -27,7 +28,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// Entry is one of Register, Revise, Attach, Admit, Plan, Charge, Commit,
+// Entry is one of Register, Revise, Attach, Admit, Plan, Charge, Send, Commit,
 // Complete, Close and Restore.
 type Entry interface {
 	head() (kind byte, run RunID, prev Hash)
@@ -83,6 +84,7 @@ type Admit struct {
 	// charges that this run and the domain's others may make, if the domain was
 	// never charged; else 0.
 	Declared uint64
+	Roster   *Roster // nil in a run of one site
 }
 
 // Parallel reports whether a phase is composed in parallel with the others.
@@ -125,8 +127,8 @@ type Commit struct {
 	NewState  Hash
 }
 
-// Complete closes a phase whose planned steps are all committed, or a restored
-// one whose charges are all spent. What its reserve did not use can never be
+// Complete closes a phase whose planned steps are all committed, one whose
+// charges are all spent, or a joint one, which another site may have ended. What its reserve did not use can never be
 // charged again.
 type Complete struct {
 	Run   RunID
@@ -152,6 +154,7 @@ const (
 	kindRevise
 	kindAttach
 	kindRestore // unknown to programs that know no restoration: they refuse the whole ledger
+	kindSend
 )
 
 func (e Admit) head() (byte, RunID, Hash)    { return kindAdmit, e.Run, e.Prev }

@@ -55,6 +55,7 @@ type openPlan struct {
 	plan    Plan
 	charged bool
 	charge  ChargeID
+	sent    bool
 }
 
 // Answer is the machine's own word on one entry. Err is nil exactly if the
@@ -139,6 +140,8 @@ func (m *Machine) step(id RunID, r *run, e Entry, raw []byte) (ChargeReceipt, er
 			return ChargeReceipt{}, err
 		}
 		return ChargeReceipt{&receipt{plan: e.Plan, charge: e.Charge, mechanism: r.mechanism(), testMode: r.admit.TestMode}}, nil
+	case Send:
+		return ChargeReceipt{}, r.send(e)
 	case Commit:
 		err := r.commit(e)
 		if err == nil {
@@ -168,6 +171,9 @@ func (r *run) plan(e Plan, id PlanID) error {
 		return fmt.Errorf("run %s is complete", e.Run)
 	}
 	m, p := r.admit.Phases[i], &r.phases[i]
+	if err := r.mayPlanJoint(); m.Joint() && err != nil {
+		return err
+	}
 	_, used := r.nonces[e.Nonce]
 	switch {
 	case e.Phase != m.Phase:
@@ -215,6 +221,8 @@ func (r *run) commit(e Commit) error {
 		return errors.New("a commit of a plan that is not open")
 	case !r.open.charged || r.open.charge != e.Charge:
 		return errors.New("a commit without the charge of its plan")
+	case r.mechanism().Joint() && !r.open.sent:
+		return errors.New("a commit of a total to which this site has sent no share")
 	case e.PrevState != r.open.plan.State:
 		return errors.New("a commit begins from another state than its plan")
 	}
@@ -232,7 +240,7 @@ func (r *run) complete(e Complete) error {
 	}
 	m, p := r.admit.Phases[i], &r.phases[i]
 	// A phase without a charge left may end short: what fewer steps released is as private.
-	if e.Phase != m.Phase || p.commits != m.Steps && p.charges < m.Charges() {
+	if e.Phase != m.Phase || p.commits != m.Steps && p.charges < m.Charges() && !m.Joint() {
 		return fmt.Errorf("phase %q cannot be completed: phase %q has committed %d of %d steps", e.Phase, m.Phase, p.commits, m.Steps)
 	}
 	p.done, r.open = true, nil // a short phase may leave a Plan whose noised sum was lost

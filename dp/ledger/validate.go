@@ -34,7 +34,7 @@ func (e Admit) validate() error {
 		}
 		seen[m.Phase] = true
 	}
-	return nil
+	return e.validateRoster()
 }
 
 // Validate reports what keeps b from being admitted: a run in test mode has an

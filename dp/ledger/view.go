@@ -72,9 +72,9 @@ type PhaseView struct {
 }
 
 // Short reports that the phase has no charge left for the steps that it lacks: it may be
-// completed with fewer than planned.
+// completed with fewer than planned. A joint one may also have been completed so because of another site.
 func (p PhaseView) Short() bool {
-	return p.Commits < p.Mechanism.Steps && p.Charges >= p.Mechanism.Charges()
+	return p.Commits < p.Mechanism.Steps && (p.Charges >= p.Mechanism.Charges() || p.Complete)
 }
 
 // OpenPlan is a Plan without its Commit.
@@ -83,6 +83,7 @@ type OpenPlan struct {
 	Plan    Plan
 	Charged bool
 	Charge  ChargeID // if Charged
+	Sent    bool     // it has its Send
 }
 
 // View returns a copy of the machine's state.
@@ -118,7 +119,7 @@ func (r *run) view() RunView {
 			Commits: p.commits, Lost: p.lost, Restored: p.restored, Complete: p.done, Started: p.started, State: p.state})
 	}
 	if r.open != nil {
-		v.Open = &OpenPlan{ID: r.open.id, Plan: r.open.plan, Charged: r.open.charged, Charge: r.open.charge}
+		v.Open = &OpenPlan{ID: r.open.id, Plan: r.open.plan, Charged: r.open.charged, Charge: r.open.charge, Sent: r.open.sent}
 	}
 	return v
 }

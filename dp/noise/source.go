@@ -59,7 +59,7 @@ func (s *Source) prepare(goroutines int) {
 		return
 	}
 	s.drawn = make([]int32, s.mechanism.Dim)
-	fill(s.drawn, s.mechanism.SigmaInt, &s.key, goroutines)
+	fill(s.drawn, s.mechanism.ShareSigma(), &s.key, goroutines)
 	clear(s.key[:])
 }
 

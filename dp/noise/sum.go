@@ -81,6 +81,24 @@ func (n NoisedSum) ChargeID() ledger.ChargeID { return n.charge }
 // finds one of them used before, and the exact sum's memory holds the noised
 // sum or zeros.
 func AddNoise(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, error) {
+	if r.Mechanism().Joint() {
+		return NoisedSum{}, errors.New("one site's share of the noise is too little for a release: it must be masked")
+	}
+	return add(sum, r, src)
+}
+
+// AddShare is AddNoise for a joint phase, with noise of ShareSigma. Such a share is as private as
+// an exact sum: mask alone sees it, must not keep it, and returns what may leave the site.
+func AddShare(sum ExactSum, r ledger.ChargeReceipt, src *Source, mask func(share []int32) []int32) ([]int32, error) {
+	share, err := add(sum, r, src)
+	if err != nil {
+		return nil, err
+	}
+	defer clear(share.values)
+	return mask(share.values), nil
+}
+
+func add(sum ExactSum, r ledger.ChargeReceipt, src *Source) (NoisedSum, error) {
 	switch {
 	case sum.s == nil:
 		return NoisedSum{}, errNoSum

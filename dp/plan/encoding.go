@@ -13,10 +13,11 @@ const encodingMagic = "dploda mechanism 2\n"
 
 const encodingFixed = 1 + 11*8 // the flags and eleven 64-bit words
 
-// The flags. Releases up to 264224c know only the first, and refuse a ledger that has another.
+// The flags. Releases up to 264224c know only the first, those up to abdf5e38 two, and each refuses a ledger that has another.
 const (
 	flagEveryone = 1 << iota
 	flagParallel
+	flagJoint // Sites and Trusted follow, a byte each
 )
 
 // MarshalBinary returns the canonical encoding: one Mechanism has one encoding
@@ -40,6 +41,9 @@ func (m Mechanism) appendBinary(b []byte) []byte {
 	if m.Parallel {
 		flags |= flagParallel
 	}
+	if m.Joint() {
+		flags |= flagJoint
+	}
 	b = append(b, flags)
 	for _, word := range []uint64{
 		m.QThreshold, uint64(m.Dim), uint64(m.Delta), uint64(m.SigmaInt),
@@ -47,6 +51,9 @@ func (m Mechanism) appendBinary(b []byte) []byte {
 		uint64(m.LossDelta), math.Float64bits(m.LossBound), uint64(m.ClipDelta),
 	} {
 		b = binary.BigEndian.AppendUint64(b, word)
+	}
+	if m.Joint() {
+		b = append(b, byte(m.Sites), byte(m.Trusted))
 	}
 	return b
 }
@@ -58,14 +65,21 @@ func (m *Mechanism) UnmarshalBinary(b []byte) error {
 	if !ok {
 		return fmt.Errorf("these bytes are not an encoded mechanism of this version")
 	}
-	if len(rest) < 1 || len(rest) != 1+int(rest[0])+encodingFixed {
-		return fmt.Errorf("an encoded mechanism has the wrong length of %d bytes", len(b))
+	wrongLength := fmt.Errorf("an encoded mechanism has the wrong length of %d bytes", len(b))
+	if len(rest) < 1 || len(rest) < 1+int(rest[0])+encodingFixed {
+		return wrongLength
 	}
 	n := int(rest[0])
 	d := Mechanism{Phase: string(rest[1 : 1+n])}
 	rest = rest[1+n:]
-	if rest[0] > flagEveryone|flagParallel {
+	if rest[0] > flagEveryone|flagParallel|flagJoint {
 		return fmt.Errorf("an encoded mechanism holds a flag of value %d", rest[0])
+	}
+	switch sites, joint := rest[encodingFixed:], rest[0]&flagJoint != 0; {
+	case joint && len(sites) == 2 && sites[0] > 0:
+		d.Sites, d.Trusted = int(sites[0]), int(sites[1])
+	case joint || len(sites) > 0:
+		return wrongLength
 	}
 	d.Everyone, d.Parallel = rest[0]&flagEveryone != 0, rest[0]&flagParallel != 0
 	word := func(i int) uint64 { return binary.BigEndian.Uint64(rest[1+8*i:]) }

@@ -6,7 +6,7 @@ import "sort"
 // a word even if all contribute Delta to one coordinate. For a mechanism from New it is about the
 // nominal size.
 func (m Mechanism) Capacity() int {
-	batch := (maxWord - NoiseTail*m.SigmaInt) / m.Delta
+	batch := (maxWord - NoiseTail*m.totalSigma()) / m.Delta
 	return sort.Search(m.MostExamples(), func(n int) bool { return m.batchBound(float64(n+1)) > batch })
 }
 
@@ -25,7 +25,7 @@ func (m Mechanism) WithHeadroom() Mechanism {
 // sizedFor returns m on the finest grid that has room for n examples.
 func (m Mechanism) sizedFor(n int) Mechanism {
 	side := Spec{LossBound: m.LossBound, ClipShare: m.ClipDelta > 0}
-	m.Delta, m.SigmaInt = finestGrid(m.batchBound(float64(n)), m.NoiseMultiplier())
+	m.Delta, m.SigmaInt = m.finestGrid(m.batchBound(float64(n)), m.NoiseMultiplier())
 	m.Dim = m.GradientDim()
 	m.addSide(side)
 	return m

@@ -10,6 +10,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/big"
@@ -60,6 +61,9 @@ type Mechanism struct {
 	// Parallel declares that the phase reads only examples which the run's phases without this mark never read, and
 	// that each example's part follows from itself alone. The run then costs the dearer of its two parts.
 	Parallel bool `json:",omitempty"`
+	// Sites, unless 0, add up their sums, each with its share of the noise (ShareSigma). The shares of any
+	// Trusted sites make up SigmaInt. Divisor then stands for the examples of all sites.
+	Sites, Trusted int `json:",omitempty"`
 }
 
 const (
@@ -239,9 +243,9 @@ func (m Mechanism) Validate() error {
 	// Neither product overflows an int64: BatchBound ≤ 2⁴⁰ only meets a Delta
 	// that the division has found small enough.
 	batch := m.BatchBound()
-	if room := maxWord - NoiseTail*m.SigmaInt; room < 0 || batch > room/m.Delta {
+	if room := maxWord - NoiseTail*m.totalSigma(); room < 0 || batch > room/m.Delta {
 		return fmt.Errorf("mechanism of phase %q: a sum of %d contributions of norm %d and noise of standard deviation %d do not fit 32-bit words; use a smaller Delta",
-			m.Phase, batch, m.Delta, m.SigmaInt)
+			m.Phase, batch, m.Delta, m.totalSigma())
 	}
 	return nil
 }
@@ -270,7 +274,10 @@ func (m Mechanism) validateFields() error {
 	case !(m.Divisor > 0) || m.Divisor/m.SampleRate() > maxNominal:
 		return fmt.Errorf("field Divisor is %v, it must be positive and stand for at most %d examples", m.Divisor, int64(maxNominal))
 	}
-	return m.validateSide()
+	if err := m.validateSites(); err != nil {
+		return err
+	}
+	return cmp.Or(m.validateShare(), m.validateSide())
 }
 
 // validateSide checks the side coordinates against a Delta that is in range.

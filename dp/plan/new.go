@@ -45,7 +45,7 @@ func New(s Spec) (Mechanism, error) {
 			return Mechanism{}, fmt.Errorf("phase %q: the sampling rate %v is below 2^-64", s.Phase, s.SampleRate)
 		}
 	}
-	m.Delta, m.SigmaInt = finestGrid(m.BatchBound(), s.NoiseMultiplier)
+	m.Delta, m.SigmaInt = m.finestGrid(m.BatchBound(), s.NoiseMultiplier)
 	m.addSide(s)
 	if err := m.Validate(); err != nil {
 		return Mechanism{}, err
@@ -82,13 +82,13 @@ func (m *Mechanism) addSide(s Spec) {
 func DefaultReserve(steps int) int { return max(3, (steps+199)/200) }
 
 // finestGrid returns the largest Δ, with the least σ ≥ z·Δ, for which
-// batch·Δ + NoiseTail·σ fits a word.
-func finestGrid(batch int64, z float64) (delta, sigma int64) {
-	delta = int64(maxWord/(float64(batch)+float64(NoiseTail*z))) + 1 // the quotient may have been rounded down
+// batch·Δ and NoiseTail standard deviations of all sites' noise fit a word.
+func (m Mechanism) finestGrid(batch int64, z float64) (delta, sigma int64) {
+	delta = int64(maxWord/(float64(batch)+float64(NoiseTail*z*m.excessNoise()))) + 1 // the quotient may have been rounded down
 	for ; delta > 1; delta-- {
-		sigma = ceilProduct(z, delta)
-		if batch*delta+NoiseTail*sigma <= maxWord {
-			return delta, sigma
+		m.SigmaInt = ceilProduct(z, delta)
+		if batch*delta+NoiseTail*m.totalSigma() <= maxWord {
+			return delta, m.SigmaInt
 		}
 	}
 	return 1, ceilProduct(z, 1) // if it does not fit, Validate says so

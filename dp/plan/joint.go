@@ -1,0 +1,77 @@
+package plan
+
+import (
+	"fmt"
+	"math"
+)
+
+const (
+	// MaxSites bounds the sites of a joint run.
+	MaxSites = 64
+	// minShareSigma is the least ShareSigma/√Trusted. From there on, a sum of rounded shares is
+	// post-processing of one Gaussian draw: docs/mechanism.md has the lemma.
+	minShareSigma = 100
+)
+
+// Joint reports that the phase's sums are added up over several sites.
+func (m Mechanism) Joint() bool { return m.Sites > 0 }
+
+// Shared returns m as a phase of so many sites, of which some are trusted to add their share of
+// the noise and keep it secret. The noise multiplier is never smaller than m's, and the grid
+// leaves room for the shares of all.
+func (m Mechanism) Shared(sites, trusted int) (Mechanism, error) {
+	m.Sites, m.Trusted = sites, trusted
+	if err := m.validateSites(); err != nil {
+		return Mechanism{}, fmt.Errorf("mechanism of phase %q: %w", m.Phase, err)
+	}
+	m = m.sizedFor(int(m.Nominal()))
+	return m, m.Validate()
+}
+
+// ShareSigma returns the standard deviation of the noise that one coordinator draws: the least
+// integer s with Trusted·s² ≥ SigmaInt².
+func (m Mechanism) ShareSigma() int64 {
+	if !m.Joint() {
+		return m.SigmaInt
+	}
+	h := int64(m.Trusted)
+	return rootFloor((m.SigmaInt*m.SigmaInt-1)/h) + 1
+}
+
+// Total returns the mechanism whose releases a learner sees: that of one site with everybody's
+// examples and everybody's noise. It promises more privacy than holds, so no ledger may get it.
+func (m Mechanism) Total() Mechanism {
+	m.SigmaInt, m.Sites, m.Trusted = m.totalSigma(), 0, 0
+	return m
+}
+
+func (m Mechanism) totalSigma() int64 {
+	return int64(math.Ceil(float64(m.ShareSigma()) * math.Sqrt(float64(max(1, m.Sites)))))
+}
+
+// excessNoise is totalSigma/SigmaInt without their rounding.
+func (m Mechanism) excessNoise() float64 {
+	return math.Sqrt(float64(max(1, m.Sites)) / float64(max(1, m.Trusted)))
+}
+
+func (m Mechanism) validateSites() error {
+	switch {
+	case m.Sites == 0 && m.Trusted == 0:
+	case m.Sites < 2 || m.Sites > MaxSites:
+		return fmt.Errorf("field Sites is %d, it must be 0 or lie in [2, %d]", m.Sites, MaxSites)
+	case m.Trusted < 1 || m.Trusted > m.Sites:
+		return fmt.Errorf("field Trusted is %d, it must lie in [1, Sites]", m.Trusted)
+	case m.Parallel:
+		return fmt.Errorf("a phase that is composed in parallel belongs to one site")
+	}
+	return nil
+}
+
+// validateShare checks a SigmaInt that is in range.
+func (m Mechanism) validateShare() error {
+	if s := m.ShareSigma(); m.Trusted > 1 && s*s < minShareSigma*minShareSigma*int64(m.Trusted) {
+		return fmt.Errorf("the grid is too coarse: a share of the noise is %d, and that of %d trusted sites must be at least %d·√%[2]d; trust fewer sites, or use a smaller batch",
+			s, m.Trusted, minShareSigma)
+	}
+	return nil
+}
