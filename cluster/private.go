@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/process/clock"
@@ -110,4 +112,16 @@ func (n *node) undestroyed(over []jobs.ID) (notes []string) {
 		notes = append(notes, note)
 	}
 	return notes
+}
+
+// AdoptSecret implements api.SecretKeeper.
+func (n *node) AdoptSecret(ctx context.Context, job jobs.ID, secret [32]byte) error {
+	if err := n.Current(ctx); err != nil {
+		return err
+	}
+	err := n.site.AdoptSecret(ctx, job, secret)
+	if errors.As(err, new(coordinator.Refusal)) {
+		return api.Refused{Err: err}
+	}
+	return err
 }

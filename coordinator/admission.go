@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/dploda/dploda/dp/domain"
@@ -16,7 +17,7 @@ import (
 func (c *Coordinator) identity() ledger.Admit {
 	id := c.opt.Run
 	admit := ledger.Admit{Run: id.ID, Domain: id.Domain, Unit: id.Unit, Spec: id.Spec, Budget: id.Budget,
-		TestMode: c.opt.TestSeed != nil, Phases: id.Phases}
+		TestMode: c.opt.TestSeed != nil, Phases: id.Phases, Roster: id.Roster}
 	if id.Public {
 		admit.Domain = ledger.PublicPrefix + id.ID.String()
 	}
@@ -36,8 +37,8 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	if err := c.standApart(); err != nil {
 		return err
 	}
-	if p.admit.Parallel() {
-		if err := c.site.Need(ParallelPhase); err != nil {
+	for _, what := range needsOf(p.admit) {
+		if err := c.site.Need(what); err != nil {
 			return err
 		}
 	}
@@ -57,7 +58,21 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 			return err
 		}
 	}
+	if err := c.connect(); err != nil {
+		return err
+	}
 	return c.proposeAs("admit", p.admit)
+}
+
+// needsOf is what the first release does not know of a run.
+func needsOf(a ledger.Admit) (needs []string) {
+	if a.Parallel() {
+		needs = append(needs, ParallelPhase)
+	}
+	if a.Joint() {
+		needs = append(needs, JointRun)
+	}
+	return needs
 }
 
 // ParallelPhase is what a ledger holds that has a plan.Mechanism with Parallel; see Site.Need.
@@ -87,11 +102,24 @@ func (c *Coordinator) proposeAs(kind string, e ledger.Entry) error {
 // makeSecrets makes the run's key, durable on a majority of replicas before
 // anything is planned with it.
 func (c *Coordinator) makeSecrets(ctx context.Context) (err error) {
-	if c.ledger.alone() {
-		c.secrets, err = makeKey(c.opt.StateDir, c.run)
+	if !c.ledger.alone() {
+		return c.agreeOnSecrets(ctx)
+	}
+	key, err := c.newKey()
+	if err != nil {
 		return err
 	}
-	return c.agreeOnSecrets(ctx)
+	defer clear(key)
+	c.secrets, err = writeKey(c.opt.StateDir, c.run, key)
+	return err
+}
+
+func (c *Coordinator) newKey() ([]byte, error) {
+	if c.opt.Joint == nil {
+		return randomKey()
+	}
+	key, err := c.opt.Joint.Secret()
+	return key[:], err
 }
 
 func (c *Coordinator) agreeOnSecrets(ctx context.Context) error {
@@ -99,7 +127,7 @@ func (c *Coordinator) agreeOnSecrets(ctx context.Context) error {
 		if r, _ := c.ledger.fsm.run(c.run); r.Open != nil {
 			return nil, fmt.Errorf("a step of run %s is planned, and the secret that its sample comes from is forgotten: close the run with 'dploda ledger close %[1]s' and start a new one", c.run)
 		}
-		return randomKey()
+		return c.newKey()
 	})
 	if err != nil {
 		return err
@@ -135,7 +163,7 @@ func (c *Coordinator) rejoin(ctx context.Context, r ledger.RunView) error {
 		return fmt.Errorf("run %s was begun in test mode, and would go on with real noise: give the --test-seed that it was begun with, or start a new run", c.run)
 	case !then.TestMode && now.TestMode:
 		return fmt.Errorf("run %s was begun with real noise, and would go on with noise that anybody can predict: leave --test-seed away, also of each coordinator", c.run)
-	case then.Domain != now.Domain || then.Unit != now.Unit || then.Spec != now.Spec || then.Budget != now.Budget || !slices.Equal(then.Phases, now.Phases):
+	case then.Domain != now.Domain || then.Unit != now.Unit || then.Spec != now.Spec || then.Budget != now.Budget || !slices.Equal(then.Phases, now.Phases) || !reflect.DeepEqual(then.Roster, now.Roster):
 		return fmt.Errorf("run %s was admitted with another configuration; continue it with the one it was begun with, or start a new run", c.run)
 	case r.Closed:
 		return fmt.Errorf("run %s was closed by 'dploda ledger close'; start a new run", c.run)

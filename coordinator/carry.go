@@ -349,9 +349,14 @@ func (mig *migration) copyFile(from, to string) error {
 func (mig *migration) found(id raft.ServerID) error {
 	partial := filepath.Join(mig.to, partialFolder)
 	entries := slices.Clone(mig.events)
-	if slices.ContainsFunc(mig.view.Runs, func(r ledger.RunView) bool { return r.Admit.Parallel() }) {
+	var needs []string
+	for _, r := range mig.view.Runs {
+		needs = append(needs, needsOf(r.Admit)...)
+	}
+	slices.Sort(needs)
+	for _, what := range slices.Compact(needs) {
 		// An earlier release that joined would skip the run, and forget what it spent.
-		need, err := jobs.Encode(jobs.Need{What: ParallelPhase, Version: mig.cluster.Port.RaftLayer().Self().Version})
+		need, err := jobs.Encode(jobs.Need{What: what, Version: mig.cluster.Port.RaftLayer().Self().Version})
 		if err != nil {
 			return err
 		}

@@ -22,6 +22,7 @@ type Coordinator struct {
 	site    *Site
 	ledger  *raftLedger            // the site's
 	secrets *secrets               // nil once the run is complete, and until this replica leads
+	sites   Sites                  // likewise, and in a run of one site
 	workers map[string]core.Joined // as they said last
 	starts  uint64                 // phases begun by this process; part of generation numbers
 
@@ -124,6 +125,15 @@ func (c *Coordinator) checkFiles() error {
 		}
 		files, err := openPhaseFiles(c.site.replicas, c.run, m.Phase)
 		if err != nil {
+			return err
+		}
+		if err := files.checkSums(known, c.opt.StateDir); err != nil {
+			return err
+		}
+		if !m.Joint() {
+			continue
+		}
+		if files, err = openShares(c.site.replicas, c.run, m.Phase); err != nil {
 			return err
 		}
 		if err := files.checkSums(known, c.opt.StateDir); err != nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/noise"
 )
 
 // phaseFiles are one phase's checkpoints and noised sums, here and on the other
@@ -88,14 +87,14 @@ func (f *phaseFiles) reserveSum(dim int) error {
 	return f.sums.Reserve(4*dim + otherSections)
 }
 
-// putSum makes a noised sum durable on a majority of replicas, which come to the
-// same state as this one.
-func (f *phaseFiles) putSum(ctx context.Context, term uint64, from origin, n noise.NoisedSum, to func() []byte) (ledger.Hash, error) {
-	planID, charge := n.PlanID(), n.ChargeID()
-	ids := []checkpoint.Section{{Name: planSection, Data: planID[:]}, {Name: chargeSection, Data: charge[:]}}
-	return f.publishSum(ctx, term, charge, append(ids, stepSum{from, n.Values()}.sections(noisedSection)...), to)
+// sumSections are the file of a charged Plan's noised sum.
+func sumSections(open ledger.OpenPlan, noised []int32) []checkpoint.Section {
+	ids := []checkpoint.Section{{Name: planSection, Data: open.ID[:]}, {Name: chargeSection, Data: open.Charge[:]}}
+	return append(ids, stepSum{origin{open.Plan.Step, open.Plan.State}, noised}.sections(noisedSection)...)
 }
 
+// publishSum makes a noised sum durable on a majority of replicas, which come to the
+// same state as this one.
 func (f *phaseFiles) publishSum(ctx context.Context, term uint64, charge ledger.ChargeID, sections []checkpoint.Section, to func() []byte) (ledger.Hash, error) {
 	ref, err := f.replicas.Publish(ctx, term, f.sumsPath, charge.String(), sections, to)
 	return ref.Hash, err

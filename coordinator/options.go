@@ -33,6 +33,7 @@ type RunIdentity struct {
 	Spec      ledger.Hash
 	Budget    ledger.Budget // Unlimited in test mode
 	Phases    []plan.Mechanism
+	Roster    *ledger.Roster // of a run with joint phases
 	// Declared is the nominal number of all units, where the phases take a share of them.
 	Declared int64
 	// Tags returns the tags of the run's images under a key, in ascending order.
@@ -73,6 +74,8 @@ type Options struct {
 	// Retake, if set, makes durable that a Plan which names another arithmetic is computed on
 	// this one. It is called before that, and may be again; ctx ends with the leader's term.
 	Retake func(ctx context.Context, arithmetic string) error
+	// Joint is set for a run with a Roster.
+	Joint *Joint
 	// TestSeed makes secret, nonces and noise predictable, for public data only.
 	TestSeed *uint64
 
@@ -118,6 +121,8 @@ func (o *Options) defaults() error {
 		return errors.New("the coordinator needs a state directory (--state)")
 	case o.Run.Tags == nil:
 		return errors.New("the coordinator must be able to ask for the tags of the run's images")
+	case (o.Joint == nil) != (o.Run.Roster == nil):
+		return errors.New("the coordinator needs a way to other sites if and only if its run has some")
 	case o.Arithmetic == "":
 		return errors.New("the coordinator must be told on which arithmetic the run computes")
 	}

@@ -21,6 +21,7 @@ type privatePhase struct {
 	mechanism plan.Mechanism
 	index     int // among the run's phases
 	examples  int
+	shares    *phaseFiles // nil unless the phase is joint
 
 	initial []byte          // of the learner
 	known   bool            // state and applied say what the learner holds
@@ -36,6 +37,8 @@ type privatePhase struct {
 	receipt    ledger.ChargeReceipt
 	source     *noise.Source // of the open Plan
 	drawing    sync.WaitGroup
+	masked     ledger.ChargeID // of the last share that was made in this term
+	stop       context.Context // ends a wait for other sites
 }
 
 func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress)) (*privatePhase, error) {
@@ -50,6 +53,11 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 	s := &privatePhase{c: c, mechanism: p.Mechanism, index: index, examples: p.Examples}
 	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: p.Mechanism.Phase, Dim: p.Mechanism.Dim, Log: c.log, Workers: c.workers, Arrow: c.arrow}, c.site, files, p.Learner)
 	s.observe = observe
+	if p.Mechanism.Joint() {
+		if s.shares, err = openShares(c.site.replicas, c.run, p.Mechanism.Phase); err != nil {
+			return nil, err
+		}
+	}
 	s.initial, err = p.Learner.MarshalState()
 	return s, err
 }
@@ -114,17 +122,28 @@ func (s *privatePhase) takeOver(ctx context.Context) error {
 		return err
 	}
 	s.Core = core.New(cfg, s.mark)
-	return nil
+	if s.shares == nil {
+		return nil
+	}
+	s.stop = ctx
+	ended, err := s.meet()
+	if ended {
+		s.Core.Step(core.Ended{}) // which does nothing until it has the ledger's view
+	}
+	return err
 }
 
 func (s *privatePhase) stepDown() {
 	s.files.sums.Release()
+	if s.shares != nil {
+		s.shares.sums.Release()
+	}
 	s.DropSum()
 	if s.source != nil {
 		s.source.Wipe()
 	}
 	s.drawing.Wait()
-	s.source, s.receipt = nil, ledger.ChargeReceipt{}
+	s.source, s.receipt, s.masked = nil, ledger.ChargeReceipt{}, ledger.ChargeID{}
 }
 
 // HoldSum binds a sum to the Plan that it was computed for, not to the one that may be open now.

@@ -5,27 +5,34 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/sampler"
+	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/worker/fleet"
 )
 
 func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 	switch e := effect.(type) {
-	case core.ProposePlan, core.ProposeCommit:
+	case core.ProposePlan, core.ProposeSend, core.ProposeCommit:
 		return s.propose(e)
 	case core.ProposeCharge:
 		// A noised sum that finds no room on the disk would waste the charge.
-		if err := s.files.reserveSum(s.Dim); err != nil {
+		if err := s.reserve(); err != nil {
 			return nil, err
 		}
 		return s.propose(e)
 	case core.ProposeComplete:
 		if err := s.announceShort(); err != nil {
 			return nil, err
+		}
+		if s.shares != nil {
+			if err := s.part(); err != nil {
+				return nil, err
+			}
 		}
 		return s.propose(e)
 	case core.Resync:
@@ -41,10 +48,20 @@ func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {
 		return s.addNoise(e)
 	case core.FindNoised:
 		return s.findNoised(e)
+	case core.Exchange:
+		return s.exchange(e)
 	case core.Checkpoint:
 		return s.checkpoint(e)
 	}
 	return nil, fmt.Errorf("a private phase has no %T", effect)
+}
+
+// reserve makes room for what a charge pays for. A total can be fetched again, and a share cannot.
+func (s *privatePhase) reserve() error {
+	if s.shares != nil {
+		return s.shares.reserveSum(s.Dim + sites.MACWords)
+	}
+	return s.files.reserveSum(s.Dim)
 }
 
 // ShortPhase is what a ledger holds in which a phase ran out of charges without a restore; see
@@ -106,6 +123,10 @@ func (s *privatePhase) entry(effect core.Effect) (kind string, build func(prev l
 		return "charge", func(prev ledger.Hash) ledger.Entry {
 			return ledger.Charge{Run: run, Prev: prev, Plan: e.Plan, Charge: id}
 		}
+	case core.ProposeSend:
+		return "send", func(prev ledger.Hash) ledger.Entry {
+			return ledger.Send{Run: run, Prev: prev, Plan: e.Plan, Charge: e.Charge, Blob: e.Blob}
+		}
 	case core.ProposeCommit:
 		return "commit", func(prev ledger.Hash) ledger.Entry {
 			return ledger.Commit{Run: run, Prev: prev, Plan: e.Plan, Charge: e.Charge, Blob: e.Blob, PrevState: e.PrevState, NewState: e.NewState}
@@ -164,26 +185,39 @@ func (s *privatePhase) addNoise(e core.AddNoise) ([]core.Event, error) {
 	if s.sum == nil || s.source == nil {
 		return nil, errors.New("there is no sum to add noise to")
 	}
+	if s.shares != nil {
+		return s.addShare(e.Plan)
+	}
 	noised, err := noise.AddNoise(*s.sum, s.receipt, s.source)
+	if err := s.noiseUsed(err); err != nil {
+		return nil, err
+	}
+	return s.publish(e.Plan, noised.Values())
+}
+
+// noiseUsed forgets what adding noise has used up, whether that failed or not.
+func (s *privatePhase) noiseUsed(failure error) error {
 	s.DropSum()
 	s.receipt, s.source = ledger.ChargeReceipt{}, nil
-	if err != nil {
-		return nil, err
+	if failure != nil {
+		return failure
 	}
-	if err := s.Arrow("noise added"); err != nil {
-		return nil, err
-	}
-	durable, err := s.settle(e.Plan, noised.Values(), func(to func() []byte) (ledger.Hash, error) {
-		return s.files.putSum(s.Tenure, s.term, origin{e.Plan.Plan.Step, e.Plan.Plan.State}, noised, to)
-	})
+	return s.Arrow("noise added")
+}
+
+// publish learns from a new noised sum while that becomes durable.
+func (s *privatePhase) publish(open ledger.OpenPlan, noised []int32) ([]core.Event, error) {
+	durable, err := s.settle(open, noised, sumSections(open, noised))
 	if err != nil {
 		return nil, err
 	}
 	return durable, s.Arrow("noised sum durable")
 }
 
-func (s *privatePhase) settle(open ledger.OpenPlan, noised []int32, publish publisher) ([]core.Event, error) {
-	return s.replicate(open.Charge, func() error { return s.takeIn(open, noised) }, publish)
+func (s *privatePhase) settle(open ledger.OpenPlan, noised []int32, file []checkpoint.Section) ([]core.Event, error) {
+	return s.replicate(open.Charge, func() error { return s.takeIn(open, noised) }, func(to func() []byte) (ledger.Hash, error) {
+		return s.files.publishSum(s.Tenure, s.term, open.Charge, file, to)
+	})
 }
 
 // takeIn learns from the noised sum of a charge, unless this replica did so while
@@ -203,27 +237,32 @@ func (s *privatePhase) takeIn(open ledger.OpenPlan, noised []int32) error {
 }
 
 func (s *privatePhase) findNoised(e core.FindNoised) ([]core.Event, error) {
-	ctx := s.Tenure
-	charge := e.Plan.Charge
-	sections, noised, err := s.files.findSum(ctx, s.term, e.Plan.ID, charge)
+	find := s.recoverSum
+	if s.shares != nil {
+		find = s.recoverShare
+	}
+	if found, err := find(e.Plan); found != nil || err != nil {
+		return found, err
+	}
+	s.Log.Warn("a charge has no noised sum; its step is computed again with a new sample, at the cost of one more charge", "step", e.Plan.Plan.Step)
+	return []core.Event{core.Missing{Charge: e.Plan.Charge}}, nil
+}
+
+// recoverSum returns no event if the noised sum of a charge is nowhere.
+func (s *privatePhase) recoverSum(open ledger.OpenPlan) ([]core.Event, error) {
+	sections, noised, err := s.files.findSum(s.Tenure, s.term, open.ID, open.Charge)
 	switch {
 	case err != nil:
 		return nil, err
-	case sections == nil:
-		s.Log.Warn("a charge has no noised sum; its step is computed again with a new sample, at the cost of one more charge", "step", e.Plan.Plan.Step)
-		if s.Applied != s.phaseView().Commits {
-			// This replica added that noise, was deposed before the sum was on any disk,
-			// and leads again: its learner is ahead by what nobody has.
-			s.known = false
-			if err := s.catchUp(ctx, true); err != nil {
-				return nil, err
-			}
-		}
-		return []core.Event{core.Missing{Charge: charge}}, nil
+	case sections != nil:
+		return s.settle(open, noised, sections) // it may be on too few replicas
+	case s.Applied != s.phaseView().Commits:
+		// This replica added that noise, was deposed before the sum was on any disk,
+		// and leads again: its learner is ahead by what nobody has.
+		s.known = false
+		return nil, s.catchUp(s.Tenure, true)
 	}
-	return s.settle(e.Plan, noised, func(to func() []byte) (ledger.Hash, error) {
-		return s.files.publishSum(ctx, s.term, charge, sections, to) // it may be on too few replicas
-	})
+	return nil, nil
 }
 
 // checkpoint makes the learner's state durable on a majority of replicas.
@@ -262,5 +301,11 @@ func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 }
 
 func (s *privatePhase) retain() error {
-	return s.files.retain(s.commits(), s.view().Open)
+	commits := s.commits()
+	if s.shares != nil {
+		if err := s.retainShares(commits); err != nil {
+			return err
+		}
+	}
+	return s.files.retain(commits, s.view().Open)
 }

@@ -136,6 +136,11 @@ func (s *Site) dropRun(r ledger.RunView) error {
 		if err == nil {
 			err = files.drop()
 		}
+		if err == nil && p.Mechanism.Joint() {
+			if files, err = openShares(s.replicas, r.Admit.Run, p.Mechanism.Phase); err == nil {
+				err = files.drop()
+			}
+		}
 		if err != nil {
 			return err
 		}

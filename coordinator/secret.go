@@ -1,8 +1,10 @@
 package coordinator
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"crypto/subtle"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -84,8 +86,13 @@ func randomKey() ([]byte, error) {
 
 // makeKey writes a fresh run secret, durable before anything is planned with it.
 func makeKey(stateDir string, run ledger.RunID) (*secrets, error) {
-	s := &secrets{run: run}
-	rand.Read(s.key[:])
+	key, _ := randomKey()
+	defer clear(key)
+	return writeKey(stateDir, run, key)
+}
+
+func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
+	s := &secrets{run: run, key: [32]byte(key)}
 	path := keyPath(stateDir, run)
 	if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err // what lies there was never planned with
@@ -94,6 +101,17 @@ func makeKey(stateDir string, run ledger.RunID) (*secrets, error) {
 		return nil, fmt.Errorf("the run's key %s cannot be written: %w", path, err)
 	}
 	return s, nil
+}
+
+// AdoptSecret makes the secret of a joint run durable on a majority of a cluster's replicas,
+// before its job is submitted. Asking again with the same one is no error.
+func (s *Site) AdoptSecret(ctx context.Context, run jobs.ID, secret [32]byte) error {
+	agreed, err := s.Agree(ctx, jobs.SecretPath(run), func() ([]byte, error) { return secret[:], nil })
+	defer clear(agreed)
+	if err == nil && subtle.ConstantTimeCompare(agreed, secret[:]) != 1 {
+		err = Refusal{fmt.Errorf("run %s has another secret in this cluster, which can be only one site of it", run)}
+	}
+	return err
 }
 
 func readKey(stateDir string, run ledger.RunID) (*secrets, error) {

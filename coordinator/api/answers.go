@@ -33,6 +33,9 @@ func (h *handler) submit(r *http.Request, who certs.Peer, q SubmitRequest) (any,
 	if j, found, err := h.reusable(r.Context(), q); found || err != nil {
 		return j, err
 	}
+	if err := h.adoptSecret(r.Context(), q); err != nil {
+		return nil, err
+	}
 	if err := h.propose(r, e); err != nil {
 		return nil, err
 	}

@@ -53,7 +53,9 @@ type Core struct {
 	sumOf      *ledger.PlanID      // the Plan whose checked sum the caller holds
 	receipt    ledger.ChargeID
 	searched   ledger.ChargeID // its noised sum was looked for and is missing
+	masked     *Masked
 	durable    *Durable
+	ended      bool // by another site
 
 	released   int // Commits of the last Release, -1 before
 	checkpoint Mark
@@ -123,6 +125,12 @@ func (c *Core) take(e Event) []Effect {
 	case Durable:
 		c.busy = false
 		c.durable = &e
+	case Masked:
+		c.busy = false
+		c.masked = &e
+	case Ended:
+		c.busy = false
+		c.ended = true
 	case Missing:
 		c.busy = false
 		c.searched = e.Charge
@@ -244,6 +252,8 @@ func (c *Core) propose(e Effect) []Effect {
 // decide is the step protocol: what the ledger says decides what comes next.
 func (c *Core) decide() []Effect {
 	switch open := c.view.Open; {
+	case c.ended && !c.phase().Complete:
+		return c.endShort()
 	case open == nil:
 		return c.between()
 	case !open.Charged:
@@ -280,10 +290,7 @@ func (c *Core) between() []Effect {
 func (c *Core) plan() []Effect {
 	p := c.phase()
 	if p.Short() {
-		if c.checkpoint != c.here() {
-			return c.save()
-		}
-		return c.propose(ProposeComplete{p.Mechanism.Phase})
+		return c.endShort()
 	}
 	if c.checkpoint.Commits < 0 || p.Charges-c.checkpoint.Charges >= c.cfg.CheckpointEvery {
 		return c.save()
@@ -296,6 +303,13 @@ func (c *Core) plan() []Effect {
 		e.Arithmetic = c.arithmetic(c.newLimits(c.kindsOf(c.active())))
 	}
 	return c.propose(e)
+}
+
+func (c *Core) endShort() []Effect {
+	if c.checkpoint != c.here() {
+		return c.save()
+	}
+	return c.propose(ProposeComplete{c.phase().Mechanism.Phase})
 }
 
 func (c *Core) here() Mark { return Mark{Commits: c.phase().Commits, Charges: c.phase().Charges} }
@@ -357,12 +371,19 @@ func (c *Core) abandon() []Effect {
 }
 
 // charged: the noise is paid for. It is added once, by the holder of the
-// receipt; whoever has neither receipt nor noised sum begins a new Plan.
+// receipt; whoever has neither receipt nor noised sum begins a new Plan. A share
+// that may have been sent is exchanged until there is a total.
 func (c *Core) charged(open *ledger.OpenPlan) []Effect {
 	switch {
 	case c.durable != nil && c.durable.Charge == open.Charge:
 		d := c.durable
 		return c.propose(ProposeCommit{Plan: open.ID, Charge: open.Charge, Blob: d.Blob, PrevState: open.Plan.State, NewState: d.NewState})
+	case open.Sent && c.stopping:
+		return c.abandon()
+	case open.Sent:
+		return c.await(Exchange{*open})
+	case c.masked != nil && c.masked.Charge == open.Charge:
+		return c.propose(ProposeSend{Plan: open.ID, Charge: open.Charge, Blob: c.masked.Blob})
 	case c.receipt == open.Charge && c.sumOf != nil:
 		c.sumOf = nil
 		return c.await(AddNoise{Plan: *open, Generation: c.generation})

@@ -73,8 +73,18 @@ type Durable struct {
 	Blob, NewState ledger.Hash
 }
 
-// Missing answers FindNoised: no whole noised sum of this charge exists.
+// Masked answers both in a joint phase, in the place of Durable: the masked share of a charge is
+// durable under Blob.
+type Masked struct {
+	Charge ledger.ChargeID
+	Blob   ledger.Hash
+}
+
+// Missing answers FindNoised: no whole noised sum, or masked share, of this charge exists.
 type Missing struct{ Charge ledger.ChargeID }
+
+// Ended says that a joint phase has no further total, because another site sends no more shares.
+type Ended struct{}
 
 // Benchmarked answers Benchmark.
 type Benchmarked struct {
@@ -100,7 +110,9 @@ func (Failed) event()      {}
 func (Sampled) event()     {}
 func (SumArrived) event()  {}
 func (Durable) event()     {}
+func (Masked) event()      {}
 func (Missing) event()     {}
+func (Ended) event()       {}
 func (Benchmarked) event() {}
 func (Done) event()        {}
 func (Broken) event()      {}
@@ -120,6 +132,13 @@ type ProposePlan struct {
 
 // ProposeCharge asks for the Charge of an open Plan, with a fresh id.
 type ProposeCharge struct{ Plan ledger.PlanID }
+
+// ProposeSend asks for the Send of a charged Plan. Its masked share is durable.
+type ProposeSend struct {
+	Plan   ledger.PlanID
+	Charge ledger.ChargeID
+	Blob   ledger.Hash
+}
 
 // ProposeCommit asks for the Commit of a charged Plan. Its noised sum is
 // durable.
@@ -165,6 +184,10 @@ type AddNoise struct {
 // whole computes the new state. Answer: Durable or Missing.
 type FindNoised struct{ Plan ledger.OpenPlan }
 
+// Exchange sends the masked share of a Plan that has its Send, waits for the total of all sites,
+// computes the new state and makes the total durable. Answer: Durable, Ended, or Done after Stop.
+type Exchange struct{ Plan ledger.OpenPlan }
+
 // Release broadcasts the state after so many Commits. Its Commit is accepted.
 // Answer: Done.
 type Release struct {
@@ -186,6 +209,7 @@ type Finish struct{ Err error }
 
 func (ProposePlan) effect()     {}
 func (ProposeCharge) effect()   {}
+func (ProposeSend) effect()     {}
 func (ProposeCommit) effect()   {}
 func (ProposeComplete) effect() {}
 func (Resync) effect()          {}
@@ -194,6 +218,7 @@ func (StartGeneration) effect() {}
 func (AbortGeneration) effect() {}
 func (AddNoise) effect()        {}
 func (FindNoised) effect()      {}
+func (Exchange) effect()        {}
 func (Release) effect()         {}
 func (Checkpoint) effect()      {}
 func (Benchmark) effect()       {}
