@@ -25,8 +25,13 @@ type (
 // AnnotationsOf returns the function that gives each image's masks or boxes, at the images' size; nil if there are none.
 // Goroutines may call it at once, and must not change what it returns.
 func AnnotationsOf(d Dataset) func(image int) regions.Annotation {
-	if o, ok := d.(*Opened); ok {
-		return o.Annotation
+	switch d := d.(type) {
+	case *Opened:
+		return d.Annotation
+	case interface {
+		Annotations() func(int) regions.Annotation
+	}: // a view of one
+		return d.Annotations()
 	}
 	return nil
 }

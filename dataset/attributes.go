@@ -25,6 +25,11 @@ type Labels struct {
 
 // AttributesOf returns the function that gives each image's labels beside its class; nil if there are none.
 func AttributesOf(d Dataset) func(image int) attributes.Row {
+	if view, ok := d.(interface {
+		AttributeRows() func(int) attributes.Row
+	}); ok {
+		return view.AttributeRows()
+	}
 	o, ok := d.(*Opened)
 	if !ok || o.Attributes == nil {
 		return nil

@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/encoder"
+	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/evaluate"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
@@ -150,7 +151,7 @@ func (r *run) imagesToTest() (_ evaluate.Subset, description string, _ error) {
 func (r *run) testImages() (none evaluate.Subset, _ error) {
 	test, err := r.reader().Test(r.Spec.Data, r.opts.Data)
 	if err == nil {
-		return evaluate.Subset{Dataset: test, IDs: encoder.All(test)}, r.checkShape("test images", test)
+		return evaluate.Subset{Dataset: inputs.AsJoint(r.Spec, test), IDs: encoder.All(test)}, r.checkShape("test images", test)
 	}
 	if r.Spec.Data.Split.HasTest() {
 		return none, err
@@ -164,7 +165,8 @@ func (r *run) splitImages() (training, heldOut evaluate.Subset, err error) {
 		return training, heldOut, err
 	}
 	trained, held := r.Split(r.train, r.units)
-	return imagesOf(r.train, trained), imagesOf(r.train, held), r.checkShape("images", r.train)
+	all := inputs.AsJoint(r.Spec, r.train)
+	return imagesOf(all, trained), imagesOf(all, held), r.checkShape("images", r.train)
 }
 
 // imagesOf are the images of some units; nil stands for none.

@@ -24,6 +24,7 @@ type Draft struct {
 
 	image          [3]int
 	baseName, hint string
+	made           *draft.Draft
 }
 
 // inner is made of the fields, which callers may have set or changed.
@@ -38,7 +39,15 @@ func NewDraft(ctx context.Context, dir string, o DraftOptions) (*Draft, error) {
 		return nil, err
 	}
 	f, err := PlanAhead(ctx, d.Spec, ForecastOptions{Epsilons: []float64{o.Epsilon}})
-	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image, baseName: d.BaseName, hint: d.Hint}, err
+	return &Draft{Content: d.Content, Spec: d.Spec, Found: d.Found, Problems: d.Problems, Forecast: f, image: d.Image, baseName: d.BaseName, hint: d.Hint, made: d}, err
+}
+
+// Shape is the channels, height and width of the synthetic images, and the box within that real ones fill.
+func (d *Draft) Shape() (image [3]int, box [2]int) { return d.image, d.made.Box }
+
+// Settle returns the settings of a joint run, and notes on them, for a draft that was made as a proposal.
+func (d *Draft) Settle(ctx context.Context, s *config.Sites) (*config.RunSpec, []string, error) {
+	return d.made.Settle(ctx, s)
 }
 
 // Owner is what only the owner of private images may read: it goes to the terminal.

@@ -60,6 +60,7 @@ type Forecast struct {
 	Cluster          string              `json:"cluster,omitempty"`
 	HeldSigma        float64             `json:"held_sigma,omitempty"` // of the config's own ε; rows say how many steps it allows
 	Division         []ForecastShare     `json:"division,omitempty"`   // of μ², at the config's own ε
+	Sites            *Agreement          `json:"sites,omitempty"`      // of a joint run, at the config's own ε
 	Rows             []ForecastRow       `json:"rows"`
 	Notes            []string            `json:"notes"`
 	// Alone is the time on this machine without other programs, by processor time;
@@ -137,6 +138,12 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 			f.Division = append(f.Division, ForecastShare(s))
 		}
 		f.summaries += fmt.Sprintf("the budget at ε %g, as μ²: %s\n", spec.Privacy.Epsilon, forecast.DivisionText(shares))
+		if spec.Sites != nil {
+			if f.Sites, err = agreementOf(held); err != nil {
+				return nil, err
+			}
+			f.summaries += "\n" + f.Sites.Text()
+		}
 	}
 	var some *runplan.Plan // of any ε that can be had
 	for _, e := range o.Epsilons {

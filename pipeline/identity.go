@@ -160,6 +160,12 @@ func (r *run) makeIdentity() ([]byte, error) {
 	if r.opts.Replica != nil {
 		id.RunID = r.opts.Replica.RunID()
 	}
+	if r.Spec.Sites != nil {
+		id.Headroom = true // which the agreement has
+		if id.RunID, err = r.jointID(); err != nil {
+			return nil, err
+		}
+	}
 	print := dataset.Fingerprint(id.DataKey, r.train, r.units)
 	id.Fingerprint, id.TestFingerprint = print[:], r.scored.digest(dataset.Fingerprint, id.DataKey)
 	return json.Marshal(id)

@@ -64,7 +64,7 @@ func (r *run) drawnOn() string {
 	if r.opts.Replica != nil {
 		kinds = r.opts.Replica.Site().ComputedOn(r.identity.RunID)
 	}
-	if len(kinds) != 1 {
+	if len(kinds) != 1 || r.Spec.Sites != nil { // all sites have the same file
 		return ""
 	}
 	return choice.Named(kinds[0])

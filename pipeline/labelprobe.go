@@ -62,5 +62,5 @@ func (r *run) withClassRow(rows results.Labels, exact *results.Scores, noisy *re
 	if len(rows) == 0 || r.classless() {
 		return rows
 	}
-	return append(results.Labels{labelprobe.ClassRow(r.Spec.Data.Table.Label, exact, noisy)}, rows...)
+	return append(results.Labels{labelprobe.ClassRow(r.Spec.JointData().Table.Label, exact, noisy)}, rows...)
 }

@@ -23,7 +23,7 @@ type model struct {
 
 // generator samples from the base with an adapter alone.
 func (r *run) generator(a *adapter.Adapter) *sampler.Generator {
-	g := r.BaseGenerator(r.dev, r.train.Classes(), sampler.Key(r.drawID(), nil), runtime.NumCPU())
+	g := r.BaseGenerator(r.dev, r.Classes, sampler.Key(r.drawID(), nil), runtime.NumCPU())
 	g.Adapter = a
 	return g
 }
@@ -78,7 +78,7 @@ func (r *run) recipe() *results.Recipe {
 	}
 	times := r.Generative.Times()
 	return &results.Recipe{
-		Format: results.RecipeFormat, Name: r.Spec.Name, RunID: ledger.RunID(r.drawID()).String(), Public: r.Spec.Data.Public, Classes: r.train.Classes(),
+		Format: results.RecipeFormat, Name: r.Spec.Name, RunID: ledger.RunID(r.drawID()).String(), Public: r.Spec.Data.Public, Classes: r.Classes,
 		TimeRange: [2]int{times.From, times.To}, Sample: r.Spec.Sample, Autoencoder: r.Base.Traits.Autoencoder, Image: r.Spec.Image, Thumbnail: r.Spec.Thumbnail,
 		Encoder: r.EncoderHash(), EncoderSettings: r.identity.EncoderSettings,
 	}

@@ -87,7 +87,7 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err er
 	if len(from.Key) != len(draws.Key{}) || f.Generative == nil {
 		return nil, errors.New("the sampling's parameters are not this run's")
 	}
-	g = f.BaseGenerator(f.dev, f.data.Classes(), draws.Key(from.Key), f.threads)
+	g = f.BaseGenerator(f.dev, f.Classes, draws.Key(from.Key), f.threads)
 	if from.Public {
 		return f.WithPublicClasses(g), nil
 	}

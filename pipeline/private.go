@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/sites/keystore"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/labelprobe"
@@ -102,6 +103,9 @@ func (r *run) closeCoordinator() {
 		r.leading.Close()
 		r.leading = nil
 	}
+	if r.relay != nil {
+		r.relay.Close()
+	}
 }
 
 // takePhases takes private phases to their end, each with its learner.
@@ -191,8 +195,9 @@ func (r *run) openCoordinator(ctx context.Context, f func(term uint64) (fleet.Fl
 		Run: coordinator.RunIdentity{
 			ID: ledger.RunID(r.identity.RunID), Domain: r.Spec.Privacy.Domain, Public: r.Spec.Data.Public, Unit: r.LedgerUnit(), Adjacency: r.LedgerAdjacency(),
 			Spec: ledger.Hash(hash), Budget: b, Phases: r.Mechanisms, Declared: int64(r.Spec.Data.NominalSize),
-			Tags: r.tags, Likenesses: r.likenesses,
+			Tags: r.tags, Likenesses: r.likenesses, Roster: r.roster,
 		},
+		Joint:  r.joint(state),
 		Logger: r.log, MinWorkers: r.Spec.Workers.Min, CheckpointEvery: r.Spec.CheckpointEvery,
 	})
 	if err != nil {
@@ -201,6 +206,9 @@ func (r *run) openCoordinator(ctx context.Context, f func(term uint64) (fleet.Fl
 	err = r.checkLedger(c.Ledger(), state)
 	if err == nil && site == nil {
 		err = statedir.KeepPlace(state)
+	}
+	if err == nil && r.Spec.Sites != nil {
+		err = keystore.Store{State: state, Sites: r.Spec.Sites}.Destroy() // the ledger has the secret now
 	}
 	if err != nil {
 		c.Close()

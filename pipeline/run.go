@@ -23,6 +23,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/process/buildinfo"
 	"github.com/dploda/dploda/internal/process/logs"
+	"github.com/dploda/dploda/internal/sites/transport"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/autoencoder"
@@ -92,6 +93,8 @@ type run struct {
 	timings  *rundir.Timings
 	workers  *crew.Crew               // nil until a stage needs them; they serve all stages
 	leading  *coordinator.Coordinator // nil unless private phases are under way, or still to come
+	roster   *ledger.Roster           // nil in a run of one site
+	relay    *transport.Conn          // nil until a joint run's ledger is opened
 	replaced bool                     // others took over pieces of a stage's work
 	broken   context.CancelCauseFunc
 	partial  *parts.Store // of the stage under way: see once
@@ -230,7 +233,7 @@ func (r *run) stages(ctx context.Context) (*results.Report, error) {
 // prepare opens the data, holds them against the base and against what the run
 // began with, and fixes the run's identity.
 func (r *run) prepare(ctx context.Context) error {
-	if err := r.checkFinish(); err != nil {
+	if err := cmp.Or(r.checkFinish(), r.checkApproval()); err != nil {
 		return err
 	}
 	if r.Generative != nil && !r.folder.Done(rundir.MarkAdmitted) {

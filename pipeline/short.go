@@ -25,8 +25,12 @@ func (r *run) finishShort(view ledger.RunView, name string, l phase.Learner) err
 	if later := view.Phases[i+1:]; usable || !slices.ContainsFunc(later, maySpend) || slices.ContainsFunc(later, released) {
 		return nil
 	}
-	return fmt.Errorf("phase %s ended short, after %d of %d steps, because crashes or a restore used up its charges. That is too little for a useful result, so the run stops before it spends more: "+
-		"return the rest of its budget with 'dploda ledger close %s', and begin a new run", name, own.Commits, own.Mechanism.Steps, view.Admit.Run)
+	cause := "crashes or a restore used up its charges"
+	if own.Mechanism.Joint() {
+		cause = "a site withdrew or used up its charges"
+	}
+	return fmt.Errorf("phase %s ended short, after %d of %d steps, because %s. That is too little for a useful result, so the run stops before it spends more: "+
+		"return the rest of its budget with 'dploda ledger close %s', and begin a new run", name, own.Commits, own.Mechanism.Steps, cause, view.Admit.Run)
 }
 
 func released(p ledger.PhaseView) bool { return p.Commits > 0 }

@@ -55,8 +55,9 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 		} else if f.Base.Autoencoder != nil && f.latents == nil {
 			continue // the run is trained
 		}
+		w.Data = inputs.AsJoint(f.Spec, w.Data)
 		w.Attributes, w.Annotation = dataset.AttributesOf(w.Data), dataset.AnnotationsOf(w.Data)
-		t, err := p.Task(m, w)
+		t, err := p.Task(m.Total(), w)
 		if gradient, ok := t.(*dpsgd.Task); ok && err == nil {
 			err = gradient.Measure()
 			benchmark.measured[m.Phase] = gradient.Speed()

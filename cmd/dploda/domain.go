@@ -9,6 +9,7 @@ import (
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/statedir"
 )
 
@@ -116,29 +117,15 @@ func newDomainRegister() *cobra.Command {
 		Args:  oneArg("the name of the data domain"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec.Name = args[0]
-			if there, err := f.onCluster(cmd, func(c *api.Client) error {
-				others, err := localLedgers(cmd.Context(), c)
-				if err != nil {
-					return err
-				}
-				if err := others.RefuseDomain(spec.Name); err != nil {
-					return err
-				}
-				if err := c.Register(cmd.Context(), api.NewDomain(spec)); err != nil {
-					return err
-				}
-				return f.showClusterDomains(cmd, c, spec.Name)
-			}); there {
-				return err
-			}
-			if err := refuseClusterCharges(cmd.Context(), spec.Name); err != nil {
-				return err
-			}
-			facts, err := statedir.RegisterDomain(f.state, spec)
+			facts, err := f.registerDomain(cmd, spec)
 			if err != nil {
 				return err
 			}
-			return f.showSiteDomains(cmd, facts, facts.Text())
+			if facts != nil {
+				return f.showSiteDomains(cmd, facts, facts.Text())
+			}
+			_, err = f.onCluster(cmd, func(c *api.Client) error { return f.showClusterDomains(cmd, c, spec.Name) })
+			return err
 		},
 		PostRun: func(cmd *cobra.Command, args []string) {
 			if warning := f.aboutOtherDomains(cmd, args[0]); warning != "" {
@@ -153,6 +140,26 @@ func newDomainRegister() *cobra.Command {
 	cmd.Flags().StringVar(&spec.Adjacency, "adjacency", "add-remove", "data sets compared: add-remove or replace-one")
 	cmd.Flags().Float64Var(&spec.Order, "order", 0, "Rényi order of the filter for runs after the first charge, in tenths (default: chosen from ε and δ)")
 	return cmd
+}
+
+// registerDomain returns the domain if it is a state folder's, and nil if it is a cluster's.
+func (f *siteFlags) registerDomain(cmd *cobra.Command, spec statedir.DomainSpec) (*privacy.Domain, error) {
+	if there, err := f.onCluster(cmd, func(c *api.Client) error {
+		others, err := localLedgers(cmd.Context(), c)
+		if err != nil {
+			return err
+		}
+		if err := others.RefuseDomain(spec.Name); err != nil {
+			return err
+		}
+		return c.Register(cmd.Context(), api.NewDomain(spec))
+	}); there {
+		return nil, err
+	}
+	if err := refuseClusterCharges(cmd.Context(), spec.Name); err != nil {
+		return nil, err
+	}
+	return statedir.RegisterDomain(f.state, spec)
 }
 
 func newDomainShow() *cobra.Command {

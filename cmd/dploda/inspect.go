@@ -93,6 +93,7 @@ split. A run's config may then stand in the place of DIR.`,
 	cmd.Flags().StringVar(&units.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
 	cmd.Flags().StringVar(&units.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
 	layoutFlags(cmd.Flags(), &known)
+	cacheFlag(cmd.Flags(), &known)
 	watchRepeats(cmd)
 	return cmd
 }
@@ -148,9 +149,13 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
 	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
 	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`KINDS` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the kind of the images)")
+	flags.StringArrayVar(&y.Classes, "class", nil, "the name of a class, in the order of the labels; may be repeated (data.class_names; default: all that are found)")
+}
+
+// cacheFlag lets a command that has no other use for a state folder keep decoded images there.
+func cacheFlag(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.Func("state", "cache decoded images in this private `DIR`; a run with the same state folder reuses them (default: nothing is kept)", func(dir string) error {
 		y.Kept = pipeline.KeptIn(dir)
 		return nil
 	})
-	flags.StringArrayVar(&y.Classes, "class", nil, "the name of a class, in the order of the labels; may be repeated (data.class_names; default: all that are found)")
 }

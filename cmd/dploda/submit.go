@@ -32,6 +32,7 @@ type submitFlags struct {
 	testSeed  uint64
 	pretrain  bool
 	run       string
+	state     string
 	again     bool
 	unchecked bool
 }
@@ -85,6 +86,10 @@ are as if it had never been.`,
 					return err
 				}
 			}
+			forget, err := f.handOver(cmd, c, q)
+			if err != nil {
+				return err
+			}
 			if err := q.Check(); err != nil {
 				return err
 			}
@@ -106,6 +111,9 @@ are as if it had never been.`,
 				f.note(cmd, survival(s, q.found, q.minWorkers()))
 			}
 			j, err := c.Submit(cmd.Context(), q.SubmitRequest)
+			if err == nil {
+				err = forget()
+			}
 			if err != nil {
 				return err
 			}
@@ -126,6 +134,7 @@ are as if it had never been.`,
 	flags.BoolVar(&f.again, "again", false, "submit it though the cluster has a job with this config, whatever became of that one")
 	flags.BoolVar(&f.unchecked, "no-image-check", false, "queue the job without asking the machines for its images, which may arrive later")
 	flags.StringVar(&f.run, "continue", "", "the whole id of a run of the ledger that was begun before the cluster")
+	flags.StringVar(&f.state, "state", "", "the state folder in which 'dploda sites' left this site's key for a joint run, which moves to the cluster (default $XDG_STATE_HOME/dploda)")
 	flags.Uint64Var(&f.testSeed, "test-seed", 0, "make every draw a function of this seed: reproducible and NOT private; only for public data")
 	return cmd
 }

@@ -29,6 +29,7 @@ type RunSpec struct {
 	Regions    *Regions    `yaml:"regions,omitempty"`    // nil: images have no masks or boxes
 	Direct     *Direct     `yaml:"direct,omitempty"`     // nil: the run makes images
 	Score      *Score      `yaml:"score,omitempty"`      // nil: no such stage
+	Sites      *Sites      `yaml:"sites,omitempty"`      // nil: the run is this site's alone
 	Adapter    Adapter     `yaml:"adapter"`
 	Finetune   Finetune    `yaml:"finetune"`
 	Sample     Sample      `yaml:"sample"`
@@ -303,7 +304,8 @@ func (r *RunSpec) Validate() error {
 		c.shape("image", r.Image)
 	}
 	r.Adapter.check(&c)
-	r.Finetune.check(&c, r.Data.NominalSize)
+	r.checkSites(&c)
+	r.Finetune.check(&c, max(r.Data.NominalSize, r.Nominal()))
 	r.checkParts(&c)
 	if r.Direct != nil {
 		r.checkDirect(&c)

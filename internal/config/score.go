@@ -26,8 +26,11 @@ func (s Score) check(c *checker) {
 }
 
 // Nominal is the declared number of the units that the run trains on: data_share of those that
-// are not held out. Like data.nominal_size it is no count.
+// are not held out. Like data.nominal_size it is no count. In a joint run it is that of all sites.
 func (r *RunSpec) Nominal() int {
+	if r.Sites != nil {
+		return r.Sites.Units()
+	}
 	n := float64(r.Data.NominalSize - r.NominalHeldOut())
 	if r.Partial() {
 		n *= r.DataShare
@@ -62,7 +65,7 @@ func (r *RunSpec) checkParts(c *checker) {
 			c.require("score.test_images", r.Data.Kind != KindFolder || r.Data.Split.HasTest(), "needs data.split to declare the test images")
 		}
 		c.require("score.held_out", r.Score.TestImages || r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
-		c.require("score", len(r.Evaluate.Classifiers) > 0 || (len(r.Data.Attributes) > 0 || r.Data.Annotations != nil) && len(r.Data.ClassNames) == 1, "counts what the first of evaluate.classifiers gets right, and there is none")
+		c.require("score", len(r.Evaluate.Classifiers) > 0 || (len(r.Data.Attributes) > 0 || r.Data.Annotations != nil) && len(r.JointData().ClassNames) == 1, "counts what the first of evaluate.classifiers gets right, and there is none")
 	}
 	c.require("data_share", r.Nominal() > 0, "leaves none of the %d declared %s to train on", r.Data.NominalSize, r.Data.counted())
 	c.require("finetune.batch", r.Nominal() == r.Data.NominalSize || r.Finetune.Batch <= r.Nominal(),

@@ -61,6 +61,7 @@ func TestLaterKeysLeaveStoredConfigsAlone(t *testing.T) {
 	usual.Distill, run.Distill, usual.Mixture, run.Mixture = DefaultDistill(), DefaultDistill(), DefaultMixture(), DefaultMixture()
 	usual.Guide, run.Guide, usual.Labels, run.Labels = DefaultGuide(), DefaultGuide(), DefaultLabelStatistics(), DefaultLabelStatistics()
 	usual.Regions, run.Regions, usual.Data.Annotations, run.Data.Annotations = DefaultRegions(), DefaultRegions(), &Annotations{}, &Annotations{}
+	usual.Sites, run.Sites = &Sites{}, &Sites{}
 	everySection(t, *run, usual, FirstRunKeys)
 
 	base, err := LoadPretrain("testdata/released/pretrain-broad.yaml")

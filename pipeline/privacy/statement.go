@@ -41,6 +41,9 @@ type Statement struct {
 	// Kinds are those of the devices that could take part, where these are several.
 	Kinds []string `json:"kinds_of_device,omitempty"`
 
+	// Sites is nil in a run of one.
+	Sites *Sites `json:"sites,omitempty"`
+
 	NominalSize int64            `json:"nominal_size"` // units, declared; never the true number
 	Mechanisms  []StatementPhase `json:"mechanisms"`
 
@@ -103,6 +106,8 @@ type StatementPhase struct {
 	ClipDeltaGrid     int64   `json:"clip_delta_grid,omitempty"`
 	// Parallel says that the phase reads only units which the others never read.
 	Parallel bool `json:"parallel,omitempty"`
+	// ShareSigmaGrid is of a joint phase: what each site draws. That of the trusted sites makes up SigmaGrid.
+	ShareSigmaGrid int64 `json:"share_sigma_grid,omitempty"`
 
 	StepsPlanned  int `json:"steps_planned"`
 	StepsReserved int `json:"steps_reserved"`
@@ -118,6 +123,9 @@ type StatementPhase struct {
 func (p StatementPhase) Restoration() string {
 	if p.StepsReleased == nil {
 		return ""
+	}
+	if p.StepsLost == nil && p.ShareSigmaGrid > 0 {
+		return fmt.Sprintf("a site withdrew or used up its reserve of charges, and the phase ended short: %d of %d steps are released", *p.StepsReleased, p.StepsPlanned)
 	}
 	if p.StepsLost == nil {
 		return fmt.Sprintf("crashes used up the reserve of charges, and the phase ended short: %d of %d steps are released", *p.StepsReleased, p.StepsPlanned)
@@ -233,7 +241,7 @@ func NewStatement(view ledger.View, id ledger.RunID) (*Statement, error) {
 	for _, p := range run.Phases {
 		s.Mechanisms = append(s.Mechanisms, describeSpending(p))
 	}
-	return s, nil
+	return s, s.describeSites(view, run)
 }
 
 // OfShare says that the run trained on a share of the units.
@@ -288,6 +296,9 @@ func DescribePhase(m plan.Mechanism, charged int) StatementPhase {
 		ClipNorm: m.ClipNorm, Coordinates: m.Dim, StepsPlanned: m.Steps, StepsReserved: m.Reserve, StepsCharged: charged,
 		GradientDeltaGrid: m.GradientDelta(), LossDeltaGrid: m.LossDelta, LossBound: m.LossBound, ClipDeltaGrid: m.ClipDelta,
 		Parallel: m.Parallel,
+	}
+	if m.Joint() {
+		s.ShareSigmaGrid = m.ShareSigma()
 	}
 	if m.Everyone {
 		s.Mechanism = "Gaussian, exact on an integer grid"

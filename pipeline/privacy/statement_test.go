@@ -235,7 +235,7 @@ func TestSchemaHasTheStatementsFields(t *testing.T) {
 	}
 	keys := func(m map[string]any) []string { return slices.Collect(maps.Keys(m)) }
 	compare("a statement", reflect.TypeFor[Statement](), slices.Collect(maps.Keys(schema.Properties)))
-	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "unit_rule", "kinds_of_device", "membership_inference", "files_sha256", "settings_declared_public")) // which are optional
+	compare("a statement that is complete", reflect.TypeFor[Statement](), append(schema.Required, "unit_rule", "kinds_of_device", "membership_inference", "files_sha256", "settings_declared_public", "sites")) // which are optional
 	compare("a phase", reflect.TypeFor[StatementPhase](), keys(schema.Properties["mechanisms"].Items.Properties))
 	domain := schema.Properties["domain"].Properties
 	compare("a domain", reflect.TypeFor[Domain](), keys(domain))
@@ -247,5 +247,6 @@ func TestSchemaHasTheStatementsFields(t *testing.T) {
 		compare("a domain's "+name, fields, keys(of["properties"].(map[string]any)))
 	}
 	compare("the settings", reflect.TypeFor[Settings](), keys(schema.Properties["settings_declared_public"].Properties))
+	compare("the sites", reflect.TypeFor[Sites](), keys(schema.Properties["sites"].Properties))
 	compare("a base", reflect.TypeFor[StatementBase](), keys(schema.Properties["base"].Properties))
 }

@@ -217,6 +217,7 @@ func (v *Verification) compare(stated, found *Statement) {
 		v.epsilon(e.what, e.stated, e.found)
 	}
 	v.compareMembership(stated.Membership, found.Membership)
+	v.compareSites(stated.Sites, found.Sites)
 	v.words("accountant", stated.Accountant, found.Accountant)
 	v.words("adjacency", stated.Adjacency, found.Adjacency)
 	v.words("unit", stated.Unit, found.Unit)
@@ -318,6 +319,9 @@ func (p StatementPhase) figures() string {
 	remarks := ""
 	if p.Parallel {
 		remarks = "; in parallel with the others"
+	}
+	if p.ShareSigmaGrid != 0 {
+		remarks += fmt.Sprintf("; each site draws σ %d", p.ShareSigmaGrid)
 	}
 	if r := p.Restoration(); r != "" {
 		remarks += "; " + r

@@ -27,8 +27,9 @@ func JobOptions(s *config.SampleJob) SampleOptions {
 
 // Check refuses options as Sample would, as far as the run's config tells without its model.
 func (opts SampleOptions) Check(run *config.RunSpec) error {
-	table := attributes.Table{ClassColumn: run.Data.Table.Label, Classes: run.Data.ClassNames, Schema: run.Data.Attributes.Schema()}
-	schema := run.Data.Annotations.Schema()
+	data := run.JointData()
+	table := attributes.Table{ClassColumn: data.Table.Label, Classes: data.ClassNames, Schema: data.Attributes.Schema()}
+	schema := data.Annotations.Schema()
 	_, err := opts.settings(run.Sample)
 	if err = cmp.Or(err, opts.checkFormats(schema)); err != nil {
 		return err

@@ -88,8 +88,15 @@ var layers = map[string][]string{
 	"worker":                {"internal/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"}, // no ε, no noise
 	"worker/task":           {"model", "internal/device", "internal/format/floatbits", "internal/numeric/linalg", "internal/process/safeguard", "dp/plan", "dp/clip", "dataset"},
 
+	// Sites add vectors up. Their machines have no socket, clock or disk.
+	"internal/sites":           {},
+	"internal/sites/transport": {"internal/sites"},
+	"internal/sites/broker":    {"internal/sites"},
+	"internal/sites/keystore":  {"internal/sites", "internal/config", "internal/storage/disk"},
+	"internal/sites/lobby":     {"internal/sites", "internal/config", "internal/attributes"}, // public settings; no image
+
 	// The coordinator knows flat vectors; no layer, no image.
-	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/wire", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
+	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/wire", "internal/sites", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
 
 	// The loop of all phases, and pre-training's steps: no noise, no sampler, no replica of the ledger.
 	"coordinator/internal/driver":   {"coordinator/core", "dp/ledger", "worker/fleet", "internal/process/safeguard"},
@@ -118,7 +125,7 @@ var layers = map[string][]string{
 	"pipeline": {"dp", "audit", "model", "internal", "checkpoint", "dataset", "coordinator", "worker", "ringallreduce"},
 	// ... out of parts that know no run.
 	"pipeline/watch":    {},
-	"pipeline/inputs":   {"internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
+	"pipeline/inputs":   {"internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
 	"pipeline/results":  {"pipeline/privacy", "model", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"pipeline/crew":     {"coordinator", "worker", "dp/plan", "internal"},                    // workers; not of what
@@ -260,6 +267,8 @@ func checkOutside(t *testing.T, rel, pkg, imported string) {
 		t.Errorf("%s imports %s: the DP mathematics knows no disk, clock or network", rel, imported)
 	case pkg == "coordinator/jobs" && (imported == "os" || imported == "time" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "raft")):
 		t.Errorf("%s imports %s: the replicated state is a pure machine", rel, imported)
+	case pkg == "internal/sites" && (imported == "os" || imported == "time" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "nats")):
+		t.Errorf("%s imports %s: sites and relay are pure state machines", rel, imported)
 	case pkg == "coordinator/core" && (imported == "os" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "raft")):
 		t.Errorf("%s imports %s: the core is a pure state machine", rel, imported)
 	}

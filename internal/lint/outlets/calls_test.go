@@ -13,6 +13,9 @@ var allowedCalls = map[string]string{
 	`cmd/dploda: defaultInvitations.write(&b, f.Folder, f.Address.String(), f.Link)`:                                                       "tokens, to a terminal only: TestMachinesJoinByInvitation",
 	`cmd/dploda: i.write(cmd.OutOrStdout(), folder, address, link)`:                                                                        "tokens, which were asked for",
 
+	// Several sites.
+	`cmd/dploda: (&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.Invitation.Token()})`: "the invitation, which was asked for",
+
 	// Sampling, evaluation and the stages' times.
 	`pipeline/internal/parts: obs.Note(path + " is damaged: its images are drawn again")`: "a file of synthetic images",
 	`pipeline: d.obs.Progress(p)`: "counts synthetic images",

@@ -6,7 +6,7 @@ import (
 )
 
 var (
-	tokens   = regexp.MustCompile(`(dploda-(?:join|worker|coordinator)-\d+\.)[\w-]{16,}|\b(hf_)[A-Za-z0-9]{30,}`)
+	tokens   = regexp.MustCompile(`(dploda-(?:join|worker|coordinator|sites)-\d+\.)[\w-]{16,}|\b(hf_)[A-Za-z0-9]{30,}`)
 	userinfo = regexp.MustCompile(`(://)[^/\s"]+@`)
 )
 

@@ -24,7 +24,7 @@ func divideBudget(r *phase.Run) error {
 	if err != nil {
 		return err
 	}
-	encoder, top, whole := s.Guide.Encoder != "", most, float64(s.Nominal())*math.Sqrt(total)
+	encoder, top, whole := s.Guide.Encoder != "", most, float64(s.Nominal())*math.Sqrt(total)/r.ExcessNoise()
 	if encoder && len(r.Attributes) == 0 { // the labels' effects need the guide's share
 		top += (mostWithTargets - most) * whole * whole / (whole*whole + halfwayToTargets*halfwayToTargets)
 	}

@@ -38,7 +38,7 @@ func (d *draft) check(spec *config.RunSpec) (notes []string, err error) {
 	if err != nil {
 		return append(notes, look...), nil // the forecast says why there is no such run
 	}
-	if _, sentence := data.JudgeSmallestClass(r); sentence != "" {
+	if _, sentence := data.JudgeSmallestClass(r); sentence != "" && !d.Proposal {
 		notes = append(notes, sentence)
 	}
 	return append(notes, look...), data.CheckCapacity(r)

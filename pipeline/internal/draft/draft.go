@@ -70,6 +70,8 @@ type Options struct {
 	// Beside is the folder in which the config will lie. In it, folders that were named from here
 	// are named from there, so that they can be moved together. "": all by their whole paths.
 	Beside string
+	// Proposal makes the draft one site's part of a joint run; see Draft.Settle.
+	Proposal bool
 }
 
 // Hub fetches published bases, and the guide's encoder.
@@ -90,6 +92,9 @@ type Draft struct {
 	BaseName string // as Options has it
 	// Hint says which flags would lead to the encoder; "" if they were given.
 	Hint string
+	Box  [2]int // the height and width that images fill, before they are padded
+
+	surveyed *draft // before its choices
 }
 
 // draft is the state of New.
@@ -113,6 +118,8 @@ type draft struct {
 	undecided []string       // the settings that a few units decide
 	settings  config.RunSpec // the sections that recommend fills in
 	notes     []string       // for the owner
+	box       [2]int
+	sites     *config.Sites // nil until a joint run is settled
 }
 
 // New surveys a folder and writes a config for it.
@@ -146,13 +153,17 @@ func New(ctx context.Context, dir string, o Options) (*Draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	surveyed := *d
+	if o.Proposal {
+		d.Options = d.forProposal()
+	}
 	if d, err = d.fit(ctx); err == nil {
 		err = d.makeExact()
 	}
 	if err != nil {
 		return nil, err
 	}
-	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Hint: d.encoderHint(), Found: d.found}
+	out := &Draft{Image: d.base.Traits.Image, BaseName: d.BaseName, Hint: d.encoderHint(), Found: d.found, Box: d.box, surveyed: &surveyed}
 	if out.Spec, err = d.parse(); err != nil {
 		return nil, err
 	}

@@ -86,7 +86,7 @@ func aboutGradients(f config.Finetune) string {
 // suitsLayouts reports that ample hours should go to a network that draws the layout. The shipped ones are too small.
 func (d *draft) suitsLayouts() bool {
 	large := !pretrained.IsBuiltin(d.Base) && (d.Base != "" || d.Hub != nil)
-	return large && d.settings.Guide != nil && float64(d.nominal)*d.Epsilon >= minLayoutSignal
+	return large && d.settings.Guide != nil && float64(d.allUnits())*d.Epsilon >= minLayoutSignal
 }
 
 // estimateLayouts returns what a cost would be if the large base drew the layout.
@@ -104,7 +104,7 @@ func (d *draft) onLargeBase(ctx context.Context, surveyed draft) (*draft, error)
 	if d.Base != "" {
 		return d, nil
 	}
-	if len(d.found.Classes) == 10 && d.base.Traits.Image[0] == 3 {
+	if len(d.classes()) == 10 && d.base.Traits.Image[0] == 3 {
 		return nil, errors.New("ten classes in colour may be CIFAR-10, which that base has seen")
 	}
 	large := &surveyed

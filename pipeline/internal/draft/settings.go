@@ -17,7 +17,7 @@ const maxSampleBytes = 5000 * 3 * 128 * 128
 
 // chooseSettings sets all that does not describe the images.
 func (d *draft) chooseSettings() error {
-	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes, Annotations: d.annotations()}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}}
+	d.settings = config.RunSpec{Data: config.Data{NominalSize: d.nominal, Public: d.Public, Attributes: d.found.Attributes, Annotations: d.annotations()}, Privacy: config.Privacy{Epsilon: d.Epsilon, Delta: d.Delta}, Sites: d.sites}
 	r := d.run()
 	if err := recommend(r, d.grouping != dataset.Grouping{}); err != nil {
 		return err
@@ -38,7 +38,11 @@ func (d *draft) chooseSettings() error {
 
 // run shares the draft's settings.
 func (d *draft) run() *phase.Run {
-	return &phase.Run{Base: d.base, Classes: d.found.Classes, Attributes: d.found.Attributes.Schema(), Regions: d.settings.Data.Annotations.Schema(), Spec: &d.settings}
+	r := &phase.Run{Base: d.base, Classes: d.classes(), Attributes: d.found.Attributes.Schema(), Regions: d.settings.JointData().Annotations.Schema(), Spec: &d.settings}
+	if d.sites != nil {
+		r.Attributes = d.sites.Attributes.Schema()
+	}
+	return r
 }
 
 // usual is the allocation of a draft that has the default settings.
@@ -72,9 +76,9 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 		}
 		d.notes = append(d.notes, aboutGradients(s.Finetune))
 	case d.Method == methodLoDA:
-		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.nominal, maxLoDASteps)
+		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.allUnits(), maxLoDASteps)
 	case a.gradients != usual.gradients:
-		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.nominal, maxSteps)
+		s.Finetune = scaleTraining(s.Finetune, a.gradients, d.allUnits(), maxSteps)
 	}
 	err := d.fitToNoise(ctx)
 	if a.layouts {
@@ -84,7 +88,7 @@ func (d *draft) with(ctx context.Context, a allocation) (*draft, error) {
 }
 
 func (d *draft) boundImages(images int) int {
-	return max(min(images, maxSampleBytes/d.base.Codec().Size()/100*100), 10*len(d.found.Classes))
+	return max(min(images, maxSampleBytes/d.base.Codec().Size()/100*100), 10*len(d.classes()))
 }
 
 func (d *draft) fitToNoise(ctx context.Context) error {
@@ -107,7 +111,7 @@ func fitToNoise(s *config.RunSpec, plan func() (*runplan.Plan, error)) error {
 		return fitToNoise(s, plan)
 	}
 	if err == nil { // else the forecast says why there is no such run
-		fitLearningRate(&s.Finetune, at.Training().NoiseMultiplier())
+		fitLearningRate(&s.Finetune, at.Training().Total().NoiseMultiplier())
 	}
 	return nil
 }

@@ -37,6 +37,7 @@ func (d *draft) fitImages() error {
 		}
 	}
 	box, first := d.chooseBox(canvas), d.units[0][0]
+	d.box = box
 	files := d.found.Kind == config.KindFolder
 	d.transform.Upright = files
 	if files || d.found.Channels[c] == 0 || d.Channels != "" {

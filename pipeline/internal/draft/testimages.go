@@ -16,7 +16,7 @@ const scoreOnTest, scoreOnHeldOut = "test", "held-out"
 // useTestImages chooses the settings again if the folder has private test images that a run can score.
 // The choice becomes public, so the owner must make it where a few units or one bad file would.
 func (d *draft) useTestImages() error {
-	if d.Public || d.ScoreOn == scoreOnHeldOut {
+	if d.Public || d.ScoreOn == scoreOnHeldOut || d.Proposal && d.grouped() { // whose score would not be parallel
 		return nil
 	}
 	spec, err := d.parse()

@@ -30,6 +30,7 @@ type values struct {
 	Base                       *pretrained.Base
 	Image, Thumbnail           []int
 	Public, Files, Few         bool
+	OneClass                   bool // in the synthetic images
 	Classes                    []string
 	Data                       dataValues
 	Transform                  config.Transform
@@ -46,12 +47,12 @@ func (d *draft) text() []byte {
 		Public: d.Public, Files: d.found.Kind == config.KindFolder,
 		Data:    d.dataValues(),
 		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,
-		Settings: d.settings, Few: d.nominal < fewImages,
+		Settings: d.settings, Few: d.nominal < fewImages, OneClass: len(d.classes()) == 1,
 	})
 	if err != nil {
 		panic(err) // the template fits its values
 	}
-	return []byte(b.String())
+	return append([]byte(b.String()), d.sitesText()...)
 }
 
 // fewImages is a nominal size below which no setting makes up for the noise at usual ε.

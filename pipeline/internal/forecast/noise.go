@@ -35,11 +35,12 @@ type Noise struct {
 // MinNoise is Noise.Least of a calibrated plan.
 func MinNoise(r *runplan.Plan) (float64, error) {
 	once, err := account.Calibrate(r.Spec.Privacy.Epsilon, r.Spec.Privacy.Delta, 1, 1, domain.Granted(r.Auxiliary()), r.Adjacency())
-	return once * math.Sqrt(float64(r.Dim())) / float64(r.Spec.Nominal()), err
+	return once * r.ExcessNoise() * math.Sqrt(float64(r.Dim())) / float64(r.Spec.Nominal()), err
 }
 
 // NoiseOf is a mechanism's; momentum is β₁.
 func NoiseOf(m plan.Mechanism, momentum float64) Noise {
+	m = m.Total()
 	batch := m.Divisor
 	step := float64(m.SigmaInt) * m.GridUnit() / m.ClipNorm * math.Sqrt(float64(m.GradientDim())) / batch
 	return Noise{Step: step, Momentum: step * math.Sqrt((1-momentum)/(1+momentum)), Run: step / math.Sqrt(float64(m.Steps))}

@@ -88,10 +88,10 @@ func judgeClasses(r *runplan.Plan, signal float64) (verdict, advice string) {
 	return Good, "the noise is small in a class of average size, and larger in a smaller one" + unknowable
 }
 
-// JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class.
+// JudgeClass is the verdict on a class of so many units. It is empty where no phase forecasts by class, and in a joint run.
 func JudgeClass(r *runplan.Plan, units float64) (verdict, advice string) {
 	perUnit := classSignal(r) * float64(len(r.Classes)) / float64(r.Spec.Data.NominalSize)
-	if perUnit == 0 {
+	if perUnit == 0 || r.Spec.Sites != nil { // a site knows only its own part of a class
 		return "", ""
 	}
 	switch signalVerdict(perUnit * units) {

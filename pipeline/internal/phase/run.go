@@ -79,7 +79,7 @@ func (r *Run) Epsilon(mechanisms ...plan.Mechanism) (float64, error) {
 func (r *Run) BaselineImages() int { return min(600, r.SyntheticImages()) }
 
 // Sigma is the noise's standard deviation in a released sum, in the units of the contributions.
-func Sigma(m plan.Mechanism) float64 { return float64(m.SigmaInt) * m.GridUnit() }
+func Sigma(m plan.Mechanism) float64 { return float64(m.Total().SigmaInt) * m.GridUnit() }
 
 // TwoDigitsUp rounds up to two significant digits, for a value that `dploda init` writes.
 func TwoDigitsUp(x float64) float64 {
@@ -138,8 +138,11 @@ func (r *Run) Subsampled(name string, epsilon float64, steps, batch int, dim fun
 	}
 	m, err := plan.New(plan.Spec{
 		Phase: name, SampleRate: q, Nominal: r.Spec.Nominal(), NoiseMultiplier: z,
-		ClipNorm: 1, Dim: dim(float64(batch) / z), Steps: steps, Reserve: SmallReserve,
+		ClipNorm: 1, Dim: dim(float64(batch) / (z * r.ExcessNoise())), Steps: steps, Reserve: SmallReserve,
 	})
+	if err == nil {
+		m, err = r.Shared(m)
+	}
 	if err != nil {
 		return m, fmt.Errorf("%s: %w", name, err)
 	}

@@ -9,6 +9,12 @@ import (
 // Gaussian mechanisms compose exactly by adding their μ², where μ is the inverse of the noise multiplier of one
 // release on all units (Dong, Roth and Su 2022). So shares of μ² add up at every ε, which shares of ε do not.
 
+// ReleasedNoise is the noise multiplier that a learner sees in one release on all units that costs epsilon.
+func (r *Run) ReleasedNoise(epsilon float64) (float64, error) {
+	noise, err := r.Calibrate(epsilon, 1)
+	return noise * r.ExcessNoise(), err
+}
+
 // MuSquared is that of the Gaussian mechanism which costs epsilon.
 func (r *Run) MuSquared(epsilon float64) (float64, error) {
 	noise, err := r.Calibrate(epsilon, 1)

@@ -26,7 +26,7 @@ func (c Coins) Of(images []uint32) float64 { return c[images[0]] }
 // not their number: a Poisson sample of a fixed number would shrink as the data grow. The cap is about what 32,000 units give at ε = 10.
 func (r *Run) Thinning(m plan.Mechanism) float64 {
 	const signalPerEpsilon, minEpsilon = 5300, 10
-	signal := signalPerEpsilon * max(r.Spec.Privacy.Epsilon, minEpsilon) * max(1, 1/m.NoiseMultiplier()) // with hardly any noise, a mean still needs units
+	signal := signalPerEpsilon * max(r.Spec.Privacy.Epsilon, minEpsilon) * max(1, 1/m.Total().NoiseMultiplier()) // with hardly any noise, a mean still needs units
 	return min(1, signal/r.Signal(m))
 }
 

@@ -187,12 +187,12 @@ func (r *Run) declaredPublic() *privacy.Settings {
 		ClassNames: r.Classes, Channels: image[0], Height: image[1], Width: image[2], RegionKinds: r.Regions.Kinds, RegionBoxes: r.Regions.Boxes,
 		Window: string(t.Window), Background: t.Background, Resize: t.Resize, Crop: t.Crop, CropMargins: string(t.CropMargins),
 	}
-	for _, c := range r.Spec.Data.Attributes {
+	for _, c := range r.Spec.JointData().Attributes {
 		l := privacy.Label{Name: c.Name, Kind: string(c.Kind), Values: c.Values, Separator: c.Separator, None: c.None}
 		if len(c.Bins) > 0 {
 			l.Values = c.Levels()
 		}
-		s.ClassLabel, s.Labels = r.Spec.Data.Table.Label, append(s.Labels, l)
+		s.ClassLabel, s.Labels = r.Spec.JointData().Table.Label, append(s.Labels, l)
 	}
 	return s
 }

@@ -33,6 +33,9 @@ func (r *Plan) calibrate() error {
 	if r.Mechanisms[r.TrainerIndex], err = r.Trainer.Mechanism(sigma); err != nil {
 		return fmt.Errorf("finetune: %w", err)
 	}
+	if err := r.share(); err != nil {
+		return err
+	}
 	r.addHeadroom()
 	g, err := domain.GrantedCases(r.Mechanisms).Epsilon(b.Delta(), r.Adjacency())
 	if err == nil && g.Epsilon > b.Epsilon() {

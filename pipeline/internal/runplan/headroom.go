@@ -39,6 +39,9 @@ func (r *Plan) Capacity() (training, heldOut int) {
 		if r.legacy {
 			n = m.MostExamples()
 		}
+		if s := r.Spec.Sites; m.Joint() { // each site has its part of the room
+			n = int(float64(n) * float64(s.Roster[s.Index()].Units) / float64(s.Units()))
+		}
 		if p.About().HeldOut() {
 			heldOut = min(cmp.Or(heldOut, n), n)
 		} else {

@@ -67,7 +67,7 @@ func (r *Plan) Releases() iter.Seq2[phase.Phase, plan.Mechanism] {
 func (r *Plan) Learners(heldOut bool, c phase.Coordinator) (mechanisms []plan.Mechanism, _ []phase.Learner, _ error) {
 	for p, m := range r.Releases() {
 		if p.About().HeldOut() == heldOut {
-			l, err := p.Learner(m, new(c))
+			l, err := p.Learner(m.Total(), new(c))
 			if err != nil {
 				return nil, nil, err
 			}

@@ -71,7 +71,8 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 
 // newPlan asks each method for its phase.
 func newPlan(spec *config.RunSpec, base *pretrained.Base, encoder *vit.Model) (*Plan, error) {
-	r := &Plan{Run: phase.Run{Spec: spec, Base: base, Encoder: encoder, Classes: inputs.ClassNames(spec.Data), Attributes: spec.Data.Attributes.Schema(), Regions: spec.Data.Annotations.Schema()}}
+	data := spec.JointData()
+	r := &Plan{Run: phase.Run{Spec: spec, Base: base, Encoder: encoder, Classes: inputs.ClassNames(data), Attributes: data.Attributes.Schema(), Regions: data.Annotations.Schema()}}
 	if len(r.Classes) == 0 {
 		return nil, errors.New("data.class_names must list the classes of the images")
 	}

@@ -51,7 +51,7 @@ func (r *Plan) StartTraining(w *phase.Worker) (worker.Task, *dpsgd.Learner, erro
 	if err != nil {
 		return nil, nil, err
 	}
-	t, err := r.Trainer.Task(r.Training(), w)
+	t, err := r.Trainer.Task(r.Training().Total(), w)
 	return t, learners[r.TrainerIndex].(*dpsgd.Learner), err
 }
 

@@ -46,7 +46,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if len(r.Attributes) == 0 {
 		return nil, nil
 	}
-	table := attributes.Table{ClassColumn: r.Spec.Data.Table.Label, Classes: r.Classes, Schema: r.Attributes}
+	table := attributes.Table{ClassColumn: r.Spec.JointData().Table.Label, Classes: r.Classes, Schema: r.Attributes}
 	p := &labelsPhase{run: r, layout: newLayout(table)}
 	epsilon := epsilonOf(r)
 	m, err := r.Subsampled(name, epsilon, steps, maxBatch, func(float64) int { return p.dim() })

@@ -60,7 +60,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 		return earlierPhase(r)
 	}
 	epsilon, err := r.ShareEpsilon(c.Share)
-	noise, calibrating := r.Calibrate(epsilon, 1)
+	noise, calibrating := r.ReleasedNoise(epsilon)
 	if err = cmp.Or(err, calibrating); err != nil {
 		return nil, fmt.Errorf("%s: calibrate the noise: %w", name, err)
 	}

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/pipeline/inspect"
+)
+
+// draftFlags are those of the commands that write a config for a folder of images.
+type draftFlags struct {
+	pipeline.DraftOptions
+	out   string
+	force bool
+}
+
+// register adds the flags that describe the folder.
+func (f *draftFlags) register(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.out, "out", "run.yaml", "the config file to write")
+	flags.StringVar(&f.Name, "name", "", "name of the run and of the data domain (default: the folder's)")
+	flags.IntVar(&f.Nominal, "nominal-size", 0, "about how many images there are (or people, if images are grouped), in a number that anybody may know (default with --public: the number found)")
+	f.Known = new(inspect.Known)
+	layoutFlags(flags, f.Known)
+	flags.IntVar(&f.UnitFolder, "unit-folder", 0, "the level of the folders that each hold one person or object: 1 for the folders that the images lie in, 2 for those above (data.unit_folder)")
+	flags.StringVar(&f.UnitTag, "unit-tag", "", "the DICOM tag whose value is the unit: PatientID, StudyInstanceUID, SeriesInstanceUID or SOPInstanceUID (data.unit_tag)")
+	flags.StringVar(&f.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
+	flags.StringVar(&f.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
+	flags.StringVar(&f.Units, "units", "", "a table that gives each image its unit, such as its patient (data.units)")
+	flags.StringVar(&f.UnitColumn, "unit-column", "", "the column of --units, or else of --table, that names the units (data.unit_column)")
+	flags.StringVar(&f.UnitFallback, "unit-fallback", "", "image makes each image with an empty unit cell a unit of its own (data.unit_fallback)")
+	flags.StringVar(&f.CropMargins, "crop-margins", "", "percentages to cut off every image at its top, bottom, left or right, such as top=12,left=5 (data.transform.crop_margins)")
+	flags.StringVar(&f.Window, "window", "", "declare the window for images of more than 8 bits, such as 0..4095 (data.transform.window)")
+	flags.StringVar(&f.Background, "background", "", "declare white or black to lie behind transparent pixels (data.transform.background)")
+	flags.StringVar(&f.ScoreOn, "score-on", "", "declare which private images the score reads: test, the folder's test images, or held-out (default: test, if there are enough)")
+	flags.StringVar(&f.SkipChecks, "skip-checks", "", "checks that only warn, separated by commas: blank, nominal_size, empty_class, unit_names, grouping, masks, scouts (data.skip_checks)")
+	flags.BoolVar(&f.force, "force", false, "write over an existing config")
+}
+
+// registerMethod adds those that decide the budget, the method and the shape of the synthetic images.
+func (f *draftFlags) registerMethod(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.Float64Var(&f.Epsilon, "epsilon", 8, "the privacy budget ε that the run spends: 1 is strong, and 10 is weak")
+	flags.Float64Var(&f.Delta, "delta", 0, "δ of the run (default: a power of ten well below one over the number of images)")
+	flags.StringVar(&f.Base, "base", "", "a base to fine-tune: a folder, builtin:NAME or hf:OWNER/NAME (default builtin:general)")
+	flags.Float64Var(&f.Hours, "hours", 0, "how long the run should take on this machine; with enough, downloads hf:facebook/dinov2-small, and with many more also hf:google/ddpm-cifar10-32 unless --base names another")
+	flags.StringVar(&f.Encoder, "encoder", "", "the pre-trained DINOv2 that steers the images: a folder, hf:OWNER/NAME, or none (guide.encoder; default: downloaded if --hours or a GPU leave time for it)")
+	flags.IntVar(&f.Gradients, "gradients", 0, "how many per-example gradients fine-tuning may take, at least 5000, in the place of --hours; downloads hf:google/ddpm-cifar10-32 unless --base names another")
+	flags.StringVar(&f.Method, "method", "", "loda writes DP-LoDA as published: adapters alone, which draw from pure noise, with no download (default: DP-LoDA with the mixture and the guide)")
+	flags.IntVar(&f.Size, "size", 0, "longer side of the synthetic images, in pixels (default: the base's)")
+	flags.StringVar(&f.Channels, "channels", "", "declare the synthetic images grey or rgb (default: read off the images)")
+	flags.Func("resize", "declare the `HEIGHTxWIDTH` into which images are scaled, in the place of --size (data.transform.resize)", func(size string) error {
+		if _, err := fmt.Sscanf(size+"\n", "%dx%d\n", &f.Resize[0], &f.Resize[1]); err != nil {
+			return errors.New("it must be HEIGHTxWIDTH, such as 24x32")
+		}
+		return nil
+	})
+	flags.BoolVar(&f.Fill, "fill", false, "fill the frame with each image and crop its centre, in the place of margins (data.transform.fill)")
+}
+
+// check refuses what it can before any image is read.
+func (f *draftFlags) check(cmd *cobra.Command) error {
+	if _, err := os.Lstat(f.out); !errors.Is(err, fs.ErrNotExist) && !f.force {
+		return terminal.Usage(fmt.Errorf("%s exists already; choose another with --out, or write over it with --force", f.out))
+	}
+	flags := cmd.Flags()
+	if flags.Changed("delta") && !(f.Delta > 0 && f.Delta < 1) {
+		return terminal.Usage(fmt.Errorf("--delta must lie between 0 and 1, not %v", f.Delta))
+	}
+	if flags.Changed("nominal-size") && f.Nominal < 1 {
+		return terminal.Usage(fmt.Errorf("--nominal-size must be at least 1, not %d", f.Nominal))
+	}
+	if f.UnitFolder < 0 {
+		return terminal.Usage(fmt.Errorf("--unit-folder must be at least 1, not %d", f.UnitFolder))
+	}
+	for _, note := range overriddenFlags(f.DraftOptions) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "note: "+note)
+	}
+	if folder := filepath.Dir(f.out); !isFolder(folder) { // before all images are read
+		return terminal.Usage(fmt.Errorf("there is no folder %s for the config; make it, or choose another place with --out", folder))
+	}
+	return nil
+}
+
+// newDraft downloads what the flags name, and reads the folder.
+func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *pipeline.Draft, err error) {
+	o := &f.DraftOptions
+	if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
+		return nil, err
+	}
+	if err := resolveEncoder(cmd, o); err != nil {
+		return nil, err
+	}
+	if o.Hours > 0 || o.Encoder != "" || o.Size > 0 || o.Resize != [2]int{} { // else nothing is timed
+		o.GPU = useRunsDevice(cmd)
+	}
+	o.Hub, o.Beside = baseHub{cmd}, filepath.Dir(f.out)
+	o.ContactSheet = strings.TrimSuffix(f.out, filepath.Ext(f.out)) + ".private.png"
+	o.Manifest = strings.TrimSuffix(filepath.Base(f.out), filepath.Ext(f.out)) + config.ManifestEnding
+	read, end := readingAlone()
+	o.Known.Read = read
+	defer end()
+	return pipeline.NewDraft(cmd.Context(), folder, *o)
+}

@@ -1,0 +1,161 @@
+package main
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/sites/lobby"
+	"github.com/dploda/dploda/internal/sites/transport"
+)
+
+type hostFlags struct {
+	proposing
+	sites, trusted int
+	set            []string
+}
+
+func newSitesHost() *cobra.Command {
+	var f hostFlags
+	cmd := &cobra.Command{
+		Use:   "host DIR --site NAME --sites K --relay URL --nominal-size N",
+		Short: "Propose a joint run, and write this site's config for it",
+		Long: `host reads a folder of images as init does, prints an invitation for the other sites, and waits
+until they have joined. It then chooses the settings that init would choose for the images of all,
+offers them to the others, and writes this site's config. The host decides ε, the method and the
+size of the images. Nothing is spent, and the sites learn only each other's public settings.`,
+		Args: oneArg("the folder of this site's images"),
+		RunE: func(cmd *cobra.Command, args []string) error { return f.host(cmd, args[0]) },
+	}
+	f.register(cmd)
+	f.registerMethod(cmd)
+	flags := cmd.Flags()
+	flags.IntVar(&f.sites, "sites", 0, "how many sites take part, this one among them")
+	flags.IntVar(&f.trusted, "trusted", 0, "how many of them must add their share of the noise and keep it secret; with 1 each adds the whole noise (default: all but one)")
+	flags.StringVar(&f.Relay, "relay", "", "the `URL` at which all sites reach the relay, such as ws://relay.example:7500")
+	flags.StringVar(&f.token, "invitation", "", "the invitation to a joint run; a host makes a new one without it (default $"+invitationVariable+")")
+	flags.StringArrayVar(&f.set, "set", nil, "change a joint setting, as `KEY=VALUE`, such as sample.images=5000; may be repeated")
+	watchRepeats(cmd)
+	return cmd
+}
+
+func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
+	if !cmd.Flags().Changed("trusted") {
+		f.trusted = f.sites - 1
+	}
+	switch {
+	case f.sites < 2 || f.sites > config.MaxSites:
+		return terminal.Usage(fmt.Errorf("--sites must say how many sites take part, from 2 to %d, not %d", config.MaxSites, f.sites))
+	case f.trusted < 1 || f.trusted > f.sites:
+		return terminal.Usage(fmt.Errorf("--trusted must lie from 1 to --sites, not %d", f.trusted))
+	}
+	if err := f.begin(cmd); err != nil {
+		return err
+	}
+	if f.Relay == "" {
+		return terminal.Usage(errors.New("say with --relay where all sites reach the relay, such as ws://relay.example:7500; 'dploda relay' starts one"))
+	}
+	overrides, err := f.overrides()
+	if err != nil {
+		return terminal.Usage(err)
+	}
+	if err := f.survey(cmd, folder, nil); err != nil {
+		return err
+	}
+	if f.Invitation.Relay == "" {
+		f.Invitation = lobby.NewInvitation(f.Relay)
+		f.invite(cmd)
+	}
+	conn := &transport.Conn{Address: f.Relay}
+	defer conn.Close()
+	h := &lobby.Host{Invitation: f.Invitation, Terms: f.terms(), Transport: conn, Note: f.tell(cmd)}
+	proposals, err := h.Collect(cmd.Context())
+	if err != nil {
+		return err
+	}
+	section, err := f.Section(h.Terms, proposals)
+	if err != nil {
+		return err
+	}
+	settings, notes, err := f.draft.Settle(cmd.Context(), section)
+	if err == nil {
+		settings, err = config.ParseRun("the joint settings", settings.Resolved(), overrides)
+	}
+	if err != nil {
+		return err
+	}
+	text, agreement, err := f.compose(cmd, settings, section)
+	if err != nil {
+		return err
+	}
+	if err := f.keep(section, text); err != nil {
+		return err
+	}
+	if err := h.Offer(cmd.Context(), &lobby.Offer{Proposals: proposals, Settings: offered(settings), Code: agreement.Code}); err != nil {
+		return err
+	}
+	return f.conclude(cmd, agreement, append(notes, lobby.Differences(section, proposals)...))
+}
+
+func (f *hostFlags) invite(cmd *cobra.Command) {
+	if f.json {
+		(&jsonLines{cmd.ErrOrStderr()}).write(map[string]string{"event": "invitation", "text": f.Invitation.Token()})
+		return
+	}
+	fmt.Fprintf(cmd.OutOrStdout(), "Give each other site this command, and nobody else:\n\n  dploda sites join DIR --site NAME --nominal-size N --invitation %s\n\n", f.Invitation.Token())
+}
+
+func (f *hostFlags) terms() lobby.Terms {
+	var run [16]byte
+	rand.Read(run[:])
+	image, box := f.draft.Shape()
+	t := lobby.Terms{
+		Run: hex.EncodeToString(run[:]), Sites: f.sites, Trusted: f.trusted, Epsilon: f.Epsilon, Method: f.Method,
+		OwnEncoder: f.Encoder != "" && f.EncoderName == "", Channels: image[0], Box: box, Fill: f.Fill, Host: f.Party.Proposal,
+	}
+	if portable(f.own.Base) {
+		t.Base = f.own.Base
+	}
+	return t
+}
+
+// offered are the settings without this site's paths.
+func offered(settings *config.RunSpec) *config.RunSpec {
+	joint := new(config.RunSpec)
+	if joint.TakeSettings(settings); !portable(joint.Base) {
+		joint.Base = ""
+	}
+	if !portable(joint.Encoder()) {
+		joint.NameEncoder("the host's folder")
+	}
+	return joint
+}
+
+// settable are the sections that --set may change. The others follow from flags and proposals.
+var settable = []string{"seed", "mixture", "guide", "regions", "labels", "adapter", "finetune", "sample", "evaluate"}
+
+// overrides gives --set the form of an environment.
+func (f *hostFlags) overrides() (config.Lookup, error) {
+	defaults, _, _ := config.Defaults()
+	values := map[string]string{}
+	for _, text := range f.set {
+		key, value, ok := strings.Cut(text, "=")
+		section, _, _ := strings.Cut(key, ".")
+		known := slices.ContainsFunc(config.Keys(defaults), func(k config.Key) bool { return k.Path == key && k.Section() == nil })
+		if !ok || !known || !slices.Contains(settable, section) {
+			return nil, fmt.Errorf("--set takes KEY=VALUE, with a key of %s, unlike %q", strings.Join(settable, ", "), text)
+		}
+		values[config.Variable(key)] = value
+	}
+	return func(name string) (string, bool) {
+		value, ok := values[name]
+		return value, ok
+	}, nil
+}

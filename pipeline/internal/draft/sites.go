@@ -1,0 +1,62 @@
+package draft
+
+import (
+	"context"
+	"slices"
+
+	"github.com/goccy/go-yaml"
+
+	"github.com/dploda/dploda/internal/config"
+)
+
+// forProposal leaves out what depends on all sites' units, and what would time this machine for nothing.
+func (o Options) forProposal() Options {
+	o.Hours, o.GPU, o.Encoder = 0, false, ""
+	return o
+}
+
+// Settle returns the config that init would write if this site had the units and the classes of
+// all, and what is to say of it. The draft must be a Proposal.
+func (out *Draft) Settle(ctx context.Context, s *config.Sites) (_ *config.RunSpec, notes []string, _ error) {
+	d := new(*out.surveyed)
+	if d.sites, d.ScoreOn = s, scoreOnHeldOut; d.Delta == 0 { // each site's score is its own
+		d.Delta = deltaFor(max(s.Units(), d.Nominal))
+	}
+	d, err := d.fit(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	spec, err := d.parse()
+	if err != nil {
+		return nil, nil, err
+	}
+	spec.Base = d.source
+	return spec, slices.DeleteFunc(d.notes, func(note string) bool { return slices.Contains(out.Problems, note) }), nil
+}
+
+// classes are those of the synthetic images.
+func (d *draft) classes() []string {
+	if d.sites != nil {
+		return d.sites.Classes
+	}
+	return d.found.Classes
+}
+
+// allUnits is the nominal size of all sites.
+func (d *draft) allUnits() int {
+	if d.sites != nil {
+		return d.sites.Units()
+	}
+	return d.nominal
+}
+
+func (d *draft) sitesText() []byte {
+	if d.sites == nil {
+		return nil
+	}
+	text, err := yaml.Marshal(map[string]*config.Sites{"sites": d.sites})
+	if err != nil {
+		panic(err) // plain values always encode
+	}
+	return text
+}

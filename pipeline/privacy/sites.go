@@ -1,0 +1,149 @@
+package privacy
+
+import (
+	"encoding/base32"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/dp/domain"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/dp/plan"
+)
+
+// Sites is what a statement says of a joint run. Each ε is that of the granted charges.
+type Sites struct {
+	Names   []string `json:"names"`
+	Self    string   `json:"self"`
+	Trusted int      `json:"trusted"` // h: so many sites must add their share of the noise and keep it secret
+	Code    string   `json:"agreement_code"`
+	// EpsilonAtTwo is for a person who is a unit at this site and at one other.
+	EpsilonAtTwo float64 `json:"epsilon_at_two_sites"`
+	// EpsilonOneFewer holds if one of the trusted sites is not, and EpsilonOwnShare if no other site is.
+	EpsilonOneFewer float64 `json:"epsilon_one_trusted_fewer"`
+	EpsilonOwnShare float64 `json:"epsilon_own_share"`
+}
+
+// Code is the form in which people compare an agreement's hash: 160 bits, since whoever forges a
+// roster may search for a collision.
+func Code(agreement ledger.Hash) string {
+	var groups []string
+	for group := range slices.Chunk([]byte(base32.StdEncoding.EncodeToString(agreement[:20])), 4) {
+		groups = append(groups, string(group))
+	}
+	return strings.Join(groups, "-")
+}
+
+// DescribeSites accounts for a joint run's mechanisms under other assumptions than its own.
+func DescribeSites(roster *ledger.Roster, mechanisms []plan.Mechanism, b ledger.Budget) (*Sites, error) {
+	h := mechanisms[0].Trusted
+	s := &Sites{Names: roster.Sites, Self: roster.Sites[roster.Self], Trusted: h, Code: Code(roster.Agreement)}
+	cases := domain.GrantedCases(mechanisms)
+	joint, scores := cases[0], cases[1:]
+	// changed is the joint phases with a part of their noise, for a unit that has some tosses of the coin.
+	changed := func(noise float64, twoCoins bool) []account.Event {
+		events := slices.Clone(joint)
+		for i, e := range events {
+			if events[i].NoiseMultiplier *= noise; twoCoins {
+				events[i].SampleRate = min(1, math.Nextafter(e.SampleRate*(2-e.SampleRate), 2))
+			}
+		}
+		return events
+	}
+	// The other site's score is unknown here, but is a Gaussian mechanism within the run's budget.
+	z, err := account.Calibrate(b.Epsilon(), b.Delta(), 1, 1, nil, account.AddRemove)
+	if err != nil {
+		return nil, err
+	}
+	score := account.Event{SampleRate: 1, NoiseMultiplier: z * (1 - 1e-3), Steps: 1} // the search ends above the least
+	withShares := func(n int) domain.Cases {
+		return append(domain.Cases{changed(math.Sqrt(float64(n)/float64(h)), false)}, scores...)
+	}
+	for to, cases := range map[*float64]domain.Cases{
+		&s.EpsilonAtTwo:    {changed(0.5, true), append(slices.Clone(joint), score), {score, score}},
+		&s.EpsilonOneFewer: withShares(max(1, h-1)),
+		&s.EpsilonOwnShare: withShares(1),
+	} {
+		if *to, _, err = epsilons(cases, b.Delta(), ledger.AddRemove); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// Against says against whom ε holds. It continues "ε holds against".
+func (s *Sites) Against() string {
+	switch others := len(s.Names) - s.Trusted; {
+	case s.Trusted == 1:
+		return "the relay and all other sites together, since each site adds the whole noise"
+	case others == 0:
+		return "the relay and outsiders, but not against another site"
+	case others == 1:
+		return "the relay together with any one other site"
+	default:
+		return fmt.Sprintf("the relay together with any %d other sites", others)
+	}
+}
+
+// Sentences say what the run's ε means among sites.
+func (s *Sites) Sentences() []string {
+	all := []string{"ε holds against " + s.Against() + "."}
+	if s.Trusted > 1 {
+		all = append(all, fmt.Sprintf("It needs %d of the %d sites, this one among them, to add their share of the noise and keep it secret. With one fewer, ε is %s; with this site's share alone, %s.",
+			s.Trusted, len(s.Names), UpTo(2, s.EpsilonOneFewer), UpTo(2, s.EpsilonOwnShare)))
+	}
+	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s; no ledger sees that.", UpTo(2, s.EpsilonAtTwo)))
+}
+
+// describeSites adds a joint run's sites, and what any run of a domain inherits from those that share their noise.
+func (s *Statement) describeSites(view ledger.View, run ledger.RunView) (err error) {
+	if slices.ContainsFunc(view.Runs, func(r ledger.RunView) bool {
+		return r.Admit.Domain == run.Admit.Domain && r.Admit.Run != run.Admit.Run && r.Admit.Phases[0].Trusted > 1
+	}) {
+		s.Describe("", "counts, in the budget of the data domain, a joint run whose ε holds only while other sites keep their shares of its noise secret")
+	}
+	if run.Admit.Roster == nil {
+		return nil
+	}
+	if s.Sites, err = DescribeSites(run.Admit.Roster, run.Admit.Phases, run.Admit.Budget); err != nil {
+		return err
+	}
+	s.Describe("each step's sum left the site with its share of the noise and under masks, and was added to those of the other sites",
+		"covers this site's units; each other site has a ledger and a statement of its own, and saw every step's total")
+	if h := s.Sites.Trusted; h > 1 {
+		s.Describe("", fmt.Sprintf("holds only if %d of the %d sites, this one among them, have added their share of the noise and keep it secret, and the code of the agreement was compared with each site", h, len(s.Sites.Names)))
+	}
+	return nil
+}
+
+func (v *Verification) compareSites(stated, found *Sites) {
+	if stated == nil && found == nil {
+		return
+	}
+	v.words("sites", stated.figures(), found.figures())
+	if stated != nil && found != nil {
+		v.epsilon("ε at two sites", stated.EpsilonAtTwo, found.EpsilonAtTwo)
+		v.epsilon("ε with a trusted site fewer", stated.EpsilonOneFewer, found.EpsilonOneFewer)
+		v.epsilon("ε by this site's share alone", stated.EpsilonOwnShare, found.EpsilonOwnShare)
+	}
+}
+
+func (s *Sites) figures() string {
+	if s == nil {
+		return "one"
+	}
+	return fmt.Sprintf("%q of %q, %d trusted, agreement %s", s.Self, s.Names, s.Trusted, s.Code)
+}
+
+// sitesText is a section of PRIVACY.md.
+const sitesText = `{{with .Sites}}## Several sites
+
+This is the statement of site {{.Self}}, in a joint run of {{range $i, $name := .Names}}{{if $i}}, {{end}}{{$name}}{{end}}.
+The nominal number of units is that of all. They approved the agreement with the code {{.Code}}.
+In each joint phase, a site's coordinator draws 1/{{.Trusted}} of the variance of the noise above.
+
+{{range .Sentences}}- {{.}}
+{{end}}
+{{end}}`
