@@ -62,6 +62,7 @@ type testCluster struct {
 	steps     int
 	from      *Origin
 	programs  map[string]*peer.Introduction // by the replicas' names
+	prepare   func(*trial)                  // may change what a replica runs
 
 	mu          sync.Mutex
 	seen        []sampleSeen        // by all fleets
@@ -196,6 +197,9 @@ func (c *testCluster) start(r *testReplica, arrow func(string) error) {
 			r.fleets = append(r.fleets, f)
 			return f, nil
 		}
+	}
+	if c.prepare != nil {
+		c.prepare(r.x)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	r.cancel, r.ended = cancel, make(chan struct{})

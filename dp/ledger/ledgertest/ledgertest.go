@@ -3,6 +3,7 @@ package ledgertest
 
 import (
 	"crypto/rand"
+	"strconv"
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
@@ -47,7 +48,14 @@ func receipt(t testing.TB, m plan.Mechanism, testMode bool) ledger.ChargeReceipt
 		budget.EpsilonMicro = ledger.Unlimited
 	}
 	apply(PublicDomain("test", budget))
-	apply(ledger.Admit{Run: id, Prev: machine.Head(), Domain: ledger.PublicPrefix + "test", Unit: ledger.UnitImage,
+	var roster *ledger.Roster
+	if m.Joint() {
+		roster = new(ledger.Roster)
+		for i := range m.Sites {
+			roster.Sites = append(roster.Sites, strconv.Itoa(i))
+		}
+	}
+	apply(ledger.Admit{Roster: roster, Run: id, Prev: machine.Head(), Domain: ledger.PublicPrefix + "test", Unit: ledger.UnitImage,
 		Phases: []plan.Mechanism{m}, Costs: []uint64{1}, Budget: budget, TestMode: testMode})
 	p := apply(ledger.Plan{Run: id, Prev: machine.Head(), Phase: m.Phase, Nonce: nonce, Arithmetic: "test"})
 	machine.Claim(charge)
