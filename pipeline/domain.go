@@ -71,6 +71,9 @@ func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *DomainP
 	}
 	head := trial.Head() // no version is named like it
 	a := ledger.Admit{Run: id, Domain: p.Name, Version: ledger.VersionID(head[:len(ledger.VersionID{})]), Unit: r.LedgerUnit(), Budget: b, Phases: r.Mechanisms}
+	if a.Roster, err = r.Roster(wholeBase(r.Base)); err != nil {
+		return nil, err
+	}
 	if err := domain.Try(trial, ledger.Attach{Prev: head, Domain: p.Name, Version: a.Version}); err != nil {
 		return nil, err
 	}

@@ -27,6 +27,8 @@ func nextEntry(r ledger.RunView, prev ledger.Hash) ledger.Entry {
 	fresh := [16]byte(prev[:16]) // no nonce or charge is named like it
 	id, p, open := r.Admit.Run, r.Phases[r.Current()], r.Open
 	switch {
+	case open != nil && open.Charged && p.Mechanism.Joint() && !open.Sent:
+		return ledger.Send{Run: id, Prev: prev, Plan: open.ID, Charge: open.Charge}
 	case open != nil && open.Charged:
 		return ledger.Commit{Run: id, Prev: prev, Plan: open.ID, Charge: open.Charge, PrevState: open.Plan.State, NewState: open.Plan.State}
 	case p.Commits == p.Mechanism.Steps || p.Short():

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"bytes"
+	"encoding/hex"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/dploda/dploda/internal/testkit/testtier"
+)
+
+// A hospital is one site of a joint run, with a folder of its own.
+type hospital struct {
+	t      *testing.T
+	name   string
+	folder string
+}
+
+func (h hospital) path(parts ...string) string {
+	return filepath.Join(append([]string{h.folder}, parts...)...)
+}
+
+func (h hospital) with(args ...string) []string { return append(args, "--state", h.path("state")) }
+
+func (h hospital) runs() []string {
+	return h.with("run", h.path("run.yaml"), "--out", h.path("run"), "--page", "off")
+}
+
+func (h hospital) steps() int {
+	b, _ := os.ReadFile(h.path("run", "metrics.jsonl"))
+	return bytes.Count(b, []byte("\n"))
+}
+
+// says waits until a process has printed a match of the pattern, and returns its last group.
+func (p *process) says(pattern string) string {
+	p.t.Helper()
+	var match []string
+	search := regexp.MustCompile(pattern)
+	if !p.until(func() bool {
+		match = search.FindStringSubmatch(p.stdout.String() + p.stderr.String())
+		return match != nil
+	}) {
+		p.t.Fatalf("%v ends without %q:\n%s%s", p.cmd.Args, pattern, &p.stdout, &p.stderr)
+	}
+	return match[len(match)-1]
+}
+
+// endsWith waits for the exit code, and a match of the pattern.
+func (p *process) endsWith(code int, pattern string) string {
+	p.t.Helper()
+	if got := p.wait(); got != code {
+		p.t.Fatalf("%v ends with %d:\n%s%s", p.cmd.Args, got, &p.stdout, &p.stderr)
+	}
+	return p.says(pattern)
+}
+
+// proposeJointRun returns the sites and their agreement's code. The second site spells its classes otherwise.
+func proposeJointRun(t *testing.T, names ...string) (all []hospital, code string) {
+	t.Helper()
+	relay := start(t, "relay", "--listen", "127.0.0.1:0").says(`(ws://\S+)\n`)
+	var proposing []*process
+	var invitation string
+	for i, name := range names {
+		h := hospital{t, name, t.TempDir()}
+		writeTintedClasses(t, h.path("cells"), 150)
+		args := h.with(h.path("cells"), "--site", name, "--nominal-size", "300", "--base", "testdata/base", "--out", h.path("run.yaml"))
+		if i == 1 {
+			for old, own := range map[string]string{"basophil": "Basophil", "platelet": "a_thrombocyte"} {
+				if err := os.Rename(h.path("cells", old), h.path("cells", own)); err != nil {
+					t.Fatal(err)
+				}
+			}
+			args = append(args, "--map", "a_thrombocyte=platelet")
+		}
+		if i == 0 {
+			args = slices.Concat([]string{"host"}, args, []string{"--relay", relay, "--sites", strconv.Itoa(len(names))})
+			for _, setting := range []string{"finetune.steps=12", "finetune.batch=64", "mixture.components=1", "guide.steps=5", "sample.images=16", "sample.steps=2", "evaluate.epochs=1"} {
+				args = append(args, "--set", setting)
+			}
+		} else {
+			args = slices.Concat([]string{"join"}, args, []string{"--invitation", invitation})
+		}
+		all, proposing = append(all, h), append(proposing, start(t, append([]string{"sites"}, args...)...))
+		invitation = proposing[0].says(`--invitation (\S+)\n`)
+	}
+	for _, p := range proposing {
+		own := p.endsWith(0, `code +(\S+) \(not approved yet\)`)
+		if code != "" && own != code {
+			t.Fatalf("the sites have the codes %s and %s", code, own)
+		}
+		code = own
+	}
+	return all, code
+}
+
+func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
+	testtier.Need(t, "runs three sites, one of them a cluster")
+	t.Parallel()
+	all, code := proposeJointRun(t, "north", "south", "east")
+	north, south, east := all[0], all[1], all[2]
+
+	start(t, north.runs()...).endsWith(1, "has not approved the joint run")
+	start(t, north.with("sites", "approve", north.path("run.yaml"), "AAAA"+code[4:])...).endsWith(1, "Nothing is approved")
+	for _, h := range all[:2] {
+		start(t, h.with("sites", "approve", h.path("run.yaml"), strings.ToLower(code))...).endsWith(0, "now registered")
+	}
+	plan := start(t, south.with("plan", south.path("run.yaml"))...)
+	for _, want := range []string{"relay together with any one other site", `Joining gives 2\.4 times`, "this run would be admitted"} {
+		plan.endsWith(0, want)
+	}
+	changed := bytes.Replace(read(t, north.path("run.yaml")), []byte("trusted: 2"), []byte("trusted: 3"), 1)
+	if err := os.WriteFile(north.path("changed.yaml"), changed, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	start(t, north.with("run", north.path("changed.yaml"), "--out", north.path("changed"))...).endsWith(1, "has approved the agreement "+code)
+
+	first, second := start(t, north.runs()...), start(t, south.runs()...)
+	first.says("waiting for .*east")
+
+	cluster := newSite(t, 1, 2, false)
+	cluster.ready(1, 2)
+	operator := []string{"--cluster", cluster.address, "--identity", filepath.Join(cluster.folder, "op")}
+	keys, _ := filepath.Glob(east.path("state", "sites", "*.key"))
+	secret := read(t, keys[0])
+	start(t, append([]string{"sites", "approve", east.path("run.yaml"), code}, operator...)...).endsWith(0, "dploda submit")
+	job := start(t, append(east.with("submit", east.path("run.yaml"), "--wait", "--out", east.path("run")), operator...)...)
+
+	if !job.until(func() bool { return south.steps() >= 3 }) {
+		t.Fatal(&job.stderr)
+	}
+	second.strike(syscall.SIGKILL)
+	first.says("waiting for .*south")
+	for _, p := range []*process{start(t, south.runs()...), first, job} {
+		p.endsWith(0, "privacy spent")
+	}
+	start(t, append([]string{"ledger", "export", "--out", east.path("run", "share", "ledger.export")}, operator...)...).endsWith(0, "")
+	for _, h := range all {
+		for _, file := range []string{"adapter.safetensors", "mixture.safetensors", "guide.safetensors"} {
+			if !bytes.Equal(read(t, h.path("run", "share", file)), read(t, north.path("run", "share", file))) {
+				t.Errorf("%s has another %s than north", h.name, file)
+			}
+		}
+		start(t, "ledger", "verify", h.path("run", "share", "privacy.json")).endsWith(0, "verified")
+		if text := string(read(t, h.path("run", "share", "PRIVACY.md"))); !strings.Contains(text, "statement of site "+h.name) || !strings.Contains(text, code) {
+			t.Errorf("the statement of %s does not name it and the code:\n%s", h.name, text)
+		}
+	}
+	start(t, north.with("run", north.path("run.yaml"), "--out", north.path("again"))...).endsWith(1, "dploda: ")
+	if exists(keys[0]) {
+		t.Error("the operator's machine has kept the cluster's key")
+	}
+	cluster.end()
+	err := filepath.WalkDir(cluster.folder, func(path string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			if b := read(t, path); bytes.Contains(b, secret) || bytes.Contains(b, hex.AppendEncode(nil, secret)) {
+				t.Errorf("%s holds the site's key after the run", path)
+			}
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestASiteWithdrawsAndTheOtherIsTold(t *testing.T) {
+	testtier.Need(t, "runs two sites")
+	t.Parallel()
+	all, code := proposeJointRun(t, "north", "south")
+	north, south := all[0], all[1]
+	for _, h := range all {
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "each site adds the whole noise")
+	}
+	stays, leaves := start(t, north.runs()...), start(t, south.runs()...)
+	leaves.until(func() bool { return south.steps() >= 2 })
+	leaves.strike(syscall.SIGTERM)
+	start(t, south.with("sites", "withdraw", south.path("run.yaml"))...).endsWith(0, "has withdrawn")
+	stays.endsWith(1, `(?s)south has withdrawn.*keeps what was released.*too little for a useful result`)
+	start(t, south.runs()...).endsWith(1, "dploda: ")
+}
