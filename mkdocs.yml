@@ -60,6 +60,7 @@ nav:
       - planning.md
       - bases.md
       - latents.md
+      - sites.md
       - evaluation.md
       - sampling.md
       - troubleshooting.md
