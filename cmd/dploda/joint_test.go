@@ -61,35 +61,42 @@ func (p *process) endsWith(code int, pattern string) string {
 	return p.says(pattern)
 }
 
-// proposeJointRun returns the sites and their agreement's code. The second site spells its classes otherwise.
-func proposeJointRun(t *testing.T, names ...string) (all []hospital, code string) {
+// twoClasses writes a site's images, and returns its flags. The site south spells its classes otherwise.
+func twoClasses(h hospital) []string {
+	writeTintedClasses(h.t, h.path("cells"), 150)
+	flags := []string{"--base", "testdata/base"}
+	switch h.name {
+	case "north":
+		return append(flags, shortRun...)
+	case "south":
+		for old, own := range map[string]string{"basophil": "Basophil", "platelet": "a_thrombocyte"} {
+			if err := os.Rename(h.path("cells", old), h.path("cells", own)); err != nil {
+				h.t.Fatal(err)
+			}
+		}
+		flags = append(flags, "--map", "a_thrombocyte=platelet")
+	}
+	return flags
+}
+
+var shortRun = []string{
+	"--set=finetune.steps=4", "--set=finetune.batch=32", "--set=sample.images=16", "--set=sample.steps=2", "--set=evaluate.epochs=1",
+	"--set=mixture.components=1", "--set=guide.steps=5",
+}
+
+// proposeJointRun returns the sites, of which the first hosts, and their agreement's code. prepare fills a site's folder cells.
+func proposeJointRun(t *testing.T, prepare func(hospital) (flags []string), names ...string) (all []hospital, code string) {
 	t.Helper()
 	relay := start(t, "relay", "--listen", "127.0.0.1:0").says(`(ws://\S+)\n`)
+	verb := []string{"sites", "host", "--relay", relay, "--sites", strconv.Itoa(len(names))}
 	var proposing []*process
-	var invitation string
-	for i, name := range names {
+	for _, name := range names {
 		h := hospital{t, name, t.TempDir()}
-		writeTintedClasses(t, h.path("cells"), 150)
-		args := h.with(h.path("cells"), "--site", name, "--nominal-size", "300", "--base", "testdata/base", "--out", h.path("run.yaml"))
-		if i == 1 {
-			for old, own := range map[string]string{"basophil": "Basophil", "platelet": "a_thrombocyte"} {
-				if err := os.Rename(h.path("cells", old), h.path("cells", own)); err != nil {
-					t.Fatal(err)
-				}
-			}
-			args = append(args, "--map", "a_thrombocyte=platelet")
-		}
-		if i == 0 {
-			args = slices.Concat([]string{"host"}, args, []string{"--relay", relay, "--sites", strconv.Itoa(len(names))})
-			for _, setting := range []string{"finetune.steps=12", "finetune.batch=64", "mixture.components=1", "guide.steps=5", "sample.images=16", "sample.steps=2", "evaluate.epochs=1"} {
-				args = append(args, "--set", setting)
-			}
-		} else {
-			args = slices.Concat([]string{"join"}, args, []string{"--invitation", invitation})
-		}
-		all, proposing = append(all, h), append(proposing, start(t, append([]string{"sites"}, args...)...))
-		invitation = proposing[0].says(`--invitation (\S+)\n`)
+		args := slices.Concat(verb, h.with(h.path("cells"), "--site", name, "--nominal-size", "300", "--out", h.path("run.yaml")), prepare(h))
+		all, proposing = append(all, h), append(proposing, start(t, args...))
+		verb = []string{"sites", "join", "--invitation", proposing[0].says(`--invitation (\S+)\n`)}
 	}
+	slices.Reverse(proposing) // the host would wait for a guest that has failed
 	for _, p := range proposing {
 		own := p.endsWith(0, `code +(\S+) \(not approved yet\)`)
 		if code != "" && own != code {
@@ -103,7 +110,7 @@ func proposeJointRun(t *testing.T, names ...string) (all []hospital, code string
 func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 	testtier.Need(t, "runs three sites, one of them a cluster")
 	t.Parallel()
-	all, code := proposeJointRun(t, "north", "south", "east")
+	all, code := proposeJointRun(t, twoClasses, "north", "south", "east")
 	north, south, east := all[0], all[1], all[2]
 
 	start(t, north.runs()...).endsWith(1, "has not approved the joint run")
@@ -173,7 +180,7 @@ func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
 func TestASiteWithdrawsAndTheOtherIsTold(t *testing.T) {
 	testtier.Need(t, "runs two sites")
 	t.Parallel()
-	all, code := proposeJointRun(t, "north", "south")
+	all, code := proposeJointRun(t, twoClasses, "north", "south")
 	north, south := all[0], all[1]
 	for _, h := range all {
 		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "each site adds the whole noise")
