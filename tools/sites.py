@@ -18,6 +18,7 @@ from collections import defaultdict
 from typing import Any, NamedTuple
 
 import judge
+import numpy as np
 import suite
 
 BUDGET = ("--epsilon", "3", "--delta", "1e-5")
@@ -30,11 +31,14 @@ class Row(NamedTuple):
     flags: tuple[str, ...] = ()
     runs: int = 3
     images: int = 1280
+    separate: bool = False  # each site runs alone, and their images are put together
 
 
 ROWS = {
     "histology": Row("histology", "histology, its 8 slides as sites", 0),
+    "histology-separate": Row("histology", "the same sites in separate runs", 0, runs=1, separate=True),
     "brain": Row("brain", "brain MRI, 5 random sites", 5),
+    "brain-separate": Row("brain", "the same sites in separate runs", 5, runs=1, separate=True),
     "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5")),
     "brain-pooled": Row("brain", "the same images in a run of one site", 1),
     "polyps": Row("polyps", "polyps, 4 random sites", 4, ("--size", "128", "--encoder", "hf:facebook/dinov2-small", "--set", "guide.encoder_steps=48"), 1, 512),
@@ -76,13 +80,17 @@ def await_word(process: "subprocess.Popen[str]", pattern: str) -> str:
     raise SystemExit("it ended too early")
 
 
+def class_flags(site: pathlib.Path) -> list[str]:
+    """Declares even the classes of one image."""
+    return [] if (site / "pictures/masks").exists() else [f"--class={c.name}" for c in sorted(site.glob("pictures/*"))]
+
+
 def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
     """The sites draw few images of their own: one of them draws those that are judged."""
     host, *guests = sizes
 
     def propose(verb: str, site: pathlib.Path, *flags: object) -> "subprocess.Popen[str]":
-        classes = [f"--class={c.name}" for c in sorted(site.glob("pictures/*")) if row.collection != "polyps"]  # also those of one image
-        return start(program, site, "sites", verb, "pictures", "--site", site.name, "--nominal-size", sizes[site], "--json", *classes, *flags)
+        return start(program, site, "sites", verb, "pictures", "--site", site.name, "--nominal-size", sizes[site], "--json", *class_flags(site), *flags)
 
     relay = start(program, host, "relay", "--listen", "127.0.0.1:0")
     try:
@@ -100,26 +108,41 @@ def run_jointly(program: str, row: Row, sizes: dict[pathlib.Path, int]) -> None:
         raise SystemExit("the sites have different models")
 
 
-def run_alone(program: str, data: pathlib.Path, site: pathlib.Path, size: int) -> None:
-    """Its score reads the test images, so that it too trains on all others."""
-    suite.call(program, site, "init", data, "--name", "pooled", "--nominal-size", size, *BUDGET)
-    suite.call(program, site, "domain", "register", "pooled", *BUDGET)
+def run_alone(program: str, site: pathlib.Path, size: int, *data: object) -> None:
+    suite.call(program, site, "init", *data, "--name", "alone", "--nominal-size", size, *BUDGET)
+    suite.call(program, site, "domain", "register", "alone", *BUDGET)
     suite.call(program, site, "run", "run.yaml", "--out", "run", "--page", "off", DPLODA_SAMPLE_IMAGES="80")
+
+
+def sample(program: str, site: pathlib.Path, n: int) -> pathlib.Path:
+    suite.call(program, site, "sample", "--run", "run", "--n", n, "--format", "npz,folder", "--out", "drawn")
+    return site / "drawn"
+
+
+def put_together(parts: list[pathlib.Path], to: pathlib.Path) -> None:
+    arrays = [np.load(part / "samples.npz") for part in parts]
+    names, labels = np.unique(np.concatenate([z["class_names"][z["arr_1"]] for z in arrays]), return_inverse=True)
+    to.mkdir()
+    np.savez(to / "samples.npz", np.concatenate([z["arr_0"] for z in arrays]), labels, class_names=names)
 
 
 def draw(program: str, row: Row, data: pathlib.Path, folder: pathlib.Path) -> pathlib.Path:
     drawn = folder / "drawn"
-    if not drawn.exists():
-        shutil.rmtree(folder, ignore_errors=True)
-        sizes = split(row, data / "train", folder)
-        first = next(iter(sizes))
-        if row.sites == 1:
-            run_alone(program, data, first, sizes[first])
-        else:
-            run_jointly(program, row, sizes)
-        suite.call(program, first, "sample", "--run", "run", "--n", row.images, "--format", "npz,folder", "--out", "drawn")
-        (first / "drawn").rename(drawn)
-    return drawn
+    if drawn.exists():
+        return drawn
+    shutil.rmtree(folder, ignore_errors=True)
+    sizes = split(row, data / "train", folder)
+    first = next(iter(sizes))
+    if row.separate:
+        for site, size in sizes.items():
+            run_alone(program, site, size, "pictures", *class_flags(site))
+        put_together([sample(program, site, round(row.images * size / sum(sizes.values()))) for site, size in sizes.items()], drawn)
+        return drawn
+    if row.sites == 1:
+        run_alone(program, first, sizes[first], data)  # its score reads the test images, so that it trains on all others
+    else:
+        run_jointly(program, row, sizes)
+    return sample(program, first, row.images).rename(drawn)
 
 
 def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.Path) -> dict[str, Any]:
