@@ -91,8 +91,12 @@ func (s *Sites) Against() string {
 func (s *Sites) Sentences() []string {
 	all := []string{"ε holds against " + s.Against() + "."}
 	if s.Trusted > 1 {
-		all = append(all, fmt.Sprintf("It needs %d of the %d sites, this one among them, to add their share of the noise and keep it secret. With one fewer, ε is %s; with this site's share alone, %s.",
-			s.Trusted, len(s.Names), UpTo(2, s.EpsilonOneFewer), UpTo(2, s.EpsilonOwnShare)))
+		fewer := ""
+		if s.Trusted > 2 {
+			fewer = "With one fewer, ε is " + UpTo(2, s.EpsilonOneFewer) + ". "
+		}
+		all = append(all, fmt.Sprintf("It needs %d of the %d sites, this one among them, to add their share of the noise and keep it secret. %sWith this site's share alone, ε is %s.",
+			s.Trusted, len(s.Names), fewer, UpTo(2, s.EpsilonOwnShare)))
 	}
 	return append(all, fmt.Sprintf("The unit is a person's records at one site. For a person who is a unit at two sites, ε is at most %s; no ledger sees that.", UpTo(2, s.EpsilonAtTwo)))
 }
