@@ -91,6 +91,16 @@ func TestEpsilonAtTwoSitesCountsBothSamples(t *testing.T) {
 	}
 }
 
+func TestReportAndDatasetCardTellOfTheSites(t *testing.T) {
+	t.Parallel()
+	_, s := jointLedger(t, 10, 1, 1)
+	for _, want := range []string{"5 sites (a, b, c, d, e)", "two of them ε is at most 24.", "holds only if 5 of the 5 sites"} {
+		if !strings.Contains(s.InShort(), want) {
+			t.Errorf("%q is missing from\n%s", want, s.InShort())
+		}
+	}
+}
+
 func TestAJointRunAheadInTheQueueIsCounted(t *testing.T) {
 	t.Parallel()
 	m, _ := jointLedger(t, 3, 1, 2)

@@ -155,10 +155,14 @@ func (s *Statement) Definition() string {
 
 // UnitInWords says whom the promise protects.
 func (s *Statement) UnitInWords() string {
+	text := "The unit of protection is one image, not one person: someone with several images in the data is protected less."
 	if s.Unit == ledger.UnitGroup.String() {
-		return "The unit of protection is " + cmp.Or(s.UnitRule, "all images of one unit, as their owner grouped them") + ": someone with several units in the data is protected less."
+		text = "The unit of protection is " + cmp.Or(s.UnitRule, "all images of one unit, as their owner grouped them") + ": someone with several units in the data is protected less."
 	}
-	return "The unit of protection is one image, not one person: someone with several images in the data is protected less."
+	if s.Sites != nil {
+		text += fmt.Sprintf(" The data lie at %d sites (%s), and for someone who is a unit at two of them ε is at most %s.", len(s.Sites.Names), strings.Join(s.Sites.Names, ", "), UpTo(2, s.Sites.EpsilonAtTwo))
+	}
+	return text
 }
 
 // Assumptions are those on the run's public inputs. Each continues "The guarantee".
