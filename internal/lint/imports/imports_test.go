@@ -92,6 +92,7 @@ var layers = map[string][]string{
 	"internal/sites":           {},
 	"internal/sites/transport": {"internal/sites"},
 	"internal/sites/broker":    {"internal/sites"},
+	"internal/sites/trial":     {"dataset/drawn", "internal/config", "internal/format/images", "internal/storage/disk"}, // all else by commands
 	"internal/sites/keystore":  {"internal/sites", "internal/config", "internal/storage/disk"},
 	"internal/sites/lobby":     {"internal/sites", "internal/config", "internal/attributes"}, // public settings; no image
 
@@ -114,6 +115,7 @@ var layers = map[string][]string{
 	"coordinator/blobs":           {"coordinator/peer", "coordinator/replica", "checkpoint", "internal/network/certs", "internal/storage/disk"},
 	"internal/testkit/faultproxy": {}, // breaks connections; not whose
 	"internal/testkit/freeport":   {},
+	"internal/testkit/webproxy":   {},
 	"internal/testkit/testtier":   {},
 	"internal/testkit/browser":    {}, // for tests
 

@@ -119,7 +119,7 @@ func (c *Conn) fail(err error) {
 		err = fmt.Errorf("it refuses the login: set %s or %s", LoginVariable, CredentialsVariable)
 	}
 	c.backoff = min(max(1, 2*c.backoff), maxBackoff)
-	c.problem, c.wait = fmt.Errorf("%s: %w", c.Address, err), c.backoff
+	c.problem, c.wait = fmt.Errorf("%s: %w", c.Address, withoutAddresses(err)), c.backoff
 }
 
 func (c *Conn) connect(ctx context.Context, subject string) (err error) {
@@ -130,16 +130,17 @@ func (c *Conn) connect(ctx context.Context, subject string) (err error) {
 	if options == nil {
 		options = login()
 	}
+	d := &dialer{ctx: life}
 	s.Conn, err = nats.Connect(c.Address, append([]nats.Option{
 		nats.NoReconnect(), nats.NoEcho(), nats.Timeout(dialTimeout), nats.FlusherTimeout(writeTimeout),
 		nats.PingInterval(pingInterval), nats.MaxPingsOutstanding(maxPings),
-		nats.SetCustomDialer(dialer{life}), nats.SkipHostLookup(), // behind a proxy, names may not resolve
+		nats.SetCustomDialer(d), nats.SkipHostLookup(), // behind a proxy, names may not resolve
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { s.fail(err) }),
 		nats.ClosedHandler(func(*nats.Conn) { s.fail(errors.New("the connection was lost")) }),
 	}, options...)...)
 	if err != nil {
 		cut()
-		return err
+		return cmp.Or(d.err, err)
 	}
 	c.session = s
 	sub, err := s.Subscribe(subject, s.deliver)

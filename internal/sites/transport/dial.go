@@ -21,9 +21,13 @@ import (
 )
 
 // dialer is a nats.CustomDialer whose connections close with its context.
-type dialer struct{ ctx context.Context }
+type dialer struct {
+	ctx context.Context
+	err error // of the last Dial, which NATS may replace by "no servers available"
+}
 
-func (d dialer) Dial(network, address string) (net.Conn, error) {
+func (d *dialer) Dial(network, address string) (_ net.Conn, err error) {
+	defer func() { d.err = err }()
 	via, err := proxyFor(address)
 	if err != nil {
 		return nil, err
@@ -31,11 +35,8 @@ func (d dialer) Dial(network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(d.ctx, dialTimeout)
 	defer cancel()
 	conn, err := dial(ctx, via, network, address)
-	if op, ok := errors.AsType[*net.OpError](err); ok {
-		err = op.Err // without the local port, which would make each attempt a new problem
-	}
 	if err != nil && via != nil {
-		err = fmt.Errorf("the proxy %s: %w", via.Host, err)
+		err = fmt.Errorf("the proxy %s: %w", via.Host, withoutAddresses(err))
 	}
 	if err == nil {
 		context.AfterFunc(d.ctx, func() { conn.Close() })
@@ -43,12 +44,32 @@ func (d dialer) Dial(network, address string) (net.Conn, error) {
 	return conn, err
 }
 
+// withoutAddresses leaves out the local port, which would make each attempt a new problem.
+func withoutAddresses(err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Err
+	}
+	return err
+}
+
 // proxyFor follows HTTPS_PROXY, else HTTP_PROXY, else ALL_PROXY, and NO_PROXY. Loopback has none.
 func proxyFor(address string) (*url.URL, error) {
 	c := httpproxy.FromEnvironment()
 	const all = "ALL_PROXY"
-	c.HTTPSProxy = cmp.Or(c.HTTPSProxy, c.HTTPProxy, os.Getenv(strings.ToLower(all)), os.Getenv(all))
-	return c.ProxyFunc()(&url.URL{Scheme: "https", Host: address})
+	text := cmp.Or(c.HTTPSProxy, c.HTTPProxy, os.Getenv(strings.ToLower(all)), os.Getenv(all))
+	// Only asked whether a proxy applies: it would pass over a URL that it cannot read, or guess at it.
+	c.HTTPSProxy = "any"
+	if applies, err := c.ProxyFunc()(&url.URL{Scheme: "https", Host: address}); applies == nil || text == "" {
+		return nil, err
+	}
+	if !strings.Contains(text, "://") {
+		text = "http://" + text
+	}
+	via, err := url.Parse(text)
+	if err != nil || strings.Contains(via.Path+via.RawQuery+via.Fragment, "@") { // err and via may show the password
+		return nil, errors.New("the proxy's URL cannot be read: in its password, write a sign such as / or # as %2F or %23")
+	}
+	return via, nil
 }
 
 func dial(ctx context.Context, via *url.URL, network, address string) (net.Conn, error) {
