@@ -1,7 +1,8 @@
 // Package chaos starts a cluster of real processes on this machine, gives it one
 // job after another, disturbs it at random, and holds what it must keep: no step
 // is released that was not charged, none with two states, all replicas have the
-// same ledger, and every job ends with the files of an undisturbed run.
+// same ledger, and every job ends with the files of an undisturbed run. It does
+// the like to the sites of a joint run and their relay.
 //
 // The random choices are a function of a seed. When they strike depends on the
 // machine, so the same seed repeats the schedule and not every interleaving.
@@ -26,8 +27,11 @@ type Options struct {
 	Config       string // of the job, YAML; its data must be public
 	Say          func(text string)
 	// Faults names the only kinds that strike; nil: all. Jobs go on beyond Duration until
-	// each has struck a coordinator.
+	// each has struck a coordinator, or a site.
 	Faults []string
+	// Sites, unless it is 0, is the number of sites whose joint runs are disturbed, in the place
+	// of a cluster. Coordinators, Workers and Config are then not read.
+	Sites int
 }
 
 // DefaultJob is a config whose undisturbed run takes about ten seconds.
@@ -41,6 +45,9 @@ type Report struct {
 	Seconds      float64          `json:"seconds"`
 	Coordinators int              `json:"coordinators"`
 	Workers      int              `json:"workers"`
+	Sites        int              `json:"sites,omitempty"`
+	Kills        int              `json:"kills,omitempty"`        // of sites
+	Short        int              `json:"phases_short,omitempty"` // because kills used up a site's reserve
 	Jobs         int              `json:"jobs"`
 	Steps        int              `json:"steps"`
 	Charges      int              `json:"charges"`
@@ -80,10 +87,14 @@ func times(seconds []float64) Times {
 // Text is the report for people.
 func (r *Report) Text() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "seed %d: %d jobs, %d steps and %d faults in %.0f s on %d coordinators and %d workers\n",
-		r.Seed, r.Jobs, r.Steps, r.FaultCount, r.Seconds, r.Coordinators, r.Workers)
-	fmt.Fprintf(&b, "%d charges, %d of them lost; %d faults that can depose a leader, %d terms\n", r.Charges, r.Lost, r.LeaderFaults, r.Terms)
-	fmt.Fprintf(&b, "%d released steps heard, %d files compared\n", r.Releases, r.Artefacts)
+	fmt.Fprintf(&b, "seed %d: %d jobs, %d steps and %d faults in %.0f s ", r.Seed, r.Jobs, r.Steps, r.FaultCount, r.Seconds)
+	if r.Sites > 0 {
+		fmt.Fprintf(&b, "at %d sites\n%d charges, %d of them lost; %d kills of sites, %d phases short; %d files compared\n", r.Sites, r.Charges, r.Lost, r.Kills, r.Short, r.Artefacts)
+	} else {
+		fmt.Fprintf(&b, "on %d coordinators and %d workers\n", r.Coordinators, r.Workers)
+		fmt.Fprintf(&b, "%d charges, %d of them lost; %d faults that can depose a leader, %d terms\n", r.Charges, r.Lost, r.LeaderFaults, r.Terms)
+		fmt.Fprintf(&b, "%d released steps heard, %d files compared\n", r.Releases, r.Artefacts)
+	}
 	if n := len(r.Memory); n > 0 {
 		fmt.Fprintf(&b, "coordinators: %d MiB and %d files after the first job, %d MiB and %d files after the last\n",
 			r.Memory[0].MiB, r.Memory[0].Files, r.Memory[n-1].MiB, r.Memory[n-1].Files)

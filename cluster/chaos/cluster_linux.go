@@ -163,7 +163,7 @@ func (c *cluster) close() {
 		n.signal(syscall.SIGCONT)
 		n.end(syscall.SIGKILL)
 	}
-	for _, n := range c.coordinators {
+	for _, n := range c.nodes() {
 		for _, p := range n.proxies {
 			p.Close()
 		}

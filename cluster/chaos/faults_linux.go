@@ -59,9 +59,11 @@ func network(from, to time.Duration, make func(d *dice) faultproxy.Fault) func(c
 	}
 }
 
+const kill = "kill"
+
 // common are faults of any process.
 var common = []fault{
-	{"kill", 3, restartAfter(syscall.SIGKILL, 0, 4*time.Second)},
+	{kill, 3, restartAfter(syscall.SIGKILL, 0, 4*time.Second)},
 	{"terminate", 2, restartAfter(syscall.SIGTERM, 0, 2*time.Second)},
 	{"freeze", 3, func(ctx context.Context, _ *cluster, n *node, d *dice) {
 		n.signal(syscall.SIGSTOP)
@@ -132,13 +134,17 @@ func (o Options) coordinatorFaults() []fault {
 }
 
 func (o Options) checkFaults() error {
+	kinds, with := o.coordinatorFaults(), fmt.Sprint("--coordinators ", o.Coordinators)
+	if o.Sites > 0 {
+		kinds, with = common, "--sites"
+	}
 	var names []string
-	for _, f := range o.coordinatorFaults() {
+	for _, f := range kinds {
 		names = append(names, f.name)
 	}
 	for _, name := range o.Faults {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("there is no fault %q with --coordinators %d; there are %s", name, o.Coordinators, strings.Join(names, ", "))
+			return fmt.Errorf("there is no fault %q with %s; there are %s", name, with, strings.Join(names, ", "))
 		}
 	}
 	return nil
@@ -239,6 +245,11 @@ func without(list []*node, n *node) (rest []*node) {
 // note records a fault that begins.
 func (c *cluster) note(kind string, n *node) {
 	at, _ := c.tap.position()
+	c.record(kind, n, at)
+	c.tap.await(kind)
+}
+
+func (c *cluster) record(kind string, n *node, at step) {
 	c.mu.Lock()
 	line := fmt.Sprintf("%7.1fs job %d, %s %d: %s (%s)", time.Since(c.begun).Seconds(), c.report.Jobs+1, at.phase, at.step, kind, n.name)
 	c.report.Faults[kind]++
@@ -246,5 +257,4 @@ func (c *cluster) note(kind string, n *node) {
 	c.report.Schedule = append(c.report.Schedule, line)
 	c.mu.Unlock()
 	c.o.Say(line)
-	c.tap.await(kind)
 }

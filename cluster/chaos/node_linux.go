@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -23,12 +24,17 @@ type node struct {
 	name    string
 	program string
 	args    []string
-	state   string // its disk: a coordinator's state, a worker's cache
-	dir     string // working folder of a coordinator
+	state   string   // its disk: a coordinator's state, a worker's cache
+	dir     string   // working folder of a coordinator or a site
+	env     []string // nil: this process's
 	log     string
 	broken  func(text string)
 
-	// Of a coordinator: where others reach it, and where it listens.
+	// Of a site, which ends when its run is complete.
+	finishes bool
+	finished atomic.Bool
+
+	// Of a coordinator: where others reach it, and where it listens. A site's proxy is its link.
 	proxies      []*faultproxy.Proxy
 	port, busURL string
 
@@ -46,7 +52,7 @@ func (n *node) start() error {
 	defer f.Close()
 	fmt.Fprintf(f, "chaos: %s starts at %s\n", n.name, time.Now().UTC().Format(time.RFC3339Nano))
 	cmd := exec.Command(n.program, n.args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = n.dir, f, f
+	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = n.dir, n.env, f, f
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // Ctrl-C is for this process, which ends the others
 	if err := cmd.Start(); err != nil {
 		return err
@@ -61,7 +67,9 @@ func (n *node) start() error {
 		wanted := n.ending
 		n.mu.Unlock()
 		close(ended)
-		if !wanted {
+		if !wanted && n.finishes && cmd.ProcessState.Success() {
+			n.finished.Store(true)
+		} else if !wanted {
 			n.broken(fmt.Sprintf("%s ended by itself: %v; see %s", n.name, cmd.ProcessState, n.log))
 		}
 	}()

@@ -31,6 +31,9 @@ const (
 
 // Run does all of it. The report is there also with an error.
 func Run(ctx context.Context, o Options) (*Report, error) {
+	if o.Sites != 0 {
+		return runSites(ctx, o)
+	}
 	spec, err := config.ParseRun("the job", []byte(o.Config), os.LookupEnv)
 	if err != nil {
 		return nil, err
@@ -44,15 +47,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := o.checkFaults(); err != nil {
 		return nil, err
 	}
-	if filepath.Base(o.Program) != o.Program { // coordinators work in folders of their own
-		if o.Program, err = filepath.Abs(o.Program); err != nil {
-			return nil, err
-		}
-	}
-	if o.Out, err = filepath.Abs(o.Out); err != nil {
-		return nil, err
-	}
-	if err := os.Mkdir(o.Out, 0o700); err != nil {
+	if err := o.makeOut(); err != nil {
 		return nil, err
 	}
 	ctx, fail := context.WithCancelCause(ctx)
@@ -77,7 +72,24 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		defer c.mu.Unlock()
 		c.times[kind] = append(c.times[kind], s)
 	}}
-	err = c.run(ctx, resolved)
+	return c.conclude(ctx, c.run(ctx, resolved))
+}
+
+// makeOut also makes the paths absolute, since nodes work in folders of their own.
+func (o *Options) makeOut() (err error) {
+	if filepath.Base(o.Program) != o.Program {
+		if o.Program, err = filepath.Abs(o.Program); err != nil {
+			return err
+		}
+	}
+	if o.Out, err = filepath.Abs(o.Out); err != nil {
+		return err
+	}
+	return os.Mkdir(o.Out, 0o700)
+}
+
+// conclude completes the report, given how the jobs have ended.
+func (c *cluster) conclude(ctx context.Context, err error) (*Report, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for kind, list := range c.times {
@@ -88,7 +100,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		c.report.Violation = err.Error()
 	}
 	if c.report.Violation != "" {
-		return &c.report, fmt.Errorf("seed %d: %s; states and logs are in %s", o.Seed, c.report.Violation, o.Out)
+		return &c.report, fmt.Errorf("seed %d: %s; states and logs are in %s", c.o.Seed, c.report.Violation, c.o.Out)
 	}
 	if errors.Is(err, context.Canceled) {
 		err = nil // somebody has had enough

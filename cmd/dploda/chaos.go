@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/cluster/chaos"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
@@ -28,6 +29,9 @@ wipes its processes at random, or takes their images away. After every job it
 compares ledgers, releases and results. It ends with 1 at the first check that
 fails, and keeps states and logs.
 
+With --sites it takes so many sites through joint runs, as 'dploda sites trial' does,
+and disturbs them, their links and their relay.
+
 The choices are a function of --seed. Linux only; see docs/chaos.md.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -43,7 +47,12 @@ The choices are a function of --seed. Linux only; see docs/chaos.md.`,
 			if err := os.Setenv(choice.Variable, "cpu"); err != nil {
 				return err
 			}
-			if job != "" {
+			if cmd.Flags().Changed("sites") {
+				if o.Sites < 2 || o.Sites > config.MaxSites {
+					return terminal.Usage(fmt.Errorf("--sites must lie from 2 to %d, not %d", config.MaxSites, o.Sites))
+				}
+				f.unused(cmd, "--sites starts no cluster", "coordinators", "workers", "job")
+			} else if job != "" {
 				content, err := os.ReadFile(job)
 				if err != nil {
 					return terminal.Usage(fmt.Errorf("--job: %w", err))
@@ -76,9 +85,10 @@ The choices are a function of --seed. Linux only; see docs/chaos.md.`,
 	flags.DurationVar(&o.Duration, "duration", 5*time.Minute, "how long jobs are begun")
 	flags.IntVar(&o.Coordinators, "coordinators", 3, "number of coordinators")
 	flags.IntVar(&o.Workers, "workers", 3, "number of workers")
+	flags.IntVar(&o.Sites, "sites", 0, "disturb joint runs of so many sites, in the place of a cluster")
 	flags.StringVar(&o.Out, "out", "", "a new folder for states and logs (default: a temporary one, deleted if all is right)")
 	flags.StringVar(&job, "job", "", "the config of another job; its data must be public")
-	flags.StringSliceVar(&o.Faults, "faults", nil, "only these kinds, such as wipe,no-images; jobs go on until each has struck a coordinator")
+	flags.StringSliceVar(&o.Faults, "faults", nil, "only these kinds, such as wipe,no-images; jobs go on until each has struck a coordinator or a site")
 	flags.BoolVar(&f.json, "json", false, "print the report as JSON")
 	return cmd
 }
