@@ -70,7 +70,7 @@ func (s *privatePhase) meet() (ended bool, _ error) {
 	if view.Open == nil || !view.Open.Sent {
 		last.Step--
 	}
-	err := s.wait(s.stop, func(ctx context.Context) error { return s.c.sites.CheckSent(ctx, last, s.Report) })
+	err := s.wait(s.stop, func(ctx context.Context) error { return s.c.sites.CheckSent(ctx, last, s.aboutSites) })
 	if err == nil && !p.Started {
 		err = s.barrier(s.stop, s.index)
 	}
@@ -90,7 +90,7 @@ func (s *privatePhase) part() error {
 	defer cancel()
 	err := s.barrier(ctx, s.index+1)
 	if errors.Is(err, context.DeadlineExceeded) && s.stop.Err() == nil || errors.As(err, new(*sites.EndedError)) {
-		s.Report("this site has its model, and not all others have confirmed that they have the same: compare files_sha256 in your statements")
+		s.aboutSites("this site has its model, and not all others have confirmed that they have the same: compare files_sha256 in your statements")
 		return nil
 	}
 	return err
@@ -137,12 +137,19 @@ func (s *privatePhase) add(ctx context.Context, q sites.Request) (total []int32,
 			q.Ended = append(q.Ended, position(i, p.Commits))
 		}
 	}
-	q.Earlier, q.Waiting = s.sent, s.Report
+	q.Earlier, q.Waiting = s.sent, s.aboutSites
 	err := s.wait(ctx, func(ctx context.Context) (err error) {
 		total, err = s.c.sites.Add(ctx, q)
 		return err
 	})
 	return total, err
+}
+
+// aboutSites reports a note, and keeps it in the log for an owner who looks later.
+func (s *privatePhase) aboutSites(note string) {
+	if s.Report(note); note != "" {
+		s.Log.Info(note)
+	}
 }
 
 const withdrawRemedy = "leave the run with 'dploda sites withdraw', which tells the other sites"
@@ -173,7 +180,7 @@ func (s *privatePhase) ended(err error) (bool, error) {
 	if end.Withdrawn {
 		cause = ""
 	}
-	s.Report(fmt.Sprintf("%v%s: phase %s ends after %d of %d steps. This site keeps what was released until now, and spends nothing on the other steps",
+	s.aboutSites(fmt.Sprintf("%v%s: phase %s ends after %d of %d steps. This site keeps what was released until now, and spends nothing on the other steps",
 		end, cause, s.Name, s.phaseView().Commits, s.mechanism.Steps))
 	return true, nil
 }
