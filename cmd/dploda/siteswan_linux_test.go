@@ -41,7 +41,7 @@ func newFarSites(t *testing.T, sites []sitetrial.Site, roundTrip time.Duration, 
 		}
 	}
 	f := &farSites{wan: newWAN(t, roundTrip, names, behindProxy)}
-	f.Trial = &sitetrial.Trial{Program: f.program(behindProxy), Folder: t.TempDir(), Sites: sites, Say: func(line string) { fmt.Fprintln(&f.said, line) }}
+	f.Trial = &sitetrial.Trial{Program: f.program(behindProxy), Folder: t.TempDir(), Sites: sites, Attr: endWithParent(), Say: func(line string) { fmt.Fprintln(&f.said, line) }}
 	f.startRelay()
 	return f
 }
@@ -50,11 +50,17 @@ func (f *farSites) startRelay() {
 	f.relay = startProgram(f.t, f.Program, "relay", "--listen", wanRelay)
 }
 
+// longerDrop is DPLODA_NETNS_DROP, such as 10m: for so long at least, the lines stay down.
+func longerDrop() time.Duration {
+	d, _ := time.ParseDuration(os.Getenv("DPLODA_NETNS_DROP"))
+	return d
+}
+
 // begin has the sites agree and run, beside the test.
 func (f *farSites) begin() {
 	var end context.CancelCauseFunc
 	f.ended, end = context.WithCancelCause(context.Background())
-	ctx, cancel := context.WithTimeout(f.t.Context(), 30*time.Minute) // a hang
+	ctx, cancel := context.WithTimeout(f.t.Context(), 15*time.Minute+longerDrop()) // a hang
 	var running sync.WaitGroup
 	running.Go(func() {
 		err := f.Agree(ctx)
@@ -86,7 +92,6 @@ func (f *farSites) await(site int, pattern string) {
 
 // TestSitesAcrossNetworks: sites that can only dial out, one through a proxy, lose two of their lines
 // and then their relay. All say whom they wait for, and end with one model at no further charge.
-// DPLODA_NETNS_DROP keeps the lines down for longer, such as 10m.
 func TestSitesAcrossNetworks(t *testing.T) {
 	needNamespaces(t)
 	const north, south, east = 0, 1, 2
@@ -106,8 +111,7 @@ func TestSitesAcrossNetworks(t *testing.T) {
 	f.await(north, `waiting for sites? (east|south)`)
 	f.await(south, `waiting for the relay: ws://`+wanRelay+`: i/o timeout`) // it has given its connection up
 	f.await(east, `waiting for the relay: ws://`+wanRelayName+`: the proxy `+wanProxy+`: i/o timeout`)
-	longer, _ := time.ParseDuration(os.Getenv("DPLODA_NETNS_DROP"))
-	time.Sleep(longer - time.Since(dropped))
+	time.Sleep(longerDrop() - time.Since(dropped))
 	f.lines["south"].down.Store(false)
 	f.lines["east"].down.Store(false)
 	t.Logf("the lines were down for %v", time.Since(dropped).Round(time.Second))
