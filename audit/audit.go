@@ -5,8 +5,9 @@
 //
 // Part A measures the noise that is added to an exact sum, part B attacks one
 // example of the largest allowed contribution, part C attacks the images of a
-// whole training. Only what the examples contribute and who reads the releases
-// are the audit's own: worker.Task and coordinator.Learner are the doors.
+// whole training. A and B do so also with three sites, as their relay and one of
+// them together see it. Only what the examples contribute and who reads the
+// releases are the audit's own: worker.Task and coordinator.Learner are the doors.
 package audit
 
 import (
@@ -65,7 +66,7 @@ type Rate struct {
 // The rates at which parts fail a right program, at most. Part B adds to the
 // rate of its bounds the chance that one of them misses 0.9 of the claim.
 const (
-	noiseAlarm  = 1e-9
+	noiseAlarm  = 1e-9 // of each test
 	worldsAlarm = 1e-6 // of each test's bound
 	missAlarm   = 1e-6 // of each test
 	oneRunAlarm = 1e-3 // of each training
@@ -80,7 +81,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		alarm float64
 		run   func(context.Context) ([]Row, error)
 	}{
-		{"A", noiseAlarm, o.noise},
+		{"A", 2 * noiseAlarm, o.noise},
 		{"B", float64(len(worlds)) * (worldsAlarm + missAlarm), func(ctx context.Context) ([]Row, error) { return runAll(ctx, worlds) }},
 		{"C", float64(len(o.partC())) * oneRunAlarm, func(ctx context.Context) ([]Row, error) { return runAll(ctx, o.partC()) }},
 	} {
@@ -128,7 +129,7 @@ func (o Options) noise(ctx context.Context) ([]Row, error) {
 	if o.Quick {
 		t.dim, t.steps = 50_000, 2
 	}
-	return t.run(ctx)
+	return runAll(ctx, []test{t, sharesTest{dim: t.dim, steps: t.steps, alarm: noiseAlarm}})
 }
 
 // worldsTests are part B's tests. Their numbers of trials make a bound of less
@@ -136,11 +137,13 @@ func (o Options) noise(ctx context.Context) ([]Row, error) {
 func worldsTests(quick bool) []worldsTest {
 	whole := worldsTest{name: "everyone in one step", sampleRate: 1, multiplier: 1, steps: 1, dim: 200_000, phases: 120, delta: 1e-3, alarm: worldsAlarm, claim: claimed}
 	sampled := worldsTest{name: "a quarter in each of 4 steps", sampleRate: 0.25, multiplier: 0.7, steps: 4, dim: 200_000, phases: 10, delta: 0.05, alarm: worldsAlarm, claim: claimed}
+	joint := worldsTest{name: "at one of two sites, " + seenByColluders, joint: true, sampleRate: 1, multiplier: 1, steps: 1, dim: 200_000, phases: 24, delta: 0.01, alarm: worldsAlarm, claim: claimed}
 	if quick {
 		whole.phases, whole.delta = 6, 0.05
-		return []worldsTest{whole}
+		joint.phases, joint.delta, joint.multiplier = 3, 0.2, 0.5
+		return []worldsTest{whole, joint}
 	}
-	return []worldsTest{whole, sampled}
+	return []worldsTest{whole, sampled, joint}
 }
 
 // Attack is a mechanism for part C, on canaries that are drawn for it.

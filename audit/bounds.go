@@ -24,6 +24,12 @@ func varianceBounds(n int, rounding, alarm float64) (lo, hi float64) {
 // normalBound returns what |N(0, 1)| exceeds with probability alarm.
 func normalBound(alarm float64) float64 { return -distuv.UnitNormal.Quantile(alarm / 2) }
 
+// distanceBound returns what the Kolmogorov distance of n independent values from their own
+// distribution exceeds with probability at most alarm (Dvoretzky, Kiefer, Wolfowitz; Massart 1990).
+func distanceBound(n int, alarm float64) float64 {
+	return math.Sqrt(math.Log(2/alarm) / (2 * float64(n)))
+}
+
 // equalBound returns a number that the count of equal values among n pairs of
 // independent round(N(0, σ²)) exceeds with probability at most alarm. A pair is
 // equal with probability at most 1/(σ√(2π)), the largest probability of any

@@ -46,6 +46,10 @@ type trial struct {
 	// worker is killed in the middle of a step.
 	process func(ctx context.Context, args ...string) *exec.Cmd
 	job     []byte
+
+	// Both are set at a site of a jointTrial.
+	roster *ledger.Roster
+	joint  *coordinator.Joint
 }
 
 // release is what one step let out, with what the workers computed it from.
@@ -59,6 +63,14 @@ type outcome struct {
 	releases []release
 	charges  int
 	killed   bool // a worker, in the middle of a step
+}
+
+// chargedFor refuses an outcome of another number of charges or releases.
+func (o *outcome) chargedFor(steps int) error {
+	if o.charges != steps || len(o.releases) != steps {
+		return fmt.Errorf("%d steps were charged and %d released, of %d", o.charges, len(o.releases), steps)
+	}
+	return nil
 }
 
 const (
@@ -107,9 +119,9 @@ func (t trial) perform(ctx context.Context) (_ *outcome, err error) {
 		return nil, err
 	}
 	c, err := coordinator.Open(ctx, coordinator.Options{
-		StateDir: dir, Fleet: coordinator.Only(f), Arithmetic: t.kind, TestSeed: t.testSeed,
+		StateDir: dir, Fleet: coordinator.Only(f), Arithmetic: t.kind, TestSeed: t.testSeed, Joint: t.joint,
 		Run: coordinator.RunIdentity{
-			ID: run, Public: true, Unit: ledger.UnitImage, Budget: t.budget, Phases: []plan.Mechanism{t.mechanism},
+			ID: run, Public: true, Unit: ledger.UnitImage, Budget: t.budget, Phases: []plan.Mechanism{t.mechanism}, Roster: t.roster,
 			Tags: func([]byte) ([]tags.Tag, error) { return nil, nil }, // the data are made up
 		},
 	})

@@ -19,6 +19,7 @@ import (
 // coordinates is n independent trials of the same pair of worlds.
 type worldsTest struct {
 	name       string
+	joint      bool // the canaries are at an honest site of a jointTrial
 	sampleRate float64
 	multiplier float64 // of the noise
 	steps      int
@@ -28,14 +29,21 @@ type worldsTest struct {
 	alarm      float64 // that the bound exceeds the mechanism's ε
 
 	claim func(m plan.Mechanism, delta float64) (float64, error) // the accountant's
-	plant func(worker.Task) worker.Task                          // tests plant bugs here
+
+	// Tests plant bugs here.
+	plant       func(worker.Task) worker.Task
+	plantAtSite sitePlant
 }
 
 func (t worldsTest) mechanism() (plan.Mechanism, error) {
-	return plan.New(plan.Spec{
+	m, err := plan.New(plan.Spec{
 		Phase: phaseName, SampleRate: t.sampleRate, Nominal: t.dim, NoiseMultiplier: t.multiplier, ClipNorm: 1,
 		Dim: t.dim, Steps: t.steps, Reserve: plan.DefaultReserve(t.steps),
 	})
+	if err != nil || !t.joint {
+		return m, err
+	}
+	return m.Shared(jointSites, jointTrusted)
 }
 
 // tightness is the least share of the claim that the bound must reach.
@@ -51,13 +59,24 @@ func (t worldsTest) run(ctx context.Context) ([]Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	count := worlds{}
+	counts := make([]worlds, t.views())
 	for range t.phases {
-		if err := t.observe(ctx, m, claim, &count); err != nil {
+		present, err := flipCoins(t.dim)
+		if err != nil {
 			return nil, err
 		}
+		views, err := t.observe(ctx, m, present)
+		if err != nil {
+			return nil, err
+		}
+		for i, steps := range views {
+			counts[i].guess(m, claim, present, steps)
+		}
 	}
-	bound := twoWorldBound(count.with, count.hits, count.without, count.misses, t.delta, t.alarm)
+	bound := 0.0
+	for _, c := range counts {
+		bound = max(bound, twoWorldBound(c.with, c.hits, c.without, c.misses, t.delta, t.alarm/float64(t.views())))
+	}
 	return []Row{{
 		Part: "B", Name: fmt.Sprintf("ε at δ = %g, %s: bound from %d trials", t.delta, t.name, t.phases*t.dim),
 		Found: fmt.Sprintf("%.4f", bound), Accept: fmt.Sprintf("%.4f to %.4f", tightness*claim, claim),
@@ -65,41 +84,62 @@ func (t worldsTest) run(ctx context.Context) ([]Row, error) {
 	}}, nil
 }
 
+// views is how many the attacker has, of which the best counts. Among sites these are the honest
+// sites' sum and the vector of the canaries' site; the total only adds noise that it knows.
+func (t worldsTest) views() int {
+	if t.joint {
+		return 2
+	}
+	return 1
+}
+
+// observe runs one phase, and returns each view's vector of each step.
+func (t worldsTest) observe(ctx context.Context, m plan.Mechanism, present []bool) ([][][]int32, error) {
+	site := func(present []bool, examples, workers int) trial {
+		return trial{
+			mechanism: m, examples: examples, workers: workers, kind: kind, budget: budget(1000, t.delta, false),
+			newTask: func() (worker.Task, error) {
+				task := canaries{present: present, norm: int32(m.Delta)}
+				if t.plant != nil {
+					return t.plant(task), nil
+				}
+				return task, nil
+			},
+		}
+	}
+	views := make([][][]int32, t.views())
+	if t.joint {
+		empty := site(make([]bool, t.dim), 1, 1)
+		steps, err := jointTrial{[...]trial{colluder: empty, site(present, t.dim, 1), empty}, t.plantAtSite}.perform(ctx)
+		for _, s := range steps {
+			views[0], views[1] = append(views[0], s.sum()), append(views[1], s[0])
+		}
+		return views, err
+	}
+	out, err := site(present, t.dim, 2).perform(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range out.releases {
+		views[0] = append(views[0], r.noised)
+	}
+	return views, out.chargedFor(t.steps)
+}
+
 // worlds counts the trials of both worlds, and those of which the test said
 // that the canary was there.
 type worlds struct{ with, hits, without, misses int }
 
-// observe runs one phase. A trial's statistic is the log-likelihood ratio of the
+// guess counts the trials of one phase. A trial's statistic is the log-likelihood ratio of the
 // two worlds, a function of the releases' inner product with the canary, and the
 // threshold is the claim itself: there P(with | with) − δ = exp(ε)·P(with |
 // without) for the very mechanism that is claimed, and no other test shows more.
 // Both are fixed before the trials.
-func (t worldsTest) observe(ctx context.Context, m plan.Mechanism, claim float64, count *worlds) error {
-	present, err := flipCoins(t.dim)
-	if err != nil {
-		return err
-	}
-	trial := trial{
-		mechanism: m, examples: t.dim, workers: 2, kind: kind, budget: budget(1000, t.delta, false),
-		newTask: func() (worker.Task, error) {
-			task := canaries{present: present, norm: int32(m.Delta)}
-			if t.plant != nil {
-				return t.plant(task), nil
-			}
-			return task, nil
-		},
-	}
-	out, err := trial.perform(ctx)
-	if err != nil {
-		return err
-	}
-	if out.charges != t.steps || len(out.releases) != t.steps {
-		return fmt.Errorf("%d steps were charged and %d released, of %d", out.charges, len(out.releases), t.steps)
-	}
+func (count *worlds) guess(m plan.Mechanism, claim float64, present []bool, steps [][]int32) {
 	for i, there := range present {
 		ratio := 0.0
-		for _, r := range out.releases {
-			ratio += logRatio(m, r.noised[i])
+		for _, noised := range steps {
+			ratio += logRatio(m, noised[i])
 		}
 		said := ratio > claim
 		switch {
@@ -114,7 +154,6 @@ func (t worldsTest) observe(ctx context.Context, m plan.Mechanism, claim float64
 			count.without++
 		}
 	}
-	return nil
 }
 
 // logRatio is the log-likelihood ratio of a released coordinate between the

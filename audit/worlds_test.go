@@ -193,7 +193,7 @@ func failure(w worldsTest, claim, hit, miss float64) float64 {
 		p := math.Exp(log)
 		hits := bisect(0, float64(n), func(k float64) bool { return binomialTail(n, n-int(k)+1, 1-hit) <= p })
 		misses := n - int(bisect(0, float64(n), func(k float64) bool { return binomialTail(n, n-int(k), miss) <= p }))
-		return twoWorldBound(n, int(hits), n, misses, w.delta, w.alarm) < tightness*claim
+		return twoWorldBound(n, int(hits), n, misses, w.delta, w.alarm/float64(w.views())) < tightness*claim
 	}))
 	return 2*chance + 2e-12
 }

@@ -38,6 +38,10 @@ ring, workers, coins, noise) and judges what they release:
      a control without noise; the same for every stage of the other phases, and for
      the share/ folder of two whole runs
 
+A and B also attack a joint run of three sites, with all that the relay receives
+and the keys of one site. The other two must show their sum under the whole
+noise, and nothing else.
+
 It takes about five minutes on two cores, less with --quick, and needs no
 images and no state folder. The exit code is 1 if a row fails. What the parts
 show and what they cannot show: docs/audit.md.
