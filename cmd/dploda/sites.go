@@ -52,7 +52,7 @@ func (p *proposing) register(cmd *cobra.Command) {
 	flags.Lookup("name").Usage = "name of this site's data domain, and at the host of the run (default: the folder's)"
 	flags.StringVar(&p.site, "site", "", "this site's `NAME`, which the others see")
 	flags.StringVar(&p.state, "state", "", "the site's state folder, which keeps its key (default $XDG_STATE_HOME/dploda)")
-	flags.BoolVar(&p.json, "json", false, "print the agreement (and notes) as JSON")
+	flags.BoolVar(&p.json, "json", false, "print the agreement (and notes) as JSON; what was found in the images goes into a file beside the config, as run.private.txt")
 	flags.Func("map", "what the joint run calls a class, a kind, a label or a value of this site, as `OWN=JOINT`; may be repeated (sites.names)", func(text string) error {
 		own, joint, _ := strings.Cut(text, "=")
 		if own == "" || joint == "" {
@@ -97,6 +97,8 @@ func (p *proposing) survey(cmd *cobra.Command, folder string, host *lobby.Propos
 	}
 	if !p.json {
 		fmt.Fprintln(cmd.OutOrStdout(), p.draft.Owner())
+	} else if err := disk.Replace(strings.TrimSuffix(p.ContactSheet, ".png")+".txt", []byte(p.draft.Owner()), 0o600); err != nil {
+		return err
 	}
 	propose := func(names config.Names) lobby.Proposal {
 		classless := len(p.own.Data.ClassNames) == 1 && !p.draft.Found.HasClasses()
