@@ -3,14 +3,15 @@
 from dploda import program
 from dploda.cluster import Cluster
 from dploda.program import Error, Interrupted, command
-from dploda.results import Budget, DiceScore, LabelScore, Plan, Preview, Score
+from dploda.results import Agreement, Budget, DiceScore, LabelScore, Plan, Preview, Score
 from dploda.sampler import Samples
 from dploda.share import Dataset, Share, run
+from dploda.site import Site
 from dploda.synthesizer import Synthesizer
 
 __all__ = [
-    "Budget", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share", "Synthesizer",
-    "command", "run",
+    "Agreement", "Budget", "Cluster", "Dataset", "DiceScore", "Error", "Interrupted", "LabelScore", "Plan", "Preview", "Samples", "Score", "Share",
+    "Site", "Synthesizer", "command", "run",
 ]
 
 __version__: str

@@ -22,6 +22,12 @@ def from_keywords(keywords: Mapping[str, Any]) -> Config:
     return config
 
 
+def flat(config: Config, section: str = "") -> dict[str, Any]:
+    """Undoes from_keywords, with dots."""
+    return {path: leaf for key, value in config.items()
+            for path, leaf in (flat(value, f"{section}{key}.") if isinstance(value, dict) else {section + key: value}).items()}
+
+
 def plain(value: Any) -> Any:
     """Converts paths, tuples and numpy values to what JSON holds."""
     return json.loads(json.dumps(value, default=lambda v: v.tolist() if hasattr(v, "tolist") else os.fspath(v)))

@@ -22,6 +22,9 @@ PRIVATE_MARK = "for the owner's eyes only: "
 WITHHELD = "dploda: the whole message may name private files or counts; pass show_private=True to see it, or read the exception's .details\n"
 # Errors in the command line, which are reported before any image is read, and those about the public encoder.
 USAGE_ERROR = re.compile(r"dploda: (unknown flag|invalid argument|--[\w-]+ must |--encoder[: ]|--hours \S+ (asks|is too short) for the |.* exists already; choose another)")
+# Those of `dploda sites host` and `join` that are made of flags and proposals alone.
+SITES_ERROR = re.compile(r"dploda: (the host|the invitation |this is no whole invitation|give the host's|another site's|this site derives|the joint settings"
+                         r"|the environment's|--(map|set) |[\w., -]+ could not take the offer)")
 # A run's refusal whose cause is only in the owner's notes.
 SAVED_CAUSE = re.compile(r"cannot be used as they are\nThe details, for the owner of the images, are in (.+)")
 
@@ -55,7 +58,7 @@ class ErrorOutput:
         self.echo = echo
         self.show_private = show_private
         # These commands describe private images, and do not mark the errors that do so.
-        self.private_errors = words[:1] == ["init"] or words[:2] == ["inspect", "data"]
+        self.private_errors = words[:1] == ["init"] or words[:2] in (["inspect", "data"], ["sites", "host"], ["sites", "join"])
         self.in_private_error = False
         self.stopped = False
         self.last: collections.deque[str] = collections.deque(maxlen=10)
@@ -64,7 +67,8 @@ class ErrorOutput:
     def add(self, line: str) -> None:
         self.stopped |= line.startswith("stopped; ")
         is_error = line.startswith("dploda: ")
-        private = PRIVATE_MARK in line or self.in_private_error or (is_error and self.private_errors and not USAGE_ERROR.match(line))
+        public = USAGE_ERROR.match(line) or (self.words[:1] == ["sites"] and SITES_ERROR.match(line))
+        private = PRIVATE_MARK in line or self.in_private_error or (is_error and self.private_errors and not public)
         if private and not self.show_private:
             self.withheld.append(line)
             if not is_error:

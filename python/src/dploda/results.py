@@ -49,6 +49,30 @@ class Preview:
 
 
 @dataclass(frozen=True)
+class Agreement:
+    """A joint run, as a site looks at it before it approves. Printing it shows all of it."""
+
+    code: str  # a hash of the sites' keys and settings, to compare with each other site
+    approved: bool
+    sites: tuple[str, ...]
+    trusted: int  # how many must add their share of the noise and keep it secret
+    epsilon: float
+    delta: float
+    epsilon_at_two_sites: float  # for a person who is a unit at two
+    class_names: tuple[str, ...]  # of all sites together
+    gain: float  # the signal over the noise, as a multiple of this site's alone
+    text: str = field(repr=False, compare=False)
+
+    @classmethod
+    def from_json(cls, shown: dict[str, Any], spec: dict[str, Any], text: str) -> "Agreement":
+        return cls(shown["agreement_code"], shown["approved"], tuple(shown["names"]), shown["trusted"], spec["privacy"]["epsilon"], spec["privacy"]["delta"],
+                   shown["epsilon_at_two_sites"], tuple(spec["sites"]["classes"]), shown["gain"], text)
+
+    def __str__(self) -> str:
+        return self.text
+
+
+@dataclass(frozen=True)
 class Budget:
     """A data domain's privacy budget, as the ledger has it."""
 

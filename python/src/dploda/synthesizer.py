@@ -8,7 +8,7 @@ import re
 import secrets
 import shutil
 import sys
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +27,9 @@ from dploda.share import HUB_BASE, Share
 from dploda.workspace import Workspace
 
 OTHER_IMAGES = "are not those that this run began with"
+
+# Writes a config for a folder, given the options of `dploda init`, and returns what was found in the images.
+Drafter = Callable[[Path, dict[str, Any], Path], str]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -163,8 +166,7 @@ class Synthesizer:
         samples = self.draw(n, fresh=fresh, seed=seed, proportions=proportions, counts=counts, where=where, **options)
         if (targets := samples.beyond_classes()) is not None:
             return samples.images, targets
-        named = self._workspace.recorded()["labels_are_names"]
-        return samples.images, np.array(self.class_names)[samples.labels] if named else samples.labels
+        return samples.images, self._labels(samples)
 
     def draw(self, n: int | None = None, *, fresh: bool = False, seed: int | None = None, proportions: Proportions | None = None,
              counts: Mapping[Any, int] | None = None, where: Mapping[Any, Any] | None = None, **options: Any) -> Samples:
@@ -244,7 +246,7 @@ class Synthesizer:
         return Share(folder, share.ledger)
 
     def __repr__(self) -> str:
-        return f"<Synthesizer {self.name!r}, ε {self._declared['epsilon']}, {'fitted' if self._workspace.finished() else 'not fitted'}>"
+        return f"<{type(self).__name__} {self.name!r}, ε {self._declared['epsilon']}, {'fitted' if self._workspace.finished() else 'not fitted'}>"
 
     def _repr_html_(self) -> str | None:
         return Share(self._workspace.share)._repr_html_() if self._workspace.finished() else None
@@ -252,6 +254,9 @@ class Synthesizer:
     @functools.cached_property
     def _sampler(self) -> Sampler:
         return Sampler(self._workspace.run, self._progress)
+
+    def _labels(self, samples: Samples) -> NDArray[Any]:
+        return np.array(self.class_names)[samples.labels] if self._workspace.recorded()["labels_are_names"] else samples.labels
 
     def _named_domain(self) -> str | None:
         return (self._keys.get("privacy") or {}).get("domain")
@@ -312,7 +317,10 @@ class Synthesizer:
         data = self._stage(images, labels, None, None, {"skip_checks": "nominal_size"} | options)
         return dataclasses.replace(data, options=data.options | keywords.as_flags(window, reserved=()))
 
-    def _configure(self, data: Input, draft_name: str) -> tuple[config.Config, list[str]]:
+    def _init(self, folder: Path, options: dict[str, Any], out: Path) -> str:
+        return command("init", folder, *flags(options), "--out", out, "--force", show_private=self._show_private)
+
+    def _configure(self, data: Input, draft_name: str, drafter: Drafter | None = None) -> tuple[config.Config, list[str]]:
         """Returns a new run's config, and remarks that name nobody. The name of the draft is printed, so it is no hash of the data."""
         keywords.refuse_conflicts(self._declared, self.domain, self._keys, data.options)
         if not self._on_cluster and keywords.lookup(self._keys, "data.folder") is not keywords.ABSENT:
@@ -320,11 +328,11 @@ class Synthesizer:
         draft = self._workspace.folder / f"{draft_name}.yaml"
         base = self._local_base() or self._keys.get("base")
         declared = self._declared | ({} if data.has_classes else {"class": None})
-        args = flags(data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | declared)
+        options = data.options | {"name": self.name, "base": base or data.options.get("base"), "encoder": self._encoder(data.options)} | declared
         schema = draft.with_name(".dploda-run.schema.json")
         for earlier in schema, draft.with_suffix(".private.png"):  # init would keep those of another release, and number its own
             earlier.unlink(missing_ok=True)
-        found = command("init", data.folder, *args, "--out", draft, "--force", show_private=self._show_private)
+        found = (drafter or self._init)(data.folder, options, draft)
         draft.with_suffix(".private.txt").write_text(found, encoding="utf-8")
         keywords.refuse_unknown(self._keys, json.loads(schema.read_bytes()))
         drafted = config.read(draft)
@@ -337,15 +345,15 @@ class Synthesizer:
         elif "guide" not in drafted and self._keys.get("guide") == {"encoder": None}:
             del spec["guide"]
         has_units = any(key.startswith("unit") for key in spec.get("data", {}))
-        return spec, data.remarks + findings.of_init(found, has_units, args + ["--data--unusable="] * ("unusable" in spec.get("data", {})))
+        return spec, data.remarks + findings.of_init(found, has_units, flags(options) + ["--data--unusable="] * ("unusable" in spec.get("data", {})))
 
     def _tell(self, remarks: list[str], draft_name: str) -> None:
         found = self._workspace.folder / f"{draft_name}.private.txt"
         whole = found.read_text(encoding="utf-8") if self._show_private else f"what dploda found in the images, for their owner: {found}"
         print(*(f"note: {remark}" for remark in remarks), whole, sep="\n", file=sys.stderr)
 
-    def _begin(self, data: Input, request: dict[str, Any]) -> config.Config:
-        spec, remarks = self._configure(data, "fit")
+    def _begin(self, data: Input, request: dict[str, Any], drafter: Drafter | None = None) -> config.Config:
+        spec, remarks = self._configure(data, "fit", drafter)
         self._tell(remarks, "fit")
         found = config.read(self._workspace.folder / "fit.yaml")["data"]["folder"]  # may lie within the given one
         config.write(self._workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder)})
