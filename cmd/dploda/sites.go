@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"errors"
@@ -140,6 +141,10 @@ func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, sectio
 	spec, err := config.ParseRun(p.out, text, nil)
 	if err != nil {
 		return nil, nil, fmt.Errorf("the joint settings make no config: %w", err)
+	}
+	// A carriage return in another site's text would begin a line of this config, such as its approval.
+	if !bytes.Equal(spec.Resolved(), joint.Resolved()) {
+		return nil, nil, errors.New("the joint settings have a name with control characters, which a config cannot hold: the site that has it must rename it, or use --map")
 	}
 	spec.Data.PlaceBeside(p.Beside)
 	a, err := p.agreement(cmd, spec)
