@@ -26,6 +26,9 @@ func (r Reader) open(s dataset.Source, split dataset.Split) (*dataset.Opened, er
 
 // Units are AdmittedUnits if the run has begun.
 func (r Reader) Units(d config.Data, folder string, images dataset.Dataset) (*dataset.Units, error) {
+	if joint, ok := images.(*renumbered); ok { // units follow from the files
+		images = joint.Dataset
+	}
 	if r.Begun {
 		return AdmittedUnits(d, folder, images)
 	}
