@@ -25,12 +25,12 @@ func (r *run) finishShort(view ledger.RunView, name string, l phase.Learner) err
 	if later := view.Phases[i+1:]; usable || !slices.ContainsFunc(later, maySpend) || slices.ContainsFunc(later, released) {
 		return nil
 	}
-	cause := "crashes or a restore used up its charges"
+	cause, remedy := "crashes or a restore used up its charges", fmt.Sprintf("'dploda ledger close %s'", view.Admit.Run)
 	if own.Mechanism.Joint() {
-		cause = "a site withdrew or used up its charges"
+		cause, remedy = "a site withdrew or used up its charges", "'dploda sites withdraw CONFIG', which also tells the sites that still wait"
 	}
 	return fmt.Errorf("phase %s ended short, after %d of %d steps, because %s. That is too little for a useful result, so the run stops before it spends more: "+
-		"return the rest of its budget with 'dploda ledger close %s', and begin a new run", name, own.Commits, own.Mechanism.Steps, cause, view.Admit.Run)
+		"return the rest of its budget with %s, and begin a new run", name, own.Commits, own.Mechanism.Steps, cause, remedy)
 }
 
 func released(p ledger.PhaseView) bool { return p.Commits > 0 }
