@@ -43,7 +43,7 @@ class TestSite(Case):
             process.wait()
 
     def site(self, site: str, **changes: Any) -> dploda.Site:
-        keys = {"epsilon": 2, "class_names": CLASSES[site]} | OWN | (JOINT if site == "north" else {}) | changes
+        keys: dict[str, Any] = {"epsilon": 2, "class_names": CLASSES[site]} | OWN | (JOINT if site == "north" else {}) | changes
         return dploda.Site("cells", site=site, state=self.work / site, **keys)
 
     def relay(self) -> str:
@@ -101,8 +101,8 @@ class TestSite(Case):
             self.site("south", epsilon=1).approve(code)
         self.site("south", epsilon=1).withdraw()
         self.site("north").approve(code)
-        self.fit("north").exception(PATIENCE)
-        self.assertIn("site south has withdrawn", self.stderr.getvalue())
+        self.fit("north").result(PATIENCE)
+        self.assertIn("site south has withdrawn: phase finetune ends after 0 of 3 steps", self.stderr.getvalue())
         self.assertEqual(self.site("north").budget().epsilon_spent, 0)
 
     def test_mistakes_get_a_sentence(self) -> None:
