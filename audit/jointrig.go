@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dploda/dploda/coordinator"
@@ -67,7 +68,7 @@ func (j jointTrial) perform(ctx context.Context) ([]stripped, error) {
 	}()
 	all, ctxOfSites := errgroup.WithContext(ctx)
 	for i, t := range j.sites {
-		conn := &transport.Conn{Address: b.URL, Tick: jointTick}
+		conn := &transport.Conn{Address: b.URL, Tick: jointTick, Options: []nats.Option{}} // not the login of the owner's relay
 		t.roster = &ledger.Roster{Sites: roster.Names, Self: i}
 		t.joint = &coordinator.Joint{
 			Secret: func() ([32]byte, error) { return secrets[i], nil },
