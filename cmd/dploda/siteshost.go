@@ -14,6 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/sites/lobby"
 	"github.com/dploda/dploda/internal/sites/transport"
+	"github.com/dploda/dploda/pipeline"
 )
 
 type hostFlags struct {
@@ -80,28 +81,36 @@ func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
 	if err != nil {
 		return err
 	}
-	section, err := f.Section(h.Terms, proposals)
+	offer, agreement, notes, err := f.settle(cmd, h.Terms, proposals, overrides)
 	if err != nil {
+		h.Fail(cmd.Context())
 		return err
+	}
+	if err := h.Offer(cmd.Context(), offer); err != nil {
+		return err
+	}
+	return f.conclude(cmd, agreement, notes)
+}
+
+// settle chooses the joint settings, and writes the host's config.
+func (f *hostFlags) settle(cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup) (_ *lobby.Offer, _ *pipeline.Agreement, notes []string, _ error) {
+	section, err := f.Section(t, proposals)
+	if err != nil {
+		return nil, nil, nil, err
 	}
 	settings, notes, err := f.draft.Settle(cmd.Context(), section)
-	if err == nil {
-		settings, err = config.ParseRun("the joint settings", settings.Resolved(), overrides)
-	}
 	if err != nil {
-		return err
+		return nil, nil, nil, err
+	}
+	if settings, err = config.ParseRun("the joint settings", settings.Resolved(), overrides); err != nil {
+		return nil, nil, nil, fmt.Errorf("--set, which works like a variable of the environment, gives no config: %w", err)
 	}
 	text, agreement, err := f.compose(cmd, settings, section)
 	if err != nil {
-		return err
+		return nil, nil, nil, err
 	}
-	if err := f.keep(section, text); err != nil {
-		return err
-	}
-	if err := h.Offer(cmd.Context(), &lobby.Offer{Proposals: proposals, Settings: offered(settings), Code: agreement.Code}); err != nil {
-		return err
-	}
-	return f.conclude(cmd, agreement, append(notes, lobby.Differences(section, proposals)...))
+	offer := &lobby.Offer{Proposals: proposals, Settings: offered(settings), Code: agreement.Code}
+	return offer, agreement, append(notes, lobby.Differences(section, proposals)...), f.keep(section, text)
 }
 
 func (f *hostFlags) invite(cmd *cobra.Command) {

@@ -43,6 +43,7 @@ type Host struct {
 
 	guests map[string]*seat // by name
 	offer  *Offer
+	failed bool
 	told   string
 }
 
@@ -71,6 +72,14 @@ func (h *Host) Offer(ctx context.Context, o *Offer) error {
 	return nil
 }
 
+// Fail tells the guests that no offer will come, but not why.
+func (h *Host) Fail(ctx context.Context) {
+	h.failed = true
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	_ = h.Transport.Drive(ctx, h.Invitation.subject("host", "*"), (*hosting)(h)) // a guest that misses it says whom it waits for
+}
+
 func (h *Host) proposals() []Proposal {
 	all := []Proposal{h.Terms.Host}
 	for _, name := range slices.Sorted(maps.Keys(h.guests)) {
@@ -92,7 +101,7 @@ func (h *Host) with(v verdict) (names []string) {
 type hosting Host
 
 func (m *hosting) Done() bool {
-	if m.offer == nil {
+	if m.offer == nil && !m.failed {
 		return len(m.guests)+1 == m.Terms.Sites
 	}
 	return (*Host)(m).with("") == nil
@@ -106,6 +115,7 @@ func (m *hosting) Tick(problem error) []sites.Message {
 	}
 	open := (*Host)(m).with("")
 	switch {
+	case m.failed:
 	case problem != nil:
 		tell(m.Note, &m.told, "waiting for the relay: "+problem.Error())
 	case m.offer == nil:
@@ -149,6 +159,9 @@ func (m *hosting) seat(p Proposal, v verdict) answer {
 	h := (*Host)(m)
 	g := m.guests[p.Name]
 	switch {
+	case m.failed:
+		delete(m.guests, p.Name)
+		return answer{Refusal: "it could not make a run of the proposals, and its terminal says why"}
 	case g != nil && g.Key == p.Key:
 	case m.offer != nil || g == nil && m.Done():
 		return answer{Refusal: fmt.Sprintf("the run has its %d sites already", m.Terms.Sites)}

@@ -122,6 +122,8 @@ func TestMergeJoinsNamesAndRefusesWhatDoesNotFit(t *testing.T) {
 		"give the same --bins":          func(p *Proposal) { p.Attributes[0], p.Attributes[0].Bins = age, []float64{50} },
 		"declare it alike":              func(p *Proposal) { p.Attributes[0].Name = "age" },
 		"malformed":                     func(p *Proposal) { p.Key = "00" },
+		"control character":             func(p *Proposal) { p.Kinds[0] = "a\r  approved:" },
+		"names of classes":              func(p *Proposal) { p.Kinds = make([]string, maxNames) },
 		"KiB of names":                  func(p *Proposal) { p.Classes[0] = strings.Repeat("x", maxProposals) },
 	} {
 		if _, err := Merge(Terms{Host: host}, guest(change)); err == nil || !strings.Contains(err.Error(), want) {
@@ -199,4 +201,26 @@ func TestSitesMeetThroughARelayThatLearnsNothing(t *testing.T) {
 		t.Errorf("the host hears %v", err)
 	}
 	cancel()
+}
+
+func TestGuestsHearThatTheHostHasFailed(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	network, invitation := new(sitestest.Network), NewInvitation("ws://r:1")
+	var host sync.WaitGroup
+	defer host.Wait()
+	host.Go(func() {
+		h := &Host{Invitation: invitation, Terms: Terms{Run: "1", Sites: 2, Host: proposal("north", "a")}, Transport: network, Note: func(string) {}}
+		if _, err := h.Collect(ctx); err == nil {
+			h.Fail(ctx)
+		}
+	})
+	g := &Guest{Invitation: invitation, Transport: network, Note: func(string) {}}
+	_, err := g.Terms(ctx)
+	if err == nil {
+		_, err = g.Propose(ctx, proposal("south", "a"))
+	}
+	if err == nil || !strings.Contains(err.Error(), "could not make a run") {
+		t.Errorf("got %v", err)
+	}
 }

@@ -121,8 +121,8 @@ func spelledAlike(a, b string) bool {
 // maxProposals bounds the proposals' bytes. NATS takes messages of 1 MiB unless it is told otherwise.
 const maxProposals = 512 << 10
 
-// maxClasses of a joint run bounds the work of merging.
-const maxClasses = 4096
+// These bound the work of merging: the classes of a joint run, and all names of one site.
+const maxClasses, maxNames = 4096, 8192
 
 // Merge returns the part of the section sites that is the same at all. The host's proposal comes first.
 func Merge(t Terms, proposals []Proposal) (*config.Sites, error) {
@@ -157,8 +157,10 @@ func (p Proposal) fits(host Proposal) error {
 	switch _, err := sites.ParsePublicKey(p.Key); {
 	case err != nil || !config.ValidName(p.Name) || p.Units < 1 || len(p.Classes) == 0:
 		return errors.New("has sent a malformed proposal")
-	case len(p.Classes) > maxClasses:
-		return fmt.Errorf("has more than %d classes: join some", maxClasses)
+	case len(p.Names()) > maxNames:
+		return fmt.Errorf("has more than %d names of classes, kinds, labels and values: join some", maxNames)
+	case strings.ContainsFunc(strings.Join(append(p.Names(), p.Label), ""), unicode.IsControl):
+		return errors.New("has a name with a control character: rename it, or use --map")
 	case p.Grouped != host.Grouped:
 		return fmt.Errorf("%s, and the host %s: all need the same unit of privacy, so give a unit flag at both or at neither", units[p.Grouped], units[host.Grouped])
 	case regions(p) != regions(host):
