@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -117,7 +118,19 @@ func (p *proposing) survey(cmd *cobra.Command, folder string, host *lobby.Propos
 		})...)
 	}
 	p.Party.Proposal = propose(p.Names)
-	return nil
+	return p.confirmNames(cmd)
+}
+
+// confirmNames asks at a terminal, since the names were read off private files and cannot be taken back.
+func (p *proposing) confirmNames(cmd *cobra.Command) error {
+	if p.json || !term.IsTerminal(int(os.Stdin.Fd())) || !term.IsTerminal(int(os.Stderr.Fd())) {
+		return nil
+	}
+	question := fmt.Sprintf("Whoever has the invitation will see these names, without noise: %q\nMay they be public?", p.Party.Proposal.Names())
+	if yes, err := confirm(cmd.Context(), cmd.InOrStdin(), cmd.ErrOrStderr(), question); err != nil || yes {
+		return err
+	}
+	return errors.New("nothing was sent: choose the names with --class, --label, --kind and --map")
 }
 
 func (p *proposing) tell(cmd *cobra.Command) func(string) {
