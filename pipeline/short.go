@@ -1,6 +1,7 @@
 package pipeline
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -21,8 +22,12 @@ func (r *run) finishShort(view ledger.RunView, name string, l phase.Learner) err
 	if f, ok := l.(phase.Finisher); ok {
 		usable = f.Finish()
 	}
+	later := view.Phases[i+1:]
+	if own.Mechanism.Joint() && !slices.ContainsFunc(view.Phases, released) && !slices.ContainsFunc(later, maySpend) {
+		return errors.New("another site has ended the joint run before its first step, so there is no model: propose a new run")
+	}
 	// A run that an earlier release took beyond this phase goes on.
-	if later := view.Phases[i+1:]; usable || !slices.ContainsFunc(later, maySpend) || slices.ContainsFunc(later, released) {
+	if usable || !slices.ContainsFunc(later, maySpend) || slices.ContainsFunc(later, released) {
 		return nil
 	}
 	cause, remedy := "crashes or a restore used up its charges", fmt.Sprintf("'dploda ledger close %s'", view.Admit.Run)

@@ -189,6 +189,6 @@ func TestASiteWithdrawsAndTheOtherIsTold(t *testing.T) {
 	leaves.until(func() bool { return south.steps() >= 2 })
 	leaves.strike(syscall.SIGTERM)
 	start(t, south.with("sites", "withdraw", south.path("run.yaml"))...).endsWith(0, "has withdrawn")
-	stays.endsWith(1, `(?s)south has withdrawn.*keeps what was released.*too little for a useful result`)
+	stays.endsWith(1, `(?s)south has withdrawn.*keeps what was released.*too little for a useful result.*sites withdraw`)
 	start(t, south.runs()...).endsWith(1, "dploda: ")
 }

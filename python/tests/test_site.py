@@ -101,7 +101,8 @@ class TestSite(Case):
             self.site("south", epsilon=1).approve(code)
         self.site("south", epsilon=1).withdraw()
         self.site("north").approve(code)
-        self.fit("north").result(PATIENCE)
+        with self.assertRaisesRegex(dploda.Error, "there is no model"):
+            self.fit("north").result(PATIENCE)
         self.assertIn("site south has withdrawn: phase finetune ends after 0 of 3 steps", self.stderr.getvalue())
         self.assertEqual(self.site("north").budget().epsilon_spent, 0)
 
