@@ -20,8 +20,13 @@ func (f *submitFlags) handOver(cmd *cobra.Command, c *api.Client, q *submission)
 		return func() error { return nil }, nil
 	}
 	q.Job = q.spec.Sites.ID()
-	if j, err := c.Job(cmd.Context(), q.Job.String()); err == nil {
-		return nil, fmt.Errorf("this joint run is %s, which %s: %s", jobName(j), stateText(j), f.goOn(j))
+	state, err := statedir.Dir(f.state)
+	if err != nil {
+		return nil, err
+	}
+	store := keystore.Store{State: state, Sites: q.spec.Sites}
+	if j, err := c.Job(cmd.Context(), q.Job.String()); err == nil { // an interrupted submit may have left the key
+		return nil, errors.Join(fmt.Errorf("this joint run is %s, which %s: %s", jobName(j), stateText(j), f.goOn(j)), store.Destroy())
 	}
 	a, err := f.agreement(cmd, q.spec)
 	if err != nil {
@@ -30,11 +35,6 @@ func (f *submitFlags) handOver(cmd *cobra.Command, c *api.Client, q *submission)
 	if !a.Approved {
 		return nil, errors.New("this site has not approved the joint run as it is now: look at it with 'dploda sites approve CONFIG'")
 	}
-	state, err := statedir.Dir(f.state)
-	if err != nil {
-		return nil, err
-	}
-	store := keystore.Store{State: state, Sites: q.spec.Sites}
 	secret, err := store.Secret()
 	q.Secret = hex.EncodeToString(secret[:])
 	return store.Destroy, err
