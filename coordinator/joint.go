@@ -160,8 +160,10 @@ func (s *privatePhase) wait(ctx context.Context, do func(context.Context) error)
 	defer cancel()
 	defer context.AfterFunc(s.Tenure, cancel)()
 	switch err := s.Heartbeat.Suspend(func() error { return do(ctx) }); {
-	case errors.Is(err, sites.ErrLost), errors.Is(err, sites.ErrRolledBack):
+	case errors.Is(err, sites.ErrLost):
 		return fmt.Errorf("%w: %s", err, withdrawRemedy)
+	case errors.Is(err, sites.ErrRolledBack):
+		return fmt.Errorf("%w. If the state folder was copied or restored, %s. Otherwise the relay or another site lies: replace the relay, and start again", err, withdrawRemedy)
 	case !errors.Is(err, context.Canceled):
 		return err
 	case s.Tenure.Err() != nil:

@@ -44,7 +44,7 @@ var (
 	// ErrLost says that neither the site nor the relay has a masked vector any more.
 	ErrLost = errors.New("this site's share of the step is lost or damaged, and a second one must not go under the same masks")
 	// ErrRolledBack says that the site has sent more than it knows of.
-	ErrRolledBack = errors.New("the relay knows of later shares of this site than its ledger does, so its state folder is an older copy, and its masks would be used again")
+	ErrRolledBack = errors.New("the relay claims later shares of this site than its ledger has, so its masks might be used again")
 )
 
 // Add returns the sum of all sites' vectors. It waits for them as long as ctx lasts.

@@ -115,7 +115,8 @@ func (s *Statement) describeSites(view ledger.View, run ledger.RunView) (err err
 		return err
 	}
 	s.Describe("each step's sum left the site with its share of the noise and under masks, and was added to those of the other sites",
-		"covers this site's units; each other site has a ledger and a statement of its own, and saw every step's total")
+		"covers this site's units; each other site has a ledger and a statement of its own, and saw every step's total",
+		"does not cover that the relay and the other sites saw how long each step took here, which hints at the number of units and of those sampled")
 	if h := s.Sites.Trusted; h > 1 {
 		s.Describe("", fmt.Sprintf("holds only if %d of the %d sites, this one among them, have added their share of the noise and keep it secret, and the code of the agreement was compared with each site", h, len(s.Sites.Names)))
 	}
