@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	apps "k8s.io/api/apps/v1"
 )
 
 // commands are the dploda commands, as lists of arguments, that deploy/ starts,
@@ -24,6 +26,7 @@ func commands(t *testing.T) map[string][]string {
 	for _, name := range []string{"dploda-coordinator", "dploda-worker"} {
 		found["chart "+name] = fromChart.set(t, name).Spec.Template.Spec.Containers[0].Args
 	}
+	found["relay.yaml"] = sitesObjects(t)["Deployment/dploda-relay"].(*apps.Deployment).Spec.Template.Spec.Containers[0].Args
 	for file, set := range sets(t) {
 		c := set.Spec.Template.Spec.Containers[0]
 		found[file] = c.Args
@@ -31,7 +34,7 @@ func commands(t *testing.T) map[string][]string {
 		found[file+" live"] = c.LivenessProbe.Exec.Command[1:]
 		found[file+" ready"] = c.ReadinessProbe.Exec.Command[1:]
 	}
-	for _, files := range [][]string{{"compose.yaml"}, {"compose.yaml", "compose.init.yaml"}} {
+	for _, files := range [][]string{{"compose.yaml"}, {"compose.yaml", "compose.init.yaml"}, {"compose.relay.yaml"}} {
 		p, err := project(files...)
 		if err != nil {
 			t.Fatal(err)
@@ -39,12 +42,12 @@ func commands(t *testing.T) map[string][]string {
 		for name, s := range p.Services {
 			at := strings.Join(files, "+") + " " + name
 			found[at] = s.Command
-			if s.HealthCheck != nil {
+			if s.HealthCheck != nil && !s.HealthCheck.Disable {
 				found[at+" health"] = s.HealthCheck.Test[2:]
 			}
 		}
 	}
-	for _, unit := range []string{"dploda-coordinator.service", "dploda-worker.service"} {
+	for _, unit := range units {
 		line := regexp.MustCompile(`(?m)^ExecStart=\S+ (.*)$`).FindSubmatch(read(t, "systemd", unit))
 		if line == nil {
 			t.Fatalf("%s starts nothing", unit)

@@ -52,6 +52,7 @@ func decode(document []byte) (any, error) {
 		"v1/PersistentVolume":                &core.PersistentVolume{},
 		"v1/PersistentVolumeClaim":           &core.PersistentVolumeClaim{},
 		"v1/Pod":                             &core.Pod{},
+		"apps/v1/Deployment":                 &apps.Deployment{},
 		"apps/v1/StatefulSet":                &apps.StatefulSet{},
 		"policy/v1/PodDisruptionBudget":      &policy.PodDisruptionBudget{},
 		"networking.k8s.io/v1/NetworkPolicy": &networking.NetworkPolicy{},
@@ -254,7 +255,7 @@ func TestStrictDecodingCanFail(t *testing.T) {
 
 // project loads compose files by compose's own schema and rules.
 func project(files ...string) (*types.Project, error) {
-	details := types.ConfigDetails{WorkingDir: deploy}
+	details := types.ConfigDetails{WorkingDir: deploy, Environment: types.Mapping{"DPLODA_RELAY_LOGIN": "token"}}
 	for _, f := range files {
 		details.ConfigFiles = append(details.ConfigFiles, types.ConfigFile{Filename: filepath.Join(deploy, f)})
 	}

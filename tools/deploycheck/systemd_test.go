@@ -8,11 +8,13 @@ import (
 	"testing"
 )
 
+var units = []string{"dploda-coordinator.service", "dploda-worker.service", "dploda-relay.service"}
+
 // sections are the keys that the units use, each looked up in systemd's manual:
 // a misspelt key is a warning to systemd, and a hole in the fence to us.
 var sections = map[string]string{
 	"Unit": "Description Documentation Wants After StartLimitIntervalSec",
-	"Service": "Type ExecStart Environment EnvironmentFile Restart RestartSec KillSignal KillMode TimeoutStopSec User Group StateDirectory StateDirectoryMode CacheDirectory CacheDirectoryMode UMask " +
+	"Service": "Type ExecStart Environment EnvironmentFile Restart RestartSec KillSignal KillMode TimeoutStopSec DynamicUser User Group StateDirectory StateDirectoryMode CacheDirectory CacheDirectoryMode UMask " +
 		"LimitCORE LimitNOFILE MemorySwapMax NoNewPrivileges CapabilityBoundingSet AmbientCapabilities ProtectSystem ProtectHome ProtectProc ProcSubset " +
 		"PrivateTmp PrivateDevices PrivateMounts ProtectClock ProtectControlGroups ProtectHostname ProtectKernelLogs ProtectKernelModules ProtectKernelTunables " +
 		"RestrictAddressFamilies RestrictNamespaces RestrictRealtime RestrictSUIDSGID LockPersonality MemoryDenyWriteExecute RemoveIPC SystemCallArchitectures SystemCallFilter",
@@ -72,7 +74,7 @@ func TestSystemdVerifies(t *testing.T) {
 	if err != nil {
 		t.Skip("this machine has no systemd-analyze")
 	}
-	for _, name := range []string{"dploda-coordinator.service", "dploda-worker.service"} {
+	for _, name := range units {
 		// It looks for the program, which is not installed here.
 		path := filepath.Join(t.TempDir(), name)
 		content := strings.ReplaceAll(string(read(t, "systemd", name)), "/usr/local/bin/dploda", "/bin/true")

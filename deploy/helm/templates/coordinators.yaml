@@ -84,6 +84,8 @@ spec:
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
             - name: COORDINATORS
               valueFrom: {configMapKeyRef: {name: dploda, key: coordinators}}
+          envFrom: # for joint runs: DPLODA_RELAY_LOGIN and HTTPS_PROXY
+            - secretRef: {name: dploda-relay, optional: true}
           ports:
             - {name: peer, containerPort: 7400}
             - {name: bus, containerPort: 7401}
