@@ -122,6 +122,8 @@ func connectThrough(conn net.Conn, user *url.Userinfo, address string) (net.Conn
 		return nil, errors.New("it gives no answer in HTTP")
 	case answer.StatusCode == http.StatusProxyAuthRequired:
 		return nil, errors.New("it wants a user and a password, or other ones: put them into HTTPS_PROXY, before its host")
+	case answer.StatusCode/100 == 5:
+		return nil, fmt.Errorf("it does not reach the relay, and gives status %d", answer.StatusCode)
 	case answer.StatusCode/100 != 2:
 		return nil, fmt.Errorf("it refuses the tunnel with status %d; many allow only port 443", answer.StatusCode)
 	}

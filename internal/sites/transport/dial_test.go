@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/internal/testkit/webproxy"
 )
 
@@ -20,7 +21,7 @@ const plainName, websocketName = "relay.invalid:4222", "relay.invalid:443"
 
 func TestAProxyThatWantsAPassword(t *testing.T) {
 	plain, websocket := echoServer(t, &server.Options{})
-	p := httptest.NewServer(webproxy.New("ali:open/sesame", map[string]string{plainName: plain, websocketName: websocket}, net.Dial))
+	p := httptest.NewServer(webproxy.New("ali:open/sesame", map[string]string{plainName: plain, websocketName: websocket, "away.invalid:443": freeport.Address(t)}, net.Dial))
 	defer p.Close()
 	at := p.Listener.Addr().String()
 	for _, variable := range []string{"HTTPS_PROXY", "http_proxy", "ALL_PROXY"} {
@@ -38,6 +39,7 @@ func TestAProxyThatWantsAPassword(t *testing.T) {
 	}
 	t.Setenv("HTTPS_PROXY", "http://ali:open%2Fsesame@"+at)
 	expectProblem(t, "another port", ping(t, "ws://relay.invalid:7500"), "it refuses the tunnel with status 403")
+	expectProblem(t, "no relay", ping(t, "ws://away.invalid:443"), "it does not reach the relay")
 	p.Close()
 	expectProblem(t, "no proxy", ping(t, "ws://"+websocketName), "the proxy "+at+": connect")
 }
