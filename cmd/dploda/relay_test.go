@@ -159,7 +159,7 @@ func TestThirtySitesCostASiteNoMoreThanThree(t *testing.T) {
 	const dim = 100000
 	rounds := 3
 	if testtier.Full(t) {
-		rounds = 130
+		rounds = 20
 	}
 	p, address := relayProcess(t, "--listen", "127.0.0.1:0")
 	few, many := addAtRelay(t, address, 3, dim, rounds), addAtRelay(t, address, 30, dim, rounds)

@@ -56,26 +56,25 @@ func echoServer(t *testing.T, o *server.Options) (plain, websocket string) {
 	return s.Addr().String(), strings.TrimPrefix(s.WebsocketURL(), "ws://")
 }
 
-// pinger sends its data on every tick, until they come back or, if it gives up, there is a problem.
+// pinger sends its data on every tick, until they come back or it gives up.
 type pinger struct {
 	data     []byte
 	copies   int
-	givesUp  bool
+	givesUp  func(problem error) bool // nil: never
 	ticks    atomic.Int64
 	problem  error // the last one
-	told     int   // problems of any kind
 	answered bool
 }
 
-func (p *pinger) Done() bool { return p.answered || p.givesUp && p.problem != nil }
+func (p *pinger) Done() bool {
+	return p.answered || p.problem != nil && p.givesUp != nil && p.givesUp(p.problem)
+}
 
-// Tick passes over a reset, which may overtake the server's reason for it: the next attempt tells.
+func always(error) bool { return true }
+
 func (p *pinger) Tick(problem error) (out []sites.Message) {
-	if p.ticks.Add(1); problem != nil && !errors.Is(problem, syscall.EPIPE) && !errors.Is(problem, syscall.ECONNRESET) {
+	if p.ticks.Add(1); problem != nil {
 		p.problem = problem
-	}
-	if problem != nil {
-		p.told++
 	}
 	for range max(1, p.copies) {
 		out = append(out, sites.Message{Subject: "ping", Data: p.data})
@@ -106,8 +105,9 @@ func drive(t *testing.T, c *Conn, p *pinger) {
 // ping returns the first problem on the way to an address, or "" after an answer.
 func ping(t *testing.T, address string) string {
 	t.Helper()
-	p := &pinger{data: []byte("hello"), givesUp: true}
-	if drive(t, newConn(t, address), p); p.problem != nil {
+	// A reset may overtake the server's reason for it, which a later attempt tells.
+	p := &pinger{data: []byte("hello"), givesUp: func(err error) bool { return !errors.Is(err, syscall.EPIPE) && !errors.Is(err, syscall.ECONNRESET) }}
+	if drive(t, newConn(t, address), p); !p.answered {
 		return p.problem.Error()
 	}
 	return ""
@@ -149,17 +149,20 @@ func faulty(t *testing.T) (*faultproxy.Proxy, *Conn) {
 func TestALostConnectionIsToldAndMadeAgain(t *testing.T) {
 	link, c := faulty(t)
 	for i := range 3 {
+		link.Set(faultproxy.Fault{Refuse: true})
 		link.Cut()
-		p := &pinger{data: fmt.Append(nil, i)}
-		if drive(t, c, p); p.told == 0 {
-			t.Fatal("the machine is not told of a cut")
+		p := &pinger{data: fmt.Append(nil, i), givesUp: always}
+		if drive(t, c, p); p.answered || !strings.HasPrefix(p.problem.Error(), c.Address+": ") {
+			t.Fatalf("after a cut the problem is %v", p.problem)
 		}
+		link.Set(faultproxy.Fault{})
+		drive(t, c, &pinger{data: p.data})
 	}
 }
 
 func TestAnOversizedMessageIsAProblemAndNotTheEnd(t *testing.T) {
 	_, c := faulty(t)
-	p := &pinger{data: make([]byte, 1<<20+1), givesUp: true}
+	p := &pinger{data: make([]byte, 1<<20+1), givesUp: always}
 	if drive(t, c, p); !errors.Is(p.problem, nats.ErrMaxPayload) {
 		t.Errorf("the problem is %v", p.problem)
 	}
