@@ -54,7 +54,7 @@ func (t *Trial) do(ctx context.Context, s Site, secrets map[string]string, see f
 	}
 	_, _ = io.Copy(io.Discard, out) // after a line that is too long
 	if err := cmd.Wait(); err != nil {
-		return fmt.Errorf("'dploda %s' in %s: %s", args[0], cmd.Dir, cmp.Or(complaint, err.Error()))
+		return fmt.Errorf("%q has failed: %s", line, cmp.Or(complaint, err.Error()))
 	}
 	return nil
 }
