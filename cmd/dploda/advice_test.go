@@ -94,9 +94,9 @@ var unreachable = []struct{ commands, holders, flags, why string }{
 	{".*", "inputs.ExportDrawn", "export-data", "only that flag leads there"},
 	{".*", "replica.vet|pipeline.makeIdentity", "init|join|from-run", "only a cluster's coordinator gets there"},
 	{"status|wait|replicas remove|sample|retrain", "|api.Actions", "state", "it says how to start the coordinator that the line is about"},
-	{"run|domain register|cluster invite|version", "cluster.Served|main.machineFolder|statedir.Dir", "dir|state", "they only look whether there is a ledger"},
+	{"run|domain register|sites approve|cluster invite|version", "cluster.Served|main.machineFolder|statedir.Dir", "dir|state", "they only look whether there is a ledger"},
 	{"inspect", "ledger.errBeforeDomains", "state", "no release wrote such a ledger"},
-	{"inspect", "teacher.Open", "base", "it opens no sampling chain"},
+	{"inspect|sites approve", "teacher.Open", "base", "they open no sampling chain"},
 }
 
 // TestMessagesNameOnlyFlagsOfTheirCommand follows every command's code to all of its sentences. A flag there is

@@ -15,6 +15,7 @@ var lenders = map[string][]string{
 	"pretrain": {"init"}, "features": {"init"}, "denoise": {"init"}, "inspect data": {"init", "run"}, "init": {"submit"},
 	"coordinator": {"run", "init"}, "worker": {"init"},
 	"cluster start": {"coordinator", "worker", "run", "init"}, "cluster join": {"coordinator", "worker", "run", "init"},
+	"sites host": {"init", "submit"}, "sites join": {"sites host", "init", "submit"}, "sites approve": {"domain register"},
 }
 
 var (
@@ -39,7 +40,7 @@ func attributeFlags(cmd *cobra.Command, message string) string {
 	}
 	foreign := foreignFlags(cmd, message)
 	for _, name := range lenders[commandName(cmd)] {
-		lender, _, _ := cmd.Root().Find([]string{name})
+		lender, _, _ := cmd.Root().Find(strings.Fields(name))
 		var lent []string
 		foreign = slices.DeleteFunc(foreign, func(flag string) bool {
 			if lender.Flag(flag) != nil {

@@ -97,9 +97,13 @@ func (p *proposing) survey(cmd *cobra.Command, folder string, host *lobby.Propos
 	if p.own, err = config.ParseRun(p.out, p.draft.Content, nil); err != nil {
 		return err
 	}
+	var found []byte
+	for line := range strings.SplitSeq(p.draft.Owner(), "\n") {
+		found = fmt.Appendln(found, attributeFlags(cmd, line))
+	}
 	if !p.json {
-		fmt.Fprintln(cmd.OutOrStdout(), p.draft.Owner())
-	} else if err := disk.Replace(strings.TrimSuffix(p.ContactSheet, ".png")+".txt", []byte(p.draft.Owner()), 0o600); err != nil {
+		fmt.Fprintf(cmd.OutOrStdout(), "%s", found)
+	} else if err := disk.Replace(strings.TrimSuffix(p.ContactSheet, ".png")+".txt", found, 0o600); err != nil {
 		return err
 	}
 	propose := func(names config.Names) lobby.Proposal {
