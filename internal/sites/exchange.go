@@ -49,6 +49,9 @@ func (x *exchange) Tick(problem error) []Message {
 		x.tell(x.why(problem))
 	}
 	x.ticks, x.silent, x.repaired, x.trouble = x.ticks+1, x.silent+1, repair{}, ""
+	if problem != nil { // the relay gets its time once the connection is back
+		x.silent = 1
+	}
 	if x.ticks > 1 {
 		return []Message{x.poll(repair{})}
 	}
