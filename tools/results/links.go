@@ -14,7 +14,7 @@ var figure = regexp.MustCompile(`\[[0-9.]+ %\]\((([^():#]+\.json)(?:#([^()]+))?)
 // fill returns a page with the figures of its reports and records.
 func fill(root fs.FS, page string) ([]byte, error) {
 	text, err := fs.ReadFile(root, page)
-	if err == nil && !figure.Match(text) && !table.Match(text) && !pairsTable.Match(text) {
+	if err == nil && !figure.Match(text) && !table.Match(text) && !pairsTable.Match(text) && !sitesTable.Match(text) {
 		return nil, fmt.Errorf("%s links to no report", page)
 	}
 	if err == nil {
@@ -22,6 +22,9 @@ func fill(root fs.FS, page string) ([]byte, error) {
 	}
 	if err == nil {
 		text, err = fillPairs(root, text)
+	}
+	if err == nil {
+		text, err = fillSites(root, text)
 	}
 	text = figure.ReplaceAllFunc(text, func(link []byte) []byte {
 		parts := figure.FindStringSubmatch(string(link))
