@@ -108,7 +108,6 @@ func proposeJointRun(t *testing.T, prepare func(hospital) (flags []string), name
 }
 
 func TestTwoMachinesAndAClusterTrainOneModel(t *testing.T) {
-	testtier.Need(t, "runs three sites, one of them a cluster")
 	t.Parallel()
 	all, code := proposeJointRun(t, twoClasses, "north", "south", "east")
 	north, south, east := all[0], all[1], all[2]
