@@ -14,11 +14,11 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/tfevents"
-	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/denoise"
+	"github.com/dploda/dploda/pipeline/internal/public"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -36,21 +36,7 @@ func Denoising(ctx context.Context, source string, o DenoisingOptions) (denoise.
 	if err != nil {
 		return nil, err
 	}
-	found, err := dataset.Survey(o.Data)
-	if err != nil {
-		return nil, err
-	}
-	shape, channels := base.Codec().Image, dataset.RGB
-	if shape.C == 1 {
-		channels = dataset.Grey
-	}
-	data, err := dataset.Source{
-		Kind: found.Kind, Folder: found.Folder, Layout: found.Layout, Classes: found.Classes, LeaveOut: found.Kind == config.KindFolder,
-		Transform: dataset.Transform{Channels: channels, Resize: [2]int{shape.H, shape.W}},
-	}.Open(dataset.Train)
-	if err == nil && o.State != "" {
-		err = tags.RefusePrivate(o.State, func(key []byte) ([]tags.Tag, error) { return dataset.Likenesses(key, data) })
-	}
+	data, err := public.Open(o.Data, o.State, base.Codec().Image)
 	if err != nil {
 		return nil, err
 	}

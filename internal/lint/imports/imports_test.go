@@ -76,6 +76,7 @@ var layers = map[string][]string{
 	"internal/numeric/shrinkage": {"internal/device/cpu/kernel", "internal/numeric/linalg"},
 	"internal/numeric/dct":       {"internal/device", "model/fmath"},
 	"pipeline/internal/denoise":  {"internal/numeric/dct", "internal/device", "model", "worker/task"},
+	"pipeline/internal/public":   {"dataset", "internal"},
 	"model":                      {"internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
 	"internal/vit":               {"model/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
@@ -158,12 +159,12 @@ var layers = map[string][]string{
 	"pipeline/internal/metrics":   {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.
 	"pipeline/internal/sampler": {"pipeline/results", "model", "worker/task", "dataset", "internal"},
-	"pipeline/sampling":         {"pipeline/internal/parts", "pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/internal/method", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
+	"pipeline/sampling":         {"pipeline/internal/parts", "pipeline/internal/public", "pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/internal/method", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
 	// What people see of a run, which it cannot change.
 	"pipeline/page": {"pipeline/privacy", "pipeline/results", "pipeline/watch", "dp/ledger", "dataset", "internal"},
 	// Public images: no part of the privacy mechanism.
 	"pipeline/pretraining": {
-		"pipeline/internal/denoise", "pipeline/crew", "pipeline/inputs", "pipeline/internal/sampler", "pipeline/watch",
+		"pipeline/internal/denoise", "pipeline/internal/public", "pipeline/crew", "pipeline/inputs", "pipeline/internal/sampler", "pipeline/watch",
 		"model", "worker", "coordinator", "checkpoint", "dataset", "internal",
 	},
 	"pipeline/inspect": {"pipeline/inputs", "pipeline/internal/runplan", "audit", "pipeline/privacy", "pipeline/results", "model", "dp/ledger", "checkpoint", "coordinator", "dataset", "internal"},
