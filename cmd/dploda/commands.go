@@ -23,6 +23,7 @@ func addCommands(root *cobra.Command) {
 	add(computing(newExport()), "export --format diffusers --run run/demo --out exported")
 	add(computing(newAccuracy()), "accuracy run.yaml")
 	add(computing(newRetrain()), "retrain --run run/demo --n 20000 --out retrained")
+	add(computing(newSteer()), "steer --run run/demo --data public-pictures --out steered")
 	add(newNearest(), "nearest run.yaml")
 	add(newInspect(), "inspect run/demo/share/adapter.safetensors", "inspect data pictures")
 

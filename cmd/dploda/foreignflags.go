@@ -12,7 +12,7 @@ import (
 // lenders lists, for a command, the others whose code and therefore whose messages it shares.
 var lenders = map[string][]string{
 	"run": {"init"}, "plan": {"init", "submit"}, "compare": {"init"}, "submit": {"init"}, "accuracy": {"init"}, "nearest": {"init"},
-	"pretrain": {"init"}, "features": {"init"}, "denoise": {"init"}, "inspect data": {"init", "run"}, "init": {"submit"},
+	"pretrain": {"init"}, "features": {"init"}, "denoise": {"init"}, "steer": {"init"}, "inspect data": {"init", "run"}, "init": {"submit"},
 	"coordinator": {"run", "init"}, "worker": {"init"},
 	"cluster start": {"coordinator", "worker", "run", "init"}, "cluster join": {"coordinator", "worker", "run", "init"},
 	"sites host": {"init", "submit"}, "sites join": {"sites host", "init", "submit"}, "sites approve": {"domain register"},

@@ -88,7 +88,7 @@ type Steering interface {
 	Prepare(context.Context, []Cohort) error
 	// Finish changes what the network drew in place.
 	Finish(context.Context, []Cohort) error
-	// Enlarge replaces finished images by those of the full size.
+	// Enlarge replaces finished images by those of the full size, and steers these. Images may have that size already.
 	Enlarge(context.Context, []Cohort) error
 	// Close frees the device's memory.
 	Close()

@@ -55,18 +55,25 @@ func (g *Generator) Compile() (_ *Compiled, err error) {
 			return nil, err
 		}
 	}
-	if s, ok := First[Steerer](g); ok {
-		if lanes := g.Device.Lanes(); lanes < s.CohortSize() {
-			return nil, fmt.Errorf("%d images are steered together, and the device takes only %d at once: raise its batch", s.CohortSize(), lanes)
-		}
-		if c.steering, err = s.Compile(g); err != nil {
-			return nil, err
-		}
+	if c.steering, err = g.compileSteering(); err != nil {
+		return nil, err
 	}
 	if l, ok := First[Labeler](g); ok {
 		c.label, err = l.Labels(g)
 	}
 	return c, err
+}
+
+// compileSteering returns nil without a Steerer.
+func (g *Generator) compileSteering() (Steering, error) {
+	s, ok := First[Steerer](g)
+	if !ok {
+		return nil, nil
+	}
+	if lanes := g.Device.Lanes(); lanes < s.CohortSize() {
+		return nil, fmt.Errorf("%d images are steered together, and the device takes only %d at once: raise its batch", s.CohortSize(), lanes)
+	}
+	return s.Compile(g)
 }
 
 // Close frees the device's memory of the network and the steering.

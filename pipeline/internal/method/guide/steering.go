@@ -117,7 +117,7 @@ func (s *steering) Finish(ctx context.Context, cohorts []sampler.Cohort) error {
 }
 
 func (s *steering) Enlarge(ctx context.Context, cohorts []sampler.Cohort) error {
-	if s.enlarges() {
+	if len(cohorts[0].Images[0]) < s.image().Len() {
 		for _, c := range cohorts {
 			s.interpolate(c)
 		}
