@@ -367,6 +367,7 @@ components:
         data: {type: string, description: "folder of the images on the cluster's machines, in place of the config's"}
         test_seed: {type: integer, minimum: 0, description: carry the job out reproducibly and NOT privately; only for public data}
         reuse: {type: boolean, description: "if a job has this kind, config, data and test_seed, in whatever state, answer with that job and queue none. Without it, a second request with another id spends its ε again"}
+        secret: {type: string, description: "only with the config of a joint run, whose sites.run must be job: the site's run secret, as 64 hexadecimal digits. It reaches the coordinators' disks, and never the log"}
 
     Job:
       type: object
