@@ -52,7 +52,7 @@ var layers = map[string][]string{
 	// The DP mathematics knows no model, network, clock or disk.
 	"dp/ledger":  {"dp/plan"},
 	"dp/sampler": {"dp/plan"},
-	"dp/clip":    {"dp/plan"},
+	"dp/clip":    {"dp/plan", "internal/device/cpu/kernel"}, // loops on flat vectors
 	"dp/noise":   {"dp/plan", "dp/ledger"},
 	"dp/account": {},
 	"dp/domain":  {"dp/plan", "dp/ledger", "dp/account"},
