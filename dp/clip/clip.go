@@ -7,9 +7,14 @@
 // the side coordinates of a mechanism that has them: the loss, from 0 to
 // LossDelta, and the clip indicator, of size at most ClipDelta.
 //
-// A device computes the gradient's part in its own loops: SquaredNorm in its
-// fixed order, Factor here, then round(g·factor) with the check Σv² ≤
-// GradientDelta². Contribution is the reference for one whole vector.
+// Contribution is the reference for one whole vector. Every private sum of a run is made by one of three
+// functions, which share its Factor, its exact check and its tests:
+//
+//   - AddGradients, for DP-SGD, whose gradients stay on a device;
+//   - AddVectors, for the mixture, the guide, labels and regions;
+//   - AddMeans, for the score and the superseded methods.
+//
+// A method may weigh or shorten a unit's values before, to make good use of Delta. No guarantee rests on that.
 package clip
 
 import (
@@ -97,31 +102,38 @@ func SquaredNorm(g []float32) float64 {
 // that fails the norm check, gives the zero vector and false. Absent examples count as
 // not clipped. It panics if g does not have m.GradientDim() values.
 func Contribution(g []float32, copies int, loss float64, m plan.Mechanism) ([]int32, bool) {
+	v := make([]int32, m.Dim)
+	if !contribute(v, g, copies, loss, m) {
+		clear(v)
+		return v, false
+	}
+	return v, true
+}
+
+// contribute is Contribution into v, whose side coordinates are zero. After false, v must not be used.
+func contribute(v []int32, g []float32, copies int, loss float64, m plan.Mechanism) bool {
 	if len(g) != m.GradientDim() {
 		panic("clip: the gradient's length is not the mechanism's dimension")
 	}
-	v := make([]int32, m.Dim)
 	factor, clipped := Factor(SquaredNorm(g), copies, m)
 	lossUnits, ok := Loss(loss, m)
 	if factor == 0 || !ok {
-		return v, false
+		return false
 	}
 	limit := float64(m.Delta)
 	for i, x := range g {
 		scaled := math.RoundToEven(float64(x) * factor)
 		if !(math.Abs(scaled) <= limit) { // NaN fails too
-			clear(v)
-			return v, false
+			return false
 		}
 		v[i] = int32(scaled)
 	}
 	delta := uint64(m.GradientDelta())
-	if !Within(v, delta*delta) { // the side coordinates are zero still
-		clear(v)
-		return v, false
+	if !Within(v[:len(g)], delta*delta) {
+		return false
 	}
 	Side(v, lossUnits, Indicator(clipped, 0, m), m)
-	return v, true
+	return true
 }
 
 // Side adds an example's side coordinates to v (m.Dim integers), one contribution

@@ -1,10 +1,10 @@
 package clip
 
 import (
+	"fmt"
 	"math"
 	"math/big"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -37,15 +37,14 @@ func withSide(t testing.TB, dim int, clip float64) plan.Mechanism {
 // is at most Delta, every coordinate of the gradient is the integer nearest to
 // the exactly clipped value, up to the slack of the floating-point factor, and
 // the side coordinates are the nearest integers to theirs.
-func exact(t testing.TB, g []float32, copies int, loss float64, m plan.Mechanism, v []int32) {
-	t.Helper()
+func exact(g []float32, copies int, loss float64, m plan.Mechanism, v []int32) error {
 	var sq big.Int
 	for _, x := range v {
 		y := big.NewInt(int64(x))
 		sq.Add(&sq, y.Mul(y, y))
 	}
 	if delta := big.NewInt(m.Delta); sq.Cmp(delta.Mul(delta, delta)) > 0 {
-		t.Fatalf("‖v‖² = %v exceeds Delta² = %v", &sq, delta)
+		return fmt.Errorf("‖v‖² = %v exceeds Delta² = %v", &sq, delta)
 	}
 
 	prec := func(x float64) *big.Float { return new(big.Float).SetPrec(200).SetFloat64(x) }
@@ -61,42 +60,44 @@ func exact(t testing.TB, g []float32, copies int, loss float64, m plan.Mechanism
 		factor.Quo(prec(Target(m)), norm)
 		clipped = true
 	}
-	exactSide(t, loss, clipped, m, v[len(g):])
 	for i, x := range g {
 		want, _ := prec(0).Mul(prec(float64(x)), factor).Float64()
 		if off := math.Abs(float64(v[i]) - want); off > 0.5+math.Abs(want)*1e-6 {
-			t.Fatalf("coordinate %d is %d, exactly clipped %v", i, v[i], want)
+			return fmt.Errorf("coordinate %d is %d, exactly clipped %v", i, v[i], want)
 		}
 	}
+	return exactSide(loss, clipped, m, v[len(g):])
 }
 
 // exactSide holds side coordinates against arbitrary-precision arithmetic.
-func exactSide(t testing.TB, loss float64, clipped bool, m plan.Mechanism, side []int32) {
-	t.Helper()
+func exactSide(loss float64, clipped bool, m plan.Mechanism, side []int32) error {
 	if m.LossDelta > 0 {
 		want := new(big.Rat).SetFloat64(math.Min(math.Max(loss, 0), m.LossBound))
 		want.Quo(want, new(big.Rat).SetFloat64(m.LossBound))
 		want.Mul(want, new(big.Rat).SetInt64(m.LossDelta))
 		off, _ := want.Sub(want, new(big.Rat).SetInt64(int64(side[0]))).Float64()
 		if math.Abs(off) > 0.5+1e-6 {
-			t.Fatalf("a loss of %v is %d of %d units", loss, side[0], m.LossDelta)
+			return fmt.Errorf("a loss of %v is %d of %d units", loss, side[0], m.LossDelta)
 		}
 		side = side[1:]
 	}
 	if m.ClipDelta > 0 {
 		if want := map[bool]int64{true: m.ClipDelta}[clipped]; int64(side[0]) != want {
-			t.Fatalf("clip indicator %d, want %d", side[0], want)
+			return fmt.Errorf("clip indicator %d, want %d", side[0], want)
 		}
 		side = side[1:]
 	}
 	if len(side) != 0 {
-		t.Fatalf("%d coordinates too many", len(side))
+		return fmt.Errorf("%d coordinates too many", len(side))
 	}
+	return nil
 }
 
 // Constant, sorted, tiny, huge and broken gradients become integers within Delta, as
 // big numbers say.
-func TestAdversarialVectors(t *testing.T) {
+func TestAdversarialVectors(t *testing.T) { eachPath(t, adversarialVectors) }
+
+func adversarialVectors(t *testing.T, p path) {
 	const n = 4096
 	fill := func(f func(i int) float64) []float32 {
 		g := make([]float32, n)
@@ -130,11 +131,12 @@ func TestAdversarialVectors(t *testing.T) {
 			for _, copies := range []int{1, 3, 32} {
 				for i, m := range []plan.Mechanism{mechanism(t, n, c), withSide(t, n, c)} {
 					loss := losses[(len(name)+copies+i)%len(losses)]
-					v, ok := Contribution(g, copies, loss, m)
-					if !ok {
-						t.Fatalf("%s, C=%g, K=%d: refused, norm² %g", name, c, copies, SquaredNorm(g))
+					if !p.takes(copies, m) {
+						continue
 					}
-					exact(t, g, copies, loss, m, v)
+					if err := exact(g, copies, loss, m, p.contribution(g, copies, loss, m)); err != nil {
+						t.Fatalf("%s, C=%g, K=%d: %v", name, c, copies, err)
+					}
 				}
 			}
 		}
@@ -144,7 +146,9 @@ func TestAdversarialVectors(t *testing.T) {
 // The rounding's worst case: all coordinates of a long gradient are scaled to
 // Target/√Dim and rounded up together. Whatever fraction that has, the result
 // stays within Delta: Target's √Dim/2 is enough, and no less would be.
-func TestRoundingCannotExceedDelta(t *testing.T) {
+func TestRoundingCannotExceedDelta(t *testing.T) { eachPath(t, roundingCannotExceedDelta) }
+
+func roundingCannotExceedDelta(t *testing.T, p path) {
 	const dim = 10_000 // √Dim = 100
 	g := make([]float32, dim)
 	for i := range g {
@@ -153,9 +157,9 @@ func TestRoundingCannotExceedDelta(t *testing.T) {
 	grew := false
 	for delta := int64(100_000); delta < 100_100; delta++ {
 		m := plan.Mechanism{Phase: "p", Everyone: true, Dim: dim, Delta: delta, SigmaInt: 1, ClipNorm: 0.001, Steps: 1, Divisor: 1}
-		v, ok := Contribution(g, 1, 0, m)
-		if !ok {
-			t.Fatalf("Delta %d: refused", delta)
+		v := p.contribution(g, 1, 0, m)
+		if isZero(v) || !Within(v, m.DeltaSq()) {
+			t.Fatalf("Delta %d: coordinates of %d", delta, v[0])
 		}
 		grew = grew || 100*float64(v[0]) > Target(m)
 	}
@@ -223,16 +227,17 @@ func TestTinyClipNormNormalises(t *testing.T) {
 
 func TestNotANumberContributesNothing(t *testing.T) {
 	m := mechanism(t, 5, 1)
-	for _, bad := range []float32{float32(math.NaN()), float32(math.Inf(1)), float32(math.Inf(-1))} {
-		for at := range 5 {
-			g := []float32{1, 2, 3, 4, 5}
-			g[at] = bad
-			v, ok := Contribution(g, 1, 0, m)
-			if ok || !slices.Equal(v, make([]int32, 5)) {
-				t.Errorf("%v at %d contributes %v, %v", bad, at, v, ok)
+	eachPath(t, func(t *testing.T, p path) {
+		for _, bad := range []float32{float32(math.NaN()), float32(math.Inf(1)), float32(math.Inf(-1))} {
+			for at := range 5 {
+				g := []float32{1, 2, 3, 4, 5}
+				g[at] = bad
+				if v := p.contribution(g, 1, 0, m); !isZero(v) {
+					t.Errorf("%v at %d contributes %v", bad, at, v)
+				}
 			}
 		}
-	}
+	})
 	for _, norm := range []float64{math.NaN(), math.Inf(1), -1} {
 		if f, clipped := Factor(norm, 1, m); f != 0 || clipped {
 			t.Errorf("squared norm %v: factor %v", norm, f)
@@ -266,23 +271,28 @@ func TestWithinIsExact(t *testing.T) {
 
 // The sensitivity as a property of the real path: whatever the gradient, what comes
 // out has norm at most Delta.
-func TestSensitivity(t *testing.T) {
+func TestSensitivity(t *testing.T) { eachPath(t, sensitivity) }
+
+func sensitivity(t *testing.T, p path) {
 	mechanisms := []plan.Mechanism{mechanism(t, 20, 1), withSide(t, 20, 1)}
 	rapid.Check(t, func(rt *rapid.T) {
 		m := rapid.SampledFrom(mechanisms).Draw(rt, "mechanism")
 		g := rapid.SliceOfN(rapid.Map(rapid.Uint32(), math.Float32frombits), 20, 20).Draw(rt, "g")
 		copies := rapid.IntRange(1, 64).Draw(rt, "copies")
 		loss := rapid.OneOf(rapid.Float64(), rapid.Float64Range(0, 2), rapid.Map(rapid.Uint64(), math.Float64frombits)).Draw(rt, "loss")
-		v, ok := Contribution(g, copies, loss, m)
-		if ok {
-			exact(t, g, copies, loss, m, v)
-			return
+		if !p.sides {
+			m, loss = mechanisms[0], 0
 		}
-		if norm := SquaredNorm(g); norm <= math.MaxFloat64 && !math.IsNaN(loss) && !math.IsInf(loss, 0) {
-			rt.Fatalf("a finite gradient of norm² %g and loss %v was refused", norm, loss)
+		if !p.copies {
+			copies = 1
 		}
-		if !slices.Equal(v, make([]int32, m.Dim)) {
-			rt.Fatalf("a refused gradient contributes %v", v)
+		v := p.contribution(g, copies, loss, m)
+		if SquaredNorm(g) <= math.MaxFloat64 && math.Abs(loss) <= math.MaxFloat64 {
+			if err := exact(g, copies, loss, m, v); err != nil {
+				rt.Fatal(err)
+			}
+		} else if !isZero(v) {
+			rt.Fatalf("what is not a number contributes %v", v)
 		}
 	})
 }
@@ -335,6 +345,14 @@ func TestIndicatorIsWithinClipDelta(t *testing.T) {
 
 // A bad loss takes the gradient out, a bad gradient the loss.
 func TestOneBadPartTakesTheWholeVectorOut(t *testing.T) {
+	eachPath(t, func(t *testing.T, p path) {
+		if p.sides {
+			oneBadPart(t, p)
+		}
+	})
+}
+
+func oneBadPart(t *testing.T, p path) {
 	m := withSide(t, 5, 1)
 	nan, inf := math.NaN(), math.Inf(1)
 	for _, c := range []struct {
@@ -344,16 +362,15 @@ func TestOneBadPartTakesTheWholeVectorOut(t *testing.T) {
 		{5, 1, true}, {5, -3, true}, {5, 1e300, true}, {5, nan, false}, {5, inf, false}, {5, -inf, false},
 		{nan, 1, false}, {inf, 1, false}, {-inf, 1, false}, {nan, nan, false},
 	} {
-		v, ok := Contribution([]float32{1, 2, 3, 4, float32(c.last)}, 1, c.loss, m)
-		if ok != c.ok || ok == slices.Equal(v, make([]int32, m.Dim)) {
-			t.Errorf("gradient of %v, loss %v: %v, %v", c.last, c.loss, v, ok)
+		if v := p.contribution([]float32{1, 2, 3, 4, float32(c.last)}, 1, c.loss, m); isZero(v) == c.ok {
+			t.Errorf("gradient of %v, loss %v: %v", c.last, c.loss, v)
 		}
 	}
 	// On a grid that no valid mechanism has, the exact check fails: the loss goes too.
 	coarse := plan.Mechanism{Phase: "test", Dim: 402, Delta: 13, LossDelta: 9, ClipDelta: 9, LossBound: 1, ClipNorm: 1}
 	long := make([]float32, 400)
 	long[0], long[1] = 100, 100
-	if v, ok := Contribution(long, 1, 1, coarse); ok || !slices.Equal(v, make([]int32, 402)) {
+	if v := p.contribution(long, 1, 1, coarse); !isZero(v) {
 		t.Errorf("a gradient over its limit contributes %v", v)
 	}
 }

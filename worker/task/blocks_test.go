@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 )
 
-// No buffer that held a unit's values keeps them, however the step ends.
+// Neither the sum nor a unit's buffer keeps anything of a step that fails.
 func TestBlocksWipeContributions(t *testing.T) {
 	m, err := plan.New(plan.Spec{Phase: "blocks", SampleRate: 1, Nominal: 4, NoiseMultiplier: 1, ClipNorm: 1, Dim: 6, Steps: 1})
 	if err != nil {
@@ -21,7 +21,6 @@ func TestBlocksWipeContributions(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		var floats [][]float32
-		var ints [][]int32
 		b := Blocks{Mechanism: m, Units: dataset.Grouped([]uint32{0, 0, 1, 1, 2}), Contribute: func(dst []float32, image int) (from, to int) {
 			floats, from = append(floats, dst), 3*(image%2)
 			dst[from]++
@@ -33,16 +32,12 @@ func TestBlocksWipeContributions(t *testing.T) {
 			return from, from + 3
 		}}
 		sum := make([]int32, m.Dim+1)
-		err := b.accumulate(ctx, []uint32{0, 1, 2}, sum, func(values []float32, images int, loss float64, m plan.Mechanism) ([]int32, bool) {
-			v, ok := clip.Contribution(values, images, loss, m)
-			floats, ints = append(floats, values), append(ints, v)
-			return v, ok
-		})
-		if (err == nil) != (end == "done") || (sum[0] != 0) != (err == nil) || len(ints) == 0 {
+		err := b.Accumulate(ctx, 0, [32]byte{}, []uint32{0, 1, 2}, sum)
+		if (err == nil) != (end == "done") || (sum[0] != 0) != (err == nil) {
 			t.Errorf("%s: the sum is %v, with the error %v", end, sum, err)
 		}
-		if slices.Max(slices.Concat(floats...)) != 0 || slices.Max(slices.Concat(ints...)) != 0 {
-			t.Errorf("%s: buffers still hold %v and %v", end, floats, ints)
+		if slices.Max(slices.Concat(floats...)) != 0 {
+			t.Errorf("%s: the buffer still holds %v", end, floats)
 		}
 	}
 }
@@ -92,13 +87,16 @@ func TestBlocksClipWholeUnits(t *testing.T) {
 	}
 }
 
-// A mechanism that claims fewer coordinates leaves no room for their rounding, which only the exact check sees.
+// On a grid that no valid mechanism has, scaling alone would leave the vector too long.
 func TestTheNormOfARoundedUnitIsChecked(t *testing.T) {
-	for delta, want := range map[int64]int32{15: 0, 16: 2} { // 64 values round to 2, for a norm of 16
-		sum := make([]int32, 64)
-		addClipped(sum, slices.Repeat([]float32{1}, 64), []span{{0, 64}}, plan.Mechanism{Delta: delta, ClipNorm: 1, Dim: 1})
-		if slices.Min(sum) != want || slices.Max(sum) != want {
-			t.Errorf("at Δ %d the sum is %v", delta, sum)
+	for delta, kept := range map[int64]bool{4: false, 400: true} {
+		b := Blocks{Mechanism: plan.Mechanism{Dim: 400, Delta: delta, ClipNorm: 1}, Units: dataset.EachImage(1), Unit: func(dst []float32, _ []uint32, touch func(from, to int)) {
+			dst[0], dst[1] = 100, 100
+			touch(0, len(dst))
+		}}
+		sum := make([]int32, 401)
+		if err := b.Accumulate(t.Context(), 0, [32]byte{}, []uint32{0}, sum); err != nil || (sum[0] != 0) != kept {
+			t.Errorf("at Δ %d the sum begins with %v (%v)", delta, sum[:2], err)
 		}
 	}
 }

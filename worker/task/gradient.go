@@ -58,21 +58,10 @@ type gradientThread struct {
 	stream   device.Stream
 	examples []*diffusion.Example
 	channels [][]float32 // for each loader a prototype as the network takes it
-	norms    []float64
-	scale    []float64
-	sides    []side
-	kept     []bool
+	losses   []float64   // of each lane, summed over the copies in their order
 	sum      []int32
 	count    int32 // of the examples in sum
 	pace     pace
-}
-
-// side is what an example's side coordinates tell, private until it is summed
-// and noised.
-type side struct {
-	loss    float64 // summed over the copies in their order, then their mean
-	units   int32   // on the grid
-	clipped bool
 }
 
 // Prepare allocates the streams. It must be called once, before the first step.
@@ -87,10 +76,7 @@ func (g *Gradient) Prepare() error {
 		if err != nil {
 			return err
 		}
-		t := &gradientThread{
-			stream: stream, norms: make([]float64, g.Lanes), scale: make([]float64, g.Lanes),
-			sides: make([]side, g.Lanes), kept: make([]bool, g.Lanes), sum: make([]int32, g.Mechanism.Dim),
-		}
+		t := &gradientThread{stream: stream, losses: make([]float64, g.Lanes), sum: make([]int32, g.Mechanism.Dim)}
 		t.channels = make([][]float32, max(1, g.Loaders))
 		if g.Feed == nil {
 			g.prepareExamples(t)
@@ -171,16 +157,11 @@ func (g *Gradient) Accumulate(ctx context.Context, _ uint64, key [32]byte, ids [
 	err := eg.Wait()
 	for _, t := range g.threads {
 		if err == nil {
-			for i, v := range t.sum {
-				sum[i] += v
-			}
+			addTo(sum, t.sum)
 			sum[dim] += t.count
 		}
 		clear(t.sum) // nothing un-noised rests
-		clear(t.norms)
-		clear(t.scale)
-		clear(t.sides)
-		clear(t.kept)
+		clear(t.losses)
 		t.count = 0
 		t.stream.ZeroGradient()
 	}
@@ -204,7 +185,7 @@ func (g *Gradient) consume(ctx context.Context, t *gradientThread, d *draws.Draw
 // group adds the contributions of the examples of one micro-batch to t.sum.
 func (g *Gradient) group(t *gradientThread, d *draws.Draws, ids []uint32) error {
 	t.stream.ZeroGradient()
-	clear(t.sides)
+	clear(t.losses)
 	for k := range g.Copies {
 		if err := device.EachLane(len(ids), len(t.channels), func(loader, lane int) error {
 			return g.load(t, d, t.channels[loader], lane, ids[lane], k)
@@ -218,10 +199,7 @@ func (g *Gradient) group(t *gradientThread, d *draws.Draws, ids []uint32) error 
 			return err
 		}
 	}
-	if err := t.stream.SquaredNorms(t.norms); err != nil {
-		return err
-	}
-	return g.contribute(t, len(ids))
+	return clip.AddGradients(t.sum, t.stream, len(ids), t.losses, g.Copies, g.Absent, g.Mechanism)
 }
 
 // addLosses adds the losses of the last Run to those of the copies before it.
@@ -231,30 +209,7 @@ func (t *gradientThread) addLosses(n int) error {
 		if err := t.stream.Output(LossOutput, lane, loss[:]); err != nil {
 			return err
 		}
-		t.sides[lane].loss += float64(loss[0])
-	}
-	return nil
-}
-
-// contribute adds the contributions of the lanes below n to t.sum, as
-// clip.Contribution has them: a lane contributes all of its vector or nothing.
-func (g *Gradient) contribute(t *gradientThread, n int) error {
-	m := g.Mechanism
-	for lane := range n {
-		s, ok := &t.sides[lane], false
-		t.scale[lane], s.clipped = clip.Factor(t.norms[lane], g.Copies, m)
-		if s.units, ok = clip.Loss(s.loss/float64(g.Copies), m); !ok {
-			t.scale[lane] = 0
-		}
-	}
-	delta := uint64(m.GradientDelta())
-	if err := t.stream.Accumulate(n, t.scale, delta*delta, t.sum[:m.GradientDim()], t.kept); err != nil {
-		return err
-	}
-	for lane, kept := range t.kept[:n] {
-		if s := t.sides[lane]; kept {
-			clip.Side(t.sum, s.units, clip.Indicator(s.clipped, g.Absent, m), m)
-		}
+		t.losses[lane] += float64(loss[0])
 	}
 	return nil
 }

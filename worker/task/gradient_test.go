@@ -310,8 +310,7 @@ func clean(t *testing.T, g *Gradient, sum []int32) {
 		if slices.ContainsFunc(thread.sum, func(v int32) bool { return !zero(v) }) {
 			t.Errorf("thread %d keeps its un-noised sum", i)
 		}
-		if slices.ContainsFunc(thread.sides, func(s side) bool { return s != side{} }) || slices.Contains(thread.kept, true) ||
-			slices.ContainsFunc(thread.norms, func(v float64) bool { return v != 0 }) || slices.ContainsFunc(thread.scale, func(v float64) bool { return v != 0 }) {
+		if slices.ContainsFunc(thread.losses, func(v float64) bool { return v != 0 }) {
 			t.Errorf("thread %d keeps what it knows of single examples", i)
 		}
 		for l := range g.Lanes {

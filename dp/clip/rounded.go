@@ -1,4 +1,4 @@
-package linalg
+package clip
 
 import (
 	"math"
@@ -7,11 +7,11 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
-// RoundedWithin reports, exactly, whether the nearest integers of x have at most a norm, which must be below 2³¹.
+// roundedWithin reports, exactly, whether the nearest integers of x have at most a norm, which must be below 2³¹.
 // It is false if x has a NaN or an Inf. The length of x is a multiple of 16.
-func RoundedWithin(x []float32, norm int64) bool {
+func roundedWithin(x []float32, norm int64) bool {
 	if len(x)%kernel.Lanes != 0 || norm < 0 || norm > math.MaxInt32 {
-		panic("linalg: RoundedWithin needs whole vectors and a norm of 31 bits")
+		panic("clip: roundedWithin needs whole vectors and a norm of 31 bits")
 	}
 	room := uint64(norm * norm)
 	for _, square := range roundedSquares(x) {

@@ -1,4 +1,4 @@
-package linalg
+package clip
 
 import "github.com/dploda/dploda/internal/device/cpu/kernel"
 

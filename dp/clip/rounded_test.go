@@ -1,4 +1,4 @@
-package linalg
+package clip
 
 import (
 	"math"
@@ -19,7 +19,7 @@ func TestRoundedWithinIsExact(t *testing.T) {
 		}
 		floor := new(big.Int).Sqrt(sum).Int64()
 		for _, norm := range []int64{floor, floor + 1} {
-			if got := RoundedWithin(x, norm); got != (sum.Int64() <= norm*norm) {
+			if got := roundedWithin(x, norm); got != (sum.Int64() <= norm*norm) {
 				t.Fatalf("a squared norm of %v is within %d: %v", sum, norm, got)
 			}
 		}
@@ -30,13 +30,13 @@ func TestRoundedWithinRefusesOverflows(t *testing.T) {
 	for _, odd := range []float64{math.NaN(), math.Inf(1), math.Inf(-1), 1 << 31, -1 << 31, 1 << 32} {
 		for at := range 32 {
 			x := make([]float32, 32)
-			if x[at] = float32(odd); RoundedWithin(x, math.MaxInt32) {
+			if x[at] = float32(odd); roundedWithin(x, math.MaxInt32) {
 				t.Errorf("%v at %d passes", odd, at)
 			}
 		}
 	}
 	for _, v := range []float32{1 << 30, 1 << 31} {
-		if RoundedWithin(slices.Repeat([]float32{v}, 256), math.MaxInt32) {
+		if roundedWithin(slices.Repeat([]float32{v}, 256), math.MaxInt32) {
 			t.Errorf("squares of %v pass, whose sums wrap to zero", v)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build !amd64
 
-package linalg
+package clip
 
 import "github.com/dploda/dploda/internal/device/cpu/kernel"
 
