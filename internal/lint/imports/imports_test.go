@@ -181,6 +181,11 @@ var layers = map[string][]string{
 	"tools":                 {},
 	"tools/profile":         {"pipeline", "internal/config"},
 	"tools/results":         {"internal/display/charts"},
+	"tools/reference":       {"internal/config"},
+	"tools/kernelgen":       {"internal/device/cpu/kernel/toomcook"},
+
+	"internal/network/faultproxy": {}, // breaks connections; not whose
+	"internal/network/freeport":   {},
 }
 
 // TestImportDirections reads every non-test Go file and checks its imports
