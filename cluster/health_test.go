@@ -16,7 +16,7 @@ import (
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/internal/network/admin"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 )
 
 // probe asks an admin port; what it says is empty if nobody answers.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 )
 
 // again starts a coordinator that was stopped, with a change of its flags.

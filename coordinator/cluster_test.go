@@ -22,7 +22,7 @@ import (
 	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/worker/fleet"
 )

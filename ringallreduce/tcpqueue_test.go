@@ -17,7 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/network/faultproxy"
 	"github.com/dploda/dploda/internal/wire"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/dploda/dploda/coordinator/bases"
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/faultproxy"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
 )
 
 // Names of the certificates besides the nodes' own.

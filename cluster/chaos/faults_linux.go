@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/dploda/dploda/internal/network/faultproxy"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
 )
 
 // dice are the choices: a function of the seed (SplitMix64, which is no source

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/faultproxy"
+	"github.com/dploda/dploda/internal/network/freeport"
 )
 
 // freePorts are for coordinators, which find their own free when they start again.

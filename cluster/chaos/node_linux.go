@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/network/faultproxy"
 )
 
 // leaveTime is how long a process may take to end when it is asked to.

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dploda/dploda/internal/network/faultproxy"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/sites/trial"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
-	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 const (

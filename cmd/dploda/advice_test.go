@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/cmd/internal/reference"
+	"github.com/dploda/dploda/tools/reference"
 )
 
 // TestAdviceNamesCommandsThatExist: what messages, help and documentation tell a person to type

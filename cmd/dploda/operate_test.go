@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/statedir"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/cmd/internal/reference"
+	"github.com/dploda/dploda/tools/reference"
 )
 
 var update = flag.Bool("update", false, "write the generated reference instead of comparing it")

@@ -21,9 +21,9 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/network/faultproxy"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
-	"github.com/dploda/dploda/internal/testkit/freeport"
 	"github.com/dploda/dploda/model/pretrained"
 )
 

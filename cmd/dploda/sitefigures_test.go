@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/network/faultproxy"
 )
 
 // TestSiteFigures measures what docs/results tells of a cluster. It judges

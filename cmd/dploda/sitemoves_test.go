@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

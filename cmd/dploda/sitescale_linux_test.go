@@ -14,7 +14,7 @@ import (
 
 	"github.com/dploda/dploda/cluster"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 )
 
 // cpuTime is the processor time of all threads of a process.

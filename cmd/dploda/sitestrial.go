@@ -11,9 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/network/freeport"
 	sitetrial "github.com/dploda/dploda/internal/sites/trial"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/testkit/freeport"
 )
 
 func newSitesTrial() *cobra.Command {

@@ -90,7 +90,7 @@ func parseProgram(t *testing.T) *program {
 			return err
 		}
 		if d.IsDir() {
-			if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "gen") {
+			if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "kernelgen") {
 				return filepath.SkipDir
 			}
 			return nil

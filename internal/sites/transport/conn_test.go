@@ -16,8 +16,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"go.uber.org/goleak"
 
+	"github.com/dploda/dploda/internal/network/faultproxy"
 	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
 )
 
 func TestMain(m *testing.M) {

@@ -12,7 +12,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/testkit/webproxy"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/network/bus"
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
-	"github.com/dploda/dploda/internal/testkit/freeport"
+	"github.com/dploda/dploda/internal/network/faultproxy"
+	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/testkit/faultproxy"
+	"github.com/dploda/dploda/internal/network/faultproxy"
 	"github.com/dploda/dploda/internal/wire"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet"

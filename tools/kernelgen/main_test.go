@@ -15,7 +15,7 @@ func TestCommitted(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, want := range files {
-		got, err := os.ReadFile(filepath.Join("..", name))
+		got, err := os.ReadFile(filepath.Join("..", "..", "internal", "device", "cpu", "kernel", name))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -17,7 +17,7 @@ import (
 func TestSchemas(t *testing.T) {
 	compiler := jsonschema.NewCompiler()
 	validate := func(kind string, text []byte) error {
-		schema, err := compiler.Compile(filepath.Join("..", "..", "..", "docs", "reference", kind+".schema.json"))
+		schema, err := compiler.Compile(filepath.Join("..", "..", "docs", "reference", kind+".schema.json"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -32,8 +32,8 @@ func TestSchemas(t *testing.T) {
 		}
 		return schema.Validate(value)
 	}
-	examples, _ := filepath.Glob(filepath.Join("..", "..", "..", "examples", "*.yaml"))
-	for _, path := range append(examples, filepath.Join("..", "..", "..", "cmd", "dploda", "testdata", "tiny.yaml")) {
+	examples, _ := filepath.Glob(filepath.Join("..", "..", "examples", "*.yaml"))
+	for _, path := range append(examples, filepath.Join("..", "..", "cmd", "dploda", "testdata", "tiny.yaml")) {
 		kind, _, _ := strings.Cut(filepath.Base(path), "-")
 		if kind != "pretrain" && kind != "compare" {
 			kind = "run"

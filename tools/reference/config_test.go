@@ -10,7 +10,7 @@ import (
 )
 
 func TestEveryKeyIsDescribedByASentence(t *testing.T) {
-	src, err := parseSource(filepath.Join("..", "..", ".."))
+	src, err := parseSource(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}

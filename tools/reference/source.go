@@ -31,7 +31,7 @@ type constant struct {
 }
 
 // notTheProgram are folders whose variables and files are no user's concern.
-var notTheProgram = []string{"tools", "testdata", "testtier", "browser", "gen", "gpucheck"}
+var notTheProgram = []string{"tools", "testdata", "testtier", "browser", "gpucheck"}
 
 func parseSource(root string) (*source, error) {
 	s, tree := &source{types: map[string]string{}, fields: map[string][]field{}}, os.DirFS(root)
