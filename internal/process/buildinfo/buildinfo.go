@@ -3,50 +3,50 @@ package buildinfo
 
 import (
 	_ "embed"
+	"regexp"
 	"runtime/debug"
-	"strconv"
 	"strings"
-	"time"
 )
 
-// Version is the program's. A build may set it:
+// Version is the program's, for people: no program compares two. A build may set it:
 //
 //	go build -ldflags "-X github.com/dploda/dploda/internal/process/buildinfo.Version=v1.2.3" ./cmd/dploda
 var Version string // without a value here, or the linker's would be overwritten
 
-func init() {
-	if Version == "" {
-		Version = version()
-	}
-}
+// release is the number of the release that these sources are or, with "-dev", lead to.
+//
+//go:embed release.txt
+var release string
 
-// archive is filled in by 'git archive', which makes the tarballs of a release: the tag or what
-// follows it, the commit, and its time.
+// archive is the commit, once 'git archive' has filled it in.
 //
 //go:embed archive.txt
 var archive string
 
-func version() string {
-	if v := archived(archive); v != "" {
-		return v
+func init() {
+	if Version != "" {
+		return
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" && info.Main.Version != "(devel)" {
-		return info.Main.Version
+	module := ""
+	if info, ok := debug.ReadBuildInfo(); ok {
+		module = info.Main.Version
 	}
-	return "devel"
+	Version = version(release, archive, module)
 }
 
-// archived is the version that the text names: the tag's or, without one, that which Go gives the
-// commit. It is "" outside an archive.
-func archived(text string) string {
-	described, commit, _ := strings.Cut(strings.TrimSpace(text), "|")
-	hash, seconds, _ := strings.Cut(commit, "|")
-	at, err := strconv.ParseInt(seconds, 10, 64)
-	if err != nil || len(hash) < 12 {
-		return ""
+var (
+	fullHash      = regexp.MustCompile(`^[0-9a-f]{40}`)
+	pseudoVersion = regexp.MustCompile(`-([0-9a-f]{12})(\+dirty)?$`)
+)
+
+// version is the release, and after a "+" the commit if an archive or Go's version of the module names one.
+func version(release, archive, module string) string {
+	v := "v" + strings.TrimSpace(release)
+	if fullHash.MatchString(archive) {
+		return v + "+" + archive[:12]
 	}
-	if described != "" {
-		return described
+	if m := pseudoVersion.FindStringSubmatch(module); m != nil {
+		return v + "+" + m[1] + strings.Replace(m[2], "+", ".", 1)
 	}
-	return "v0.0.0-" + time.Unix(at, 0).UTC().Format("20060102150405") + "-" + hash[:12]
+	return v
 }

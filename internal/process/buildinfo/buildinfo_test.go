@@ -2,20 +2,25 @@ package buildinfo
 
 import (
 	"os/exec"
+	"regexp"
 	"testing"
 )
 
-func TestVersionOfAnArchive(t *testing.T) {
-	for text, want := range map[string]string{
-		"":                                   "",
-		"$Format:%(describe:tags)|%H|%ct$\n": "", // as it lies in the repository
-		"v1.2.3|77312aad7f89ccfc838027f0bd30a479991b33a9|1798006100\n":            "v1.2.3",
-		"v1.2.3-4-g77312aa|77312aad7f89ccfc838027f0bd30a479991b33a9|1798006100\n": "v1.2.3-4-g77312aa",
-		"|77312aad7f89ccfc838027f0bd30a479991b33a9|1798006100\n":                  "v0.0.0-20261223060820-77312aad7f89",
+func TestVersionNamesTheReleaseAndTheCommit(t *testing.T) {
+	const unfilled = "$Format:%H$\n"
+	for _, c := range []struct{ release, archive, module, want string }{
+		{"1.3.0-dev\n", unfilled, "(devel)", "v1.3.0-dev"},
+		{"1.3.0-dev\n", unfilled, "v0.0.0-20261223060820-77312aad7f89", "v1.3.0-dev+77312aad7f89"},
+		{"1.3.0-dev\n", unfilled, "v1.2.1-0.20261223060820-77312aad7f89+dirty", "v1.3.0-dev+77312aad7f89.dirty"},
+		{"1.3.0-dev\n", "77312aad7f89ccfc838027f0bd30a479991b33a9\n", "", "v1.3.0-dev+77312aad7f89"},
+		{"1.3.0\n", unfilled, "v1.3.0", "v1.3.0"},
 	} {
-		if got := archived(text); got != want {
-			t.Errorf("%q is version %q, want %q", text, got, want)
+		if got := version(c.release, c.archive, c.module); got != c.want {
+			t.Errorf("%q is version %q", c, got)
 		}
+	}
+	if !regexp.MustCompile(`^\d+\.\d+\.\d+(-dev)?\n$`).MatchString(release) {
+		t.Errorf("release.txt holds %q", release)
 	}
 }
 
