@@ -9,7 +9,6 @@ import (
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/broker"
@@ -33,7 +32,7 @@ type jointTrial struct {
 }
 
 // A sitePlant is where tests plant bugs in a site.
-type sitePlant func(site int, link *sites.Link) coordinator.Sites
+type sitePlant func(site int, link *sites.Link) sites.Adder
 
 // stripped is what the attacker has of a step: the masked vectors of the two honest sites, as the
 // relay got them, without the masks that these share with the colluder.
@@ -70,9 +69,9 @@ func (j jointTrial) perform(ctx context.Context) ([]stripped, error) {
 	for i, t := range j.sites {
 		conn := &transport.Conn{Address: b.URL, Tick: jointTick, Options: []nats.Option{}} // not the login of the owner's relay
 		t.roster = &ledger.Roster{Sites: roster.Names, Self: i}
-		t.joint = &coordinator.Joint{
+		t.joint = &sites.Joint{
 			Secret: func() ([32]byte, error) { return secrets[i], nil },
-			Connect: func([32]byte) (coordinator.Sites, error) {
+			Connect: func([32]byte) (sites.Adder, error) {
 				link := &sites.Link{Member: members[i], Transport: conn}
 				if j.plant != nil {
 					return j.plant(i, link), nil

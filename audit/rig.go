@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/worker"
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
@@ -49,7 +50,7 @@ type trial struct {
 
 	// Both are set at a site of a jointTrial.
 	roster *ledger.Roster
-	joint  *coordinator.Joint
+	joint  *sites.Joint
 }
 
 // release is what one step let out, with what the workers computed it from.

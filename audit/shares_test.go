@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
@@ -27,7 +26,7 @@ func (f faulty) Mask(r sites.Round, share []int32) []int32 {
 
 // withoutNoise has the last site send its exact sum.
 func withoutNoise(exact []int32) sitePlant {
-	return func(site int, link *sites.Link) coordinator.Sites {
+	return func(site int, link *sites.Link) sites.Adder {
 		if site != jointSites-1 {
 			return link
 		}
@@ -37,7 +36,7 @@ func withoutNoise(exact []int32) sitePlant {
 
 // withPairMask has the honest sites replace the mask between them by those of some rounds.
 func withPairMask(of ...sites.Round) sitePlant {
-	return func(site int, link *sites.Link) coordinator.Sites {
+	return func(site int, link *sites.Link) sites.Adder {
 		if site == colluder {
 			return link
 		}

@@ -114,7 +114,7 @@ func (n *node) undestroyed(over []jobs.ID) (notes []string) {
 	return notes
 }
 
-// AdoptSecret implements api.SecretKeeper.
+// AdoptSecret lets the API take a joint run.
 func (n *node) AdoptSecret(ctx context.Context, job jobs.ID, secret [32]byte) error {
 	if err := n.Current(ctx); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/sites"
 )
 
 // Coordinator holds one run and the site's ledger. Its methods are for one
@@ -22,7 +23,7 @@ type Coordinator struct {
 	site    *Site
 	ledger  *raftLedger            // the site's
 	secrets *secrets               // nil once the run is complete, and until this replica leads
-	sites   Sites                  // likewise, and in a run of one site
+	sites   sites.Adder            // likewise, and in a run of one site
 	workers map[string]core.Joined // as they said last
 	starts  uint64                 // phases begun by this process; part of generation numbers
 

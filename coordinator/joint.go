@@ -13,21 +13,10 @@ import (
 	"github.com/dploda/dploda/internal/sites"
 )
 
-// Joint is what a coordinator needs for phases that several sites take together.
-type Joint struct {
-	// Secret returns the run secret of a new run. The site's key in the roster follows from it, so it
-	// is older than the run. A cluster has it already: see Site.AdoptSecret.
-	Secret func() ([32]byte, error)
-	// Connect returns the way to the other sites, or refuses a secret that is not the roster's.
-	Connect func(secret [32]byte) (Sites, error)
-}
-
-// Sites adds this site's vectors to those of the others; package sites documents it.
-type Sites interface {
-	Mask(sites.Round, []int32) []int32
-	Add(context.Context, sites.Request) ([]int32, error)
-	CheckSent(ctx context.Context, last sites.Position, waiting func(why string)) error
-}
+type (
+	Joint = sites.Joint
+	Sites = sites.Adder
+)
 
 // JointRun is what a ledger holds that has a run with joint phases; see Site.Need.
 const JointRun = "a run of several sites"

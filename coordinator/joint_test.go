@@ -56,9 +56,9 @@ func (j *jointTrial) join(x *trial, i int) *trial {
 		if before != nil {
 			before(o)
 		}
-		o.Joint = &Joint{
+		o.Joint = &sites.Joint{
 			Secret: func() ([32]byte, error) { return siteSecret(i), nil },
-			Connect: func(secret [32]byte) (Sites, error) {
+			Connect: func(secret [32]byte) (sites.Adder, error) {
 				m, err := sites.NewMember(j.roster, secret, sites.WrapGroupKey(secret, [32]byte{2}))
 				return watchedLink{&sites.Link{Member: m, Transport: &j.network}, j, i}, err
 			},

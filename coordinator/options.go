@@ -17,6 +17,7 @@ import (
 	"github.com/dploda/dploda/coordinator/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/worker/fleet"
 )
@@ -75,7 +76,7 @@ type Options struct {
 	// this one. It is called before that, and may be again; ctx ends with the leader's term.
 	Retake func(ctx context.Context, arithmetic string) error
 	// Joint is set for a run with a Roster.
-	Joint *Joint
+	Joint *sites.Joint
 	// TestSeed makes secret, nonces and noise predictable, for public data only.
 	TestSeed *uint64
 

@@ -6,8 +6,8 @@ import (
 )
 
 const (
-	// MaxSites bounds the sites of a joint run.
-	MaxSites = 64
+	// maxSites bounds the sites of a joint run.
+	maxSites = 64
 	// minShareSigma is the least ShareSigma/√Trusted. From there on, a sum of rounded shares is
 	// post-processing of one Gaussian draw: docs/mechanism.md has the lemma.
 	minShareSigma = 100
@@ -57,8 +57,8 @@ func (m Mechanism) excessNoise() float64 {
 func (m Mechanism) validateSites() error {
 	switch {
 	case m.Sites == 0 && m.Trusted == 0:
-	case m.Sites < 2 || m.Sites > MaxSites:
-		return fmt.Errorf("field Sites is %d, it must be 0 or lie in [2, %d]", m.Sites, MaxSites)
+	case m.Sites < 2 || m.Sites > maxSites:
+		return fmt.Errorf("field Sites is %d, it must be 0 or lie in [2, %d]", m.Sites, maxSites)
 	case m.Trusted < 1 || m.Trusted > m.Sites:
 		return fmt.Errorf("field Trusted is %d, it must lie in [1, Sites]", m.Trusted)
 	case m.Parallel:

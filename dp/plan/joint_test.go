@@ -10,7 +10,7 @@ import (
 
 func TestSharesMakeUpTheNoiseAndFitTheWord(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		sites := rapid.IntRange(2, MaxSites).Draw(t, "sites")
+		sites := rapid.IntRange(2, maxSites).Draw(t, "sites")
 		trusted := rapid.IntRange(1, sites).Draw(t, "trusted")
 		alone, err := New(Spec{
 			Phase: "p", SampleRate: rapid.SampledFrom([]float64{0.02, 1}).Draw(t, "q"), Nominal: rapid.IntRange(100, 30_000).Draw(t, "n"),

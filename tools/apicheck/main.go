@@ -1,11 +1,13 @@
 // Command apicheck holds the exported API of the module in the working folder against that of
 // an earlier version, which -w wrote:
 //
-//	go -C tools/apicheck build -o /tmp/apicheck . && /tmp/apicheck [-w] FILE
+//	apicheck -w FILE            records the API
+//	apicheck FILE               prints what a program written against that version could stumble over
+//	apicheck -grown LIST FILE   prints the names that were added since, unless LIST has them
+//	apicheck -accept LIST FILE  writes LIST
 //
-// It prints what a program written against the earlier version could stumble over, and ends
-// with 1 if there is anything. Names whose signatures need a type of an internal package are
-// left out: no program outside the module can use them.
+// It ends with 1 if it prints anything. A name whose signature needs a type of an internal package may
+// change: no program outside the module can use it.
 package main
 
 import (
@@ -32,8 +34,12 @@ func main() {
 		broken, err = check(args[0])
 	case len(args) == 2 && args[0] == "-w":
 		err = record(args[1])
+	case len(args) == 3 && args[0] == "-grown":
+		broken, err = unreviewed(args[2], args[1])
+	case len(args) == 3 && args[0] == "-accept":
+		err = accept(args[2], args[1])
 	default:
-		err = errors.New("usage: apicheck [-w] FILE")
+		err = errors.New("usage: apicheck [-w | -grown LIST | -accept LIST] FILE")
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "apicheck:", err)
@@ -49,11 +55,7 @@ func main() {
 
 // check returns the incompatible changes of all packages since the file was written.
 func check(file string) (broken []string, err error) {
-	then, err := read(file)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
-	}
-	now, err := load()
+	then, now, err := versions(file)
 	if err != nil {
 		return nil, err
 	}
@@ -76,6 +78,15 @@ func check(file string) (broken []string, err error) {
 	return broken, nil
 }
 
+// versions are the packages of the file and of the working folder, by their paths.
+func versions(file string) (then, now map[string]*types.Package, err error) {
+	if then, err = read(file); err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", file, err)
+	}
+	now, err = load()
+	return then, now, err
+}
+
 // usable says whether a program outside the module could use a name of the package, written
 // as apidiff writes it: Name, Type.Member or (*Type[T]).Member.
 func usable(pkg *types.Package, name string) bool {
@@ -88,7 +99,7 @@ func usable(pkg *types.Package, name string) bool {
 	return o == nil || !internal(types.TypeString(o.Type(), nil))
 }
 
-func internal(text string) bool { return strings.Contains(text, "/internal/") }
+func internal(text string) bool { return strings.Contains(text+"/", "/internal/") }
 
 // record writes the API of the working folder's module.
 func record(file string) error {

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -56,6 +58,51 @@ func Added()                         {}
 	if !slices.Equal(broken, want) {
 		t.Errorf("got  %q\nwant %q", broken, want)
 	}
+}
+
+func TestGrowthFailsUntilItIsAccepted(t *testing.T) {
+	t.Chdir(t.TempDir())
+	write(t, "go.mod", "module example.org/m\n\ngo 1.26\n")
+	write(t, "a/a.go", "package a\n\ntype inner struct{}\ntype Box struct{ *inner }\ntype Lid interface{}\n")
+	if err := errors.Join(record("old"), accept("old", "list")); err != nil {
+		t.Fatal(err)
+	}
+	expect := func(want ...string) {
+		t.Helper()
+		problems, err := unreviewed("old", "list")
+		for i := range problems {
+			problems[i], _, _ = strings.Cut(strings.TrimPrefix(problems[i], "example.org/m/"), ":")
+		}
+		if err != nil || !slices.Equal(problems, want) {
+			t.Errorf("got  %q (%v)\nwant %q", problems, err, want)
+		}
+	}
+	write(t, "a/internal/own/own.go", "package own\n\nfunc Free() {}\n")
+	write(t, "tools/gen/gen.go", "package gen\n\nfunc Free() {}\n")
+	expect()
+
+	write(t, "b/b.go", "package b\n\nconst New = 1\n")
+	write(t, "a/a.go", `package a
+
+type inner struct{ Promoted, hidden int }
+type Box struct {
+	*inner
+	Field int
+}
+type Lid interface{ Lift() }
+
+func (*Box) Open() {}
+func (Box) shut()  {}
+func Make()        {}
+`)
+	expect("a.Box.Field", "a.Box.Open", "a.Box.Promoted", "a.Lid.Lift", "a.Make", "b.New")
+	if err := accept("old", "list"); err != nil {
+		t.Fatal(err)
+	}
+	expect()
+
+	write(t, "b/b.go", "package b\n\nconst Renamed = 1\n")
+	expect("b.Renamed", "b.New")
 }
 
 func write(t *testing.T, name, content string) {
