@@ -39,8 +39,8 @@ ROWS = {
     "histology-separate": Row("histology", "the same sites in separate runs", 0, runs=1, separate=True),
     "brain": Row("brain", "brain MRI, 5 random sites", 5),
     "brain-separate": Row("brain", "the same sites in separate runs", 5, runs=1, separate=True),
-    "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5")),
-    "brain-pooled": Row("brain", "the same images in a run of one site", 1),
+    "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5"), 6),
+    "brain-pooled": Row("brain", "the same images in a run of one site", 1, runs=6),
     "polyps": Row("polyps", "polyps, 4 random sites", 4, ("--size", "128", "--encoder", "hf:facebook/dinov2-small", "--set", "guide.encoder_steps=48"), 1, 512),
 }
 
