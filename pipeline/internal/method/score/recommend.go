@@ -7,15 +7,17 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
+	"github.com/dploda/dploda/pipeline/internal/segmenter"
 )
 
 const (
-	// Holding out a fraction h costs the other phases as much as keeping (1−h)² of their μ² would.
-	maxHeldOut, maxHeldOutForLabels = 0.05, 0.15
+	// Holding out a fraction h costs the other phases as much as keeping (1−h)² of their μ² would. More than usualHeldOut
+	// is held out only where the score would otherwise decide nothing, or no label.
+	usualHeldOut, maxHeldOut, maxHeldOutForLabels = 0.05, 0.1, 0.15
 	// A score should decide a label of rareLabel of the units. If it cannot decide one of commonLabel, labels get no more units.
 	rareLabel, commonLabel = 0.05, 0.25
-	// maxError is that of an accuracy, by noise and sampling.
-	maxError = 0.08
+	// With a standard error of maxError, by noise and sampling, an accuracy of 75 % is 2.5 errors above a coin's.
+	maxError = 0.1
 )
 
 // Recommended returns the score that `init` writes for a folder with so many units in its test split. It takes these if they
@@ -32,7 +34,7 @@ func Recommended(r *phase.Run, testUnits int, grouped bool) *config.Score {
 	}
 	c := &config.Score{Parallel: true, Epsilon: phase.TwoDigitsUp(min(r.Spec.Privacy.Epsilon/5, epsilon))}
 	n, sigma := float64(r.Spec.Data.NominalSize), inParallel(r).sigma(r)
-	c.HeldOut = min(phase.TwoDigitsUp(float64(max(500, 100*len(r.Classes)))/n), maxHeldOut)
+	c.HeldOut = min(phase.TwoDigitsUp(float64(max(500, 100*len(r.Classes)))/n), usualHeldOut)
 	if needed := unitsForALabel(r, sigma); labelled && needed/commonLabel <= maxHeldOutForLabels*n {
 		c.HeldOut = max(c.HeldOut, min(phase.TwoDigitsUp(needed/rareLabel/n), maxHeldOutForLabels))
 	}
@@ -45,13 +47,29 @@ func Recommended(r *phase.Run, testUnits int, grouped bool) *config.Score {
 	if labelled {
 		wanted = min(wanted*unitsForALabel(r, testSigma)/unitsForALabel(r, sigma), n)
 	}
-	if tells(test, testSigma) && test >= wanted && test <= plan.SlackNominal*n {
+	if test >= max(wanted, fewestUnits(r, testSigma)) && test <= plan.SlackNominal*n {
 		c.TestImages, c.Parallel = true, !grouped
-	} else if !tells(c.HeldOut*n, sigma) {
+		return c
+	}
+	needed := fewestUnits(r, sigma) / n
+	if needed > max(c.HeldOut, maxHeldOut) {
 		return nil
 	}
+	c.HeldOut = max(c.HeldOut, phase.TwoDigitsUp(needed))
 	return c
 }
 
-// tells reports whether so many units give a useful accuracy.
-func tells(units, sigma float64) bool { return math.Sqrt(sigma*sigma+units/4) <= maxError*units }
+// fewestUnits is how many scored units tell a useful model from a useless one, by its accuracy or by its Dice.
+func fewestUnits(r *phase.Run, sigma float64) float64 {
+	// The accuracy's variance on n units is 1/(4n) + sigma²/n².
+	const sampling, allowed = 0.25, maxError * maxError
+	units := (sampling + math.Sqrt(sampling*sampling+4*allowed*sigma*sigma)) / (2 * allowed)
+	if r.Regions.Empty() {
+		return units
+	}
+	dice := segmenter.For(r).UnitsNeeded(sigma)
+	if classDim, _ := layout(r); classDim == 0 {
+		return dice
+	}
+	return min(units, dice)
+}

@@ -1,6 +1,7 @@
 package score
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -24,13 +25,42 @@ func runOf(units, classes, labels int, epsilon float64) *phase.Run {
 	}
 }
 
-func TestOnlyLabelsHoldOutMoreThanATwentieth(t *testing.T) {
+func TestMoreThanATwentiethIsHeldOutOnlyToDecideSomething(t *testing.T) {
 	for _, c := range []struct {
 		units, labels    int
 		epsilon, heldOut float64
-	}{{400, 0, 10, 0}, {900, 0, 10, 0.05}, {2500, 0, 1, 0.05}, {50_000, 0, 1, 0.01}, {300, 6, 10, 0}, {2500, 6, 10, 0.15}, {50_000, 6, 10, 0.01}} {
+	}{
+		{250, 0, 10, 0}, {400, 0, 10, 0.066}, {400, 0, 1, 0}, {900, 0, 10, 0.05}, {2500, 0, 1, 0.05}, {50_000, 0, 1, 0.01},
+		{250, 6, 10, 0}, {2500, 6, 10, 0.15}, {50_000, 6, 10, 0.01},
+	} {
 		if s := Recommended(runOf(c.units, 2, c.labels, c.epsilon), 0, true); (s == nil) != (c.heldOut == 0) || s != nil && s.HeldOut != c.heldOut {
 			t.Errorf("%+v: %+v", c, s)
+		}
+	}
+}
+
+// The smallest score that init writes must tell a classifier that is right three times in four from a coin. It does
+// so about half of the time, by design. The test is seeded; of other seeds, fewer than 1e-6 would fail it.
+func TestTheFewestUnitsTellAClassifierFromACoin(t *testing.T) {
+	const trials = 2000
+	for _, epsilon := range []float64{1, 10} {
+		r, random := runOf(300, 2, 0, epsilon), rand.New(rand.NewPCG(3, 4))
+		sigma := inParallel(r).sigma(r)
+		told := func(units int, accuracy float64) (share float64) {
+			for range trials {
+				hits := sigma * random.NormFloat64()
+				for range units {
+					hits += math.Floor(random.Float64() + accuracy)
+				}
+				if n := float64(units); hits-n/2 > 2.5*math.Sqrt(n/4+sigma*sigma) {
+					share += 1.0 / trials
+				}
+			}
+			return share
+		}
+		n := int(math.Ceil(fewestUnits(r, sigma)))
+		if useful, coin, fewer := told(n, 0.75), told(n, 0.5), told(n/3, 0.75); useful < 0.4 || coin > 0.02 || fewer > 0.2 {
+			t.Errorf("at ε %g, %d units tell a classifier %.2f of the time and a coin %.2f, and a third of them %.2f", epsilon, n, useful, coin, fewer)
 		}
 	}
 }

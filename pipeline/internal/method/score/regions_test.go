@@ -29,6 +29,8 @@ func TestRegionsOfOneClassAreScored(t *testing.T) {
 		want             *config.Score
 	}{
 		{800, 200, false, &config.Score{TestImages: true, Parallel: true}},
+		{811, 0, false, &config.Score{Parallel: true}},
+		{250, 0, false, &config.Score{Parallel: true}},
 		{2000, 0, true, &config.Score{Parallel: true}},
 		{87, 23, true, nil},
 	} {

@@ -155,8 +155,9 @@ func unused(r *phase.Run) string {
 	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && extensionDim(r) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which needs about 850 %s or more; "+
-		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε", r.Counted())
+	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which at this ε needs about %.0f %s or more; "+
+		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε",
+		phase.TwoDigitsUp(fewestUnits(r, inParallel(r).sigma(r))/maxHeldOut), r.Counted())
 }
 
 func audited(r *phase.Run, steps int, trainer phase.Method) error {
