@@ -83,6 +83,7 @@ nav:
       - reference/commands.md
       - reference/config.md
       - reference/environment.md
+      - reference/thresholds.md
       - Python package: python.md
       - Python examples: python-examples.md
       - Go packages: library.md

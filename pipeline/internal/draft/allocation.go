@@ -27,8 +27,9 @@ func (c cost) hours(a allocation) float64 {
 }
 
 const (
+	// The most steps with the encoder that hours buy. Source: trials on the sets of tools/suite.py.
 	maxEncoderSteps = 48
-	// Fewer than minEncodedImages teach too little to be worth the encoder.
+	// The fewest synthetic images that are worth the encoder. Source: trials on the sets of tools/suite.py.
 	minEncodedImages = 1000
 )
 

@@ -7,17 +7,22 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
-// adapterShare of μ² keeps the adapters in every run. More has added nothing measurable beside mixture and guide.
+// The adapters' share of μ². More adds nothing measurable beside mixture and guide.
+// Source: the rows "no adapters" of tools/suite.py.
 const adapterShare = 0.015
 
 // divideBudget sets the shares of mixture and guide. Where classes are small, noise in the guide's means is most of the loss.
 // As they grow, that noise stops mattering long before the mixture's does, whose components have far fewer units.
 func divideBudget(r *phase.Run) error {
 	const (
-		least, most, mostWithTargets = 0.2, 0.35, 0.85 // of the mixture
-		leastWithRegions             = 0.45
-		halfway                      = 500  // a class's signal
-		halfwayToTargets             = 2000 // that of all units
+		// The mixture's part of what it shares with the guide: for small classes, for large ones, and for large ones with an encoder and one label.
+		// Source: trials on the sets of tools/suite.py.
+		least, most, mostWithTargets = 0.2, 0.35, 0.85
+		// The effective size of a class at which that part is halfway up, and that of all units at which the encoder's limit is.
+		// Source: trials on the sets of tools/suite.py.
+		halfway, halfwayToTargets = 500, 2000
+		// The mixture's least part beside masks or boxes. Source: trials on the sets of tools/pairs.py.
+		leastWithRegions = 0.45
 	)
 	s := r.Spec
 	total, err := r.MuSquared(s.Privacy.Epsilon)

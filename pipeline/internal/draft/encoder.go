@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// These are the longer sides of the smallest images that hours buy the encoder for. Small grey ones are mostly
-	// outlines, such as digits, which the default draws better in a tenth of the time.
+	// The longer sides of the smallest colour and grey images that hours buy the encoder for. Small grey ones are mostly
+	// outlines, such as digits, which the default draws better in a tenth of the time. Source: trials on the sets of tools/suite.py.
 	minEncodedSide, minEncodedGreySide = 28, 48
 	// minEncoderCost is the least that the encoder multiplies the time of steering by, on any device.
 	minEncoderCost = 1.5

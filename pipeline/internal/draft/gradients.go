@@ -14,15 +14,18 @@ import (
 )
 
 // With many gradients on a large base, the network draws the layout: it starts from much noise, and takes several steps.
+// Source: trials with the published base, on faces and satellite images.
 const (
-	// These have been measured (docs/planning.md). Hours buy minGradients, where the gain ends.
+	// Beyond these numbers of gradients, the settings extrapolate.
 	fewestMeasured, measuredGradients = 5000, 30_000
-	minGradients                      = 10_000
-	layoutNoise, layoutSteps          = 2.5, 2
-	layoutGuidance, refineNoise       = 1.5, 0.25
+	// The per-example gradients that hours buy for a large base. Source: the gain on faces ends there.
+	minGradients                = 10_000
+	layoutNoise, layoutSteps    = 2.5, 2
+	layoutGuidance, refineNoise = 1.5, 0.25
 	// layoutEvaluations of the network make an image: the refinement is one more step, and guidance doubles all.
 	layoutEvaluations = 2 * (layoutSteps + 1)
-	// Hours lead there only from minLayoutSignal units times ε on. With more noise, the network may spoil the mixture's layout.
+	// Hours buy them from so many units times ε on. With more noise, the network may spoil the mixture's layout.
+	// Source: trials with the published base.
 	minLayoutSignal = 100_000
 	// DPDM (Dockhorn et al. 2023) has batches of maxBatch, and spends further time on copies.
 	maxBatch = 4096

@@ -61,7 +61,7 @@ func (d *draft) enlarges() bool {
 }
 
 // withGuide gives most of the time to the guide, which adds most (docs/results). It returns
-// the most noise that the network is trained for.
+// the most noise that the network is trained for. Source: trials on the sets of tools/suite.py.
 func withGuide(r *phase.Run) (maxNoise float64) {
 	s := r.Spec
 	s.Mixture, s.Guide = &config.Mixture{Format: config.Format, Noise: 0.4}, config.DefaultGuide()
@@ -78,7 +78,7 @@ func withGuide(r *phase.Run) (maxNoise float64) {
 // usefulToMixture is the most μ² that a mixture of targets gains from.
 func usefulToMixture(r *phase.Run) float64 { return mixture.UsefulMuSquared(r) }
 
-// maxContrast is that of an image from -1 to 1.
+// Source: a bound on the standard deviation of usual images from -1 to 1.
 const maxContrast = 0.7
 
 // withoutGuide is for latents and for very many classes. The mixture and the network then make the textures.
@@ -94,6 +94,7 @@ func withoutGuide(r *phase.Run) (maxNoise float64) {
 	return s.Mixture.Noise * maxSpread
 }
 
+// Source: trials on the sets of tools/suite.py.
 const (
 	// manyComponents for a class leave the network less to correct, and more detail to lose.
 	manyComponents = 8

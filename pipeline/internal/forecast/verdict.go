@@ -23,10 +23,12 @@ func Label(verdict string) string {
 	return map[string]string{Good: "little noise", Weak: "much noise", Noisy: "WARNING"}[verdict]
 }
 
-// The thresholds of Noise, from runs with known accuracy: docs/planning.md.
 const (
+	// Without a mixture, the noise-to-signal ratio of a step up to which there is little noise, and above which plan warns.
+	// Source: runs with known accuracy.
 	goodStepNoise, MaxStepNoise = 0.5, 1.0
-	goodRunNoise, MaxRunNoise   = 0.03, 0.1
+	// The same over the whole run. Source: runs with known accuracy.
+	goodRunNoise, MaxRunNoise = 0.03, 0.1
 )
 
 // Judge is the verdict on a calibrated plan whose DP-SGD has noise n, with a sentence of advice.
@@ -70,7 +72,8 @@ func judgeNoise(r *runplan.Plan, n Noise) (verdict, advice string) {
 // unknowable ends a verdict that could be taken for a promise.
 const unknowable = ". This judges the noise alone: small details, such as lesions or lettering, may be lost at any ε"
 
-// The thresholds of phase.Forecast.ClassSignal, from runs with known accuracy: docs/planning.md.
+// The effective size of a class below which plan warns, and from which there is little noise.
+// Source: the accuracy against units of tools/suite.py.
 const minSignal, goodSignal = 50, 200
 
 // judgeClasses applies where a phase before DP-SGD gives the images their classes. DP-SGD then only refines

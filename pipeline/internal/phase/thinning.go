@@ -23,8 +23,10 @@ func (w *Worker) Coins(purpose string) Coins {
 func (c Coins) Of(images []uint32) float64 { return c[images[0]] }
 
 // Thinning is the fraction of the units that a mechanism passes through an encoder. It caps their signal over the noise, and
-// not their number: a Poisson sample of a fixed number would shrink as the data grow. The cap is about what 32,000 units give at ε = 10.
+// not their number: a Poisson sample of a fixed number would shrink as the data grow.
 func (r *Run) Thinning(m plan.Mechanism) float64 {
+	// The guide's encoder reads units up to this effective size for each unit of ε, where ε counts as at least the second value.
+	// Source: what 32,000 units give at ε = 10.
 	const signalPerEpsilon, minEpsilon = 5300, 10
 	signal := signalPerEpsilon * max(r.Spec.Privacy.Epsilon, minEpsilon) * max(1, 1/m.Total().NoiseMultiplier()) // with hardly any noise, a mean still needs units
 	return min(1, signal/r.Signal(m))

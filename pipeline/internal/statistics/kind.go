@@ -86,7 +86,7 @@ type Pass struct {
 	Peaks    float32 `json:"peaks"` // the weight of the textures' peaks; one pixel says less about a large image
 }
 
-// Limits of the settings in a file.
+// Limits of the settings in a file. Source: far from any that a run writes, except the side.
 const (
 	MaxSide  = 256
 	MaxSteps = 1000

@@ -5,6 +5,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/logistic"
 )
 
+// Source: trials on the sets of tools/suite.py.
 const (
 	// clipNorm is the norm of an image's gradient from which it is clipped. For a unit it falls with the root of its images.
 	clipNorm = 0.5
@@ -16,7 +17,8 @@ const (
 	logitNoise, maxRate = 1.5, 25
 	// The rate falls to zero in the last 1/cooldown of the steps, so that oscillations die down.
 	cooldown = 4
-	// A class is known if its tally is so many standard deviations above a guess's.
+	// The classifier steers a class if it is right more often than a guess by so many standard deviations.
+	// Source: a one-sided test at 2 %.
 	knownDeviations = 2
 )
 

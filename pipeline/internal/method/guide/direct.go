@@ -22,6 +22,7 @@ import (
 // holds its statistics. It implements phase.Trainer.
 type direct struct{ *earlierGuide }
 
+// Source: trials on the sets of docs/direct.md.
 const (
 	directDescentShare = 0.85
 	// maxMappedArea bounds the level that takes a thumbnail's place, so that the coarsest ones see whole objects.

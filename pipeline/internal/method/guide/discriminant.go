@@ -8,8 +8,10 @@ import (
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 )
 
+// Source: trials on the sets of tools/suite.py.
 const (
-	// A class whose signal is halfTrusted gets half of the descent's steps, and half of its logit from these.
+	// At this effective size of a class, the trained classifier gets half of its steps, and counts as much as the discriminant.
+	// Source: trials on the sets of tools/suite.py.
 	halfTrusted = 600
 	// The discriminant's logits are sharpened, or it would doubt every image and steer all to one look.
 	sharpness = 4

@@ -19,8 +19,10 @@ type effectSettings struct {
 	Pull float32 `json:"pull"`
 }
 
+// Effects are stretched by half, so that a label stays visible. Source: trials on the labelled sets of tools/suite.py.
 var defaultEffects = effectSettings{Contrast: 1.5, Pull: 1}
 
+// Source: the margin is from the same trials.
 func (t *training) productMeans() clipped.Means {
 	return clipped.Means{Groups: 1, Width: t.effectWidth, Sigma: t.sigma(), Margin: 1.1, Totals: &t.products}
 }

@@ -37,14 +37,14 @@ type guide struct {
 }
 
 const (
-	// descentShare of the steps after the centring train the classifier.
+	// At most this fraction of the guide's steps trains the classifier. Source: trials on the sets of tools/suite.py.
 	descentShare = 0.35
-	// maxClasses bounds a sum, which has about 7,000 values for each.
+	// The most classes with a guide. Source: a limit on the length of a sum, which has about 7,000 values for each.
 	maxClasses = 500
 )
 
-// A sum's noise grows with the root of its length. So where the units are fewer than minFullSignal times the
-// noise multiplier of all steps together, the statistics are less than half as many.
+// Below this effective size the guide has under half as many texture statistics, since a sum's noise grows with the root of its length.
+// Source: trials on the sets of tools/suite.py.
 const minFullSignal = 600
 
 // Fits reports whether a run's base and classes allow a guide.

@@ -20,6 +20,7 @@ import (
 
 // Noise is alike in thousands of statistics, but images vary along a few hundred directions. A pilot of synthetic images
 // shows which. It is made from released values alone, after the last step, and so costs no ε.
+// Source: trials on the sets of tools/suite.py.
 const (
 	pilotCohorts, pilotVariations = 8, 3 // of each image
 	pilotAxes                     = 256

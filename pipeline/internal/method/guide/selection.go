@@ -11,10 +11,10 @@ const (
 	// The steps before the means change the texture's features, which so cannot be cached. They take at most maxUncached
 	// images of a unit, and uncachedSignal times as many units as their noise multiplier.
 	maxUncached, uncachedSignal = 16, 1400
-	// All steps take the same images for slow statistics, and at most maxSlow of a unit.
+	// The encoder reads so many images of a unit, and the same in all steps. Source: a limit on time.
 	maxSlow = 8
-	// One unit in validationEvery gives no gradient. On the others, a classifier that has memorised them would beat chance.
-	// Below fewUnits twice as many do, or the noise would hide what they report.
+	// One unit in so many validates the classifier and gives no gradient. Below the second number of units twice as many do,
+	// or the noise would hide what they report. Source: a choice, not measured.
 	validationEvery, fewUnits = 8, 200
 )
 

@@ -55,7 +55,8 @@ var blockTypes = []blockType{
 
 var fullDepth, compactDepth = texture.Depth{Levels: 3, Mapped: 2}, texture.Depth{Levels: 2}
 
-// In the last twelfth of a pass the rate is so low that a gradient would hardly move a pixel.
+// The last of so many parts of a pass follows the momentum alone, since a gradient would hardly move a pixel.
+// Source: tools/guard.py finds no loss.
 const coast = 12
 
 // newSettings have no blocks.

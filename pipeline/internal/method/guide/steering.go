@@ -44,11 +44,14 @@ func (r *release) passes() []pass {
 }
 
 // warmup takes the place of Enlarge where an encoder's pass follows, which then finds sharp outlines.
+// Source: with this momentum, seven steps give the distance of twelve by tools/judge.py, on brain MRI and histology.
 var warmup = statistics.Pass{Steps: 7, Rate: 0.126, Momentum: 0.88, Peaks: 0.02}
 
 // weighKinds sets how far the textures steer beside an encoder, from the skills of both classifiers. Textures that tell
 // clearly less would fix the wrong outlines. Their classifier then makes small images teach less, though enlarged ones more.
 func (r *release) weighKinds(textures, encoder float32) {
+	// The textures get no pass of their own if the encoder's classifier is so many times as far above chance as theirs.
+	// Source: trials on the sets of tools/suite.py.
 	const clearly = 1.1
 	trails := encoder > clearly*textures
 	if r.Steering.Enlarge = r.warmup; trails {

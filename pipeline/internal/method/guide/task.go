@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/worker/task"
 )
 
-// quantum is the step of cached features, whose mean absolute value is below 1.
+// Source: cached features have a mean absolute value below 1, and in these steps a byte holds 21 times that.
 const quantum = 1.0 / 6
 
 // maxFeature is the largest that a byte holds.

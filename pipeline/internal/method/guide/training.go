@@ -74,6 +74,8 @@ func (p *guide) centreSteps(m *model, part plan.Mechanism) int {
 
 // margin is wider where the noise is small: clipping discounts unusual images, which are then not drawn.
 func (p *guide) margin(part plan.Mechanism, fraction float64) float32 {
+	// The clipping radius over a typical unit's norm is 1 at this effective size of a class, and follows its fourth root within the limits.
+	// Source: trials on the sets of tools/suite.py.
 	const neutralSignal, least, most = 300, 0.9, 1.8
 	return min(max(linalg.Sqrt(linalg.Sqrt(float32(fraction*p.run.ClassSignal(part)/neutralSignal))), least), most)
 }

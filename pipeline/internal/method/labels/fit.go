@@ -7,6 +7,7 @@ import (
 	"github.com/dploda/dploda/model/draws"
 )
 
+// Source: trials, which `go test -bench Table` measures.
 const (
 	allComponents = 256 // of the classes together
 	minComponents = 8   // of each

@@ -9,6 +9,7 @@ import (
 )
 
 // The steps sum three things in turn. Repeats are averaged: they divide the budget, and make the reserve cheap.
+// Source: trials, which `go test -bench Table` measures.
 const (
 	countSteps = 4          // the one-hot rows, by class
 	radiusStep = countSteps // a histogram of the products' norms, and which attributes are known together

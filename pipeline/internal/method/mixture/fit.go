@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
 
-// margin is the clipping radius over a typical norm.
+// The clipping radius over a typical unit's norm. Source: trials on the sets of tools/suite.py.
 const margin = 0.9
 
 // fit is a mixture under way. It implements phase.Estimator.

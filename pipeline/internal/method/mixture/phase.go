@@ -42,11 +42,14 @@ type mixturePhase struct {
 
 // UsefulMuSquared is the most that a mixture with an encoder gains from, beyond which the guide gains more. Its signal is μ times the units that it reads.
 func UsefulMuSquared(r *phase.Run) float64 {
+	// With an encoder, the mixture gains nothing beyond the larger of these effective sizes, in all and for each class.
+	// Source: trials on the sets of tools/suite.py.
 	const ample, perClass = 12_000, 600
 	return math.Pow(float64(max(ample, perClass*len(r.Classes)))/unitsRead(r, true), 2)
 }
 
 func unitsRead(r *phase.Run, encoded bool) float64 {
+	// The mixture's encoder reads about so many units. Source: a limit on time.
 	const maxEncoded = 32_000
 	if encoded {
 		return float64(min(r.Spec.Nominal(), maxEncoded))

@@ -30,12 +30,18 @@ type spec struct {
 	terms  int // of a code
 }
 
+// The most components, and the most terms with a covariance. Source: limits on the length of a sum.
 const maxComponents, maxVarying = 64, 192
 
 // choose returns the largest mixture that a signal pays for: the units over the noise of all steps together.
 func choose(r *phase.Run, signal float64) (s spec, ok bool) {
-	// The signal that each of these takes. The first component needs more, since a second costs the steps of k-means too.
-	const firstComponent, component, covariance, varying, local, finding = 500, 150, 600, 16, 150, 300
+	// The mixture's effective size that is set aside for k-means, and that each component then takes. Source: trials on the sets of tools/suite.py.
+	const firstComponent, component = 500, 150
+	// The effective size for each term with a covariance, for each group with its own, and for each axis of that.
+	// Source: trials on the sets of tools/suite.py.
+	const varying, covariance, local = 16, 600, 150
+	// The effective size for each class from which findings are sought. Source: with less, a detector follows the noise.
+	const finding = 300
 	paid := func(n float64, least, most int) int { return min(max(int(n), least), most) }
 	s = spec{Shape: r.Base.Thumbnails().Traits.Image, Blocks: map[string]json.RawMessage{}, Classes: len(r.Classes), Attributes: r.Attributes}
 	s.Components = cmp.Or(r.Spec.Mixture.Components, paid((signal-firstComponent)/component, 1, maxComponents))

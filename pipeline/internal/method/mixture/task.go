@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	// A step reads so many images of a unit. A network takes fewer, and the same in all steps.
+	// A step reads so many images of a unit. The encoder takes fewer, and the same in all steps. Source: a limit on time.
 	maxImages, maxDeviceImages = 64, 8
 	// termBytes is a term's size in a cache, as a bfloat16.
 	termBytes = 2

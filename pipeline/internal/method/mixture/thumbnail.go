@@ -14,7 +14,8 @@ const thumbnailName = "thumbnail"
 
 // A thumbnail's terms are its light, contrast and pose, and the lowest frequencies of what these leave. Its settings are their number.
 var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(r *phase.Run, s spec, signal float64) any {
-	// A term that noise drowns would still take its part of the clipped norm.
+	// The thumbnail has the first value times the effective size of a class in terms, with classes counted as at least the second,
+	// and within the last two. A term that noise drowns would still take its part of the clipped norm. Source: trials on the sets of tools/suite.py.
 	const termsPerSignal, fewClasses, minTerms, maxTerms = 4, 8, 48, 1024
 	if !r.Regions.Empty() { // they are placed on the anatomy, which needs its outlines
 		signal *= max(1, fewClasses/(2+float64(s.Classes)))
@@ -22,6 +23,7 @@ var thumbnails = kind{name: thumbnailName, open: openThumbnail, choose: func(r *
 	return min(max(int(termsPerSignal*signal/float64(max(s.Classes, fewClasses))), minTerms), maxTerms, layout.All(s.shape()))
 }}
 
+// openThumbnail weighs the terms. Source: trials on the sets of tools/suite.py.
 func openThumbnail(s spec, settings json.RawMessage) *block {
 	var terms int
 	shape, leading := s.shape(), layout.Leading(s.Shape[0])

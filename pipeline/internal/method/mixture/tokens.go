@@ -16,7 +16,8 @@ import (
 
 // A token map's terms are the lowest frequencies of its first channels. Its settings are a tokenmap.Shape.
 var tokenMaps = kind{name: tokenmap.Name, open: openTokens, choose: func(r *phase.Run, s spec, _ float64) any {
-	const minComponents = 4 // fewer would give all images much the same, blurred target
+	// The fewest components with token maps. Fewer would give all images much the same, blurred map. Source: a choice, not measured.
+	const minComponents = 4
 	if r.Encoder == nil || s.Components < minComponents && r.Spec.Mixture.Components == 0 {
 		return nil
 	}

@@ -101,7 +101,8 @@ func (m *model) boxes(x statistics.Example) (boxes [][]float32) {
 	return boxes
 }
 
-// outsideGain weighs the outside, which only tells how the images of one kind differ from another's. The guide knows the rest.
+// The weight of the features outside all regions, which only tell how the images of one category differ from another's.
+// Source: trials on the sets of tools/pairs.py.
 const outsideGain = 0.6
 
 func (s settings) outsideGain() float32 { return outsideGain * float32(min(len(s.Kinds)-1, 1)) }

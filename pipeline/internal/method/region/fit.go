@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase/clipped"
 )
 
+// Source: trials on the sets of tools/pairs.py.
 const (
 	margin       = 1.1 // the clipping radius over a typical norm
 	minDeviation = 0.005

@@ -28,7 +28,7 @@ type object struct {
 // group is the row of its distribution.
 func (o *object) group() int { return o.kind*int(roles) + int(o.role) }
 
-// A component with less than this fraction of the largest of its kind is a speck of the mask.
+// A region with less than this fraction of the largest of its category is a speck of the mask. Source: a choice.
 const minArea = 0.02
 
 // objectsOf returns the largest objects, the primary one first, without their profiles.

@@ -45,7 +45,8 @@ type regionPhase struct {
 	fraction float64 // of the units, which is read
 }
 
-// The phase reads a fixed part of the units, whose features it can cache. More would add time and little else.
+// The phase reads about so many units. Above the second number, a step takes a Poisson sample, of which it reads at least the third.
+// Source: limits on time and on the cache.
 const maxRead, maxBatch, minRead = 8000.0, 256_000, 2000.0
 
 func newPhase(r *phase.Run) (phase.Phase, error) {

@@ -18,6 +18,7 @@ import (
 
 const (
 	// A step reads so many images of a unit. The features are those of fewer with regions and fewer without, and the same in all steps.
+	// Source: a limit on time.
 	maxImages, maxMarked, maxEmpty = 64, 6, 2
 	crops                          = 3    // of an image, over which its features are averaged
 	featureBytes                   = 2    // in the cache, as a bfloat16

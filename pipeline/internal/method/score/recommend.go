@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// Holding out a fraction h costs the other phases as much as keeping (1−h)² of their μ² would. More than usualHeldOut
-	// is held out only where the score would otherwise decide nothing, or no label.
+	// The most that is held out: usually, where the score would otherwise decide nothing, and where it would decide no label.
+	// Source: a choice, since holding out a fraction h costs the other phases as much as keeping (1−h)² of their μ².
 	usualHeldOut, maxHeldOut, maxHeldOutForLabels = 0.05, 0.1, 0.15
 	// A score should decide a label of rareLabel of the units. If it cannot decide one of commonLabel, labels get no more units.
 	rareLabel, commonLabel = 0.05, 0.25
-	// With a standard error of maxError, by noise and sampling, an accuracy of 75 % is 2.5 errors above a coin's.
+	// The largest standard error of a score's accuracy, by noise and sampling. Source: 75 % is then 2.5 errors above a coin's.
 	maxError = 0.1
 )
 

@@ -11,6 +11,7 @@ import (
 // A unit's vector has a row for each group and a tail. A row holds the group's values, its share of the
 // unit's images times the clipping factor, and that share itself. The tail holds 1 and the logarithm of the
 // unit's norm over the radius. The squares of these five weights sum to less than 1.
+// Source: a choice that leaves the values 85 % of the squared norm.
 const (
 	valueWeight, factorWeight, shareWeight = 0.92, 0.27, 0.14
 	unitWeight, logNormWeight              = 0.12, 0.2

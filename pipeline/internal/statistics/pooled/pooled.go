@@ -22,7 +22,7 @@ type Kind struct {
 	settings *Settings
 }
 
-// New has a block for each layer, and one for the class token.
+// New has a block for each layer, and one for the class token. Source: trials on the sets of tools/suite.py.
 func New(s *Settings) *Kind {
 	var structure shrinkage.Structure
 	k := &Kind{settings: s, Info: statistics.Info{

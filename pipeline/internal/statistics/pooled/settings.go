@@ -35,10 +35,11 @@ type Settings struct {
 	Int8        bool             `json:"int8,omitempty"` // processors steer with products in 8 bits
 }
 
-// maxView is the side of a square with the most pixels that the encoder sees. Its time is linear in them.
+// maxView is the side of a square with the most pixels that the encoder sees. Source: a limit on time, which is linear in them.
 const maxView = 84
 
-// NewSettings are those of a new run.
+// NewSettings are those of a new run. Source: trials by the distance of tools/judge.py, on brain MRI, blood cells and flowers.
+// The damping is that of Wu et al. 2020 (arXiv 2002.05990).
 func NewSettings(encoder *vit.Model, image device.Shape) *Settings {
 	e := &Settings{
 		Hash: encoder.Hash, Width: encoder.Width, MinZoom: 0.6,
@@ -69,6 +70,7 @@ func ForRun(encoder *vit.Model, image device.Shape, c *config.Guide) *Settings {
 }
 
 // PassOf takes shorter steps the more there are, since the noise of their random crops adds up in the image.
+// Source: independent steps add up as the root of their number. The factor is from NewSettings's trials.
 func PassOf(steps int) statistics.Pass {
 	return statistics.Pass{Steps: steps, Rate: 0.13 / linalg.Sqrt(float32(steps)), Momentum: 0.8, Peaks: 0.02}
 }

@@ -43,7 +43,7 @@ type Steering struct {
 }
 
 // SteeringFor is for class means with this noise in a feature. With more, it trusts the many fine
-// statistics less, and the few peaks more.
+// statistics less, and the few peaks more. Source: trials on the sets of tools/suite.py. tools/guard.py finds that fewer steps lose.
 func SteeringFor(noise float32) Steering {
 	noise = min(noise, 2)
 	return Steering{

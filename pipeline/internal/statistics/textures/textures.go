@@ -21,7 +21,7 @@ type Kind struct {
 	steering         *Steering
 }
 
-// New has no whitening until Prior is called, or its tensors are read from a file.
+// New has no whitening until Prior is called, or its tensors are read from a file. Source: trials on the sets of tools/suite.py.
 func New(image, thumbnail device.Shape, depth texture.Depth, steering *Steering) *Kind {
 	weights, biases := texture.Filters(image.C)
 	p := texture.New(image.C, [2]int{image.H, image.W}, [2]int{thumbnail.H, thumbnail.W}, depth, weights, biases)

@@ -11,6 +11,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 )
 
+// Source: trials on the sets of tools/suite.py.
 const (
 	// ridge is added to the Gram matrices' eigenvalues before they are inverted.
 	ridge = 0.012

@@ -33,7 +33,7 @@ type Settings struct {
 	Contrast float32 `json:"contrast"`
 }
 
-// NewSettings are those of a new run, whose crops have a size.
+// NewSettings are those of a new run, whose crops have a size. Source: trials on the sets of tools/suite.py.
 func NewSettings(encoder *vit.Model, image device.Shape, size [2]int) *Settings {
 	return &Settings{
 		Map: tokenmap.ShapeOf(encoder, image), Grid: [2]int{size[0] / encoder.Patch, size[1] / encoder.Patch},

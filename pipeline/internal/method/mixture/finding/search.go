@@ -27,7 +27,8 @@ type place struct {
 // The clipping radii at which the means of AddDetections and of AddFinding begin.
 const DetectionRadius, Radius = 2, 1
 
-const placeWeight = 0.5 // beside a token
+// The weight of a finding's place beside its token. Source: trials on brain MRI.
+const placeWeight = 0.5
 
 // NewSearch has blank detectors.
 func NewSearch(s Shape, classes int) Search {
@@ -108,7 +109,9 @@ func (s Search) AddFinding(dst, terms []float32, class int) {
 // ordinary variation has both alike.
 // A detector misses some, which makes their mean fainter and their places wider than they are.
 func (s Search) SetFindings(e clipped.Means) {
-	const minZScore, minSkew, gain, reach = 10, 1.5, 1.5, 1.2 // the last in standard deviations
+	// A class has a finding if its contrast is so many times its noise, and its peaks so many times its troughs. Source: trials on brain MRI.
+	const minZScore, minSkew = 10, 1.5
+	const gain, reach = 1.5, 1.2 // the last in standard deviations
 	n := s.Len()
 	for class := range s.Shares {
 		mean, _ := e.Mean(class, class+1)

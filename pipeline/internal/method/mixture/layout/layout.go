@@ -16,6 +16,7 @@ import (
 // lowest DCT coefficients once these three are taken out. Planes are luma and, of colour images, two chromas.
 
 // Features are weighted to vary about alike, so that the noise drowns none of them. The file holds the weights.
+// Source: trials on the sets of tools/suite.py.
 const (
 	lightWeight, contrastWeight, poseWeight = 0.35, 0.15, 0.5
 	chromaWeight                            = 2

@@ -6,6 +6,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 )
 
+// Source: trials on the sets of tools/suite.py.
 const (
 	thumbSide     = 16
 	ThumbnailArea = thumbSide * thumbSide

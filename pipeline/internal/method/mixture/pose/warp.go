@@ -6,7 +6,7 @@ import "github.com/dploda/dploda/internal/numeric/warp"
 // are the differences from the identity, by rows: xx, xy, x, yx, yy, y.
 type Affine [6]float32
 
-// Limit bounds each of the numbers, which keeps the map invertible.
+// Limit bounds each number of a pose. Source: below ½, the map stays invertible.
 const Limit = 0.45
 
 // Inverse undoes a.

@@ -14,7 +14,7 @@ import (
 // An Outline is a star-shaped curve in the frame in which its region has unit second moments. An ellipse has the radius 2 there.
 type Outline [Terms]float32
 
-// The terms of an Outline.
+// The terms of an Outline. Source: trials on the sets of tools/pairs.py.
 const (
 	top, left, logSize, tall, skew = 0, 1, 2, 3, 4
 	PlaceTerms, FrameTerms         = 2, 5       // so many come first
@@ -28,6 +28,7 @@ const (
 )
 
 // Typical are the deviations of the terms among lesions. The frame leaves little to the first two orders of the radius.
+// Source: trials on the sets of tools/pairs.py.
 func Typical() Outline {
 	o := Outline{top: 0.25, left: 0.25, logSize: 0.45, tall: 0.15, skew: 0.12, radiusAt: 0.05, 0.02, 0.02, 0.02, 0.02}
 	for i := 4; i < 2*orders; i++ {
@@ -206,7 +207,7 @@ func (o *Outline) Leads(larger *Outline) bool {
 	return o[left] < larger[left] && o[logSize] > larger[logSize]-0.55
 }
 
-// nestedGain scales an offset in the sizes of the outer outline.
+// Offsets within an outer outline are scaled by this. Source: a choice.
 const nestedGain = 0.25
 
 // Within has its place and size relative to those of an outer outline.

@@ -9,9 +9,10 @@ import (
 type Profile [ProfileTerms]float32
 
 // depths are those of the rings along which a profile is measured. The outline lies between lastInside and the next.
+// Source: trials on the sets of tools/pairs.py.
 var depths = [rings]float32{0.2, 0.55, 0.88, 1.12, 1.4}
 
-// The terms of a Profile.
+// The terms of a Profile. Source: trials on the sets of tools/pairs.py.
 const (
 	rings, lastInside = 5, 2
 	// The first are each ring's mean luma less the next one's, which are less correlated than the means.
@@ -24,7 +25,7 @@ const (
 	edgeOrders, sectors, profileGain = 3, 8, 2.5
 )
 
-// colours are luma and two chromas, as orthogonal weights of red, green and blue.
+// colours are luma and two chromas. Source: the opponent colour axes, which are orthogonal.
 var colours = [3][3]float32{{1, 1, 1}, {1, 0, -1}, {0.5, -1, 0.5}}
 
 // Measure takes an image from -1 to 1.
