@@ -10,13 +10,17 @@ import (
 	"strings"
 )
 
-var sitesTable = regexp.MustCompile(`<!-- sites: ([\w -]+) -->\n\n(?:\|.*\n)*`)
+var sitesTable = regexp.MustCompile(`<!-- sites( short)?: ([\w -]+) -->\n\n(?:\|.*\n)*`)
 
 // fillSites writes the table of the records of tools/sites.py anew.
 func fillSites(root fs.FS, text []byte) (_ []byte, failed error) {
 	return sitesTable.ReplaceAllFunc(text, func(old []byte) []byte {
-		names := string(sitesTable.FindSubmatch(old)[1])
-		out := fmt.Appendf(nil, "<!-- sites: %s -->\n\n| at ε = 3 | cnn | probe | distance |\n|---|---|---|---|\n", names)
+		parts := sitesTable.FindStringSubmatch(string(old))
+		short, names, head := parts[1], parts[2], "| at ε = 3 | cnn | probe | distance |\n|---|---|---|---|"
+		if short != "" {
+			head = "| at ε = 3 | accuracy |\n|---|---|"
+		}
+		out := fmt.Appendf(nil, "<!-- sites%s: %s -->\n\n%s\n", short, names, head)
 		for name := range strings.FieldsSeq(names) {
 			var r struct {
 				Title string
@@ -30,7 +34,11 @@ func fillSites(root fs.FS, text []byte) (_ []byte, failed error) {
 				failed = errors.Join(failed, err, fmt.Errorf("record %s lacks its figures", name))
 				continue
 			}
-			out = fmt.Appendf(out, "| %s | %s | %s | %s |\n", r.Title, meanAndRange(r.Runs, cnn), meanAndRange(r.Runs, probe), meanAndRange(r.Runs, distance))
+			cells := []string{meanAndRange(r.Runs, cnn), meanAndRange(r.Runs, probe), meanAndRange(r.Runs, distance)}
+			if short != "" {
+				cells = strings.Fields(cells[0])[:1]
+			}
+			out = fmt.Appendf(out, "| %s | %s |\n", r.Title, strings.Join(cells, " | "))
 		}
 		return out
 	}), failed

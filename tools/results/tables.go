@@ -24,10 +24,7 @@ type record struct {
 	Repeats         []figures // of further runs
 	Seconds         float64   `json:"processor_seconds"`
 	AtEpsilon1      *record   `json:"-"` // the record NAME-epsilon1, if there is one
-	Method          struct {
-		Image        [3]int
-		EncoderSteps int `json:"encoder_steps"`
-	}
+	Method          struct{ Image [3]int }
 }
 
 // beside formats a figure of the synthetic images, or its range over several runs, and in brackets that of the real ones.
@@ -40,12 +37,12 @@ func (r record) beside(format string, figure func(figures) float64) string {
 	return fmt.Sprintf("%s ("+format+")", strings.Join(ends, " to "), figure(r.Real))
 }
 
-// mean has the accuracies of all runs.
-func (r record) mean() (m figures) {
+// meanCNN is over all runs.
+func (r record) meanCNN() (mean float64) {
 	for _, f := range append([]figures{r.Synthetic}, r.Repeats...) {
-		m.CNN, m.Probe = m.CNN+f.CNN/float64(1+len(r.Repeats)), m.Probe+f.Probe/float64(1+len(r.Repeats))
+		mean += f.CNN / float64(1+len(r.Repeats))
 	}
-	return m
+	return mean
 }
 
 func (r record) side() int { return max(r.Method.Image[1], r.Method.Image[2]) }
@@ -62,8 +59,6 @@ type figures struct {
 	WithinClass map[string]float64 `json:"within_class"`
 }
 
-func (f figures) accuracies() string { return fmt.Sprintf("%.0f, %.0f", f.CNN, f.Probe) }
-
 func (f figures) cells() string { return fmt.Sprintf("%.1f | %.1f | %.0f", f.CNN, f.Probe, f.Distance) }
 
 // A form is a table's columns, and the rows that a record has in it.
@@ -73,16 +68,12 @@ type form struct {
 }
 
 var forms = map[string]form{
-	"short": {"set | units | pixels | run | ε = 10 | ε = 1 | real images", func(r record) []string {
-		run := "default"
-		if r.Method.EncoderSteps > 0 {
-			run = "`--hours 1`"
-		}
-		strict := "not run"
+	"short": {"set | private images | pixels | ε = 10 | ε = 1 | real", func(r record) []string {
+		strict := ""
 		if r.AtEpsilon1 != nil {
-			strict = r.AtEpsilon1.mean().accuracies()
+			strict = fmt.Sprintf("%.0f", r.AtEpsilon1.meanCNN())
 		}
-		return []string{fmt.Sprintf("%s | %d | %d | %s | %s | %s | %s", r.Title, r.Units, r.side(), run, r.mean().accuracies(), strict, r.Real.accuracies())}
+		return []string{fmt.Sprintf("%s | %d | %d | %.0f | %s | %.0f", r.Title, r.Units, r.side(), r.meanCNN(), strict, r.Real.CNN)}
 	}},
 	"full": {"set | units | pixels | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
 		return []string{fmt.Sprintf("%s | %d | %d | %d | %s | %s | %s | %.1f | %.0f", r.Title, r.Units, r.side(), r.Judged,
