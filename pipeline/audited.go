@@ -2,6 +2,7 @@ package pipeline
 
 import (
 	"crypto/sha256"
+	_ "embed"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/coordinator"
@@ -9,6 +10,7 @@ import (
 	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/regions"
 	"github.com/dploda/dploda/model/draws"
@@ -47,10 +49,17 @@ func auditedMethods() (methods []phase.Method) {
 	return methods
 }
 
+//go:embed audited.yaml
+var auditedConfig []byte
+
+func auditedSpec() (*config.RunSpec, error) {
+	return config.ParseRun("audited.yaml", auditedConfig, nil)
+}
+
 // auditedRun has the method's phase last.
 func auditedRun(method phase.Method, canaries, steps int) (r *phase.Run, err error) {
 	r = &phase.Run{Classes: drawn.ShapeNames()}
-	if r.Spec, err = prototypesSpec(); err != nil {
+	if r.Spec, err = auditedSpec(); err != nil {
 		return nil, err
 	}
 	if r.Base, err = pretrained.Load(r.Spec.Base); err != nil {

@@ -187,11 +187,11 @@ func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	spec, err := prototypesSpec()
+	spec, err := auditedSpec()
 	if err != nil {
 		return nil, err
 	}
-	spec.Data.Kind, spec.Data.ClassNames, spec.Prototypes = config.KindIdx, workClassNames(), nil
+	spec.Data.Kind, spec.Data.ClassNames = config.KindIdx, workClassNames()
 	spec.Adapter.Rank, spec.Adapter.Alpha = n.rank, float64(n.rank)
 	spec.Finetune.Copies, spec.Finetune.TimeRange = copies, []float64{0, 1}
 	spec.Sample.Steps = n.sampleSteps

@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
@@ -13,8 +12,7 @@ import (
 // phase stays on the kind of device that the run began on.
 func TestEveryPhaseOfADefaultRunHasABenchmark(t *testing.T) {
 	t.Parallel()
-	spec, _ := fromMixture(t, 1)
-	spec.Mixture.Format, spec.Mixture.Share, spec.Guide, spec.Adapter = config.LayoutFormat, 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
+	spec, _ := guided(t, 1, 16)
 	r, err := runplan.Resolve(spec)
 	if err != nil {
 		t.Fatal(err)

@@ -8,35 +8,29 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/internal/method/clusters"
-	"github.com/dploda/dploda/pipeline/internal/method/direct"
-	"github.com/dploda/dploda/pipeline/internal/method/finetune"
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
-	"github.com/dploda/dploda/pipeline/internal/method/score"
-	"github.com/dploda/dploda/pipeline/internal/method/teacher"
+	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 // What single phases cost and give, whatever the run's ε.
 //
 // Deprecated: use the mixture and the guide, which `dploda init` configures (docs/other-methods.md).
 type (
-	ForecastPrototypes prototypes.Details
-	ForecastTeacher    teacher.Details
-	ForecastDistill    clusters.Details
+	ForecastPrototypes compat.PrototypeDetails
+	ForecastTeacher    compat.TeacherDetails
+	ForecastDistill    compat.ClusterDetails
 )
 
 func (f *Forecast) setDetails(name string, details any) {
 	switch d := details.(type) {
 	case nil:
-	case *prototypes.Details:
+	case *compat.PrototypeDetails:
 		f.Prototypes = (*ForecastPrototypes)(d)
-	case *teacher.Details:
+	case *compat.TeacherDetails:
 		f.Teacher = (*ForecastTeacher)(d)
-	case *clusters.Details:
+	case *compat.ClusterDetails:
 		f.Distill = (*ForecastDistill)(d)
 	default:
 		f.Phases[name] = d
@@ -57,8 +51,7 @@ func (s *samplingFrom) swapReleased() {
 	s.Teaching, s.Recipe.Teacher = s.Recipe.Teacher, s.Teaching
 	files := map[string][]byte{}
 	maps.Copy(files, s.Files)
-	//lint:ignore SA1019 released configs need it
-	for name, field := range map[string]*[]byte{sampling.PrototypesFile: &s.Centers, sampling.TeacherFile: &s.Teacher, sampling.ClustersFile: &s.Clusters} {
+	for name, field := range map[string]*[]byte{compat.PrototypesFile: &s.Centers, compat.TeacherFile: &s.Teacher, compat.ClustersFile: &s.Clusters} {
 		*field, files[name] = files[name], *field
 	}
 	s.Files = files
@@ -89,38 +82,57 @@ func DraftPrototypes(spec *config.RunSpec, base *pretrained.Base) (*config.Proto
 	if !base.PrototypeChannel() {
 		return nil, errors.New("the base has no prototype channel")
 	}
-	p, err := prototypes.Choose(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data)})
+	p, err := compat.ChoosePrototypes(&phase.Run{Spec: spec, Base: base, Classes: inputs.ClassNames(spec.Data)})
 	if p == nil && err == nil {
 		err = errors.New("too few images a class for prototypes: their means would be noise")
 	}
 	return p, err
 }
 
+// auditedByName is the first mechanism of a registered method.
+func auditedByName(attack string, canaries, steps int) (audit.Training, error) {
+	for _, m := range runplan.Methods {
+		if m.Attack.Name == attack {
+			return audited(m, 0, canaries, steps)
+		}
+	}
+	return audit.Training{}, compat.ErrAbsent
+}
+
 // AuditTraining is the fine-tuning among Attacks.
 func AuditTraining(images, steps int) (audit.Training, error) {
-	return audited(finetune.Method, 0, images, steps)
+	return auditedByName("training", images, steps)
 }
 
 // AuditTeacher is the teacher among Attacks.
 //
 // Deprecated: use `dploda audit`, which attacks every phase.
 func AuditTeacher(images, steps int) (audit.Training, error) {
-	return audited(teacher.Method, 0, images, steps)
+	return auditedByName("teacher", images, steps)
 }
 
 // AuditClusters is the clustering among Attacks.
 //
 // Deprecated: use `dploda audit`, which attacks every phase.
 func AuditClusters(images, steps int) (audit.Training, error) {
-	return audited(clusters.On(teacher.Method), 0, images, steps)
+	return auditedByName("clustering", images, steps)
 }
 
 // AuditDirect is the direct classifier among Attacks.
 func AuditDirect(images, steps int) (audit.Training, error) {
-	return audited(direct.Method, 0, images, steps)
+	return auditedByName("direct classifier", images, steps)
 }
 
 // AuditScore is the score among Attacks.
 func AuditScore(units, steps int) (audit.Training, error) {
-	return audited(score.AuditedOn(direct.Method), 0, units, steps)
+	return auditedByName("score", units, steps)
+}
+
+// earlierDemos are the hashes of the configs that `dploda demo` has had.
+var earlierDemos = []string{
+	"73b0b0674d086af4cc708da658a24069f97fa8805945295adc9913ebe3c4808a", // with prototypes
+	"4d474426744efb89e6ae8bbbef9bd79e2997b1cc0a9630eaf7f1ba3cd55258c8",
+	"f33ea29c7a46a8a6fcdf09340ecb53390679f117cc0b3239e77ae6ec5835fe5a",
+	"b2f40fedc42434821b8fd6f412cbf2e0e0420d0a335d2e7485d0993f74885418", // without a guide
+	"fa7b7e9a899fec757c7cb0e5f4f637dbac5baa485a104dc9e3a8083077d5998d", // in format 4
 }

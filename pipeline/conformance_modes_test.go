@@ -8,15 +8,12 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dataset/drawn"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/canaries"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/joint"
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/worker/task"
 )
@@ -31,6 +28,8 @@ type mode struct {
 	components int                       // of a mixture
 	legacy     bool                      // a score and a guide as earlier releases compute them
 	enlarged   bool                      // with thumbnails and little noise, for the methods that know thumbnails
+	// instance, unless nil, takes the place of the method's Audit.
+	instance func(r *phase.Run, method phase.Method, steps int) error
 }
 
 var (
@@ -38,6 +37,8 @@ var (
 	posed     = mode{name: "poses", pixel: shiftedBlob, components: 1, legacy: true}
 	rotated   = mode{name: "rotations", pixel: rotatedStripes, components: 2, enlarged: true}
 	modes     = []mode{onLatents, posed, rotated}
+	// ownModes are further ones of single methods, by their packages.
+	ownModes map[string][]mode
 )
 
 const (
@@ -105,24 +106,23 @@ func (m mode) images(t *testing.T, r *phase.Run) dataset.Dataset {
 func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 	method, base := audit.method, m.base(t, audit.Spec.Teacher != nil)
 	s := newSpecimen(t, phase.Method{Audit: func(r *phase.Run, steps int) error {
-		r.Base, r.Spec.Prototypes.Size, r.Spec.Prototypes.Rounds = base, base.Config.SampleHeight, steps
+		if r.Base = base; m.instance != nil {
+			return m.instance(r, method, steps)
+		}
 		must(t, method.Audit(r, steps))
 		switch {
-		case r.Base != base && r.Classifier == nil: // the audit took a base of its own, without conditions
+		case r.Base != base && r.Classifier == nil: // the audit took a base of its own
 			r.Base, r.Phases = base, nil
-			must(t, r.Add(prototypes.Method))
-		case m.enlarged && slices.Contains([]string{"guide", "mixture", "format4"}, audit.name):
+		case m.enlarged && (r.Spec.Guide != nil || r.Spec.Mixture != nil && !r.Spec.Mixture.ForLatents()) && audit.name != "region":
 			general, err := pretrained.Load(pretrained.General)
 			must(t, err)
 			r.Base, err = general.ForThumbnails(base.Traits.Image[:], []int{modeSide / 2, modeSide / 2})
 			must(t, err)
 			// The guide then has all its statistics, and its first steps take half of the units.
 			r.Spec.Data.NominalSize, r.Spec.Privacy.Epsilon, r.Phases = 3000, 80, nil
-		case m.legacy && audit.name == "guide": // today's format has no legacy selection
-			r.Spec.Guide.Format, r.Phases = config.TokenFormat, nil
 		case m.enlarged && audit.name == "region": // it then reads half of the units
 			r.Spec.Data.NominalSize, r.Phases = 16_000, nil
-		case audit.name == "format3" || (audit.name == "mixture" || audit.name == "format4") && !m.latent:
+		case r.Spec.Mixture.ForLatents() || r.Spec.Mixture != nil && !m.latent:
 			r.Spec.Mixture.Components, r.Phases = m.components, nil
 		default:
 			return nil
@@ -137,21 +137,13 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 	return s
 }
 
+// modes are those in which the specimen's method is tried.
+func (s *specimen) modes() []mode { return slices.Concat(modes, ownModes[s.name]) }
+
 // eachMode runs a subtest for what init writes, and for every registered method, as the audit has it and in every mode.
 func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 	full := testtier.Full(t)
 	eachInit(t, test)
-	if full {
-		t.Run("joint mixture in colour", func(t *testing.T) {
-			s := newSpecimen(t, phase.Method{Audit: func(r *phase.Run, steps int) error {
-				r.Base = posed.base(t, false)
-				return joint.AuditedOnPixels(r, steps)
-			}})
-			s.mode = posed
-			s.addHeadroom()
-			test(t, s)
-		})
-	}
 	eachMethod(t, func(t *testing.T, s *specimen) {
 		t.Run("audit", func(t *testing.T) { test(t, s) })
 		for _, v := range s.method.Variants {
@@ -160,7 +152,7 @@ func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 		if !full {
 			return
 		}
-		for _, m := range modes {
+		for _, m := range s.modes() {
 			t.Run(m.name, func(t *testing.T) { test(t, m.specimen(t, s)) })
 		}
 	})
@@ -168,11 +160,11 @@ func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
 
 // The mixture chooses its registration from the released sums, so the images must lead it there.
 func TestModesChooseTheMixturesRegistration(t *testing.T) {
-	testtier.Need(t, "is about the modes of format 3")
+	testtier.Need(t, "is about the modes of the mixture for latents")
 	t.Parallel()
 	for _, m := range []mode{posed, rotated} {
 		for _, grouped := range []bool{false, true} {
-			s := m.specimen(t, newSpecimen(t, format3.Method))
+			s := m.specimen(t, newSpecimen(t, latent.Method))
 			fit := s.learners(t)[0].(*phase.Fit)
 			for _, r := range s.releases(t, s.populate(t, grouped), cpu.New()) {
 				must(t, fit.Apply(uint64(r.step), r.sum))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -17,25 +16,23 @@ import (
 
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/images"
-	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/statedir"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
-// eachExample runs a subtest for every method's config, on private images. The base has a
-// prototype channel, an invertible encoder and public images.
+// exampleBase is the folder of a base on which all registered methods run.
+var exampleBase = func(t *testing.T) string { return tinyBase(t, true) }
+
+// eachExample runs a subtest for every method's config, on private images.
 func eachExample(t *testing.T, test func(*testing.T, *config.RunSpec, phase.Info)) {
-	withBase, _ := distilling(t)
+	base := exampleBase(t)
 	eachMethod(t, func(t *testing.T, s *specimen) {
 		text := fileOf(t, s.testdata("conformance.yaml"))
 		if !bytes.Contains(text, []byte("\ndata:")) {
@@ -48,7 +45,7 @@ workers: {count: 1, threads: 1}
 `...), nil)
 		must(t, err)
 		if spec.Finetune.Batch = spec.Nominal(); spec.HasBase() {
-			spec.Base, spec.Sample.Images, spec.Sample.Steps = withBase.Base, 30, 1
+			spec.Base, spec.Sample.Images, spec.Sample.Steps = base, 30, 1
 			spec.Evaluate.Epochs, spec.Evaluate.Baselines = 1, false
 		}
 		r, err := runplan.Load(spec, spec.Base)
@@ -301,40 +298,4 @@ func TestPhasesCostWhatTheyDeclare(t *testing.T) {
 			}
 		}
 	})
-}
-
-// The ledger refuses a run that may hand out an image which another domain holds as private. On a
-// cluster nothing else does.
-func TestPhasesHandOutNoPrivateImage(t *testing.T) {
-	t.Parallel()
-	tried := 0
-	eachExample(t, func(t *testing.T, spec *config.RunSpec, own phase.Info) {
-		if own.Public == nil {
-			return
-		}
-		tried++
-		state := registered(t, 20, 1e-5)
-		_, err := statedir.RegisterDomain(state, statedir.DomainSpec{Name: "other", Epsilon: 20, Delta: 1e-5, Unit: ledger.UnitImage.String(), Adjacency: config.AddRemove})
-		must(t, err)
-		admit := func(spec *config.RunSpec, images dataset.Dataset) error {
-			resolved, err := runplan.Resolve(spec)
-			must(t, err)
-			r := &run{Plan: resolved, opts: RunOptions{State: state}, dev: choice.Current(), log: slog.New(slog.DiscardHandler), train: images, units: dataset.EachImage(images.Len())}
-			r.folder, err = rundir.Open(t.TempDir(), spec.Hash(), nil)
-			must(t, errors.Join(err, r.identify()))
-			defer r.folder.Close()
-			c, err := r.openCoordinator(t.Context(), nil)
-			if err == nil {
-				err = c.Close()
-			}
-			return err
-		}
-		must(t, admit(tinySpec(t, "domain: tiny", "domain: other", "batch: 16", everyone), first(own.Public, 1)))
-		if err := admit(spec, barred(t, 300, 2)); err == nil || !strings.Contains(err.Error(), "other") {
-			t.Errorf("admitted with the error %v", err)
-		}
-	})
-	if tried == 0 {
-		t.Error("no phase hands out public images: the test sees nothing")
-	}
 }

@@ -272,6 +272,9 @@ func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	})
 }
 
+// furtherPins continue the contributions.txt of a package, for what others have registered with its method.
+var furtherPins map[string]string
+
 // Each phase pins its sums, of images and of units, for each kind of processor arithmetic. Where
 // others are right, task.Version grows: workers that compute the one and the other must not share a step.
 func TestPhasesPinTheirContributions(t *testing.T) {
@@ -298,13 +301,14 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 			}
 			fmt.Fprintf(&got, "%s, version %d: %.8x\n", name, task.Version, h.Sum(nil))
 		}
-		for _, m := range modes {
+		for _, m := range s.modes() {
 			pin(m.name, m.specimen(t, s))
 		}
 		for _, v := range s.method.Variants {
 			pin(v.Attack.Name, newSpecimen(t, v))
 		}
-		if want, _ := os.ReadFile(s.testdata("contributions.txt")); got.String() != string(want) {
+		want, _ := os.ReadFile(s.testdata("contributions.txt"))
+		if want = append(want, furtherPins[s.name]...); !slices.Equal(slices.Sorted(strings.Lines(got.String())), slices.Sorted(strings.Lines(string(want)))) {
 			t.Errorf("%s has\n%sand the contributions are\n%s", s.testdata("contributions.txt"), want, &got)
 		}
 	})

@@ -62,36 +62,31 @@ func TestTheDemoIsWhatInitWrites(t *testing.T) {
 	}
 }
 
-func TestADemoWithoutAGuideStaysTheSameRun(t *testing.T) {
-	t.Parallel()
-	begun, err := config.ParseRun("demo.yaml", unguidedDemoConfig, nil)
-	must(t, err)
-	folder := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600))
-	if spec, err := DemoSpecIn(folder); err != nil || spec.Hash() != begun.Hash() {
-		t.Errorf("error %v, or it goes on as\n%s", err, spec.Resolved())
-	}
-}
-
 func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
+	t.Parallel()
+	unguided, err := config.LoadRun("testdata/demo-unguided.yaml")
+	must(t, err)
+	format4, err := config.LoadRun("testdata/demo-format4.yaml")
+	must(t, err)
+	kept := map[*config.RunSpec]bool{unguided: true, format4: true}
 	for _, c := range []struct {
 		trained, sampled int
 		kept             bool
 	}{{72, 6, true}, {85, 12, true}, {85, 6, true}, {85, 7, false}, {80, 6, false}} {
-		begun, err := prototypesSpec()
-		if err != nil {
-			t.Fatal(err)
-		}
+		begun, err := auditedSpec()
+		must(t, err)
+		begun.Prototypes = &config.Prototypes{Clusters: 6, Rounds: 4, NoiseMultiplier: 10, Size: 14}
 		begun.Finetune.Steps, begun.Sample.Steps = c.trained, c.sampled
 		if c.sampled == 12 {
 			begun.Evaluate.Epochs, begun.Evaluate.Batch, begun.Evaluate.LearningRate = 9, 64, 1e-3
 		}
+		kept[begun] = c.kept
+	}
+	for begun, want := range kept {
 		folder := t.TempDir()
-		if err := os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		if spec, err := DemoSpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != c.kept {
-			t.Errorf("a demo begun with %d and %d steps: error %v, or kept is not %t", c.trained, c.sampled, err, c.kept)
+		must(t, os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600))
+		if spec, err := DemoSpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != want {
+			t.Errorf("error %v, or kept is not %t for %s, of %d and %d steps", err, want, begun.Hash(), begun.Finetune.Steps, begun.Sample.Steps)
 		}
 	}
 }

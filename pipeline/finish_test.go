@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/internal/parts"
@@ -18,8 +17,7 @@ import (
 func TestASamplingEndsEarlyWithAReport(t *testing.T) {
 	testtier.Need(t, "a whole run with a guide")
 	t.Parallel()
-	spec, opts := fromMixture(t, 1)
-	spec.Mixture.Share, spec.Guide, spec.Adapter = 0.6, &config.Guide{Share: 0.5, Steps: 5}, tinySpec(t).Adapter
+	spec, opts := guided(t, 1, 5)
 	spec.Sample.Images, spec.Evaluate.Epochs = 5000, 1
 	opts.Finish = func() bool { return true }
 	if _, err := Run(t.Context(), spec, opts, nil); err == nil || !strings.Contains(err.Error(), "has not begun to sample") {

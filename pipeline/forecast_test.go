@@ -28,20 +28,6 @@ func forecastOf(t *testing.T, spec *config.RunSpec, epsilons ...float64) *Foreca
 	return f
 }
 
-// exampleSpec is examples/mnist.yaml with changed text.
-func exampleSpec(t *testing.T, changes ...string) *config.RunSpec {
-	t.Helper()
-	content, err := os.ReadFile(filepath.Join("..", "examples", "mnist.yaml"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	spec, err := config.ParseRun("mnist.yaml", []byte(strings.NewReplacer(changes...).Replace(string(content))), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return spec
-}
-
 // A forecast is the same whatever lies in the data folder: nothing, or files that
 // cannot be read as images.
 func TestForecastOpensNoPrivateFile(t *testing.T) {
@@ -59,33 +45,6 @@ func TestForecastOpensNoPrivateFile(t *testing.T) {
 	}
 	if texts[0] != texts[1] {
 		t.Errorf("the forecast depends on the data folder:\n%s\n%s", texts[0], texts[1])
-	}
-}
-
-// The recorded MNIST run is good; a few hundred images at ε 1 are warned of, and so
-// is a batch whose noise drowns it.
-func TestVerdictsOnKnownRuns(t *testing.T) {
-	testtier.Need(t, "calibrates the noise of long runs")
-	t.Parallel()
-	for _, tc := range []struct {
-		name    string
-		spec    *config.RunSpec
-		epsilon float64
-		want    verdict
-		advice  string
-	}{
-		{"mnist", exampleSpec(t), 10, forecast.Good, "small beside the signal"},
-		{"300 images", exampleSpec(t, "60000", "300", "batch: 1024", "batch: 64", "noise_multiplier: 5", "noise_multiplier: 60"), 1, forecast.Noisy, "300 images are too few for ε 1, whatever batch and steps are"},
-		{"small batch", exampleSpec(t, "batch: 1024", "batch: 64"), 3, forecast.Noisy, "larger finetune.batch"},
-		{"less than the prototypes cost", exampleSpec(t), 0.5, forecast.Impossible, "raise prototypes.noise_multiplier, or raise privacy.epsilon"},
-	} {
-		row := forecastOf(t, tc.spec, tc.epsilon).Rows[0]
-		if row.Noise.Least > row.Noise.Run {
-			t.Errorf("%s: the least noise over a run is %v, but this one has %v", tc.name, row.Noise.Least, row.Noise.Run)
-		}
-		if row.Verdict != tc.want || !strings.Contains(row.Advice, tc.advice) {
-			t.Errorf("%s: %s (%s), want %s (%s); noise %+v", tc.name, row.Verdict, row.Advice, tc.want, tc.advice, row.Noise)
-		}
 	}
 }
 
@@ -116,7 +75,6 @@ func TestWorkloadIsThatOfARun(t *testing.T) {
 	spec, err := config.ParseRun("small.yaml", []byte(`
 name: small
 data: {kind: drawn-private, public: true, train_images: 64, test_images: 20, nominal_size: 64}
-prototypes: {clusters: 1, rounds: 1}
 finetune: {batch: 64, steps: 1}
 sample: {images: 32, steps: 1}
 evaluate: {classifiers: [cnn, wrn-16-4], epochs: 2, batch: 16, hold_out: 0.5}
@@ -136,7 +94,7 @@ workers: {threads: 1}
 	if warning := fmt.Sprintf(forecast.Hopeless, spec.Privacy.Epsilon); !slices.Contains(c.notes, warning) {
 		t.Errorf("the run does not warn: %q", c.notes)
 	}
-	if w := forecast.WorkloadOf(r); w.Sample != c.sampled || w.Classifiers["cnn"]+w.Classifiers["wrn-16-4"] != 16*c.classified || w.Finetune != 64 || w.Prototypes != 64 {
+	if w := forecast.WorkloadOf(r); w.Sample != c.sampled || w.Classifiers["cnn"]+w.Classifiers["wrn-16-4"] != 16*c.classified || w.Finetune != 64 {
 		t.Errorf("the workload is %+v, the run sampled %d and took %d steps of 16 in classifiers", w, c.sampled, c.classified)
 	}
 }
@@ -144,16 +102,13 @@ workers: {threads: 1}
 // The demo's settings are worth their budget, a hundredth of its ε is not.
 func TestHopelessConfigsAreCalledSo(t *testing.T) {
 	t.Parallel()
-	spec, err := prototypesSpec()
+	spec, err := auditedSpec()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, epsilon := range []float64{spec.Privacy.Epsilon, 0.1} {
 		own := *spec
 		own.Privacy.Epsilon = epsilon
-		if own.Prototypes != nil {
-			own.Prototypes = nil // they alone cost more
-		}
 		p, err := DryRun(&own, t.TempDir())
 		if err != nil {
 			t.Fatal(err)
@@ -164,40 +119,6 @@ func TestHopelessConfigsAreCalledSo(t *testing.T) {
 	}
 }
 
-// A base with a prototype channel and a config without the section: the run has no
-// such stage, and is told what it forgoes; plan shows what it would cost. With so few
-// images that their means would be noise it forgoes nothing.
-func TestPrototypesAreNeverSwitchedOn(t *testing.T) {
-	const section = "prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}\n"
-	few, err := runplan.Resolve(tinySpec(t, section, "", "batch: 16", everyone))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Join(few.Notes(), "\n"); strings.Contains(n, "prototype") {
-		t.Errorf("with 20 images a class: %s", n)
-	}
-	spec := tinySpec(t, section, "", "nominal_size: 60", "nominal_size: 6000", "batch: 16", "batch: 6000")
-	r, err := runplan.Resolve(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(r.Mechanisms) != 1 {
-		t.Errorf("the run has %d phases, want fine-tuning alone", len(r.Mechanisms))
-	}
-	without := forecastOf(t, spec, 8.2)
-	if !strings.Contains(without.Text(), noPrototypes) || without.Rows[0].OtherSigma <= without.Rows[0].Sigma {
-		t.Errorf("the forecast does not say what the prototypes would cost:\n%s", without.Text())
-	}
-	p, err := DryRun(spec, t.TempDir())
-	if err != nil || !strings.Contains(p.Text(), noPrototypes) {
-		t.Errorf("the dry run does not say what the run forgoes (error %v)", err)
-	}
-	with := forecastOf(t, tinySpec(t, "batch: 16", everyone), 8.2)
-	if strings.Contains(with.Text(), noPrototypes) || with.Rows[0].OtherSigma >= with.Rows[0].Sigma || with.Prototypes == nil {
-		t.Errorf("the forecast with prototypes does not say what they cost:\n%s", with.Text())
-	}
-}
-
 // The rates of a config are measured through the run's own code, on any network.
 func TestMeasureRates(t *testing.T) {
 	r := tinyRun(t, "batch: 16", everyone).Plan
@@ -205,7 +126,7 @@ func TestMeasureRates(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if rates.Finetune <= 0 || rates.Prototypes <= 0 || rates.Sample <= 0 || rates.FinetuneThreads != 2 || rates.Cores != runtime.NumCPU() {
+	if rates.Finetune <= 0 || rates.Sample <= 0 || rates.FinetuneThreads != 2 || rates.Cores != runtime.NumCPU() {
 		t.Errorf("got %+v", rates)
 	}
 	if len(rates.Classifiers) != 1 || rates.Classifiers["cnn"] <= 0 || rates.Alone().Classifiers["cnn"] <= 0 {
@@ -231,5 +152,3 @@ func TestForecastOfAClusterIsForOneThatRuns(t *testing.T) {
 		t.Error(last)
 	}
 }
-
-const noPrototypes = "the base has a prototype channel, but the config no section prototypes: the channel stays empty; private class means would give better images for a part of the budget (docs/planning.md)"

@@ -7,16 +7,13 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
+	"github.com/dploda/dploda/model/draws" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
-	"github.com/dploda/dploda/pipeline/sampling"
 )
 
-// trained is an adapter away from its start and prototypes that differ.
+// trained is an adapter away from its start and the mixture before its first step.
 func trained(t testing.TB, r *run) *model {
 	t.Helper()
 	a, err := r.Generative.Start()
@@ -32,24 +29,18 @@ func trained(t testing.TB, r *run) *model {
 		t.Fatal(err)
 	}
 	m := &model{Generator: r.generator(a)}
-	p, ok := phase.Find[*prototypes.Phase](r.Phases)
-	if !ok {
-		return m
-	}
-	m.Chain = []sampler.Link{prototypes.Link{Centers: prototype.New(p.Spec)}}
-	for i := range m.centers().Pixels {
-		m.centers().Pixels[i] = float32(s.Float64())
-	}
-	m.centers().Round = 2
-	//lint:ignore SA1019 released configs need it
-	file, err := sampling.EncodePrototypes(m.centers(), r.Base.Hash)
+	_, learners, err := r.Learners(false, phase.Coordinator{})
 	must(t, err)
-	//lint:ignore SA1019 released configs need it
-	m.files = map[string][]byte{sampling.PrototypesFile: file}
+	if fit, ok := phase.Find[*phase.Fit](learners); ok {
+		file, err := fit.Encode()
+		must(t, err)
+		recipe := r.recipe()
+		fit.Describe(recipe, sampler.Hash(file))
+		m, err = r.newModel(a, *recipe, map[string][]byte{fit.File: file})
+		must(t, err)
+	}
 	return m
 }
-
-func (m *model) centers() *prototype.Centers { return m.Chain[0].(prototypes.Link).Centers }
 
 // saveModel writes such a model as the run's learners would.
 func (r *run) saveModel(m *model) error {
@@ -57,9 +48,6 @@ func (r *run) saveModel(m *model) error {
 	mechanisms, learners, err := r.Learners(false, phase.Coordinator{})
 	if err != nil {
 		return err
-	}
-	if l, ok := phase.Find[*prototypes.Learner](learners); ok {
-		l.Centers = m.centers()
 	}
 	descent := learners[r.TrainerIndex].(*dpsgd.Learner)
 	descent.Weights = m.Adapter.Flat()
@@ -104,7 +92,7 @@ func TestAnImageIsAFunctionOfItsIndex(t *testing.T) {
 			t.Errorf("%s: two images of a class are the same", kind)
 		}
 		if without := images(nil, 7, 1); bytes.Equal(bytes.Join(without, nil), bytes.Join(few, nil)) {
-			t.Errorf("%s: the prototypes change nothing", kind)
+			t.Errorf("%s: the mixture changes nothing", kind)
 		}
 	}
 }
@@ -117,9 +105,9 @@ func TestAdaptersAreOffOutsideTheirTimes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if d.Denoiser.Base == nil || d.Denoiser.Times != r.Generative.Times() {
-		t.Error("time_range [0.2, 0.8] samples with adapters at all times")
+		t.Error("time_range [0, 0.8] samples with adapters at all times")
 	}
-	r = tinyRun(t, "time_range: [0.2, 0.8]", "time_range: [0, 1]", "batch: 16", everyone)
+	r = tinyRun(t, "time_range: [0, 0.8]", "time_range: [0, 1]", "batch: 16", everyone)
 	if d, err = r.generator(trained(t, r).Adapter).Compile(); err != nil || d.Denoiser.Base != nil {
 		t.Errorf("time_range [0, 1] needs no plain network (error %v)", err)
 	}

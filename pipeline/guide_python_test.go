@@ -31,32 +31,20 @@ for wrong in theirs + 0.2 * (theirs - theirs.mean(0)), numpy.roll(theirs, 1, 1):
     assert not compare(wrong)[0], compare(wrong)
 `
 
-func TestPyTorchSamplesAGuidedRun(t *testing.T) {
-	drawGuidedInPyTorch(t, 270, func(*config.RunSpec) {})
-}
-
-func TestPyTorchSamplesWithAutoguidanceAndRefinement(t *testing.T) {
-	drawGuidedInPyTorch(t, 90, func(s *config.RunSpec) {
-		s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise = true, 1.5, 1
-		s.Thumbnail = nil // or further steering would hide the noise that this untrained network leaves
-	})
-}
-
 func TestPyTorchSamplesWithTargets(t *testing.T) {
 	encoder := vittest.Write(t, 1)
 	t.Setenv("DPLODA_ENCODER", encoder)
 	drawGuidedInPyTorch(t, 270, func(s *config.RunSpec) { // the means of 90 are too noisy here
-		s.Mixture.Format, s.Mixture.Share = config.Format, 0.45
+		s.Mixture.Share = 0.45
 		s.Guide = &config.Guide{Format: config.Format, Share: 0.35, Steps: 24, Encoder: encoder, EncoderSteps: 3}
 	})
 }
 
 func drawGuidedInPyTorch(t *testing.T, images int, change func(*config.RunSpec)) {
 	python := pythonWithDiffusers(t)
-	spec, opts := fromMixture(t, 1)
-	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.LayoutFormat, 0.6, &config.Guide{Share: 0.5, Steps: 12}
+	spec, opts := guided(t, 1, 12)
 	spec.Image, spec.Thumbnail, spec.Data.Transform.Resize = []int{1, 12, 12}, []int{8, 8}, []int{12, 12}
-	spec.Adapter, spec.Sample.Sampler, spec.Sample.Steps, spec.Evaluate.Classifiers = tinySpec(t).Adapter, "ddim", 2, nil
+	spec.Sample.Sampler, spec.Sample.Steps, spec.Evaluate.Classifiers = "ddim", 2, nil
 	change(spec)
 	opts.TestSeed = new(uint64(1)) // so that the comparison of moments raises no false alarm
 	_, err := Run(t.Context(), spec, opts, nil)

@@ -6,21 +6,22 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
 func TestAGuideIsChargedAndSteersWhereverItIsSampled(t *testing.T) {
 	testtier.Need(t, "a whole run with its baselines")
 	t.Parallel()
-	spec, opts := fromMixture(t, 1)
-	spec.Mixture.Share, spec.Guide, spec.Adapter = 0.6, &config.Guide{Share: 0.5, Steps: 16}, tinySpec(t).Adapter
+	spec, opts := guided(t, 1, 16)
 	spec.Sample.Images, spec.Evaluate.Epochs = 30, 1
 	report, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
 	own := report.Phases["guide"]
-	if alone, share := *own.EpsilonAlone, spec.Guide.Share*spec.Privacy.Epsilon; alone < 0.95*share || alone > share || *own.Ablations[0].Accuracy < 0.9 {
+	epsilon, err := (&phase.Run{Spec: spec}).ShareEpsilon(spec.Guide.Share)
+	must(t, err)
+	if alone := *own.EpsilonAlone; alone < 0.95*epsilon || alone > epsilon || *own.Ablations[0].Accuracy < 0.9 {
 		t.Errorf("the guide costs %v, and has an accuracy of %v", alone, *own.Ablations[0].Accuracy)
 	}
 	again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ, sampling.FormatFolder}, Threads: 3}

@@ -45,8 +45,8 @@ data:
 base: builtin:general
 image: [1, 16, 16]
 privacy: {domain: tiny, epsilon: 60, delta: 1e-5}
-mixture: {format: 5, share: 0.3, components: 1, noise: 0}
-guide: {format: 5, share: 0.3, steps: 30, encoder_steps: 2, encoder: '`+vittest.Write(t, 1)+`'}
+mixture: {format: 6, share: 0.3, components: 1, noise: 0}
+guide: {format: 6, share: 0.3, steps: 30, encoder_steps: 2, encoder: '`+vittest.Write(t, 1)+`'}
 adapter: {kind: lora, rank: 2}
 finetune: {batch: 4, steps: 1, copies: 1, time_range: [0, 0.5]}
 score: {test_images: true, epsilon: 20}

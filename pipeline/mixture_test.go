@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
@@ -21,8 +21,8 @@ import (
 // fromMixture is a run on grey images of 8x8 whose base is for colour ones of 16x16.
 func fromMixture(t *testing.T, noise float64) (*config.RunSpec, RunOptions) {
 	spec := tinySpec(t, "kind: idx", "kind: idx, public: true", "domain: tiny, ", "", "nominal_size: 60", "nominal_size: 900",
-		"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", fmt.Sprintf("image: [1, 8, 8]\nmixture: {noise: %g}", noise),
-		"kind: loda", "kind: lora", "batch: 16, steps: 4", "batch: 900, steps: 1", "[0.2, 0.8]", "[0, 0.5]", "images: 9", "images: 150",
+		tinyMixture, fmt.Sprintf("image: [1, 8, 8]\nmixture: {noise: %g}", noise),
+		"kind: loda", "kind: lora", "batch: 16, steps: 4", "batch: 900, steps: 1", "[0, 0.8]", "[0, 0.5]", "images: 9", "images: 150",
 		"epochs: 1", "epochs: 4, batch: 8, augment: false")
 	colour, err := dataset.Transform{Channels: dataset.RGB, Resize: [2]int{16, 16}}.Apply(tinyImages(t, 3, 1))
 	must(t, err)
@@ -34,10 +34,18 @@ func fromMixture(t *testing.T, noise float64) (*config.RunSpec, RunOptions) {
 	return spec, opts
 }
 
+// guided gives such a run today's mixture and guide, with so many steps.
+func guided(t *testing.T, noise float64, steps int) (*config.RunSpec, RunOptions) {
+	spec, opts := fromMixture(t, noise)
+	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.Format, 0.4, &config.Guide{Format: config.Format, Share: 0.5, Steps: steps}
+	spec.Adapter = tinySpec(t).Adapter
+	return spec, opts
+}
+
 // The base is untrained, so all that the images know of their classes is the mixture's. The noise is
 // real, and a class has over 100 times its deviation.
 func TestImagesStartFromAMixtureThatIsCharged(t *testing.T) {
-	testtier.Need(t, "whole runs of a superseded method")
+	testtier.Need(t, "whole runs")
 	t.Parallel()
 	for _, noise := range []float64{0, 1} {
 		spec, opts := fromMixture(t, noise)
@@ -78,7 +86,7 @@ func TestAMixtureOfLatents(t *testing.T) {
 	spec.Mixture, spec.Finetune.TimeRange, spec.Evaluate.Classifiers = config.DefaultMixture(), []float64{0, 0.5}, nil
 	_, err := Run(t.Context(), spec, opts, nil)
 	must(t, err)
-	m, err := format3.Decode(fileOf(t, opts.Out, "share", sampling.MixtureFile))
+	m, err := latent.Decode(fileOf(t, opts.Out, "share", sampling.MixtureFile))
 	must(t, err)
 	if want := [3]int{2, largeSide / 8, largeSide / 8}; m.Shape != want {
 		t.Errorf("the mixture is of %v, want the latents' %v", m.Shape, want)

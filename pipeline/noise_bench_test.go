@@ -15,7 +15,7 @@ import (
 // network is the smallest that anybody would train: elsewhere the share is
 // smaller. In a run the noise is drawn while the workers compute.
 func BenchmarkNoiseOfAStep(b *testing.B) {
-	spec, err := prototypesSpec()
+	spec, err := auditedSpec()
 	if err != nil {
 		b.Fatal(err)
 	}

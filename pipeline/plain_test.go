@@ -15,11 +15,10 @@ import (
 // empty; the section prototypes is a choice, not a need.
 func TestPlainRunOnABaseWithAPrototypeChannel(t *testing.T) {
 	t.Parallel()
-	spec, err := prototypesSpec()
+	spec, err := auditedSpec()
 	if err != nil {
 		t.Fatal(err)
 	}
-	spec.Prototypes = nil
 	resolved, err := runplan.Resolve(spec)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +47,7 @@ func TestProbePassesEverySoundSetting(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			spec, err := prototypesSpec()
+			spec, err := auditedSpec()
 			if err != nil {
 				t.Fatal(err)
 			}

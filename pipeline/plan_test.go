@@ -29,10 +29,10 @@ import (
 func TestResolveSpendsTheBudgetAndNoMore(t *testing.T) {
 	t.Parallel()
 	for name, changes := range map[string][]string{
-		"with prototypes":    nil,
-		"without prototypes": {"prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", ""},
+		"with a mixture":     nil,
+		"without a mixture":  {tinyMixture, ""},
 		"everyone each step": {"batch: 16", "batch: 60"},
-		"a small budget":     {"epsilon: 8.2", "epsilon: 0.3333333", "noise_multiplier: 20", "noise_multiplier: 100"},
+		"a small budget":     {"epsilon: 8.2", "epsilon: 0.3333333"},
 		"many steps":         {"steps: 4,", "steps: 2000,"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,17 +66,12 @@ func TestResolveSpendsTheBudgetAndNoMore(t *testing.T) {
 
 func TestResolveRefuses(t *testing.T) {
 	t.Parallel()
-	plain := tinyBase(t, false)
 	for name, tc := range map[string]struct {
 		change func(*config.RunSpec)
 		want   string
 	}{
-		"no prototype channel":         {func(s *config.RunSpec) { s.Base = plain }, "no prototype channel"},
-		"another size":                 {func(s *config.RunSpec) { s.Prototypes.Size = 14 }, "prototypes.size is 14"},
 		"no base":                      {func(s *config.RunSpec) { s.Base = "builtin:nothing" }, "builtin:demo"},
 		"no classes":                   {func(s *config.RunSpec) { s.Data.ClassNames = nil }, "data.class_names"},
-		"prototypes cost more":         {func(s *config.RunSpec) { s.Prototypes.NoiseMultiplier = 0.1 }, "privacy.epsilon"},
-		"a grid too coarse":            {func(s *config.RunSpec) { s.Data.NominalSize, s.Prototypes.NoiseMultiplier = 1e7, 1e6 }, "too coarse"},
 		"a delta the ledger cannot do": {func(s *config.RunSpec) { s.Privacy.Delta = 1.0 / 60000 }, "nine digits"},
 		"more steps than timesteps":    {func(s *config.RunSpec) { s.Sample.Steps = 1001 }, "sample.steps"},
 		"a rank of nothing":            {func(s *config.RunSpec) { s.Adapter.Rank = 0 }, "rank"},
@@ -138,7 +133,7 @@ func TestReplaceOneNeedsMoreNoise(t *testing.T) {
 	t.Parallel()
 	noise := map[string]float64{}
 	for _, adjacency := range []string{config.AddRemove, config.ReplaceOne} {
-		spec := tinySpec(t, "prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}", "")
+		spec := tinySpec(t, tinyMixture, "")
 		spec.Privacy.Adjacency = adjacency
 		r, err := runplan.Resolve(spec)
 		if err != nil {
@@ -161,7 +156,7 @@ func TestReplaceOneNeedsMoreNoise(t *testing.T) {
 
 // TestClassifiersThatCannotBeAreRefused before the first step, not after the last.
 func TestClassifiersThatCannotBeAreRefused(t *testing.T) {
-	one := []string{"class_names: [a, b, c]", "class_names: [a]", "prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}\n", "", "batch: 16", everyone}
+	one := []string{"class_names: [a, b, c]", "class_names: [a]", tinyMixture, "", "batch: 16", everyone}
 	_, err := runplan.Resolve(tinySpec(t, one...))
 	if want := "evaluate.classifiers: a classifier needs at least two classes, not 1; an empty list trains none"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)

@@ -34,13 +34,13 @@ func TestTimesOfPrivateStepsAreNotShared(t *testing.T) {
 	}{
 		{false, 1, []string{rundir.StageSample}},
 		{false, 10_000, []string{rundir.StageSample}},
-		{true, 1, []string{rundir.StageSample, rundir.StageReport, phaseFinetune, phasePrototypes}},
+		{true, 1, []string{rundir.StageSample, rundir.StageReport, phaseFinetune, phaseMixture}},
 	} {
 		r := tinyRun(t)
 		r.Spec.Data.Public = tc.public
 		r.Mechanisms = append(r.Mechanisms[:1:1], r.Training())
 		r.Mechanisms[0].Steps, r.Mechanisms[1].Steps = tc.steps, tc.steps
-		r.timings = &rundir.Timings{Seconds: map[string]float64{rundir.StageSample: 1, phaseFinetune: 2, phasePrototypes: 3, rundir.StageReport: 4}}
+		r.timings = &rundir.Timings{Seconds: map[string]float64{rundir.StageSample: 1, phaseFinetune: 2, phaseMixture: 3, rundir.StageReport: 4}}
 		rep := new(results.Report)
 		(&report.Run{Plan: r.Plan}).AddTimes(rep, r.timings)
 		got := rep.Seconds
@@ -132,12 +132,12 @@ func TestTimesOfWaitingForWorkersAreNotMeasured(t *testing.T) {
 			t.Errorf("%v seconds", r.timings.Seconds)
 		}
 		// A replica that follows hears of steps alone.
-		w.begin(coordinator.Progress{Phase: phasePrototypes, Step: 3})
-		w.clock(coordinator.Progress{Phase: phasePrototypes, Step: 3})
+		w.begin(coordinator.Progress{Phase: phaseMixture, Step: 3})
+		w.clock(coordinator.Progress{Phase: phaseMixture, Step: 3})
 		time.Sleep(700 * time.Second)
-		w.clock(coordinator.Progress{Phase: phasePrototypes, Step: 4})
+		w.clock(coordinator.Progress{Phase: phaseMixture, Step: 4})
 		time.Sleep(time.Second)
-		if w.end(); r.timings.Seconds[phasePrototypes] != 1 {
+		if w.end(); r.timings.Seconds[phaseMixture] != 1 {
 			t.Errorf("%v seconds", r.timings.Seconds)
 		}
 	})

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/pipeline/watch"
 )
 
@@ -41,8 +40,8 @@ func (s stopAtNote) Note(text string) {
 
 func TestARunHearsItsWorkersEncode(t *testing.T) {
 	t.Parallel()
-	spec, opts := fromMixture(t, 1)
-	spec.Mixture.Share, spec.Guide, opts.encodingEvery = 0.6, &config.Guide{Share: 0.5, Steps: 16}, time.Nanosecond
+	spec, opts := guided(t, 1, 16)
+	opts.encodingEvery = time.Nanosecond
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	if _, err := Run(ctx, spec, opts, stopAtNote{text: "encoding the images", stop: stop}); ctx.Err() == nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"testing"
 
-	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
@@ -13,9 +12,8 @@ import (
 func TestARunOnThumbnailsIsSampledAgain(t *testing.T) {
 	testtier.Need(t, "a whole run")
 	t.Parallel()
-	spec, opts := fromMixture(t, 0.4)
+	spec, opts := guided(t, 0.4, 8)
 	spec.Image, spec.Thumbnail, spec.Data.Transform.Resize = []int{1, 14, 22}, []int{8, 12}, []int{14, 22}
-	spec.Mixture.Format, spec.Mixture.Share, spec.Guide = config.LayoutFormat, 0.45, &config.Guide{Share: 0.7, Steps: 8}
 	spec.Sample.Images = 130 // the last cohorts are not whole
 	spec.Evaluate.Epochs, spec.Evaluate.Batch, spec.Evaluate.Baselines = 3, 8, false
 	must(t, spec.Validate())

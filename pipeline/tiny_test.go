@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 
+	"os"
+
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
@@ -93,14 +95,16 @@ func tinyBase(t testing.TB, prototypes bool) string {
 	return folder
 }
 
+const tinyMixture = "mixture: {share: 0.1, components: 1}"
+
 const tinyRunConfig = `
 name: tiny
 data: {kind: idx, class_names: [a, b, c], nominal_size: 60}
 base: %s
 privacy: {domain: tiny, epsilon: 8.2, delta: 1e-5}
-prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20, size: 8}
+` + tinyMixture + `
 adapter: {kind: loda, rank: 2, alpha: 2}
-finetune: {batch: 16, steps: 4, copies: 1, clip: 0.1, time_range: [0.2, 0.8]}
+finetune: {batch: 16, steps: 4, copies: 1, clip: 0.1, time_range: [0, 0.8]}
 sample: {images: 9, steps: 2}
 evaluate: {epochs: 1}
 workers: {count: 2, threads: 1}
@@ -130,12 +134,39 @@ func tinyRun(t testing.TB, changes ...string) *run {
 
 // The ledger's names of phases.
 const (
-	phasePrototypes = "prototypes"
-	phaseTeacher    = "teacher"
-	phaseClusters   = "clusters"
-	phaseFinetune   = "finetune"
-	phaseDirect     = "direct"
-	phaseScore      = "score"
+	phaseMixture  = "mixture"
+	phaseFinetune = "finetune"
+	phaseDirect   = "direct"
+	phaseScore    = "score"
 )
 
 var first = evaluate.First
+
+// barred are faint tinyImages with a bright bar whose place is the class.
+func barred(t *testing.T, n int, seed uint64) *dataset.Memory {
+	d := tinyImages(t, n, seed)
+	for i := range n {
+		for at, v := range d.Image(i) {
+			if d.Image(i)[at] = v / 8; at/16 == d.Label(i) {
+				d.Image(i)[at] += 200
+			}
+		}
+	}
+	return d
+}
+
+func fileOf(t *testing.T, path ...string) []byte {
+	content, err := os.ReadFile(filepath.Join(path...))
+	must(t, err)
+	return content
+}
+
+func withoutLastClass(all dataset.Dataset) dataset.Dataset {
+	some := evaluate.Subset{Dataset: all}
+	for i := range all.Len() {
+		if all.Label(i) < len(all.Classes())-1 {
+			some.IDs = append(some.IDs, i)
+		}
+	}
+	return some
+}

@@ -35,11 +35,11 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 	testtier.Need(t, "whole runs")
 	t.Parallel()
 	for _, guide := range []config.Guide{
-		{Format: config.LayoutFormat, Share: 0.5, Steps: 12},
-		{Format: config.TokenFormat, Share: 0.5, Steps: 24, Encoder: vittest.Write(t, 1), EncoderSteps: 2},
+		{Format: config.Format, Share: 0.5, Steps: 12},
+		{Format: config.Format, Share: 0.5, Steps: 24, Encoder: vittest.Write(t, 1), EncoderSteps: 2},
 	} {
 		spec, opts := fromMixture(t, 2.5)
-		spec.Mixture.Format, spec.Mixture.Share, spec.Guide = guide.Format, 0.6, &guide
+		spec.Mixture.Format, spec.Mixture.Share, spec.Guide = guide.Format, 0.4, &guide
 		spec.Image, spec.Thumbnail, spec.Data.Transform.Resize = []int{1, 12, 12}, []int{8, 8}, []int{12, 12}
 		spec.Adapter, spec.Evaluate.Classifiers, opts.TestSeed = tinySpec(t).Adapter, nil, new(uint64(1))
 		spec.Sample = config.Sample{Images: 48, Sampler: "ddpm", Steps: 2, Autoguidance: true, Guidance: 90, RefineNoise: 0.25, Tune: true}
@@ -53,12 +53,12 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 		must(t, err)
 		told := fmt.Sprintf("a guidance of %g and a noise of %g", recipe.Sample.Guidance, recipe.Mixture.Noise)
 		if summary := report.Phases["guide"].Summary; recipe.Sample.Tune || recipe.Sample.Guidance == 90 || !strings.Contains(summary, told) {
-			t.Errorf("format %d: the recipe has %+v, and the report says: %s", guide.Format, recipe.Sample, summary)
+			t.Errorf("encoder %q: the recipe has %+v, and the report says: %s", guide.Encoder, recipe.Sample, summary)
 		}
 		again := sampling.SampleOptions{Files: sampling.SharedFiles{Run: opts.Out}, Out: t.TempDir(), Formats: []string{sampling.FormatNPZ}}
 		_, err = sampling.Sample(t.Context(), again, nil)
 		if must(t, err); !bytes.Equal(fileOf(t, again.Out, samplesFile), images) {
-			t.Errorf("format %d: 'sample' gives other images than the run", guide.Format)
+			t.Errorf("encoder %q: 'sample' gives other images than the run", guide.Encoder)
 		}
 		if guide.Encoder != "" {
 			continue
@@ -72,7 +72,7 @@ func TestATrialRejectsHarmfulGuidanceForEverySampling(t *testing.T) {
 		}
 		_, err = Run(t.Context(), spec, opts, nil)
 		if must(t, err); !bytes.Equal(fileOf(t, opts.Out, "share", samplesFile), images) || !bytes.Equal(fileOf(t, opts.Out, "share", sampling.AdapterFile), adapter) {
-			t.Errorf("format %d: a resumed run has other files", guide.Format)
+			t.Errorf("encoder %q: a resumed run has other files", guide.Encoder)
 		}
 	}
 }

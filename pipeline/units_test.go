@@ -58,8 +58,7 @@ func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		//lint:ignore SA1019 released configs need it
-		if n, m := tasks[phaseFinetune].(*dpsgd.Task).Units.Len(), tasks[phasePrototypes].(*task.Prototypes).Units.Len(); n != 12 || m != 12 {
+		if n, m := tasks[phaseFinetune].(*dpsgd.Task).Units.Len(), tasks[phaseMixture].(*task.Blocks).Units.Len(); n != 12 || m != 12 {
 			t.Errorf("the tasks of a worker that is %s have %d and %d units", name, n, m)
 		}
 	}

@@ -17,7 +17,7 @@ func TestAnImageThatNoStepSamplesLeavesNoTrace(t *testing.T) {
 	t.Parallel()
 	seed := uint64(1)
 	for batch, leavesNone := range map[string]bool{"batch: 2": true, everyone: false} {
-		spec := tinySpec(t, "kind: idx", "kind: idx, public: true", "domain: tiny, ", "", "prototypes:", "#",
+		spec := tinySpec(t, "kind: idx", "kind: idx, public: true", "domain: tiny, ", "", tinyMixture, "",
 			"batch: 16", batch, "epochs: 1", "classifiers: []", "count: 2", "count: 1", "images: 9", "images: 70")
 		told := map[string]string{}
 		for _, images := range []int{60, 61} {
@@ -39,7 +39,7 @@ func TestAnImageThatNoStepSamplesLeavesNoTrace(t *testing.T) {
 }
 
 // TestAContributionIsTheExamplesOwn: what a worker adds for some examples is the same where
-// the other half of the images is missing. With prototypes, in which everybody takes part,
+// the other half of the images is missing. With a mixture, in which everybody takes part,
 // the test above cannot see it.
 func TestAContributionIsTheExamplesOwn(t *testing.T) {
 	r := tinyRun(t)

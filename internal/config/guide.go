@@ -19,6 +19,7 @@ type Guide struct {
 
 // The formats of a guide and of a mixture. docs/compatibility.md describes the earlier ones.
 const (
+	latentFormat = 3 // the mixture needs no guide
 	LayoutFormat = 4 // the mixture leaves textures to the guide
 	TokenFormat  = 5 // both take several labels and an encoder's patch tokens
 	Format       = 6 // `dploda init` writes it

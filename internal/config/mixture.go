@@ -17,6 +17,9 @@ type Mixture struct {
 // Current reports that there is such a section, and that it has the format which `dploda init` writes.
 func (m *Mixture) Current() bool { return m != nil && m.Format == Format }
 
+// ForLatents reports that there is such a section, and that it has the format which needs no guide.
+func (m *Mixture) ForLatents() bool { return m != nil && (m.Format == 0 || m.Format == latentFormat) }
+
 // DefaultMixture is the section before its keys are read, if there is one.
 func DefaultMixture() *Mixture { return &Mixture{Share: 0.8, Noise: 3} }
 
@@ -26,7 +29,7 @@ const MaxMixtureNoise = 100
 func (r *RunSpec) checkMixture(c *checker) {
 	m := r.Mixture
 	c.require("mixture.share", m.Share > 0 && m.Share < 1, "must lie between 0 and 1, not %v", m.Share)
-	c.require("mixture.format", m.Format == 0 || 3 <= m.Format && m.Format <= Format, "must be 3, 4, 5 or 6, not %d", m.Format)
+	c.require("mixture.format", m.Format == 0 || latentFormat <= m.Format && m.Format <= Format, "must be 3, 4, 5 or 6, not %d", m.Format)
 	c.require("mixture.format", m.Format != TokenFormat || r.Guide != nil && r.Guide.Format >= TokenFormat, "is 5, which needs guide.format 5 or later")
 	c.within("mixture.components", m.Components, 0, 64)
 	c.require("mixture.noise", m.Noise >= 0 && m.Noise <= MaxMixtureNoise, "must lie from 0 to %d, not %v", MaxMixtureNoise, m.Noise)

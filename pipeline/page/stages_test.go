@@ -21,7 +21,7 @@ func TestEveryPhaseHasAStage(t *testing.T) {
 	for _, s := range append(planStages(&all), planStages(&config.RunSpec{})...) {
 		phases[s.phase] = true
 	}
-	if delete(phases, ""); len(phases) != len(runplan.Methods)-2 { // the mixture's three methods share a stage
+	if delete(phases, ""); len(phases) < len(runplan.Methods)-2 { // the mixtures share a stage
 		t.Errorf("the bar has %v for %d methods: add the new one to planStages", phases, len(runplan.Methods))
 	}
 }

@@ -1,6 +1,7 @@
 package sampling
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,51 +12,50 @@ import (
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/teacher"   //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/pipeline/internal/method/clusters"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
-	teachermethod "github.com/dploda/dploda/pipeline/internal/method/teacher"
+	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 
 // MixtureFile lies beside the adapter.
-const MixtureFile = format3.File
+const MixtureFile = "mixture.safetensors"
 
 // The files that superseded methods leave beside the adapter.
 //
 // Deprecated: use [Open], which reads the files of any method.
 const (
-	PrototypesFile = prototypes.File
-	TeacherFile    = teachermethod.File
-	ClustersFile   = clusters.File
+	PrototypesFile = compat.PrototypesFile
+	TeacherFile    = compat.TeacherFile
+	ClustersFile   = compat.ClustersFile
 )
 
 // link is that of a file, from the exported field where it has one.
 func (g *Generator) link(file string) sampler.Link {
-	switch t := g.Teaching; {
-	case file == PrototypesFile && g.Centers != nil:
-		return prototypes.Link{Centers: g.Centers}
-	case file == TeacherFile && t != nil:
-		return &teachermethod.Link{Settings: t.Teaching, Teacher: t.Teacher, Encoder: t.Encoder, Chosen: t.chosen}
-	case file == ClustersFile && t != nil && t.Motifs != nil:
-		return &clusters.Link{Settings: t.Distilling, Encoder: t.Encoder, Motifs: t.Motifs}
+	f := compat.Fields{Centers: g.Centers}
+	if t := g.Teaching; t != nil {
+		f.Settings, f.Teacher, f.Encoder, f.Chosen, f.Motifs = t.Teaching, t.Teacher, t.Encoder, t.chosen, t.Motifs
+	}
+	if link := compat.Link(file, f); link != nil {
+		return link
 	}
 	return g.links[file]
 }
 
 func (g *Generator) setLink(file string, link sampler.Link, content []byte) {
-	switch l := link.(type) {
-	case prototypes.Link:
-		g.Centers = l.Centers
-	case *teachermethod.Link:
-		g.Teaching = teachingOf(l, content)
-	case *clusters.Link:
-		g.Teaching.Clusters, g.Teaching.Motifs = content, l.Motifs
-	default:
+	exported, ok := link.(compat.Fielder)
+	if !ok {
 		links := map[string]sampler.Link{} // copies of the generator keep theirs
 		maps.Copy(links, g.links)
 		links[file], g.links = link, links
+		return
+	}
+	switch f := exported.Fields(); file {
+	case PrototypesFile:
+		g.Centers = f.Centers
+	case TeacherFile:
+		g.Teaching = &Teaching{Teaching: f.Settings, File: content, Teacher: f.Teacher, Encoder: f.Encoder, chosen: f.Chosen}
+	case ClustersFile:
+		g.Teaching.Clusters, g.Teaching.Motifs = content, f.Motifs
 	}
 }
 
@@ -64,14 +64,16 @@ func (g *Generator) setLink(file string, link sampler.Link, content []byte) {
 //
 // Deprecated: use the mixture, which `dploda init` configures (docs/other-methods.md).
 func EncodePrototypes(c *prototype.Centers, base string) ([]byte, error) {
-	return prototypes.Encode(c, base)
+	return compat.EncodePrototypes(c, base)
 }
 
 // DecodePrototypes is the inverse of EncodePrototypes. What it returns serves to
 // sample: no more rounds can follow. The words of its errors follow a path.
 //
 // Deprecated: use [Open], which reads the files of any method.
-func DecodePrototypes(content []byte) (*prototype.Centers, error) { return prototypes.Decode(content) }
+func DecodePrototypes(content []byte) (*prototype.Centers, error) {
+	return compat.DecodePrototypes(content)
+}
 
 // flagged returns the files that have a flag of their own, by their names in share/.
 func (f SharedFiles) flagged(recipe *results.Recipe) (map[string]string, error) {
@@ -100,10 +102,6 @@ type Teaching struct {
 	chosen   [][]int
 }
 
-func teachingOf(l *teachermethod.Link, file []byte) *Teaching {
-	return &Teaching{Teaching: l.Settings, File: file, Teacher: l.Teacher, Encoder: l.Encoder, chosen: l.Chosen}
-}
-
 var errOtherFile = errors.New("it is damaged, or another run's")
 
 // NewTeaching holds a teacher's file against a recipe, its number of classes and a base.
@@ -113,11 +111,11 @@ func NewTeaching(how results.Teaching, file []byte, classes int, base *pretraine
 	if sampler.Hash(file) != how.Hash {
 		return nil, errOtherFile
 	}
-	l, err := teachermethod.Open(how, file, classes, base)
-	if err != nil {
-		return nil, err
+	g := &Generator{Base: base, Classes: make([]string, classes)}
+	if err := g.Attach(&results.Recipe{Teacher: &how}, map[string][]byte{TeacherFile: file}); err != nil || g.Teaching == nil {
+		return nil, cmp.Or(err, compat.ErrAbsent)
 	}
-	return teachingOf(l, file), nil
+	return g.Teaching, nil
 }
 
 // SetClusters holds the file of the clusters against the recipe's part on distilling, which there
@@ -126,11 +124,8 @@ func (t *Teaching) SetClusters(file []byte, base *pretrained.Base) error {
 	if sampler.Hash(file) != t.Distilling.Hash {
 		return errOtherFile
 	}
-	l, err := clusters.Open(t.Distilling, file, t.Teacher.Classes(), t.Encoder, base)
-	if err == nil {
-		t.Clusters, t.Motifs = file, l.Motifs
-	}
-	return err
+	g := &Generator{Base: base, Classes: make([]string, t.Teacher.Classes()), Teaching: t}
+	return g.Attach(&results.Recipe{Teacher: &t.Teaching}, map[string][]byte{ClustersFile: file})
 }
 
 // ReadTeaching is NewTeaching of the file in a run's share/; nil where the recipe has no teacher.

@@ -135,6 +135,28 @@ for folder in map(pathlib.Path, sys.argv[1:]):
 // TestDiffusersDraws: real diffusers draws images from exports at once, of a network made
 // elsewhere by its own pipelines, of a run's by the pipeline that lies beside it.
 func TestDiffusersDraws(t *testing.T) {
+	drawWithDiffusers(t, func(to exportFunc) (folders []string) {
+		for _, theirs := range latentPipelines {
+			to(ExportCheck, SharedFiles{Base: theirs}, filepath.Base(theirs), "check")
+			folders = append(folders, to(ExportDiffusers, SharedFiles{Base: theirs}, filepath.Base(theirs), "latent"))
+		}
+		return append(folders,
+			to(ExportDiffusers, SharedFiles{Base: filepath.Join("..", "..", "model", "pretrained", "testdata", "elsewhere")}, "elsewhere"),
+			to(ExportDiffusers, SharedFiles{Base: "builtin:demo"}, "unshuffled"),
+			to.checked(tinyShare(t, asLoRA, false), "lora"), to.checked(tinyShare(t, asLoDA, false), "loda"))
+	})
+}
+
+// An exportFunc returns the folder that it has written.
+type exportFunc func(format string, files SharedFiles, name ...string) string
+
+// checked exports a run's pipeline, and beside it what that must draw.
+func (to exportFunc) checked(r *released, name string) string {
+	to(ExportCheck, r.files, name, "check")
+	return to(ExportDiffusers, r.files, name, "merged")
+}
+
+func drawWithDiffusers(t *testing.T, export func(exportFunc) (folders []string)) {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with diffusers, torch, safetensors and Pillow to run this test")
@@ -142,27 +164,13 @@ func TestDiffusersDraws(t *testing.T) {
 	root := t.TempDir()
 	to := func(format string, files SharedFiles, name ...string) string {
 		folder := filepath.Join(append([]string{root}, name...)...)
+		must(t, os.MkdirAll(filepath.Dir(folder), 0o755))
 		if _, err := Export(t.Context(), ExportOptions{Files: files, Format: format, Out: folder}, nil); err != nil {
 			t.Fatal(err)
 		}
 		return folder
 	}
-	folders := []string{
-		to(ExportDiffusers, SharedFiles{Base: filepath.Join("..", "..", "model", "pretrained", "testdata", "elsewhere")}, "elsewhere"),
-		to(ExportDiffusers, SharedFiles{Base: "builtin:demo"}, "unshuffled"),
-	}
-	for name, r := range map[string]*released{"with-prototypes": tinyShare(t, asLoRA, true), "without": tinyShare(t, asLoRA, false), "loda": tinyShare(t, asLoDA, true)} {
-		must(t, os.Mkdir(filepath.Join(root, name), 0o755))
-		to(ExportCheck, r.files, name, "check")
-		folders = append(folders, to(ExportDiffusers, r.files, name, "merged"))
-	}
-	for _, theirs := range latentPipelines {
-		name := filepath.Base(theirs)
-		must(t, os.Mkdir(filepath.Join(root, name), 0o755))
-		to(ExportCheck, SharedFiles{Base: theirs}, name, "check")
-		folders = append(folders, to(ExportDiffusers, SharedFiles{Base: theirs}, name, "latent"))
-	}
-	cmd := exec.Command(python, append([]string{"-c", drawInDiffusers}, folders...)...)
+	cmd := exec.Command(python, append([]string{"-c", drawInDiffusers}, export(to)...)...)
 	cmd.Env = append(os.Environ(), "OMP_NUM_THREADS=1", "HF_HOME="+t.TempDir(), "HF_HUB_OFFLINE=1")
 	output, err := cmd.CombinedOutput()
 	t.Logf("%s", output)

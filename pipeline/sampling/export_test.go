@@ -84,7 +84,7 @@ func TestGoldenAdapter(t *testing.T) {
 func TestExportMerges(t *testing.T) {
 	t.Parallel()
 	for name, spec := range map[string]adapter.Spec{"lora": asLoRA, "full": asFull, "none": asNone, "identity": asPlain} {
-		r := tinyShare(t, spec, true)
+		r := tinyShare(t, spec, false)
 		folder, report := export(t, ExportDiffusers, r.files)
 		if noted := strings.Contains(strings.Join(report.Notes, "\n"), "with its adapters at timesteps 200 to 799 only"); noted == (name == "lora") {
 			t.Errorf("%s: the notes are %q; only lora's adapters are on at all times", name, report.Notes)

@@ -9,9 +9,9 @@ import (
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/pretrained" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -22,7 +22,6 @@ type released struct {
 	files   SharedFiles // share, and the base's folder
 	base    *pretrained.Base
 	adapter *adapter.Adapter
-	centers *prototype.Centers // nil without prototypes
 	times   diffusion.Range
 }
 
@@ -54,7 +53,7 @@ func tinyBase(t testing.TB, seed uint64) string {
 	return folder
 }
 
-func tinyShare(t testing.TB, spec adapter.Spec, prototypes bool) *released {
+func tinyShare(t testing.TB, spec adapter.Spec, withMixture bool) *released {
 	t.Helper()
 	r := &released{share: t.TempDir(), times: diffusion.Range{From: 200, To: 800}}
 	r.files = SharedFiles{Run: r.share, Base: tinyBase(t, 1)}
@@ -76,16 +75,11 @@ func tinyShare(t testing.TB, spec adapter.Spec, prototypes bool) *released {
 		Format: results.RecipeFormat, Name: "tiny", RunID: "01020300000000000000000000000000", Classes: []string{"a", "b", "c"},
 		TimeRange: [2]int{r.times.From, r.times.To}, Sample: config.Sample{Images: 9, Sampler: "dpm++", Steps: 2, Guidance: 1},
 	}
-	if prototypes {
-		r.centers = prototype.New(prototype.Spec{Classes: 3, Clusters: 2, Channels: 1, Side: 8, Rounds: 2})
-		for i := range r.centers.Pixels {
-			r.centers.Pixels[i] = float32(s.Float64())
-		}
-		r.centers.Round = 2
-		content, err := EncodePrototypes(r.centers, r.base.Hash)
+	if withMixture {
+		content, err := latent.New(latent.Choose(r.base.Codec().Image, 3, 1, 60, 1), 1).Encode()
 		must(t, err)
-		must(t, os.WriteFile(filepath.Join(r.share, PrototypesFile), content, 0o644))
-		how.Prototypes = sampler.Hash(content)
+		must(t, os.WriteFile(filepath.Join(r.share, MixtureFile), content, 0o644))
+		how.Mixture = &results.Starts{Hash: sampler.Hash(content), Noise: 1}
 	}
 	r.adapter.Sampling, err = how.Encode()
 	must(t, err)

@@ -193,15 +193,6 @@ func TestSampleOfAClassWithAnAccent(t *testing.T) {
 	}
 }
 
-// TestSampleWithoutPrototypes: a run that had none needs no file of them.
-func TestSampleWithoutPrototypes(t *testing.T) {
-	r := tinyShare(t, asLoDA, false)
-	opts := r.options(t, 3)
-	if _, err := Sample(context.Background(), opts, nil); err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestSampleOfAFetchedJob: 'fetch' and 'submit --wait' make a folder with share/ alone.
 func TestSampleOfAFetchedJob(t *testing.T) {
 	r := tinyShare(t, asLoDA, false)
@@ -224,8 +215,6 @@ func TestSharedFilesThatDoNotBelong(t *testing.T) {
 		change func(*SharedFiles)
 		want   string
 	}{
-		{func(f *SharedFiles) { f.Prototypes = "nothing" }, "there are no prototypes nothing, which belong to"},
-		{func(f *SharedFiles) { f.Prototypes = filepath.Join(r.share, AdapterFile) }, "prototypes.safetensors is damaged, or another run's"},
 		{func(f *SharedFiles) { f.Run = other }, "--run says where adapter and prototypes are"},
 		{func(f *SharedFiles) { f.Adapter = "" }, "no fine-tuned model is given"},
 		{func(f *SharedFiles) { f.Adapter = "nothing" }, "there is no adapter nothing"},

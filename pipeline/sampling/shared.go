@@ -121,7 +121,7 @@ func readReleased(share string, recipe *results.Recipe, paths map[string]string)
 	files = map[string][]byte{}
 	for _, name := range slices.Sorted(maps.Keys(recipe.Hashes())) {
 		if !slices.ContainsFunc(runplan.Formats(), func(f sampler.Format) bool { return f.File == name }) {
-			return nil, fmt.Errorf("the adapter is sampled with %q, which this dploda cannot read: use a later one", name)
+			return nil, fmt.Errorf("the adapter is sampled with %q, which this dploda cannot read: use the one that wrote it", name)
 		}
 		path := cmp.Or(paths[name], filepath.Join(share, name))
 		if files[name], err = os.ReadFile(path); errors.Is(err, fs.ErrNotExist) {

@@ -141,13 +141,14 @@ var layers = map[string][]string{
 	"pipeline/internal/statistics": {"pipeline/internal/sampler", "model", "internal"},                                                                                                                                  // of one image; no units, no sums
 	"pipeline/internal/labelprobe": {"pipeline/internal/phase", "pipeline/results", "model/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
 	"pipeline/internal/segmenter":  {"pipeline/internal/phase", "pipeline/results", "model/batch", "model/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},         // nor here
+	"pipeline/internal/compat":     {"pipeline/internal/phase", "pipeline/internal/sampler", "pipeline/results", "model", "internal/config"},
 	"pipeline/internal/method": {
-		"pipeline/internal/labelprobe", "pipeline/internal/segmenter",
+		"pipeline/internal/compat", "pipeline/internal/labelprobe", "pipeline/internal/segmenter",
 		"pipeline/internal/phase", "pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
 		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
 	},
 	// What is known before a run: no private image, no ledger's file, no noise.
-	"pipeline/internal/runplan":   {"pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "worker", "model", "dataset", "internal"},
+	"pipeline/internal/runplan":   {"pipeline/internal/compat", "pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "worker", "model", "dataset", "internal"},
 	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
 	"pipeline/internal/canaries":  {"pipeline/internal/draft", "dataset", "internal"},
@@ -159,7 +160,7 @@ var layers = map[string][]string{
 	"pipeline/internal/metrics":   {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
 	// Released values: no ledger and no noise.
 	"pipeline/internal/sampler": {"pipeline/results", "model", "worker/task", "dataset", "internal"},
-	"pipeline/sampling":         {"pipeline/internal/parts", "pipeline/internal/public", "pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/internal/method", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
+	"pipeline/sampling":         {"pipeline/internal/compat", "pipeline/internal/parts", "pipeline/internal/public", "pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
 	// What people see of a run, which it cannot change.
 	"pipeline/page": {"pipeline/privacy", "pipeline/results", "pipeline/watch", "dp/ledger", "dataset", "internal"},
 	// Public images: no part of the privacy mechanism.
@@ -310,13 +311,13 @@ func allowed(layer, target string) bool {
 
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
-// namesAPhase allows a method's packages only to that method, to the registry, and to what keeps released names.
+// namesAPhase allows a method's packages only to that method, to the registry, to init, and to the superseded methods.
 func namesAPhase(file, target string) bool {
 	const methods = "pipeline/internal/method/"
 	file = filepath.ToSlash(file)
 	rest, ok := strings.CutPrefix(target, methods)
 	name, _, _ := strings.Cut(rest, "/")
-	return ok && !within(file, methods+name) && file != "pipeline/internal/runplan/phases.go" && file != "pipeline/internal/draft/methods.go" && !strings.HasSuffix(file, "/compat.go")
+	return ok && !within(file, methods+name) && !within(file, door) && file != registry && file != "pipeline/internal/draft/methods.go"
 }
 
 // callsKernels reports that a part of a run, such as a method, bypasses the device.
@@ -326,8 +327,8 @@ func callsKernels(pkg, target string) bool {
 
 // TestLayersCanFail proves that the check refuses what it should.
 func TestLayersCanFail(t *testing.T) {
-	for _, file := range []string{"pipeline/run.go", "pipeline/internal/sampler/draw.go", "pipeline/internal/method/clusters/link.go"} {
-		if !namesAPhase(file, "pipeline/internal/method/teacher") {
+	for _, file := range []string{"pipeline/run.go", "pipeline/internal/sampler/draw.go", "pipeline/internal/method/guide/link.go"} {
+		if !namesAPhase(file, "pipeline/internal/method/mixture") {
 			t.Errorf("%s may import a method", file)
 		}
 	}

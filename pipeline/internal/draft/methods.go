@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/pipeline/inputs"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
@@ -85,22 +85,14 @@ const maxContrast = 0.7
 func withoutGuide(r *phase.Run) (maxNoise float64) {
 	const maxSpread = 1.0 / 3 // of a component, for a signal of 1
 	s := r.Spec
-	s.Mixture = config.DefaultMixture()
-	if format3.Components(r) >= manyComponents {
-		s.Mixture.Noise /= 2
-	}
+	latent.Recommend(r)
 	s.Finetune.Batch, s.Finetune.Steps, s.Finetune.EMA = 512, 100, 0.9
 	s.Sample = config.Sample{Images: 50_000, Sampler: "ddpm", Steps: 3}
 	return s.Mixture.Noise * maxSpread
 }
 
-// Source: trials on the sets of tools/suite.py.
-const (
-	// manyComponents for a class leave the network less to correct, and more detail to lose.
-	manyComponents = 8
-	// fullRate is the learning rate of a run whose signal-to-noise ratio is fullSignal or more.
-	fullRate, fullSignal = 0.03, 5000
-)
+// fullRate is the learning rate of a run whose signal-to-noise ratio is fullSignal or more. Source: trials on the sets of tools/suite.py.
+const fullRate, fullSignal = 0.03, 5000
 
 // diffusionTime is the time at which an image has so much noise.
 func diffusionTime(r *phase.Run, maxNoise float64) (float64, error) {

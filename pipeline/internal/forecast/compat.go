@@ -1,9 +1,6 @@
 package forecast
 
-import (
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
-	"github.com/dploda/dploda/pipeline/internal/phase"
-)
+import "github.com/dploda/dploda/pipeline/internal/phase"
 
 // The JSON fields that name single phases stay for programs that read them; a new phase needs none.
 
@@ -16,7 +13,9 @@ func (h *Hours) setPhases(hours map[string]float64) {
 }
 
 func (w *Workload) setPhases(phases []phase.Phase) {
-	if p, ok := phase.Find[*prototypes.Phase](phases); ok {
-		w.Prototypes = p.Forecast().Work[0].Images
+	for _, p := range phases {
+		if p.About().Name == "prototypes" {
+			w.Prototypes = p.Forecast().Work[0].Images
+		}
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/runplan"
 )
 
-// smallPlan has prototypes, and steps on all units, which are calibrated in no time.
+// smallPlan has a mixture, and steps on all units, which are calibrated in no time.
 func smallPlan(t *testing.T) *runplan.Plan {
 	t.Helper()
 	spec, err := config.ParseRun("small.yaml", []byte(`
 data: {kind: idx, class_names: [a, b, c], nominal_size: 60}
 base: builtin:demo
 privacy: {domain: small, epsilon: 8.2, delta: 1e-5}
-prototypes: {clusters: 2, rounds: 2, noise_multiplier: 20}
+mixture: {share: 0.1}
 finetune: {batch: 60, steps: 4}
 sample: {images: 9, steps: 2}
 `), nil)
@@ -92,7 +92,7 @@ func TestStepsThatFit(t *testing.T) {
 // the thread that is free first.
 func TestHoursFollowASimulation(t *testing.T) {
 	r := smallPlan(t)
-	rates := &Rates{Finetune: 100, FinetuneThreads: 2, work: map[string]float64{"prototypes": 1e6}, Sample: 50, Cores: 2}
+	rates := &Rates{Finetune: 100, FinetuneThreads: 2, work: map[string]float64{"mixture": 1e6}, Sample: 50, Cores: 2}
 	for _, on := range []machines{{count: 1, threads: 1, cores: 1}, {count: 2, threads: 1, cores: 2}, {count: 2, threads: 3, cores: 3}, {count: 4, threads: 16, cores: 16}} {
 		busy := make([]float64, on.count*on.threads) // seconds until each thread is free
 		for left := r.Spec.Finetune.Batch; left > 0; left -= r.MicroBatch() {
@@ -115,7 +115,7 @@ func TestHoursFollowASimulation(t *testing.T) {
 		if want := float64(r.Spec.Sample.Images) / (25 * float64(on.cores)) / 3600; math.Abs(h.Sample/want-1) > 1e-9 {
 			t.Errorf("%+v: sampling %v h, want %v", on, h.Sample, want)
 		}
-		if sum := h.Prototypes + h.Finetune + h.Sample + h.Evaluate; math.Abs(h.Total/sum-1) > 1e-12 {
+		if sum := 60*11/1e6/3600 + h.Finetune + h.Sample + h.Evaluate; math.Abs(h.Total/sum-1) > 1e-12 {
 			t.Errorf("%+v: the total is %v, the parts %v", on, h.Total, sum)
 		}
 	}

@@ -27,7 +27,7 @@ func TestMemoryCountsTheGuidesCache(t *testing.T) {
 	// An image has about 7,400 features of one byte. Units may have any number of images.
 	for units, want := range map[string]int64{"": 2 * 10_000 * 7400, ", units: units.csv": 2 * phase.CacheBytes} {
 		data := "data: {kind: idx, public: true, class_names: [a, b], nominal_size: 10000" + units + "}\n"
-		if got := memory(data+"guide: {}") - memory(data); got < want || got > want+want/10 {
+		if got := memory(data+"guide: {format: 6}") - memory(data); got < want || got > want+want/10 {
 			t.Errorf("%sthe guide adds %d bytes, want %d", data, got, want)
 		}
 	}

@@ -85,12 +85,17 @@ type Generative interface {
 	Times() diffusion.Range           // at which the adapter is on
 }
 
+// A Checker is a Phase that can fail on this machine. Check runs before the ledger knows the run, on random public images.
+type Checker interface {
+	Check(context.Context, *Worker) error
+}
+
 // Info is what a run must know of a phase. Phases embed it.
 type Info struct {
 	Name       string           // of its section in the config
 	Mechanisms []plan.Mechanism // its releases, in order
 	Epsilon    float64          // what they cost by themselves, reserves included
-	Cheaper    string           // how to lower that, such as "lower teacher.epsilon"
+	Cheaper    string           // how to lower that, such as "lower guide.share"
 	HoldOut    float64          // the share of the units that no other phase may read; one phase of a run has it
 	TestImages bool             // instead of a HoldOut, it reads the data folder's test images
 	Note       string           // shown when it begins

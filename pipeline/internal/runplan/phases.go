@@ -6,37 +6,31 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/pipeline/internal/method/clusters"
+	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/method/direct"
 	"github.com/dploda/dploda/pipeline/internal/method/finetune"
 	"github.com/dploda/dploda/pipeline/internal/method/guide"
 	"github.com/dploda/dploda/pipeline/internal/method/labels"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format3"
-	"github.com/dploda/dploda/pipeline/internal/method/mixture/format4"
-	"github.com/dploda/dploda/pipeline/internal/method/prototypes"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/method/region"
 	"github.com/dploda/dploda/pipeline/internal/method/score"
-	"github.com/dploda/dploda/pipeline/internal/method/teacher"
+	_ "github.com/dploda/dploda/pipeline/internal/method/superseded" // sets compat.Register
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // Methods is the registry of all that reads private images, in the order in which runs take it.
-var Methods = []phase.Method{
+var Methods = compat.Register([]phase.Method{
 	labels.Method,
-	format3.Method,
-	format4.Method,
+	latent.Method,
 	mixture.After(labels.Method),
 	guide.After(labels.Method),
 	region.After(labels.Method),
-	prototypes.Method,
-	teacher.Method,
-	clusters.On(teacher.Method),
 	finetune.Method,
 	direct.Method,
 	score.AuditedOn(direct.Method),
-}
+})
 
 // Formats are the methods' files that take part in sampling, in the order of the chain.
 func Formats() (formats []sampler.Format) {

@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
@@ -71,6 +72,9 @@ func New(spec *config.RunSpec, base *pretrained.Base) (*Plan, error) {
 
 // newPlan asks each method for its phase.
 func newPlan(spec *config.RunSpec, base *pretrained.Base, encoder *vit.Model) (*Plan, error) {
+	if err := compat.Check(spec); err != nil {
+		return nil, err
+	}
 	data := spec.JointData()
 	r := &Plan{Run: phase.Run{Spec: spec, Base: base, Encoder: encoder, Classes: inputs.ClassNames(data), Attributes: data.Attributes.Schema(), Regions: data.Annotations.Schema()}}
 	if len(r.Classes) == 0 {

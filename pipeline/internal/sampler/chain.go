@@ -26,6 +26,23 @@ type Format struct {
 	Describe func(content []byte) (string, error)
 }
 
+// With is f, except that other reads the files which holds reports.
+func (f *Format) With(holds func(content []byte) bool, other *Format) *Format {
+	choose := func(content []byte) *Format {
+		if holds(content) {
+			return other
+		}
+		return f
+	}
+	return &Format{
+		File: f.File,
+		Open: func(g *Generator, recipe *results.Recipe, content []byte) (Link, error) {
+			return choose(content).Open(g, recipe, content)
+		},
+		Describe: func(content []byte) (string, error) { return choose(content).Describe(content) },
+	}
+}
+
 // A Link is an opened file. It implements those of the interfaces below that it has a part in.
 type Link any
 

@@ -39,7 +39,7 @@ func (c Container) Decode(content []byte, settings any, allocate func(values int
 		return fmt.Errorf("it is not a readable safetensors file: %w", err)
 	}
 	if version := metadata["dploda."+c.Kind]; version != c.Version {
-		return fmt.Errorf("it has %s format %q; this dploda reads %q", c.Kind, version, c.Version)
+		return fmt.Errorf("it has %s format %q, which this dploda does not read: use the one that wrote it", c.Kind, version)
 	}
 	var tensors []safetensors.Tensor
 	if jsonfile.DecodeStrict([]byte(metadata[keySettings]), settings) == nil {

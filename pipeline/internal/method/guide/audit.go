@@ -29,7 +29,7 @@ func audited(r *phase.Run, _ int) error {
 
 // After is Method, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return effects.Audited(Method, labels, name, auditedEffects)
+	return effects.Audited(Method, labels, name, audited)
 }
 
 // membership writes each class's released means as a combination of the candidates' features, by ridge regression.

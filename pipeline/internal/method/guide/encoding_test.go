@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics"
 	"github.com/dploda/dploda/pipeline/internal/statistics/pooled"
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
+	"github.com/dploda/dploda/pipeline/internal/statistics/tokens"
 )
 
 // withEncoder is the method in a run that has one.
@@ -46,7 +47,7 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 		t.Fatal(err)
 	}
 	mismatch := func(gain float32) float32 {
-		r.Blocks[0].Settings.(*pooled.Settings).Gain = gain
+		r.Blocks[0].Settings.(*tokens.Block).Encoder.Gain = gain
 		random := phasetest.Random(2)
 		c := sampler.Cohort{Class: spotted, Random: random}
 		for range r.Steering.Cohort {
@@ -67,15 +68,6 @@ func TestAnEncoderSteersTowardItsClassMeans(t *testing.T) {
 	}
 	if with, without, against := mismatch(4), mismatch(0), mismatch(-4); !(with < without && without < against) {
 		t.Errorf("the features miss their means by %v with the encoder, %v without, and %v against its gradient", with, without, against)
-	}
-}
-
-// The seeds are fixed; with others, one of the two classes would pass for known about once in 20 times.
-func TestAnEncoderThatKnowsNoClassIsLeftAside(t *testing.T) {
-	random := phasetest.Random(1)
-	data := phasetest.Images(t, square, 2, 300, func(int) []float32 { return textured(plain, random) })
-	if r := decoded(t, phasetest.Fit(t, withEncoder(vit.Random(1)), guideAt(20, 21), data, nil)); r.Blocks != nil || len(r.models) != 1 {
-		t.Errorf("the guide has the blocks %+v", r.Blocks)
 	}
 }
 

@@ -43,9 +43,6 @@ func (s settings) fit(values int) bool {
 }
 
 func decode(content []byte) (r *release, _ error) {
-	if !container.Holds(content) {
-		return decodeEarlier(content)
-	}
 	var s settings
 	err := container.Decode(content, &s, func(values int) []safetensors.Tensor {
 		if !s.valid() || !s.fit(values) {

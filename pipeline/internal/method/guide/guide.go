@@ -22,7 +22,7 @@ import (
 const name, file = "guide", "guide.safetensors"
 
 // Method registers the phase.
-var Method = phase.Method{New: newPhase, Format: &format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}, Variants: earlierVariants}
+var Method = phase.Method{New: newPhase, Format: format, Membership: membership, Audit: audited, Attack: audit.Attack{Name: name, Design: audit.EveryStage}}
 
 type guide struct {
 	phase.Info
@@ -53,8 +53,11 @@ func Fits(r *phase.Run) bool {
 }
 
 func newPhase(r *phase.Run) (phase.Phase, error) {
+	if r.Spec.Direct.IsGuide() {
+		return newDirect(r)
+	}
 	if !r.Spec.Guide.Current() {
-		return earlierPhase(r)
+		return nil, nil
 	}
 	p := newGuide(r, blocksOf)
 	if err := p.check(); err != nil {

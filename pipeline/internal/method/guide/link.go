@@ -17,15 +17,12 @@ import (
 //go:embed guide.py
 var module []byte
 
-var format = sampler.Format{File: file, Open: open, Describe: describe}
+var format = &sampler.Format{File: file, Open: open, Describe: describe}
 
 // link implements sampler.Steerer.
 type link struct{ *release }
 
 func open(g *sampler.Generator, _ *results.Recipe, content []byte) (sampler.Link, error) {
-	if !container.Holds(content) {
-		return openEarlier(g, content)
-	}
 	r, err := decode(content)
 	if err != nil {
 		return nil, err
@@ -41,8 +38,8 @@ func (r *release) check(g *sampler.Generator) error {
 }
 
 func describe(content []byte) (string, error) {
-	if !container.Holds(content) {
-		return describeEarlier(content)
+	if r, err := decodeDirect(content); err == nil {
+		return fmt.Sprintf("a direct classifier of %s, for %d classes and images of %v", r.statistics(), r.Classes, r.Image), nil
 	}
 	r, err := decode(content)
 	if err != nil {

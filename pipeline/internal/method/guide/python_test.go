@@ -74,30 +74,18 @@ func randomRelease(t *testing.T, s settings, encoder *vit.Model, random *draws.S
 	return r
 }
 
-// asStored returns a release's link, file and stored settings. With quirks these are of an earlier format, and any components are random.
-func asStored(r *release, q *quirks, random *draws.Stream) (_ sampler.Steerer, file []byte, stored any, err error) {
-	if q == nil {
-		file, err = container.Encode(r.settings, r.tensors())
-		return link{r}, file, r.settings, err
-	}
-	for i := 0; i < len(r.models) && q.components > 0; i++ {
-		means := addComponents(r.models[i], q.components)
-		random.Normals(means.Offsets)
-		copy(means.Proportions, []float32{0, 0, 0.3, 0.7})
-	}
-	stored, c := q.store(r.settings)
-	file, err = c.Encode(stored, r.tensors())
-	l, reading := readEarlier(file)
-	return l, file, stored, errors.Join(err, reading)
+// A storer returns a release's link, file and stored settings.
+type storer func(*release, *draws.Stream) (_ sampler.Steerer, file []byte, stored any, _ error)
+
+func stored(r *release, _ *draws.Stream) (sampler.Steerer, []byte, any, error) {
+	file, err := container.Encode(r.settings, r.tensors())
+	return link{r}, file, r.settings, err
 }
 
-// pyTorchCase has what such a guide computes. folder is that of an encoder, or "". Beside components, it has no tokens.
-func pyTorchCase(t *testing.T, s settings, q *quirks, class int, folder string) map[string]any {
+// pyTorchCase has what such a guide computes. folder is that of an encoder, or "".
+func pyTorchCase(t *testing.T, s settings, store storer, class int, folder string, withTokens bool) map[string]any {
 	s.Classes, s.Steering = 3, textures.SteeringFor(1)
 	s.Steering.Cohort, s.Steering.Prepare.Steps, s.Steering.Finish.Steps, s.Steering.Enlarge.Steps = 3, 2, 1, 1
-	if q != nil && q.coarse {
-		s.Steering = s.Steering.Coarsened()
-	}
 	s.Steering.Classifier = 1 // so that its weight is not clipped
 	var encoder *vit.Model
 	var own *pooled.Settings
@@ -108,7 +96,7 @@ func pyTorchCase(t *testing.T, s settings, q *quirks, class int, folder string) 
 		own.Pass.Steps, own.Classifier = 2, 1
 		s.Blocks = []block{{"pooled", own}}
 	}
-	if own != nil && (q == nil || q.components == 0) {
+	if withTokens {
 		b := &tokens.Block{Encoder: own, Tokens: tokens.NewSettings(encoder, s.image(), own.Size)}
 		s.Blocks = []block{{"tokens", b}}
 		for i := range targets {
@@ -118,7 +106,7 @@ func pyTorchCase(t *testing.T, s settings, q *quirks, class int, folder string) 
 		}
 	}
 	r, rows := randomRelease(t, s, encoder, random), []attributes.Row{{0, 1}, {1, 1}, {1, 0}}
-	l, file, stored, encoding := asStored(r, q, random)
+	l, file, stored, encoding := store(r, random)
 	// Noise has no flat ground, where rounding would decide the sign of a gradient.
 	noise := func(shape device.Shape) []float32 {
 		image := make([]float32, shape.Len())
@@ -164,21 +152,23 @@ func loaded(t *testing.T, folder string) *vit.Model {
 	return encoder
 }
 
-func TestPyTorchSteersAlike(t *testing.T) {
+func pythonWithTorch(t *testing.T) string {
 	python := os.Getenv("DPLODA_PYTHON")
 	if python == "" {
 		t.Skip("set DPLODA_PYTHON to a Python with torch, transformers and safetensors to run this test")
 	}
-	halves := &quirks{components: 2}
-	cases, err := json.Marshal([]any{
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: fullDepth}, &quirks{coarse: true}, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{1, 20, 13}, Thumbnail: [2]int{20, 13}, Depth: compactDepth}, halves, 0, ""),
-		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: compactDepth, Coast: 3}, nil, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: fullDepth}, halves, 1, ""),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, halves, 1, vittest.WithOwnPixels(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{3, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth}, &quirks{}, 1, vittest.Write(t, 1)),
-		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Attributes: phasetest.Binary(2), Effects: defaultEffects}, nil, 1, vittest.Write(t, 1)),
-	})
+	return python
+}
+
+func TestPyTorchSteersAlike(t *testing.T) {
+	steerInPyTorch(t, pythonWithTorch(t),
+		pyTorchCase(t, settings{Image: [3]int{3, 16, 16}, Thumbnail: [2]int{16, 16}, Depth: compactDepth, Coast: 3}, stored, 1, "", false),
+		pyTorchCase(t, settings{Image: [3]int{1, 27, 38}, Thumbnail: [2]int{8, 12}, Depth: compactDepth, Attributes: phasetest.Binary(2), Effects: defaultEffects}, stored, 1, vittest.Write(t, 1), true),
+	)
+}
+
+func steerInPyTorch(t *testing.T, python string, all ...map[string]any) {
+	cases, err := json.Marshal(all)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/statistics/textures"
 )
 
-// Volumes begin with a black slice. By its hash, all units validate or none does.
-func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
+// blackFirstSlices are volumes of three classes that begin with a black slice.
+func blackFirstSlices(t *testing.T) (dataset.Dataset, *dataset.Units) {
 	const units, depth = 300, 3
 	random, unitOf := phasetest.Random(1), []uint32{}
 	data := phasetest.Images(t, square, 3, depth*units, func(class int) []float32 {
@@ -28,17 +28,15 @@ func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
 		}
 		return textured(class, random)
 	})
-	for legacy, want := range map[bool]int{false: 3, true: 0} {
-		method := phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
-			r.LegacySelection = legacy
-			return newPhase(r)
-		}}
-		if got := decoded(t, phasetest.FitUnits(t, method, guideAt(100, 20), data, dataset.Grouped(unitOf), nil)).texture().steered(); got != want {
-			t.Errorf("legacy %v: the classifier knows %d classes, want %d", legacy, got, want)
-		}
-	}
+	return data, dataset.Grouped(unitOf)
+}
 
-	w := &phase.Worker{Data: data, Units: dataset.Grouped(unitOf)}
+func TestEqualFirstSlicesDoNotHideTheClasses(t *testing.T) {
+	data, volumes := blackFirstSlices(t)
+	if got := decoded(t, phasetest.FitUnits(t, Method, guideAt(100, 20), data, volumes, nil)).texture().steered(); got != 3 {
+		t.Errorf("the classifier knows %d of 3 classes", got)
+	}
+	w, units := &phase.Worker{Data: data, Units: volumes}, volumes.Len()
 	s, read := &guideTask{training: &training{selection: selection{fraction: 0.5}}, coins: w.Coins(name)}, 0
 	for u := range units {
 		first := readsByCoin(s, w.Units.Images(u), 0)
@@ -66,7 +64,7 @@ func TestThinningLosesNoSignalAsTheUnitsGrow(t *testing.T) {
 		}
 		best, falls := map[curve]float64{}, map[curve]bool{}
 		for _, units := range []int{100, 1000, 7000, 8000, 16_000, 31_000, 32_000, 112_000, 1_000_000, 10_000_000} {
-			spec := format4At(epsilon, 72)
+			spec := guideAt(epsilon, 72)
 			spec.Guide.Share, spec.Data.NominalSize, spec.Privacy.Delta = 0.78, units, 1e-8
 			r := &phase.Run{Spec: &spec, Classes: []string{"a", "b"}, Encoder: vit.Random(1), Base: &pretrained.Base{Traits: pretrained.Traits{Image: [3]int{1, 12, 12}}}}
 			p, err := newPhase(r)
@@ -74,7 +72,8 @@ func TestThinningLosesNoSignalAsTheUnitsGrow(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, r.LegacySelection = range []bool{false, true} {
-				for _, fit := range p.(*earlierGuide).plan(p.About().Mechanisms[0]) {
+				g := p.(*guide)
+				for _, fit := range g.planWithoutPilot(g.Mechanisms[0], g.divideSteps(72)) {
 					c, signal := curve{fit.Name, r.LegacySelection}, fit.fraction*r.Signal(fit.mechanism)
 					best[c], falls[c] = max(best[c], signal), falls[c] || signal < 0.999*best[c]
 					t.Logf("ε %g, %d units, %v: %.0f in a step, from %.0f passes", epsilon, units, c, signal/math.Sqrt(float64(fit.mechanism.Steps)), r.Misses(fit.mechanism, fit.fraction, 9216))

@@ -1,7 +1,6 @@
 package guide
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -40,7 +39,7 @@ func textured(class int, random *draws.Stream) []float32 {
 }
 
 func guideAt(epsilon float64, steps int) config.RunSpec {
-	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Guide: &config.Guide{Share: 0.5, Steps: steps}}
+	return config.RunSpec{Privacy: config.Privacy{Epsilon: epsilon}, Guide: &config.Guide{Format: config.Format, Share: 0.5, Steps: steps}}
 }
 
 func decoded(t *testing.T, file []byte) *release {
@@ -152,10 +151,12 @@ func TestAClassifierOfRandomLabelsStandsAside(t *testing.T) {
 }
 
 // A phase may end after any step, and is usable from its first means on.
-func TestDegenerateImagesGiveNumbers(t *testing.T) {
+func TestDegenerateImagesGiveNumbers(t *testing.T) { degenerate(t, Method, guideAt, decoded) }
+
+func degenerate(t *testing.T, method phase.Method, at func(epsilon float64, steps int) config.RunSpec, decoded func(*testing.T, []byte) *release) {
 	phasetest.Degenerate(t, func(t *testing.T, data dataset.Dataset, epsilon float64) {
 		step := 0
-		phasetest.Fit(t, Method, format4At(epsilon, 7), data, func(f *phase.Fit) {
+		phasetest.Fit(t, method, at(epsilon, 7), data, func(f *phase.Fit) {
 			file, err := f.Encode()
 			if step++; err != nil || f.Finish() != (step > 3) {
 				t.Fatalf("after step %d it is usable: %v (%v)", step, f.Finish(), err)
@@ -167,54 +168,45 @@ func TestDegenerateImagesGiveNumbers(t *testing.T) {
 	})
 }
 
-// Release 43d9c5f decodes strictly, and its stopped runs must resume to the same bytes.
-func TestAConfigWithoutAFormatKeepsFormat3(t *testing.T) {
-	random := phasetest.Random(1)
-	data := phasetest.Images(t, square, 2, 200, func(class int) []float32 { return textured(class, random) })
-	for format, spec := range map[int]config.RunSpec{3: guideAt(400, 7), 4: format4At(400, 7)} {
-		file := phasetest.Fit(t, Method, spec, data, nil)
-		for key, of := range map[string]int{"coarse": 3, "window": 4, "components": 4} {
-			if bytes.Contains(file, []byte(key)) != (of == format) || containerOf(4).Holds(file) != (format == 4) {
-				t.Errorf("format %d is wrong about the key %s", format, key)
-			}
-		}
-		m := decoded(t, file).texture()
-		if window := m.kind.Objective(warmup, m.gains, 0).Smoothing.Window; window != 1 {
-			t.Errorf("format %d has a window of %v", format, window)
-		}
-	}
+func FuzzDecode(f *testing.F) {
+	fuzzSettings(f, func(s settings) any { return s }, func(r *release, text []byte) (sampler.Steerer, *release, error) {
+		file, _ := container.Encode(json.RawMessage(text), r.tensors())
+		r, err := decode(file)
+		return link{r}, r, err
+	})
 }
 
-// The settings are fuzzed, since changes at random places of a file would nearly all hit its tensors.
-func FuzzDecode(f *testing.F) {
+func FuzzDecodeDirect(f *testing.F) {
+	fuzzSettings(f, func(s settings) any {
+		return directSettings{s.Image, s.Thumbnail, s.Depth, s.Classes, s.Steering, true, nil}
+	}, func(r *release, text []byte) (sampler.Steerer, *release, error) {
+		file, _ := containerOf(encoderFormat).Encode(json.RawMessage(text), r.tensors())
+		r, err := decodeDirect(file)
+		return link{r}, r, err
+	})
+}
+
+// fuzzSettings changes only those, since changes at random places of a file would nearly all hit its tensors.
+// reopen gives a release's file other settings.
+func fuzzSettings(f *testing.F, store func(settings) any, reopen func(r *release, text []byte) (sampler.Steerer, *release, error)) {
 	s := settings{Image: [3]int{1, 6, 4}, Thumbnail: [2]int{3, 2}, Depth: compactDepth, Classes: 2, Steering: textures.SteeringFor(0)}
 	s.Steering.Cohort = 1
-	today, earlier := newRelease(s), newRelease(s)
-	addComponents(earlier.texture(), 2)
-	linalg.Fill(today.texture().gains, 1)
-	linalg.Fill(earlier.texture().gains, 1)
-	open := func(text []byte, current bool) (sampler.Steerer, *release, error) {
-		if current {
-			file, _ := container.Encode(json.RawMessage(text), today.tensors())
-			r, err := decode(file)
-			return link{r}, r, err
-		}
-		file, _ := containerOf(4).Encode(json.RawMessage(text), earlier.tensors())
-		l, err := readEarlier(file)
-		return l, l.release, err
+	open := func(text []byte) (sampler.Steerer, *release, error) {
+		r := newRelease(s)
+		linalg.Fill(r.texture().gains, 1)
+		return reopen(r, text)
 	}
-	for _, s.Classes = range []int{2, 0, 3, 1 << 40} {
-		stored, _ := quirks{components: 2}.store(s)
-		for current, settings := range map[bool]any{true: s, false: stored} {
-			text, _ := json.Marshal(settings)
-			if _, _, err := open(text, current); (err == nil) != (s.Classes == 2) {
-				f.Errorf("%s: %v", text, err)
-			}
-			f.Add(text, current)
+	for _, classes := range []int{2, 0, 3, 1 << 40} {
+		other := s
+		other.Classes = classes
+		text, _ := json.Marshal(store(other))
+		if _, _, err := open(text); (err == nil) != (classes == 2) {
+			f.Errorf("%s: %v", text, err)
 		}
+		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text []byte, current bool) {
-		l, r, err := open(text, current)
+	f.Fuzz(func(t *testing.T, text []byte) {
+		l, r, err := open(text)
 		if err != nil || r.Steering.Cohort != 1 {
 			return
 		}

@@ -17,72 +17,74 @@ import (
 //go:embed mixture4.py
 var module []byte
 
-var format = sampler.Format{File: file, Open: open, Describe: describe}
-
-// link starts images from the samples of a mixture.
-type link struct {
-	spec
-	// start draws an image from -1 to 1, and the standard deviation of its pixels. ordinal counts those of its class.
-	start func(class, ordinal int, row attributes.Row, random *draws.Stream) (image []float32, contrast float32)
-	// targets, unless nil, draws the blocks that go with that image, given an equal stream.
-	targets func(class, ordinal int, row attributes.Row, random *draws.Stream) sample
-	noise   float64 // added to a sample, in multiples of its contrast
+// A Source is what sampling needs of a mixture's file.
+type Source struct {
+	Description string
+	Shape       [3]int
+	Classes     int
+	Attributes  attributes.Schema
+	// Image draws an initial image from -1 to 1, and the standard deviation of its pixels. ordinal counts those of its class.
+	Image func(class, ordinal int, row attributes.Row, random *draws.Stream) (image []float32, contrast float32)
+	// Targets, unless nil, draws the blocks that go with that image, given an equal stream.
+	Targets func(class, ordinal int, row attributes.Row, random *draws.Stream) map[string][]float32
 }
 
-func open(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
-	if !container.Holds(content) {
-		return openEarlier(g, recipe, content)
-	}
+func read(content []byte) (Source, error) {
 	m, err := decode(content)
 	if err != nil {
-		return nil, err
+		return Source{}, err
 	}
-	l := link{spec: m.spec, start: m.start}
+	s := Source{Description: m.String(), Shape: m.Shape, Classes: m.Classes, Attributes: m.Attributes, Image: m.start}
 	if len(m.blocks) > 1 {
-		l.targets = m.draw
+		s.Targets = m.draw
 	}
-	return l.attach(g, recipe)
+	return s, nil
 }
 
-func describe(content []byte) (string, error) {
-	if !container.Holds(content) {
-		return describeEarlier(content)
+// FormatOf is that of the files which read decodes.
+func FormatOf(read func(content []byte) (Source, error)) *sampler.Format {
+	return &sampler.Format{
+		File: file,
+		Open: func(g *sampler.Generator, recipe *results.Recipe, content []byte) (sampler.Link, error) {
+			s, err := read(content)
+			if err != nil || recipe.Mixture == nil {
+				return nil, err
+			}
+			if s.Classes != len(g.Classes) || s.Shape != g.Base.Thumbnails().Traits.Image || !phase.DrawsPixels(g.Base) {
+				return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", s.Classes, s.Shape)
+			}
+			return link{s, recipe.Mixture.Noise}, effects.Check(s.Attributes, g)
+		},
+		Describe: func(content []byte) (string, error) {
+			s, err := read(content)
+			return s.Description, err
+		},
 	}
-	m, err := decode(content)
-	if err != nil {
-		return "", err
-	}
-	return m.String(), nil
 }
 
-func (l link) attach(g *sampler.Generator, recipe *results.Recipe) (sampler.Link, error) {
-	if recipe.Mixture == nil {
-		return nil, nil
-	}
-	if l.Classes != len(g.Classes) || l.shape() != g.Base.Thumbnails().Codec().Image || !phase.DrawsPixels(g.Base) {
-		return nil, fmt.Errorf("it has %d classes of %v values, which do not fit the adapter and its base", l.Classes, l.shape())
-	}
-	l.noise = recipe.Mixture.Noise
-	return l, effects.Check(l.Attributes, g)
+// link takes the initial images from a mixture.
+type link struct {
+	Source
+	noise float64 // added to a sample, in multiples of its contrast
 }
 
 func (l link) Start(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) {
-	image, contrast := l.start(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
+	image, contrast := l.Image(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
 	r.Start, r.From = image, c.Timestep(l.noise, float64(contrast))
 }
 
 // Layout repeats the draw of Start.
 func (l link) Layout(g *sampler.Generator, index int) []float32 {
-	image, _ := l.start(g.Class(index), g.Ordinal(index), g.Attributes(index), draws.New(g.Key).Stream(uint64(index), 0, draws.Mixture))
+	image, _ := l.Image(g.Class(index), g.Ordinal(index), g.Attributes(index), draws.New(g.Key).Stream(uint64(index), 0, draws.Mixture))
 	return image
 }
 
 // Target repeats the draw of Start.
 func (l link) Target(c *sampler.Compiled, r *diffusion.Request, random *draws.Draws) map[string][]float32 {
-	if l.targets == nil {
+	if l.Targets == nil {
 		return nil
 	}
-	return l.targets(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
+	return l.Targets(r.Class, c.Ordinal(int(r.Index)), c.Attributes(int(r.Index)), random.Stream(r.Index, 0, draws.Mixture))
 }
 
 func (l link) Export(g *sampler.Generator) sampler.Export {

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/effects"
 	"github.com/dploda/dploda/pipeline/internal/statistics"
@@ -23,14 +24,14 @@ import (
 
 const name, file = "mixture", "mixture.safetensors"
 
-// Method registers the phase, and the file of all formats.
-var Method = phase.Method{New: newPhase, Format: &format, Audit: audited, Attack: audit.Attack{Name: "block mixture", Design: audit.EveryStage}, Variants: []phase.Method{
+// Method registers the phase, and the file of both mixtures.
+var Method = phase.Method{New: newPhase, Format: FormatOf(read).With(latent.Holds, &latent.Format), Audit: audited, Attack: audit.Attack{Name: "block mixture", Design: audit.EveryStage}, Variants: []phase.Method{
 	{Audit: auditedWithTokens, Attack: audit.Attack{Name: "mixture-tokens", Design: audit.EveryStage}},
 }}
 
 // After is Method, which is also audited on the attributes that an earlier method counts.
 func After(labels phase.Method) phase.Method {
-	return withEarlierAudits(effects.Audited(Method, labels, name, audited), labels)
+	return effects.Audited(Method, labels, name, audited)
 }
 
 type mixturePhase struct {
@@ -60,7 +61,7 @@ func unitsRead(r *phase.Run, encoded bool) float64 {
 func newPhase(r *phase.Run) (phase.Phase, error) {
 	c := r.Spec.Mixture
 	if !c.Current() {
-		return earlierPhase(r)
+		return nil, nil
 	}
 	epsilon, err := r.ShareEpsilon(c.Share)
 	noise, calibrating := r.ReleasedNoise(epsilon)

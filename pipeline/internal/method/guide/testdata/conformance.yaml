@@ -1,2 +1,1 @@
-mixture: {format: 4, share: 0.3}
-guide: {share: 0.4, steps: 5}
+guide: {format: 6, share: 0.4, steps: 5}

@@ -1,1 +1,0 @@
-mixture: {format: 4, components: 2}

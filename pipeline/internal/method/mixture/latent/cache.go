@@ -1,0 +1,42 @@
+package latent
+
+import "slices"
+
+// maxCacheBytes bounds a Cache. Images beyond it have their features computed in every round.
+const maxCacheBytes = 128 << 20
+
+// A Cache keeps images' features from round to round: they take most of a contribution's time, and
+// depend only on what the first two rounds decide. Different images may contribute at once.
+type Cache struct {
+	mixture  *Mixture
+	key      []float32   // the part of the state that features depend on
+	features [][]float32 // by image
+}
+
+// NewCache serves a mixture and so many images.
+func NewCache(m *Mixture, images int) *Cache {
+	return &Cache{mixture: m, features: make([][]float32, min(images, maxCacheBytes/(4*m.features())))}
+}
+
+// SetState sets the mixture's.
+func (c *Cache) SetState(state []byte) error {
+	m := c.mixture
+	err := m.SetState(state)
+	if key := slices.Concat(m.colours, m.templates, m.oriented); !slices.Equal(key, c.key) {
+		c.key = key
+		clear(c.features)
+	}
+	return err
+}
+
+// Contribute is [Mixture.Contribute] for an image, whose values it asks for only if it needs them.
+func (c *Cache) Contribute(dst []float32, image, class int, values func() []float32) (from, to int) {
+	m := c.mixture
+	if m.stage(int(m.round[0])) <= classStage || image >= len(c.features) {
+		return m.Contribute(dst, values(), class)
+	}
+	if c.features[image] == nil {
+		c.features[image] = m.observe(values(), class).features
+	}
+	return m.add(dst, observation{features: c.features[image]}, class)
+}
