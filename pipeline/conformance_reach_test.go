@@ -29,9 +29,7 @@ var libraries = []string{"dataset", "dp", "internal/config", "internal/device", 
 
 // mayBeUnreached are the statements that no mode needs to reach, each with the reason.
 var mayBeUnreached = map[string]string{
-	"accumulate: clear(sum)":                 "wipes after an error",
 	"Start: a.KeepClasses(p.run.Base.Base)":  "copies public weights",
-	"contribute: t.scale[lane] = 0":          "zeroes an example whose loss is not a number",
 	"Accumulate: clear(sum)":                 "wipes after an error",
 	"Record: p = p.Thumbnails()":             "only steering takes thumbnails",
 	"Record: g.Steers = true":                "only a forecast times steering",
@@ -42,8 +40,7 @@ var mayBeUnreached = map[string]string{
 	"Record: return g.Image":                 "follows an error",
 	"Encode: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
 	"legacySelection: every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)":                                            "depends on the config alone",
-	"addClipped: return":                            "drops a vector that is not a number",
-	"State: panic(err) // a field of another type":  "depends on types alone",
+	"State: panic(err) // a field of another type":                                                                      "depends on types alone",
 	"stretch: return":                               "leaves a zero vector",
 	"LoadExample: return nil":                       "only pre-training has no class",
 	"measure: return make([]float32, g.features())": "returns a constant",
@@ -124,6 +121,7 @@ type privateCode struct {
 	lines     map[string][]string
 	info      types.Info
 	functions map[string]*ast.FuncDecl // by their full names
+	importer  types.Importer
 }
 
 func loadCode(t *testing.T) *privateCode {
@@ -131,7 +129,8 @@ func loadCode(t *testing.T) *privateCode {
 		Defs: map[*ast.Ident]types.Object{}, Uses: map[*ast.Ident]types.Object{},
 	}}
 	exports := map[string]string{}
-	checker := types.Config{Importer: importer.ForCompiler(c.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })}
+	c.importer = importer.ForCompiler(c.files, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
+	checker := types.Config{Importer: c.importer}
 	list := json.NewDecoder(bytes.NewReader(goCommand(t, append([]string{"list", "-deps", "-export", "-json"}, privatePackages...)...)))
 	for list.More() {
 		var p struct {
@@ -163,17 +162,49 @@ func loadCode(t *testing.T) *privateCode {
 	return c
 }
 
-// reachableFromTasks are the methods Task and Accumulate, those of a statistics.Network, the readers of a mixture's blocks, and the functions that these name, transitively.
+const module = "github.com/dploda/dploda/"
+
+// entries are the methods of interfaces through which code is given private images.
+var entries = []struct{ pkg, iface, method string }{
+	{"pipeline/internal/phase", "Phase", "Task"},
+	{"worker", "Task", "Accumulate"},
+	{"pipeline/internal/statistics", "Network", "Record"},
+	{"pipeline/internal/statistics", "Network", "Augment"},
+}
+
+// reachableFromTasks are all implementations of the entries and, transitively, the functions that these name,
+// and the function literals in the fields that they call. A literal has the name of the function around it.
 func (c *privateCode) reachableFromTasks(t *testing.T) (found []*ast.FuncDecl) {
+	literals := map[string][]*ast.FuncDecl{} // by their field
 	for _, f := range c.functions {
-		if slices.Contains([]string{"Task", "Accumulate", "Record", "Augment"}, f.Name.Name) || strings.HasSuffix(f.Name.Name, "Reader") {
-			found = append(found, f)
+		for n := range ast.Preorder(f.Body) {
+			if pair, ok := n.(*ast.KeyValueExpr); ok {
+				key, _ := pair.Key.(*ast.Ident)
+				if literal, ok := pair.Value.(*ast.FuncLit); ok && c.info.Uses[key] != nil {
+					field := c.info.Uses[key].String()
+					literals[field] = append(literals[field], &ast.FuncDecl{Name: f.Name, Body: literal.Body})
+				}
+			}
+		}
+	}
+	for _, e := range entries {
+		pkg, err := c.importer.Import(module + e.pkg)
+		must(t, err)
+		method, _, _ := types.LookupFieldOrMethod(pkg.Scope().Lookup(e.iface).Type(), false, pkg, e.method)
+		for _, f := range c.functions {
+			if signatureOf(c.info.Defs[f.Name]) == signatureOf(method) {
+				found = append(found, f)
+			}
 		}
 	}
 	for i := 0; i < len(found); i++ {
 		for n := range ast.Preorder(found[i].Body) {
 			name, _ := n.(*ast.Ident)
-			if used, ok := c.info.Uses[name].(*types.Func); ok {
+			switch used := c.info.Uses[name].(type) {
+			case *types.Var:
+				found = append(found, literals[used.String()]...)
+				delete(literals, used.String())
+			case *types.Func:
 				if f := c.functions[used.Origin().FullName()]; f != nil && !slices.Contains(found, f) {
 					found = append(found, f)
 				} else if used.Pkg() != nil && !c.accountsFor(used.Pkg().Path()) {
@@ -185,8 +216,17 @@ func (c *privateCode) reachableFromTasks(t *testing.T) (found []*ast.FuncDecl) {
 	return found
 }
 
+// signatureOf is a function's name and its parameters' types. It is text because each package is checked by itself.
+func signatureOf(f types.Object) string {
+	text := f.Name()
+	for p := range f.Type().(*types.Signature).Params().Variables() {
+		text += " " + p.Type().String()
+	}
+	return text
+}
+
 func (c *privateCode) accountsFor(importPath string) bool {
-	own, ok := strings.CutPrefix(importPath+"/", "github.com/dploda/dploda/")
+	own, ok := strings.CutPrefix(importPath+"/", module)
 	return !ok || slices.Contains(c.packages, importPath) || slices.ContainsFunc(libraries, func(l string) bool { return strings.HasPrefix(own, l+"/") })
 }
 
