@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -132,15 +131,15 @@ func (r *run) jointID() (ledger.RunID, error) {
 }
 
 // joint is nil in a run of one site.
-func (r *run) joint(state string) *coordinator.Joint {
+func (r *run) joint(state string) *sites.Joint {
 	s := r.Spec.Sites
 	if s == nil {
 		return nil
 	}
 	r.relay = cmp.Or(r.relay, &transport.Conn{Address: s.Relay})
-	return &coordinator.Joint{
+	return &sites.Joint{
 		Secret: keystore.Store{State: state, Sites: s}.Secret,
-		Connect: func(secret [32]byte) (coordinator.Sites, error) {
+		Connect: func(secret [32]byte) (sites.Adder, error) {
 			member, err := keystore.Member(s, secret)
 			if err != nil {
 				return nil, err
