@@ -20,7 +20,7 @@ func TestAdviceNamesCommandsThatExist(t *testing.T) {
 	t.Parallel()
 	root := filepath.Join("..", "..")
 	quoted := map[string]*regexp.Regexp{
-		".go": regexp.MustCompile("(?m)(?:'|^  )dploda ([^'`\n;|]*)"), // also a line of its own in a help text
+		".go": regexp.MustCompile("(?m)(?:'|^  )dploda ([^'`\n;|#]*)"), // also a line of its own in a help text
 		".md": regexp.MustCompile("`dploda ([^`\n;|]*)"),
 	}
 	block, line := regexp.MustCompile("(?s)```.*?```"), regexp.MustCompile("(?m)^dploda ([^|#\n]*)")
@@ -62,6 +62,9 @@ func TestAdviceNamesCommandsThatExist(t *testing.T) {
 
 // mistake is the first of the words that names no command or flag; empty if all do.
 func mistake(cmd *cobra.Command, words []string) string {
+	if len(words) > 0 && words[0] == "help" {
+		words = words[1:]
+	}
 	for _, word := range words {
 		name, _, _ := strings.Cut(strings.Trim(word, `,.:"[]\`), "=")
 		flag, isFlag := strings.CutPrefix(name, "--")

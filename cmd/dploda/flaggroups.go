@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"path"
 	"strings"
 
@@ -8,27 +9,47 @@ import (
 	"github.com/spf13/pflag"
 )
 
+// usualFlags are all that --help shows of a command with many flags.
+var usualFlags = map[string]string{
+	"dploda demo":          "out workers dry-run",
+	"dploda init":          "nominal-size epsilon size hours out unit-folder table",
+	"dploda run":           "data out workers dry-run",
+	"dploda sample":        "run out n classes seed format",
+	"dploda retrain":       "run out n epochs",
+	"dploda steer":         "run data out images",
+	"dploda inspect data":  "list unit-folder table",
+	"dploda sites host":    "site sites relay nominal-size epsilon size hours out unit-folder table",
+	"dploda sites join":    "site invitation nominal-size map out unit-folder table",
+	"dploda submit":        "cluster identity data wait out",
+	"dploda cluster start": "data dir no-worker from-site new-ledger",
+	"dploda cluster join":  "data dir address no-worker",
+	"dploda coordinator":   "identity state listen init join data",
+	"dploda worker":        "identity join token data threads",
+}
+
 // A flagGroup is a section of a command's help. It lists the flags that match its patterns, in their order.
 type flagGroup struct{ title, patterns string }
 
-// flagGroups are those of the commands with many flags. A flag stands in the first group that it matches.
-var flagGroups = map[string][]flagGroup{
-	"dploda init": {
-		{"Usual flags", "nominal-size epsilon size hours out"},
-		{"The unit of privacy, if a person or object has several images", "unit*"},
-		{"Labels", "table image label* skip-label bins values separator empty uncertain other missing decimal sheet paths class*"},
-		{"Files to read", "train test test-table ignore skip-dicom archives follow-links slices slice-*"},
-		{"Pixels", "channels window background resize fill crop-margins"},
-		{"Models", "encoder base gradients method"},
-		{"Other flags", "*"},
-	},
+// folderFlags divide the other flags of the commands that read a folder as init does. A flag stands in the first group that it matches.
+var folderFlags = []flagGroup{
+	{"The unit of privacy, if a person or object has several images", "unit*"},
+	{"Classes and labels", "image label* skip-label bins values separator empty uncertain other missing decimal sheet paths class*"},
+	{"Masks and boxes", "annotations kind box* unannotated unturned"},
+	{"Files to read", "train test test-table ignore skip-dicom archives follow-links slices slice-*"},
+	{"Pixels", "channels window background resize fill crop-margins"},
+	{"Models", "encoder base gradients method"},
 }
 
 // flagSections is the help of a command's own flags.
 func flagSections(cmd *cobra.Command) string {
-	groups := flagGroups[cmd.CommandPath()]
-	if groups == nil {
-		groups = []flagGroup{{"Flags", "*"}}
+	groups := []flagGroup{{"Flags", "*"}}
+	usual := usualFlags[cmd.CommandPath()]
+	if usual != "" {
+		groups = []flagGroup{{"Usual flags", usual}}
+		if cmd.Flags().Lookup("table") != nil {
+			groups = append(groups, folderFlags...)
+		}
+		groups = append(groups, flagGroup{"Other flags", "*"})
 	}
 	var sections []string
 	listed := map[string]bool{}
@@ -42,7 +63,12 @@ func flagSections(cmd *cobra.Command) string {
 				}
 			})
 		}
-		sections = append(sections, g.title+":\n"+section.FlagUsagesWrapped(helpWidth))
+		if section.HasAvailableFlags() {
+			sections = append(sections, g.title+":\n"+section.FlagUsagesWrapped(helpWidth))
+		}
+	}
+	if usual != "" && !wholeHelp(cmd) {
+		return fmt.Sprintf("%s\nAll flags: dploda help%s", sections[0], strings.TrimPrefix(cmd.CommandPath(), "dploda"))
 	}
 	return strings.Join(sections, "\n")
 }

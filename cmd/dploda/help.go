@@ -14,6 +14,7 @@ func init() {
 	cobra.EnableCommandSorting = false // addCommands has the order
 	cobra.AddTemplateFunc("wrap", wrap)
 	cobra.AddTemplateFunc("flagSections", flagSections)
+	cobra.AddTemplateFunc("wholeHelp", wholeHelp)
 	cobra.AddTemplateFunc("width", func() int { return helpWidth })
 }
 
@@ -33,9 +34,31 @@ func group(root *cobra.Command, title string) func(cmd *cobra.Command, examples 
 	}
 }
 
+// firstHelp stands in 'dploda --help' in the place of all commands.
+const firstHelp = `A first run:
+  dploda demo                                                # try it on built-in images
+  dploda init pictures --nominal-size 5000                   # write run.yaml for about 5000 images
+  dploda domain register pictures --epsilon 8 --delta 1e-5   # give these images a privacy budget
+  dploda run run.yaml                                        # train; publish only run/run/share
+  dploda sample --run run/run --n 10000 --out more           # draw more images, at no cost in ε
+
+Several machines:
+  dploda cluster   # share a run among machines, and survive the loss of any one
+  dploda sites     # train one model with other sites, while no image leaves its own
+
+All commands: dploda help
+One command:  dploda COMMAND --help
+`
+
+// wholeHelp reports whether the help was asked for by the command help, which leaves nothing out.
+func wholeHelp(cmd *cobra.Command) bool {
+	help, _, _ := cmd.Root().Find([]string{"help"})
+	return help.CalledAs() == "help"
+}
+
 // setHelp makes cobra's help begin with the summary, and fit helpWidth.
 func setHelp(root *cobra.Command) {
-	root.SetHelpTemplate("{{.Short}}\n\n{{with .Long}}{{wrap .}}\n\n{{end}}{{.UsageString}}")
+	root.SetHelpTemplate("{{.Short}}\n\n{{with .Long}}{{wrap .}}\n\n{{end}}{{if or .HasParent (wholeHelp .)}}{{.UsageString}}{{else}}" + firstHelp + "{{end}}")
 	root.SetUsageTemplate(strings.NewReplacer(
 		"  {{.UseLine}}", `{{wrap (print "  " .UseLine)}}`,
 		"Flags:\n{{.LocalFlags.FlagUsages |", "{{flagSections . |",

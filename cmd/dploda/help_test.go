@@ -14,20 +14,28 @@ import (
 
 func TestHelpCanBeSkimmed(t *testing.T) {
 	for _, cmd := range reference.Commands(newRoot()) {
-		var help strings.Builder
-		cmd.SetOut(&help)
-		if err := cmd.Help(); err != nil || !strings.HasPrefix(help.String(), cmd.Short+"\n") {
-			t.Errorf("the help of %s does not begin with its summary: %v", cmd.CommandPath(), err)
+		words := strings.Fields(cmd.CommandPath())[1:]
+		brief, whole := helpOf(t, append(words, "--help")...), helpOf(t, append([]string{"help"}, words...)...)
+		if !strings.HasPrefix(brief, cmd.Short+"\n") || !strings.HasPrefix(whole, cmd.Short+"\n") {
+			t.Errorf("the help of %s does not begin with its summary", cmd.CommandPath())
 		}
-		for line := range strings.SplitSeq(help.String(), "\n") {
+		if n := len(flagsIn(brief)); n > 10 || n < len(flagsIn(whole)) && !strings.Contains(brief, strings.TrimSpace("dploda help "+strings.Join(words, " "))) {
+			t.Errorf("%s --help shows %d flags, or not where the others are: name at most ten in usualFlags", cmd.CommandPath(), n)
+		}
+		if usual := usualFlags[cmd.CommandPath()]; usual != "" && strings.Join(flagsIn(brief), " ") != usual {
+			t.Errorf("%s --help shows %v, want %s", cmd.CommandPath(), flagsIn(brief), usual)
+		}
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if !f.Hidden && !slices.Contains(flagsIn(whole), f.Name) {
+				t.Errorf("the whole help of %s lacks --%s", cmd.CommandPath(), f.Name)
+			}
+		})
+		for line := range strings.SplitSeq(brief+whole, "\n") {
 			if utf8.RuneCountInString(line) > helpWidth {
 				t.Errorf("the help of %s has a line of more than %d columns:\n%s", cmd.CommandPath(), helpWidth, line)
 			}
 		}
 		if !cmd.HasParent() {
-			if strings.Contains(help.String(), "Additional Commands") {
-				t.Error("a command is in no group")
-			}
 			continue
 		}
 		if cmd.Example == "" {
@@ -41,18 +49,63 @@ func TestHelpCanBeSkimmed(t *testing.T) {
 	}
 }
 
-func TestInitListsItsUsualFlagsFirst(t *testing.T) {
+func helpOf(t *testing.T, args ...string) string {
+	var help strings.Builder
+	root := newRoot()
+	root.SetOut(&help)
+	root.SetArgs(args)
+	if err := root.Execute(); err != nil {
+		t.Errorf("dploda %v: %v", args, err)
+	}
+	return help.String()
+}
+
+func flagsIn(help string) (names []string) {
+	for _, m := range regexp.MustCompile(`(?m)^  (?:-\w,|   ) --([\w-]+)`).FindAllStringSubmatch(help, -1) {
+		names = append(names, m[1])
+	}
+	return names
+}
+
+// --help has the commands of a first run. The command help and the shell's completion have all.
+func TestTheFirstHelpIsShortAndTheRestIsThere(t *testing.T) {
+	brief, whole, completed := helpOf(t, "--help"), helpOf(t, "help"), helpOf(t, "__complete", "")
+	if strings.Count(brief, "\n") > 24 || strings.Contains(whole, "Additional Commands") {
+		t.Errorf("--help does not fit a screen, or a command is in no group:\n%s\n%s", brief, whole)
+	}
+	for _, m := range regexp.MustCompile(`(?m)^  dploda (.*?)   `).FindAllStringSubmatch(brief, -1) {
+		checkExample(t, m[1])
+	}
+	for _, cmd := range newRoot().Commands() {
+		if !strings.Contains(whole, "\n  "+cmd.Name()+" ") || !strings.Contains(completed, cmd.Name()+"\t") {
+			t.Errorf("%s is not listed, or not completed", cmd.Name())
+		}
+	}
+	if flags := helpOf(t, "__complete", "init", "--unit"); !strings.Contains(flags, "--unit-tag\t") {
+		t.Errorf("init's flags complete to %s", flags)
+	}
+}
+
+func TestTheHelpsLimitsAreThoseOfTheReadme(t *testing.T) {
+	_, readme, _ := strings.Cut(string(read(t, "..", "..", "README.md")), "## Limits")
+	readme, _, _ = strings.Cut(readme, "\n## ")
+	_, limits, _ := strings.Cut(newRoot().Long, "Limits:")
+	figures := regexp.MustCompile(`\d+`).FindAllString(limits, -1)
+	for _, figure := range figures {
+		if !regexp.MustCompile(`\b` + figure + `\b`).MatchString(readme) {
+			t.Errorf("--help has the limit %s, and README.md has not", figure)
+		}
+	}
+	if len(figures) == 0 {
+		t.Error("--help names no limits")
+	}
+}
+
+func TestNoFlagOfInitLeansOnAnother(t *testing.T) {
 	cmd, _, _ := newRoot().Find([]string{"init"})
-	var listed []string
-	for _, m := range regexp.MustCompile(`(?m)^ {6}--([\w-]+)`).FindAllStringSubmatch(cmd.UsageString(), -1) {
-		listed = append(listed, m[1])
-	}
-	if !strings.HasPrefix(strings.Join(listed, " "), "nominal-size epsilon size hours out ") {
-		t.Errorf("the order is %v", listed)
-	}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if !slices.Contains(listed, f.Name) || regexp.MustCompile(`^(its?|their|that|the same) `).MatchString(f.Usage) {
-			t.Errorf("--%s is not listed, or its text leans on another: %s", f.Name, f.Usage)
+		if regexp.MustCompile(`^(its?|their|that|the same) `).MatchString(f.Usage) {
+			t.Errorf("--%s: %s", f.Name, f.Usage)
 		}
 	})
 }

@@ -1,6 +1,5 @@
-// Dploda fine-tunes a diffusion model on private images under differential
-// privacy and hands back synthetic images that may be shared, with a proof of
-// what was spent.
+// Dploda is a distributed, data-parallel trainer of DP-LoDA: DP-SGD on low-rank adapters of a
+// diffusion model. It gives synthetic images and a statement of the privacy that was spent.
 package main
 
 import (
@@ -72,10 +71,14 @@ func execute(ctx context.Context, args []string) int {
 func newRoot() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dploda",
-		Short: "Fine-tune diffusion models on private images under differential privacy",
-		Long: `It hands back synthetic images that may be shared, with a statement of what was spent.
+		Short: "dploda is a distributed, data-parallel trainer of DP-LoDA",
+		Long: `DP-LoDA is DP-SGD on low-rank adapters of a diffusion model. From private images, a run makes
+synthetic ones that may be shared, and a verifiable statement of the differential privacy spent.
 
-Start with:  dploda demo`,
+Limits: a class needs about 60 images (or people) at ε = 8, and 400 at ε = 1. Images have at most
+256 pixels a side, and anatomy is rough. The accuracy comes from dploda's additions, a private
+Gaussian mixture and a guide of private statistics; the default's adapters add nothing measurable.
+Every machine that trains reads all images of its site. Spent ε does not come back.`,
 		SilenceErrors:     true,
 		SilenceUsage:      true,
 		CompletionOptions: cobra.CompletionOptions{HiddenDefaultCmd: true},

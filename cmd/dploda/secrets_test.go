@@ -16,7 +16,7 @@ func TestNoHelpErrorOrLogShowsASecret(t *testing.T) {
 	t.Setenv("HF_TOKEN", secret)
 	var walk func(*cobra.Command)
 	walk = func(cmd *cobra.Command) {
-		if strings.Contains(cmd.UsageString(), secret) {
+		if strings.Contains(helpOf(t, append([]string{"help"}, strings.Fields(cmd.CommandPath())[1:]...)...), secret) {
 			t.Errorf("the help of %s shows a token", cmd.CommandPath())
 		}
 		for _, sub := range cmd.Commands() {

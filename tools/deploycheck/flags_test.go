@@ -89,7 +89,7 @@ func TestFlagsExist(t *testing.T) {
 		command := args[0]
 		text, asked := help[command]
 		if !asked {
-			out, _ := exec.Command(binary, command, "--help").CombinedOutput()
+			out, _ := exec.Command(binary, "help", command).CombinedOutput()
 			text = string(out)
 			if strings.Contains(text, "there is no command") || !strings.Contains(text, " dploda "+command) {
 				text = ""
