@@ -18,7 +18,7 @@ import (
 )
 
 // A stage's archive is replicated in chunks. The log names the last one, which lists the hashes of
-// those before it. Releases up to 6cf3527 know archives of one chunk only.
+// those before it. Releases up to 0.3.0 know archives of one chunk only.
 const (
 	archiveSection = "archive"
 	chunksSection  = "chunks"

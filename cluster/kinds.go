@@ -109,7 +109,7 @@ func commonKind(workers []natsfleet.Member, now time.Time) (best string, settled
 }
 
 // severalKinds is what earlier coordinators do not know. They hear of the last kind that a worker
-// offers, and the first release gives a job up that began on a later one than cpu-f32-2. The log
+// offers, and release 0.1.0 gives a job up that began on a later one than cpu-f32-2. The log
 // is not marked with it: every job would bar the way back to them.
 const severalKinds = "that a worker offers several kinds of device"
 
@@ -134,7 +134,7 @@ const (
 	maxBackoff = 10 * time.Minute
 )
 
-// otherKinds is what the first release does not know: its coordinators give a job up whose step
+// otherKinds is what release 0.1.0 does not know: its coordinators give a job up whose step
 // under way was planned for another kind of device than it began on.
 const otherKinds = "that a job goes on on another kind of device"
 

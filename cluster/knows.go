@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
-// npzLabels is a key that the first release knew, and refused for this kind of images.
+// npzLabels is a key that release 0.1.0 knew, and refused for this kind of images.
 const npzLabels = "data.labels for images of kind npz"
 
 // guideFormat is a value that earlier releases refuse, of a key that they know.
@@ -30,7 +30,7 @@ const headroom = "grids with headroom and scores by class"
 const unitCoins = "a guide that selects units by all their images"
 
 // thisProgram is what a coordinator tells the others of its program. Config keys are known by
-// themselves; name here whatever else a cluster's log may hold that the first release could
+// themselves; name here whatever else a cluster's log may hold that release 0.1.0 could
 // not read, and ask coordinator.Site.Need for it before it is written.
 func thisProgram() *peer.Introduction {
 	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, coordinator.ParallelPhase, coordinator.JointRun, otherKinds, severalKinds, npzLabels, guideFormat(config.TokenFormat), guideFormat(config.Format), proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
@@ -38,7 +38,7 @@ func thisProgram() *peer.Introduction {
 	return &peer.Introduction{Version: buildinfo.Version, Knows: knows}
 }
 
-// needsOf is what a job's config says that the first release did not know. What a config
+// needsOf is what a job's config says that release 0.1.0 did not know. What a config
 // says at its default is not in its text, so that earlier versions read all others.
 func needsOf(e jobs.Submit) ([]string, error) {
 	if e.Kind.PostProcesses() {
@@ -71,7 +71,7 @@ func needsOf(e jobs.Submit) ([]string, error) {
 	return needs, nil
 }
 
-// fileNeeds is what the log needs that names a base with these files. The first release
+// fileNeeds is what the log needs that names a base with these files. Release 0.1.0
 // refuses such a base whole.
 func fileNeeds(names []string) (needs []string) {
 	for _, name := range names {
@@ -80,7 +80,7 @@ func fileNeeds(names []string) (needs []string) {
 	return needs
 }
 
-// keyNeeds names those of a config's keys that came after the first release.
+// keyNeeds names those of a config's keys that came after release 0.1.0.
 func keyNeeds(kind jobs.Kind, keys []string) (needs []string) {
 	first, of := config.FirstRunKeys, "a run's config"
 	if kind == jobs.Pretrain {

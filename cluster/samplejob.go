@@ -17,7 +17,7 @@ import (
 	"github.com/dploda/dploda/pipeline/sampling"
 )
 
-// sampleJobs is a Need: releases up to 2e45fd8 refuse these kinds.
+// sampleJobs is a Need: releases up to 0.5.0 refuse these kinds.
 const sampleJobs = "jobs that sample or retrain"
 
 // sample carries out a sampling or a retraining.

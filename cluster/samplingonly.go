@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
-// samplingTokens is a Need: releases up to 2e45fd8 cannot read such a token.
+// samplingTokens is a Need: releases up to 0.5.0 cannot read such a token.
 const samplingTokens = "tokens for sampling only"
 
 const onlySamplersNote = "all workers are for sampling only, and this part of the job needs one that holds the images: start one"

@@ -64,7 +64,7 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 	return c.proposeAs("admit", p.admit)
 }
 
-// needsOf is what the first release does not know of a run.
+// needsOf is what release 0.1.0 does not know of a run.
 func needsOf(a ledger.Admit) (needs []string) {
 	if a.Parallel() {
 		needs = append(needs, ParallelPhase)
@@ -79,7 +79,7 @@ func needsOf(a ledger.Admit) (needs []string) {
 const ParallelPhase = "a phase that is composed in parallel"
 
 // BothModes is what a ledger holds that has runs with real noise and runs in test mode; see
-// Site.Need. The first release carries no run of such a one out.
+// Site.Need. Release 0.1.0 carries no run of such a one out.
 const BothModes = "runs in test mode beside runs with real noise"
 
 // standApart asks for BothModes before this run makes the ledger one of both. Each run has its

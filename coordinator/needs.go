@@ -51,7 +51,7 @@ func checkNeeds(dir string, needs []jobs.Need, others *peer.RaftLayer) error {
 // know. One that comes back after that is refused until it is upgraded.
 const goneAfter = 10 * time.Minute
 
-// Need lets the log hold, from now on, what the first release did not know. The replica that
+// Need lets the log hold, from now on, what release 0.1.0 did not know. The replica that
 // leads asks for it before it writes the first such thing. A Refusal names a replica that does
 // not know it.
 func (s *Site) Need(what string) error {

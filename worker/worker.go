@@ -103,12 +103,12 @@ func (o Options) normalized() (Options, error) {
 		case o.Connection.dial == nil || offer.NewTasks == nil:
 			return o, errors.New("worker: Connection and NewTasks must be set")
 		case !wire.ValidName(offer.Kind):
-			return o, fmt.Errorf("worker: %q cannot name a device kind", offer.Kind)
+			return o, fmt.Errorf("worker: %q cannot name a device type", offer.Kind)
 		}
 	}
 	switch {
 	case len(o.Better) > wire.MaxOffers:
-		return o, fmt.Errorf("worker: %d better kinds of device, more than %d", len(o.Better), wire.MaxOffers)
+		return o, fmt.Errorf("worker: %d better device types, more than %d", len(o.Better), wire.MaxOffers)
 	case o.RingAdvertise != "" && !wire.ValidAddress(o.RingAdvertise):
 		return o, fmt.Errorf("worker: %q is no address of a ring; use HOST:PORT", o.RingAdvertise)
 	case o.Speed < 0:

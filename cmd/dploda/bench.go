@@ -97,7 +97,7 @@ Rows are measured on one thread and, step by step in turn with that, on
 shares of peak are by processor time: what the algorithms multiply and add,
 over the peak of multiply-adds in registers measured before and after. A share
 above 1, or a peak below 95 % of theory after 5 attempts, puts the row in doubt.
-A breakdown by kinds of ops follows, of a step on one thread with a clock
+A breakdown by ops follows, of a step on one thread with a clock
 between ops, unless --breakdown=false, and the memory of a step of 64 and of
 4096 images (memory/network) against the plan's estimate.
 

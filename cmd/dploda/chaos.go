@@ -88,7 +88,7 @@ The choices are a function of --seed. Linux only; see docs/chaos.md.`,
 	flags.IntVar(&o.Sites, "sites", 0, "disturb joint runs of so many sites, in the place of a cluster")
 	flags.StringVar(&o.Out, "out", "", "a new folder for states and logs (default: a temporary one, deleted if all is right)")
 	flags.StringVar(&job, "job", "", "the config of another job; its data must be public")
-	flags.StringSliceVar(&o.Faults, "faults", nil, "only these kinds, such as wipe,no-images; jobs go on until each has struck a coordinator or a site")
+	flags.StringSliceVar(&o.Faults, "faults", nil, "only these faults, such as wipe,no-images; jobs go on until each has struck a coordinator or a site")
 	flags.BoolVar(&f.json, "json", false, "print the report as JSON")
 	return cmd
 }

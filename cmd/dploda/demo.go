@@ -12,11 +12,10 @@ func newDemo() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Try the whole pipeline on built-in images",
-		Long: `demo runs the method that 'dploda init' writes, on ten classes of images that it
-draws itself. Under differential privacy (ε 10, δ 1e-5) it fits a mixture and a
-guide, and fine-tunes the shipped public base. It then samples synthetic images,
-trains a classifier on them and scores it on held-out images. The same command
-in the same folder goes on where it was stopped.`,
+		Long: `demo runs the method that 'dploda init' writes, on ten classes of images that it draws itself. Under
+differential privacy (ε = 10, δ = 1e-5) it fits a Gaussian mixture and the statistics that guide
+sampling, and fine-tunes the built-in diffusion model. It then draws synthetic images, trains a
+classifier on them and scores it on held-out images. Run it again to resume where it was stopped.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			spec, err := pipeline.DemoSpecIn(f.out)

@@ -14,7 +14,7 @@ import (
 // does anything, reading private images above all.
 func computing(cmd *cobra.Command) *cobra.Command {
 	text := cmd.Flags().String("device", os.Getenv(choice.Variable),
-		"what to compute on: cpu (float32), cpu-bf16, cpu-i16, one kind such as cpu-f32-2, cuda, cuda:1, or with options cuda:0,batch=256,precision=bf16 (or f32, f32-simt) (default $DPLODA_DEVICE or auto: what a run began on, else a GPU if there is one, else cpu)")
+		"what to compute on: cpu (float32), cpu-bf16, cpu-i16, a device type that 'dploda version' lists, cuda, cuda:1, or cuda:0,batch=256,precision=bf16 (or f32, f32-simt) (default $DPLODA_DEVICE or auto: what a run began on, else a GPU if there is one, else cpu)")
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		origin := "--device"

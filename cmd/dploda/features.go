@@ -20,13 +20,12 @@ func newFeatures() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "features CONFIG --out FILE | --base BASE",
 		Short: "Train a feature extractor, or add an encoder to a base model",
-		Long: `features trains the small CNN on the public images of a pre-training's config and
-writes the part before its last layer. A run whose images are declared public
-names the file in evaluate.features; its report then holds the Fréchet distance
-of synthetic and real images in these features.
+		Long: `features trains a small CNN on the public images of a config of 'dploda pretrain', and writes it
+without its last layer. If a run on public images names that file in evaluate.features, its report
+has the Fréchet distance of synthetic and real images in these features.
 
-With --base it gives a base instead what the config's section knowledge says: an
-encoder, and some of the public images.`,
+With --base it instead adds to a base what the config's section "knowledge" asks for: an encoder,
+and some of the public images.`,
 		Args: oneArg("the config file of a pre-training, for example examples/pretrain-drawn.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if opts.Out == "" && base == "" {

@@ -18,18 +18,18 @@ func newInit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init DIR",
 		Short: "Write a commented config for a folder of images",
-		Long: `init reads sizes, channels and class names of the images in a folder and writes a
-config with comments: how the images come to the base's shape, classes, a declared
-number of images, ε and δ, and settings that fit. It prints what it found for the
-owner of the images alone; the config holds no count but the declared one.
+		Long: `init reads a folder of images, with a sub-folder for each class or with a table of labels, and
+writes a config for 'dploda run'. It spends no privacy budget. What it prints is for the owner of
+the images alone; the config holds no count but --nominal-size.
 
-It stops where a few units would decide a setting, and where a run would waste its
-budget. Beside the config NAME.yaml it writes NAME.private.png, a contact sheet of
-real images as the run will see them: look at it, and do not share it.
+ε protects one unit, which by default is one image. If a person has several images, say which belong
+together, such as with --unit-folder. init stops where a setting would reveal a few units, and where
+a run would waste its budget.
 
-Where tables or archives do not give the images' exact paths, it resolves them into
-NAME.manifest.private.csv, which a run then reads. With a config in the place of DIR
-it writes only that config's manifest again, and keeps the earlier one for stopped runs.`,
+Beside NAME.yaml it writes NAME.private.png, real images as the run will see them: look at it, and
+do not share it. Where tables or archives do not give the images' exact paths, it lists the files in
+NAME.manifest.private.csv. 'dploda init NAME.yaml' renews only that list, and keeps the earlier one
+for stopped runs.`,
 		Args: oneArg("the folder of the images"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if isConfig(args[0]) {

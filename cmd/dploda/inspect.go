@@ -50,7 +50,7 @@ func newInspectData() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "data DIR",
 		Short: "Print what is in a folder of images, for the owner's eyes only",
-		Long: `inspect data prints what is in a folder of images to train on: its kind, the
+		Long: `inspect data prints what is in a folder of images to train on: its format, the
 images of each class, their sizes and channels, files that cannot be used and
 images that are there twice. It tells of private images, so it prints to the
 terminal only, and writes no file without --state.
@@ -85,13 +85,7 @@ split. A run's config may then stand in the place of DIR.`,
 	}
 	cmd.Flags().BoolVar(&f.json, "json", false, "print JSON")
 	cmd.Flags().BoolVar(&list, "list", false, "list each file that a run would read, with its class, unit and split")
-	cmd.Flags().StringVar(&units.Units, "units", "", "also check the table that says whose each image is, as data.units does")
-	cmd.Flags().StringVar(&units.UnitColumn, "unit-column", "", "the table's column that names the units (data.unit_column)")
-	cmd.Flags().StringVar(&units.UnitFallback, "unit-fallback", "", "image makes each image with an empty unit cell a unit of its own (data.unit_fallback)")
-	cmd.Flags().IntVar(&units.UnitFolder, "unit-folder", 0, "check units that are folders: 1, those that the images lie in, 2, the ones above (data.unit_folder)")
-	cmd.Flags().StringVar(&units.UnitTag, "unit-tag", "", "check units that are the values of this DICOM tag, such as PatientID (data.unit_tag)")
-	cmd.Flags().StringVar(&units.UnitPattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
-	cmd.Flags().StringVar(&units.UnitArray, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
+	unitFlags(cmd.Flags(), &units.UnitFolder, &units.UnitTag, &units.UnitPattern, &units.UnitArray, &units.Units, &units.UnitColumn, &units.UnitFallback)
 	layoutFlags(cmd.Flags(), &known)
 	cacheFlag(cmd.Flags(), &known)
 	watchRepeats(cmd)
@@ -119,6 +113,17 @@ func listConfig(cmd *cobra.Command, f output, file string) (err error) {
 	return f.show(cmd, v, text)
 }
 
+// unitFlags take which images belong to one person or object.
+func unitFlags(flags *pflag.FlagSet, folder *int, tag, pattern, array, table, column, fallback *string) {
+	flags.IntVar(folder, "unit-folder", 0, "protect whole folders, each of one person or object: 1 for the folders that the images lie in, 2 for those above (data.unit_folder)")
+	flags.StringVar(tag, "unit-tag", "", "the DICOM tag whose value is the unit: PatientID, StudyInstanceUID, SeriesInstanceUID or SOPInstanceUID (data.unit_tag)")
+	flags.StringVar(pattern, "unit-pattern", "", "where a file's name holds its unit, such as UNIT_slice* (data.unit_pattern)")
+	flags.StringVar(array, "unit-array", "", "the numpy array that holds each image's unit, such as patient_id (data.unit_array)")
+	flags.StringVar(table, "units", "", "a table that gives each image its unit, such as its patient (data.units)")
+	flags.StringVar(column, "unit-column", "", "the column of the table that names the units (data.unit_column)")
+	flags.StringVar(fallback, "unit-fallback", "", "set to image, each image whose unit cell is empty is a unit of its own (data.unit_fallback)")
+}
+
 // layoutFlags take what the owner knows of how a folder of images is read.
 func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.Func("table", "a `TABLE` in the folder that gives the images their labels; several are joined (data.table, data.join)", func(file string) error {
@@ -136,7 +141,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.StringVar(&y.Split.Train, "train", "", "the folder of the training images, . for all of DIR (data.split.train)")
 	flags.StringArrayVar(&y.Split.Test, "test", nil, "a folder of held-out images; may be repeated (data.split.test)")
 	flags.StringArrayVar(&y.Split.TestTables, "test-table", nil, "a table in the folder whose rows are held-out images; may be repeated (data.split.test_tables)")
-	flags.Func("archives", "`HOW` archives are placed: folders, each in one of its name, or merge (data.archives)", func(mode string) error {
+	flags.Func("archives", "`HOW` the files of archives are read: folders, as if each archive were a folder of its name, or merge, as if all were unpacked in one place (data.archives)", func(mode string) error {
 		if y.Archives = mode; mode != "folders" && mode != "merge" {
 			return errors.New("it must be folders or merge")
 		}
@@ -148,7 +153,7 @@ func layoutFlags(flags *pflag.FlagSet, y *inspect.Known) {
 	flags.IntVar(&y.Slices.Count, "slices", 0, "read this many evenly spaced slices of each volume, with the volume as the unit (data.slices.count)")
 	flags.IntVar(&y.Slices.Middle, "slice-middle", 0, "take the slices from this middle percentage of each volume (data.slices.middle; default 100)")
 	flags.StringVar(&y.Slices.Plane, "slice-plane", "", "cut NIfTI volumes in this plane: axial, coronal or sagittal (data.slices.plane; default axial)")
-	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`KINDS` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the kind of the images)")
+	flags.StringSliceVar(&y.SkipDICOM, "skip-dicom", nil, "`TYPES` of DICOM files that are not read: secondary_capture, localizer, screen_save, segmentation, non_image, or none (data.skip_dicom; default: all but the type of the images)")
 	flags.StringArrayVar(&y.Classes, "class", nil, "the name of a class, in the order of the labels; may be repeated (data.class_names; default: all that are found)")
 }
 

@@ -89,7 +89,7 @@ func localLedgers(ctx context.Context, c *api.Client) (statedir.Others, error) {
 	}
 	view, err := clusterView(ctx, c)
 	if errors.As(err, new(api.Refused)) {
-		err = nil // the first release sends its ledger in another form
+		err = nil // release 0.1.0 sends its ledger in another form
 	}
 	return statedir.Others{Cluster: s.Cluster, Known: view}, err
 }

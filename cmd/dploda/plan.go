@@ -25,12 +25,11 @@ func newPlan() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan CONFIG [--epsilon 1,3,8,10] [--cluster 4x16]",
 		Short: "Estimate a config's noise, time and memory at several ε",
-		Long: `plan prints for each ε the noise, how it compares with the signal, the time on
-this machine and on a cluster, the memory, and a sentence of advice. Steps and
-batch stay those of the config; the noise is calibrated to each ε. It measures
-this machine for about 10 seconds on random images. Of private files it opens the
-unit file alone, and tells the owner how many units there are. With DPLODA_CLUSTER set
-and without --state, it asks that cluster's ledger whether the run would be admitted.
+		Long: `plan prints for each ε the ratio of noise to signal, the time on this machine and on a cluster, the
+memory, and a sentence of advice. Steps and batch stay those of the config; the noise is calibrated
+to each ε. It measures this machine for about 10 seconds on random images. Of the private files it
+reads only the table of units, to tell the owner how many there are. With DPLODA_CLUSTER set and
+without --state, it asks that cluster whether its budget allows the run.
 
 What the figures mean: docs/planning.md.`,
 		Args: oneArg("the config file, for example examples/default.yaml"),

@@ -40,11 +40,11 @@ func (f *runFlags) register(cmd *cobra.Command, out string) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.out, "out", out, "the run's folder")
 	flags.StringVar(&f.state, "state", "", "the site's state folder with ledger and secrets (default $XDG_STATE_HOME/dploda; demo: a throw-away one in the run's folder)")
-	flags.IntVar(&f.workers, "workers", 0, "number of workers")
+	flags.IntVar(&f.workers, "workers", 0, "how many workers share the work on this machine (default: the config's workers.count)")
 	flags.IntVar(&f.microBatch, "micro-batch", 0, "examples that a worker computes at a time, 1 to 16, or 0 for as many as its device takes")
 	flags.BoolVar(&f.processes, "worker-processes", false, "run workers as processes of their own")
 	flags.Uint64Var(&f.testSeed, "test-seed", 0, "make every draw a function of this seed: reproducible and NOT private; only for public data")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "print every key, σ, the final ε and the memory, and stop")
+	flags.BoolVar(&f.dryRun, "dry-run", false, "print the whole config, the noise, the final ε and the memory, and spend nothing")
 	flags.BoolVar(&f.finish, "finish", false, "end the sampling of a stopped run with the images that it has, then evaluate and report on those")
 	flags.BoolVar(&f.json, "json", false, "print the report (and progress) as JSON")
 	logFormat(flags, &f.log, "run.log in the run's folder")
@@ -144,10 +144,10 @@ func newRun() *cobra.Command {
 	var data string
 	cmd := &cobra.Command{
 		Use:   "run CONFIG",
-		Short: "Fine-tune on private images and generate synthetic ones",
-		Long: `run carries out a config file: fine-tuning under differential privacy, sampling,
-evaluation and the report. The same command in the same folder goes on where it
-was stopped.`,
+		Short: "Train on private images and generate synthetic ones",
+		Long: `run carries out a config of 'dploda init': it learns from the images under differential privacy,
+draws synthetic ones, and writes them with a report and the privacy statement to share/ in the run's
+folder. Publish nothing else. Run it again to resume where it was stopped.`,
 		Args: oneArg("the config file, for example examples/default.yaml"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec, err := config.LoadRun(args[0])

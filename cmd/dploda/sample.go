@@ -72,16 +72,13 @@ func newSample() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sample --run RUN --out DIR",
 		Short: "Generate more synthetic images from a finished run",
-		Long: `sample draws synthetic images from the model that a run fine-tuned. It reads the
-run's share/ alone, and the base, so it works wherever these were copied to. The
-model was released under differential privacy, and sampling comes after: however
-many images are drawn, they cost no more privacy.
+		Long: `sample draws synthetic images from a finished run's model. It reads only the run's share/ and the
+base, the public model that the run began with, so it works wherever these were copied to. However
+many images it draws, they cost no more privacy.
 
-Image i depends on the model, the sampler's settings, the seed and i alone, not
-on threads or on how often the command was stopped: without flags the images are
-the run's own, and a larger --n gives these and more. The same command in the
-same folder goes on where it was stopped, and with a larger --n or more formats it
-keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
+Image i depends only on the model, the sampler's settings, the seed and i: without flags the images
+are the run's own, and a larger --n gives these and more. Run it again to resume, or to add images
+or formats. Meanwhile DIR/preview.png shows the first ones.
 
   dploda sample --run run/mnist --n 60000 --out mnist60k
   dploda sample --run share --base BASE --classes 3,8 --seed 2 --out others
@@ -122,7 +119,7 @@ keeps the images that are there. Meanwhile DIR/preview.png shows the first ones.
 	flags.IntVar(&images, "n", 0, "number of images (default the run's sample.images)")
 	flags.StringSliceVar(&opts.Classes, "classes", nil, "names of classes, drawn in turn (default all)")
 	flags.StringVar(&opts.Proportions, "proportions", "", "of the classes: balanced, or released for the noised proportions of the private images (default balanced, and released with several labels)")
-	flags.StringArrayVar(&opts.Where, "where", nil, "LABEL=VALUE that every image has, in a run with several labels, or KIND=1 or KIND=0 for a kind of region; may be repeated")
+	flags.StringArrayVar(&opts.Where, "where", nil, "LABEL=VALUE that every image has, in a run with several labels, or CATEGORY=1 or CATEGORY=0 for a category of masks or boxes; may be repeated")
 	flags.StringSliceVar(&counts, "counts", nil, "CLASS=N,...: N images of each of these classes, in place of --n")
 	flags.StringVar(&opts.Sampler, "sampler", "", "ddpm, ddim or dpm++ (default the run's)")
 	flags.IntVar(&steps, "steps", 0, "steps of the sampler (default the run's)")

@@ -44,7 +44,7 @@ Ending the command stops nothing: the same command waits for the same job again.
 	flags.StringVar(&f.job, "job", "", "in place of --run: a complete job of the cluster, by its name or id")
 	flags.StringSliceVar(&f.addresses, "cluster", nil, "HOST:PORT of a coordinator, whose cluster then computes (default with --job: $DPLODA_CLUSTER)")
 	flags.StringVar(&f.identity, "identity", os.Getenv("DPLODA_IDENTITY"), "on a cluster: folder of the operator's certificate and key (default $DPLODA_IDENTITY)")
-	flags.StringVar(&f.kind, "kind", "", "on a cluster: take only workers that offer this kind of device (default: all)")
+	flags.StringVar(&f.kind, "kind", "", "on a cluster: take only workers that offer this device type (default: all)")
 	flags.BoolVar(&f.again, "again", false, "on a cluster: compute it anew, though a job has done the same")
 }
 

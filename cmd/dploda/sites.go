@@ -55,7 +55,7 @@ func (p *proposing) register(cmd *cobra.Command) {
 	flags.StringVar(&p.site, "site", "", "this site's `NAME`, which the others see")
 	flags.StringVar(&p.state, "state", "", "the site's state folder, which keeps its key (default $XDG_STATE_HOME/dploda)")
 	flags.BoolVar(&p.json, "json", false, "print the agreement (and notes) as JSON; what was found in the images goes into a file beside the config, as run.private.txt")
-	flags.Func("map", "what the joint run calls a class, a kind, a label or a value of this site, as `OWN=JOINT`; may be repeated (sites.names)", func(text string) error {
+	flags.Func("map", "what the joint run calls a class, a category, a label or a value of this site, as `OWN=JOINT`; may be repeated (sites.names)", func(text string) error {
 		own, joint, _ := strings.Cut(text, "=")
 		if own == "" || joint == "" {
 			return errors.New("it must be OWN=JOINT")

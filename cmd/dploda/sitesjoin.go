@@ -27,7 +27,7 @@ func newSitesJoin() *cobra.Command {
 		Use:   "join DIR --site NAME --nominal-size N --invitation TOKEN",
 		Short: "Answer a host's invitation, and write this site's config",
 		Long: `join reads a folder of images as init does, and proposes it to the host: the site's name and key,
-its nominal size, its window, and the names of its classes, labels and kinds of region. It waits until
+its nominal size, its window, and the names of its classes, labels and categories. It waits until
 all sites have joined, merges their proposals, and writes this site's config with the host's settings.
 Nothing is spent, and joining approves nothing.
 

@@ -134,7 +134,7 @@ func jobsTable(list []api.Job, most int) string {
 			ended++
 		}
 	}
-	return table("JOB\tNAME\tKIND\tSTATE\tBY\tSUBMITTED\t", func(w *tabwriter.Writer) {
+	return table("JOB\tNAME\tTYPE\tSTATE\tBY\tSUBMITTED\t", func(w *tabwriter.Writer) {
 		for _, j := range list {
 			if j.State.Ended() {
 				if ended--; ended >= most {

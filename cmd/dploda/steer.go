@@ -17,10 +17,11 @@ func newSteer() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "steer --run RUN --data DIR",
 		Short: "Measure what a run's steering does to public real images",
-		Long: `steer gives real images to the passes that end a run's synthetic ones, and prints how far their
-pixels move, and their Fréchet distance from other real images before and after. Ideal steering
-would leave them as they are; what they lose, synthetic images lose too, however good their starts.
-The images must be public: what is printed or written is not covered by any ε.`,
+		Long: `Steering is the last part of sampling: it moves images toward the run's private statistics. steer
+applies it to real images, and prints how far their pixels move, and their Fréchet distance from
+other real images before and after. Ideal steering would leave them as they are; what they lose,
+synthetic images lose too, however good the initial images. The images must be public: what is
+printed or written is not covered by any ε.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if opts.Data == "" {

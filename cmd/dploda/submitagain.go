@@ -78,7 +78,7 @@ func onlyAsksForMore(spec config.RunSpec, was *config.RunSpec) bool {
 	return differs && spec.Base == was.Base && spec.Encoder() == was.Encoder() && spec.Hash() == was.Hash()
 }
 
-// spentNothing reports whether a job has ended without a charge or a result. The first release
+// spentNothing reports whether a job has ended without a charge or a result. Release 0.1.0
 // tells neither its jobs' configs nor its ledger.
 func spentNothing(j api.Job, view ledger.View) bool {
 	run, _ := view.Run(ledger.RunID(j.Job))

@@ -15,12 +15,12 @@ func newVersion() *cobra.Command {
 	var f output
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version, the device and its kinds",
+		Short: "Print the version, the device and its device types",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			text := fmt.Sprintf("dploda %s, %s\n", buildinfo.Version, choice.Description())
 			if kinds := choice.Process().Kinds(); len(kinds) > 1 {
-				text += "its kinds: " + strings.Join(kinds, ", ") + "\n"
+				text += "device types: " + strings.Join(kinds, ", ") + "\n"
 			}
 			state, _ := statedir.Dir("") // "" for a user without a home
 			return f.show(cmd, map[string]string{"version": buildinfo.Version, "device": choice.Description(), "state_folder": state}, text)

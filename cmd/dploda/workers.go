@@ -43,8 +43,8 @@ func newRequireProof() *cobra.Command {
 		}
 		return f.show(cmd, map[string]bool{"proof_required": true}, "every worker must now prove that it holds a job's private images\n")
 	})
-	cmd.Long = `require-proof is the last step in upgrading a cluster that an earlier release started; new
-clusters require the proof from the start. It takes effect at once and cannot be undone. Workers of
-earlier releases then serve only public jobs, and coordinators of earlier releases are refused.`
+	cmd.Long = `require-proof is the last step in upgrading a cluster that a release before 0.4.0 started; later
+ones require the proof from the start. It takes effect at once and cannot be undone. Workers before
+0.4.0 then serve only public jobs, and such coordinators are refused.`
 	return cmd
 }

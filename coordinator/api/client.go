@@ -104,8 +104,8 @@ func (c *Client) candidates() []string {
 }
 
 // learn remembers the coordinators that a cluster consists of, for the day on
-// which those that were named are gone. One that has not joined yet knows none, and one of the
-// first release does not tell a worker.
+// which those that were named are gone. One that has not joined yet knows none, and one of
+// release 0.1.0 does not tell a worker.
 func (c *Client) learn(addresses []string) {
 	if len(addresses) == 0 {
 		return

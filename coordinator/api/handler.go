@@ -28,7 +28,7 @@ const (
 	writeTime = 30 * time.Second
 )
 
-// These name the replica that answered, and its version; the first release told none.
+// These name the replica that answered, and its version; release 0.1.0 told none.
 const (
 	replicaHeader = "Dploda-Replica"
 	versionHeader = "Dploda-Version"

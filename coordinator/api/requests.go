@@ -35,7 +35,7 @@ func (c *Client) Job(ctx context.Context, id string) (j Job, err error) {
 	if !errors.As(err, new(Refused)) {
 		return j, err
 	}
-	// The first release knows no names, but lists them.
+	// Release 0.1.0 knows no names, but lists them.
 	if list, failed := c.Jobs(ctx); failed == nil {
 		if named, none := jobs.Find(list, id, func(j Job) (jobs.ID, string, jobs.State) { return j.Job, j.Name, j.State }); none == nil {
 			return named, nil

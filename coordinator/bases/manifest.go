@@ -55,7 +55,7 @@ var files = []struct {
 	{"vae/diffusion_pytorch_model.safetensors", 1 << 30, false},
 }
 
-// LaterFiles are those that the first release did not know, and refuses.
+// LaterFiles are those that release 0.1.0 did not know, and refuses.
 var LaterFiles = []string{"encoder.safetensors", transformerFile, "preprocessor_config.json", "public.safetensors", "vae/config.json", "vae/diffusion_pytorch_model.safetensors"}
 
 // Later are those of the LaterFiles that the base has.

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Need says that the log will hold something which the first release did not know. It comes
+// Need says that the log will hold something which release 0.1.0 did not know. It comes
 // before the first such entry, once all replicas know what it names; from then on those that
 // do not are refused, so that no replica ever judges an entry otherwise than another one.
 type Need struct {

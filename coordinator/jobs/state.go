@@ -45,7 +45,7 @@ type View struct {
 	// Removed are the ids of the last replicas that were removed for good, oldest first;
 	// written as Destroyed is.
 	Removed []string `json:"removed,omitempty"`
-	// Needs are what the log holds that the first release does not know, in the order in which
+	// Needs are what the log holds that release 0.1.0 does not know, in the order in which
 	// it came; written as Destroyed is.
 	Needs []Need `json:"needs,omitempty"`
 	// Applied are the last entries' ids and hashes, oldest first.
@@ -96,7 +96,7 @@ func (v View) CompleteRun(id string) (Job, error) {
 	j := v.Jobs[i]
 	switch {
 	case j.Kind != Run:
-		return j, fmt.Errorf("job %s is of the kind %s, and has no fine-tuned model: name a run", j.Job.Short(), j.Kind)
+		return j, fmt.Errorf("job %s is a %s job, and has no fine-tuned model: name a run", j.Job.Short(), j.Kind)
 	case j.State != Completed:
 		return j, fmt.Errorf("job %s is %s: its model can be used once it is complete", j.Job.Short(), j.State)
 	}
@@ -113,7 +113,7 @@ func (v View) Find(text string) (Job, error) {
 	return Find(v.Jobs, text, func(j Job) (ID, string, State) { return j.Job, j.Name, j.State })
 }
 
-// numberedName is that of a sampling or retraining. Releases up to 264224c gave no number, and scripts leave it out.
+// numberedName is that of a sampling or retraining. Releases up to 0.6.0 gave no number, and scripts leave it out.
 var numberedName = regexp.MustCompile(`(-sample|-retrain)-\d+$`)
 
 // Find is View.Find in a list of what describes jobs.

@@ -18,11 +18,11 @@ import (
 )
 
 // Introduction is what two coordinators tell each other at the beginning of a connection for
-// raft, before any of the log passes. One of the first release tells nothing, and knows what
+// raft, before any of the log passes. One of release 0.1.0 tells nothing, and knows what
 // that release did.
 type Introduction struct {
-	Version string   `json:"version"` // of the program, for people; "" is the first release
-	Knows   []string `json:"knows"`   // what it can read that the first release could not
+	Version string   `json:"version"` // of the program, for people; "" is release 0.1.0
+	Knows   []string `json:"knows"`   // what it can read that release 0.1.0 could not
 	Needs   []string `json:"needs"`   // what its log holds of that
 }
 

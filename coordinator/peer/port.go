@@ -23,7 +23,7 @@ import (
 // What the port speaks.
 const (
 	raftProtocol  = "dploda-raft/2" // raft after an Introduction
-	firstRaft     = "dploda-raft/1" // the first release's: raft alone
+	firstRaft     = "dploda-raft/1" // release 0.1.0's: raft alone
 	http1Protocol = "http/1.1"      // not HTTP/2, where one stranger's connection holds many requests
 )
 
@@ -52,7 +52,7 @@ type Options struct {
 	Enroller *certs.Authority
 	Logger   *slog.Logger
 	// Program is how the port introduces itself to other coordinators; nil, or without a
-	// version: as the first release did, with no word.
+	// version: as release 0.1.0 did, with no word.
 	Program *Introduction
 }
 

@@ -1,6 +1,6 @@
 package wire
 
 // BenchmarkPhase is the Phase of a Work that needs no parameters. Its Body names a phase, whose
-// work is timed on public images; the Result is examples a second, in decimal. Workers up to 43d9c5f
+// work is timed on public images; the Result is examples a second, in decimal. Workers up to 0.4.0
 // fail at it.
 const BenchmarkPhase = "benchmark"

@@ -139,13 +139,13 @@ func (*Refuse) kind() kind    { return kindRefuse }
 func (*End) kind() kind       { return kindEnd }
 
 func (m *Hello) encode(w *writer) {
-	w.name("device kind", m.Kind)
+	w.name("device type", m.Kind)
 	w.fixed(m.Key[:])
 	w.address("ring address", m.Ring)
 }
 
 func (m *Hello) decode(r *reader) {
-	m.Kind = r.name("device kind")
+	m.Kind = r.name("device type")
 	r.fixed("key", m.Key[:])
 	m.Ring = r.address("ring address")
 }

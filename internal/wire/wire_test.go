@@ -153,7 +153,7 @@ func TestValuesBeyondTheirLimitsAreRefused(t *testing.T) {
 		m    Message
 		want string
 	}{
-		{"device kind", &Hello{Kind: "cpu f32"}, "device kind: a name has"},
+		{"device kind", &Hello{Kind: "cpu f32"}, "device type: a name has"},
 		{"ring address", &Hello{Kind: "k", Ring: "here"}, "ring address: not a HOST:PORT"},
 		{"a neighbour's address", assign(func(a *Assign) { a.Next.Address = "a b:1" }), "neighbour's address: not a HOST:PORT"},
 		{"job", &Job{BeatEvery: 1, Body: make([]byte, MaxJob+1)}, "job: 4194305 bytes, more than 4194304"},

@@ -22,7 +22,7 @@ func Commands(cmd *cobra.Command) []*cobra.Command {
 
 func commandPage(root *cobra.Command) string {
 	var index, body strings.Builder
-	group := ""
+	group, first := "", map[string]string{}
 	for _, cmd := range Commands(root)[1:] {
 		level := "####"
 		if cmd.Parent() == root {
@@ -32,18 +32,18 @@ func commandPage(root *cobra.Command) string {
 			}
 			index.WriteString(row(fmt.Sprintf("[%s](#%s-%[1]s)", cmd.Name(), root.Name()), cmd.Short))
 		}
-		fmt.Fprintf(&body, "\n%s %s\n\n%s.\n\n    %s\n", level, cmd.CommandPath(), cmd.Short, cmd.UseLine())
-		if cmd.Long != "" {
-			fmt.Fprintf(&body, "\n%s\n", markdown(cmd.Long))
+		about := markdown(cmd.Long)
+		if cmd.Parent() != root || about == "" { // else the index has the summary
+			about = strings.TrimSpace(cmd.Short + ".\n\n" + about)
 		}
-		if table := flagTable(cmd); table != "" {
-			body.WriteString("\n" + tableHead("flag", "default", "meaning") + table)
-		}
-		if !cmd.HasAvailableSubCommands() {
+		fmt.Fprintf(&body, "\n%s %s\n\n    %s\n\n%s\n", level, cmd.CommandPath(), strings.TrimSuffix(cmd.UseLine(), " [flags]"), about)
+		body.WriteString(flagSection(cmd, first))
+		if !cmd.HasAvailableSubCommands() && strings.TrimSpace(cmd.Example) != cmd.CommandPath() {
 			fmt.Fprintf(&body, "\nFor example:\n\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
 		}
 	}
-	return "The exit code is 0 for success, 1 for a failure and 2 for a mistake in the command line or the config.\n\n" +
+	return "The exit code is 0 for success, 1 for a failure and 2 for a mistake in the command line or the config.\n" +
+		"`dploda COMMAND --help` shows the usual flags, and `dploda help COMMAND` all.\n\n" +
 		tableHead("command", "") + index.String() + body.String()
 }
 
@@ -62,7 +62,12 @@ func markdown(help string) string {
 	return strings.Join(paragraphs, "\n\n")
 }
 
-func flagTable(cmd *cobra.Command) (table string) {
+// flagSection has a table of a command's flags. Those that an earlier command has alike are links to it:
+// first names that command for each row.
+func flagSection(cmd *cobra.Command, first map[string]string) (text string) {
+	var table string
+	var earlier []string
+	shared := map[string][]string{}
 	cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Hidden || f.Name == "help" {
 			return
@@ -76,7 +81,21 @@ func flagTable(cmd *cobra.Command) (table string) {
 		case "", "0", "0s", "false", "[]":
 			value = ""
 		}
-		table += row(code(name), value, usage)
+		r := row(code(name), value, usage)
+		if at := first[r]; at == "" {
+			table, first[r] = table+r, cmd.CommandPath()
+		} else if shared[at] = append(shared[at], code("--"+f.Name)); len(shared[at]) == 1 {
+			earlier = append(earlier, at)
+		}
 	})
-	return table
+	if table != "" {
+		text = "\n" + tableHead("flag", "default", "meaning") + table
+	}
+	for i, at := range earlier {
+		earlier[i] = fmt.Sprintf("%s as for [%s](#%s)", strings.Join(shared[at], ", "), strings.TrimPrefix(at, "dploda "), strings.ReplaceAll(at, " ", "-"))
+	}
+	if len(earlier) > 0 {
+		text += "\nIt takes " + strings.Join(earlier, "; ") + ".\n"
+	}
+	return text
 }

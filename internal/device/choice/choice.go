@@ -45,7 +45,7 @@ func Parse(text string) (Choice, error) {
 		}
 		return Choice{name: name}, nil
 	case name != "cuda":
-		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, one kind of a processor such as cpu-f32-2, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
+		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-2, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
 	}
 	c := Choice{name: "cuda", batch: defaultBatch}
 	if numbered {

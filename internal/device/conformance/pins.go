@@ -40,7 +40,7 @@ func pinned(t *testing.T, kind, name string, check func(T)) {
 	switch line := fmt.Sprintf("%.6x %s\n", r.hash.Sum(nil), name); {
 	case strings.Contains(string(pins), line):
 	case strings.Contains(string(pins), " "+name+"\n"):
-		t.Errorf("the bits of %s have changed: keep them, and give the new arithmetic another kind", kind)
+		t.Errorf("the bits of %s have changed: keep them, and give the new arithmetic another device type", kind)
 	default:
 		t.Errorf("%s lacks the line: %s", path, line)
 	}

@@ -98,7 +98,7 @@ func (c *Client) download(ctx context.Context, ref Ref, s snapshot, kind Kind) (
 	}
 	listed := func(name string) bool { return slices.Contains(names, name) }
 	if name := kind.missing(listed); name != "" {
-		return s, fmt.Errorf("it has no %s: it is a model of another kind, or has pickled weights only, which are never read", name)
+		return s, fmt.Errorf("it has no %s: it is another type of model, or has pickled weights only, which are never read", name)
 	}
 	var present []string
 	for _, name := range kind.wanted(listed) {

@@ -53,7 +53,7 @@ func decodeState(state []byte, k kind, scalars []float64, vectors ...[]float32) 
 		return fmt.Errorf("the optimizer's state has %d bytes, but %d parameters need %d", len(state), dim, want)
 	}
 	if string(state[:headerLen]) != string(header) {
-		return fmt.Errorf("the optimizer's state is of another kind or size than the optimizer")
+		return fmt.Errorf("the optimizer's state is of another type or size than the optimizer")
 	}
 	state = state[headerLen:]
 	for i := range scalars {

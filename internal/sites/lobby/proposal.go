@@ -158,7 +158,7 @@ func (p Proposal) fits(host Proposal) error {
 	case err != nil || !config.ValidName(p.Name) || p.Units < 1 || len(p.Classes) == 0:
 		return errors.New("has sent a malformed proposal")
 	case len(p.Names()) > maxNames:
-		return fmt.Errorf("has more than %d names of classes, kinds, labels and values: join some", maxNames)
+		return fmt.Errorf("has more than %d names of classes, categories, labels and values: join some", maxNames)
 	case strings.ContainsFunc(strings.Join(append(p.Names(), p.Label), ""), unicode.IsControl):
 		return errors.New("has a name with a control character: rename it, or use --map")
 	case p.Grouped != host.Grouped:
@@ -182,7 +182,7 @@ func mergeColumns(all, more attributes.Columns) (attributes.Columns, error) {
 			c.Values = slices.Clone(c.Values)
 			all = append(all, c)
 		case all[i].Kind != c.Kind:
-			return nil, fmt.Errorf("has the label %q of the kind %q, and another site of the kind %q: declare it alike with --values, --bins or --separator", c.Name, c.Kind, all[i].Kind)
+			return nil, fmt.Errorf("has the label %q of the type %q, and another site of the type %q: declare it alike with --values, --bins or --separator", c.Name, c.Kind, all[i].Kind)
 		case !slices.Equal(all[i].Bins, c.Bins):
 			return nil, fmt.Errorf("cuts the label %q at %v, and another site at %v: give the same --bins", c.Name, c.Bins, all[i].Bins)
 		case c.Kind != attributes.Binary:

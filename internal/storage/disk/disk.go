@@ -165,7 +165,7 @@ func ReadAtMost(path string, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("cannot read %s: %w", path, err)
 	}
 	if int64(len(content)) > limit {
-		return nil, fmt.Errorf("%s is larger than the %d bytes that a file of its kind may have", path, limit)
+		return nil, fmt.Errorf("%s is larger than the %d bytes that such a file may have", path, limit)
 	}
 	return content, nil
 }

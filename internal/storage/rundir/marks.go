@@ -35,7 +35,7 @@ type Identity struct {
 	// Base names the base that the run began with; empty in runs that began before this was
 	// written.
 	Base string `json:"base,omitempty"`
-	// EncoderSettings are the encoder's configuration and pixel statistics; empty in runs that a release up to 2e45fd8 began.
+	// EncoderSettings are the encoder's configuration and pixel statistics; empty in runs that a release up to 0.5.0 began.
 	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Kinds are those of the devices that the run began on, ascending; none in such runs.
 	Kinds []string `json:"kinds,omitempty"`
@@ -45,9 +45,9 @@ type Identity struct {
 	// runs.
 	Contributions int `json:"contributions,omitempty"`
 	// Headroom says that the run's grids have headroom and that its score counts by class. Runs
-	// that a release up to 6cf3527 began have neither.
+	// that a release up to 0.3.0 began have neither.
 	Headroom bool `json:"headroom,omitempty"`
-	// UnitCoins says that the run has a guide, which selects units by all their images. Runs that a release up to 2e45fd8 began lack it.
+	// UnitCoins says that the run has a guide, which selects units by all their images. Runs that a release up to 0.5.0 began lack it.
 	UnitCoins bool `json:"unit_coins,omitempty"`
 }
 
@@ -61,7 +61,7 @@ type Timings struct {
 	// Partial are stages of which Seconds lacks a part: it is being measured, or was when
 	// the process was killed.
 	Partial map[string]bool `json:"partial,omitempty"`
-	// Began is zero in runs that a release up to 43d9c5f began. Term is raft's at that time, on a cluster.
+	// Began is zero in runs that a release up to 0.4.0 began. Term is raft's at that time, on a cluster.
 	Began   time.Time `json:"began,omitzero"`
 	Term    uint64    `json:"term,omitempty"`
 	Resumed int       `json:"resumed,omitempty"`

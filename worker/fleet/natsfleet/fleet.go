@@ -89,9 +89,9 @@ func (o Options) normalized() (Options, error) {
 	case o.Server == nil:
 		return o, errors.New("fleet: Server must be set")
 	case slices.ContainsFunc(o.Kinds, func(k string) bool { return !wire.ValidName(k) }):
-		return o, fmt.Errorf("fleet: not all of %q can name a device kind", o.Kinds)
+		return o, fmt.Errorf("fleet: not all of %q can name a device type", o.Kinds)
 	case o.Kinds == nil && len(o.Job) > 0:
-		return o, errors.New("fleet: a job needs the kinds of device that it is computed on")
+		return o, errors.New("fleet: a job needs the device types that it is computed on")
 	case len(o.Job) > wire.MaxJob:
 		return o, fmt.Errorf("fleet: a job description of %d bytes, more than %d", len(o.Job), wire.MaxJob)
 	}
