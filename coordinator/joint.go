@@ -13,11 +13,6 @@ import (
 	"github.com/dploda/dploda/internal/sites"
 )
 
-type (
-	Joint = sites.Joint
-	Sites = sites.Adder
-)
-
 // JointRun is what a ledger holds that has a run with joint phases; see Site.Need.
 const JointRun = "a run of several sites"
 
