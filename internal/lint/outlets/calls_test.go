@@ -2,6 +2,11 @@ package outlets
 
 // allowedCalls are the calls that write a log, show something or append a metric.
 var allowedCalls = map[string]string{
+	`pipeline/internal/method/guide: m.Format.With(holdsEarlier, &sampler.Format{Open: openEarlier, Describe: describeEarlier})`:                                    "no logger: it adds a reader of files",
+	`pipeline/internal/method/mixture: FormatOf(read).With(latent.Holds, &latent.Format)`:                                                                           "no logger: it adds a reader of files",
+	`pipeline/internal/method/superseded: m.Format.With(mixture4.Container.Holds, mixture.FormatOf(read4))`:                                                         "no logger: it adds a reader of files",
+	`pipeline/internal/method/superseded: m.Format.With(mixture4.Container.Holds, mixture.FormatOf(read4)).With(mixture5.Container.Holds, mixture.FormatOf(read5))`: "no logger: it adds a reader of files",
+
 	// Machines that join by invitation.
 	`cluster: n.log.Error("a machine could not be admitted", "cause", err)`:                                                                "paths in the authority's folder",
 	`cluster: n.log.Info("a machine is admitted by invitation", "name", q.Name, "role", q.Role)`:                                           member,

@@ -80,7 +80,7 @@ type program struct {
 	outlets map[string][]string // of each file, so that a planted one alone is walked again
 }
 
-// parseProgram reads every Go file that is no test.
+// parseProgram reads every Go file that is neither a test nor a developer's tool.
 func parseProgram(t *testing.T) *program {
 	t.Helper()
 	root := filepath.Join("..", "..", "..")
@@ -90,7 +90,7 @@ func parseProgram(t *testing.T) *program {
 			return err
 		}
 		if d.IsDir() {
-			if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || name == "kernelgen") {
+			if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || path == filepath.Join(root, "tools")) {
 				return filepath.SkipDir
 			}
 			return nil
