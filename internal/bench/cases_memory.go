@@ -118,14 +118,7 @@ func perExampleStream() (device.Stream, error) {
 	if err := exe.SetTrainable(pattern(gradientCoordinates, 1)); err != nil {
 		return nil, err
 	}
-	s, err := exe.NewStream()
-	if err != nil {
-		return nil, err
-	}
-	if err := fillInputs(s, l, dev.Lanes()); err != nil {
-		return nil, err
-	}
-	return s, s.Run()
+	return warmStream(exe, l, dev.Lanes())
 }
 
 // gradientCases are what happens to gradients.

@@ -63,14 +63,8 @@ func listWork(l *device.OpList, bytes int) (func() (func(), error), work, error)
 	newWork := func() (func(), error) {
 		var all []device.Stream
 		for range streams {
-			s, err := exe.NewStream()
+			s, err := warmStream(exe, l, dev.Lanes())
 			if err != nil {
-				return nil, err
-			}
-			if err := fillInputs(s, l, dev.Lanes()); err != nil {
-				return nil, err
-			}
-			if err := s.Run(); err != nil { // touches all memory
 				return nil, err
 			}
 			all = append(all, s)
@@ -109,6 +103,18 @@ func listCount(exe device.Executable, l *device.OpList, lanes int) work {
 		}
 	}
 	return w
+}
+
+// warmStream has run once, and so has touched all its memory.
+func warmStream(exe device.Executable, l *device.OpList, lanes int) (device.Stream, error) {
+	s, err := exe.NewStream()
+	if err == nil {
+		err = fillInputs(s, l, lanes)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, s.Run()
 }
 
 // fillInputs sets every lane of every input.

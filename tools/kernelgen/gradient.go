@@ -23,6 +23,19 @@ func (t *target) gradient(name string, setup, one, finish func()) {
 	t.end()
 }
 
+// addEightLanes adds the sum of Y0 to the number at R8, and advances R8.
+func (t *target) addEightLanes() {
+	t.p("VEXTRACTF128 $1, Y0, X1")
+	t.p("VADDPS X1, X0, X0")
+	t.p("VPERMILPS $0x0e, X0, X1")
+	t.p("VADDPS X1, X0, X0")
+	t.p("VPERMILPS $1, X0, X1")
+	t.p("VADDSS X1, X0, X0")
+	t.p("VADDSS (R8), X0, X0")
+	t.p("VMOVSS X0, (R8)")
+	t.p("ADDQ $4, R8")
+}
+
 // gradients writes the kernels on per-example gradients g[P][16] for targets of
 // 64 bytes.
 func (t *target) gradients() {
@@ -30,15 +43,7 @@ func (t *target) gradients() {
 		t.p("VMOVUPS (SI), Z0")
 		t.p("VEXTRACTF64X4 $1, Z0, Y1")
 		t.p("VADDPS Y1, Y0, Y0")
-		t.p("VEXTRACTF128 $1, Y0, X1")
-		t.p("VADDPS X1, X0, X0")
-		t.p("VPERMILPS $0x0e, X0, X1")
-		t.p("VADDPS X1, X0, X0")
-		t.p("VPERMILPS $1, X0, X1")
-		t.p("VADDSS X1, X0, X0")
-		t.p("VADDSS (R8), X0, X0")
-		t.p("VMOVSS X0, (R8)")
-		t.p("ADDQ $4, R8")
+		t.addEightLanes()
 	}, nil)
 
 	t.gradient("squaredNorms", func() {

@@ -7,15 +7,7 @@ func (t *target) gradientsAVX2() {
 	t.gradient("sumLanes", nil, func() {
 		t.p("VMOVUPS (SI), Y0")
 		t.p("VADDPS 32(SI), Y0, Y0")
-		t.p("VEXTRACTF128 $1, Y0, X1")
-		t.p("VADDPS X1, X0, X0")
-		t.p("VPERMILPS $0x0e, X0, X1")
-		t.p("VADDPS X1, X0, X0")
-		t.p("VPERMILPS $1, X0, X1")
-		t.p("VADDSS X1, X0, X0")
-		t.p("VADDSS (R8), X0, X0")
-		t.p("VMOVSS X0, (R8)")
-		t.p("ADDQ $4, R8")
+		t.addEightLanes()
 	}, nil)
 
 	quarters := func(f func(q int)) {
