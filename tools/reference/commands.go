@@ -39,7 +39,7 @@ func commandPage(root *cobra.Command) string {
 		fmt.Fprintf(&body, "\n%s %s\n\n    %s\n\n%s\n", level, cmd.CommandPath(), strings.TrimSuffix(cmd.UseLine(), " [flags]"), about)
 		body.WriteString(flagSection(cmd, first))
 		if !cmd.HasAvailableSubCommands() && strings.TrimSpace(cmd.Example) != cmd.CommandPath() {
-			fmt.Fprintf(&body, "\nFor example:\n\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
+			fmt.Fprintf(&body, "\nExample:\n\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
 		}
 	}
 	return "The exit code is 0 for success, 1 for a failure and 2 for a mistake in the command line or the config.\n" +
