@@ -385,7 +385,7 @@ components:
         stages: {type: [array, "null"], items: {type: string}, description: those that are done}
         files: {type: integer, description: how many it has left}
         checkpoints: {type: [array, "null"], items: {$ref: "#/components/schemas/Checkpoint"}}
-        config_hash: {$ref: "#/components/schemas/Hash", description: "of its config; not told by coordinators of 0639aa8"}
+        config_hash: {$ref: "#/components/schemas/Hash", description: "of its config; not told by coordinators of 0.1.0"}
         data: {type: string, description: as it was submitted}
         test_seed: {type: integer, minimum: 0, description: as it was submitted}
         config: {type: string, description: "resolved; a list leaves it out once the job has ended"}
