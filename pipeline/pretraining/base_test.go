@@ -198,10 +198,5 @@ func TestWorkersNumberTheImagesAlike(t *testing.T) {
 		if _, err := NewTasks(j, nil); (err == nil) != c.fits {
 			t.Errorf("%s: error %v", name, err)
 		}
-		earlier := dataset.Fingerprint(j.DataKey, images, dataset.EachImage(images.Len()))
-		j.Fingerprint = earlier[:]
-		if _, err := NewTasks(j, nil); (err == nil) != (c.there.Len() == images.Len()) {
-			t.Errorf("%s, in a job of an earlier version: error %v", name, err)
-		}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"cmp"
+
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/format/floatbits"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -77,24 +79,17 @@ func (p *descent) load(path string) (int, error) {
 	if err != nil {
 		return damaged(err)
 	}
-	hash, err := checkpoint.Find(sections, "config")
-	if err != nil {
+	hash, noHash := checkpoint.Find(sections, "config")
+	step, noStep := checkpoint.Find(sections, "step")
+	kind, noKind := checkpoint.Find(sections, "device")
+	images, noImages := checkpoint.Find(sections, "images")
+	if err := cmp.Or(noHash, noStep, noKind, noImages); err != nil {
 		return damaged(err)
-	}
-	step, err := checkpoint.Find(sections, "step")
-	if err != nil {
-		return damaged(err)
-	}
-	if _, err := checkpoint.Find(sections, "exponent"); err != nil {
-		return 0, fmt.Errorf("%s is of an earlier version, which summed gradients in another way; remove it to begin anew", path)
 	}
 	if string(hash) != p.hash {
 		return 0, fmt.Errorf("%s belongs to another config, or to another base to start from; choose another --out", path)
 	}
-	if kind, err := checkpoint.Find(sections, "device"); err == nil { // there was none in earlier versions
-		p.before = string(kind)
-	}
-	if images, err := checkpoint.Find(sections, "images"); err == nil && string(images) != string(p.images) { // nor this
+	if p.before = string(kind); string(images) != string(p.images) {
 		return 0, fmt.Errorf("%s was begun on other images than there are now: bring these back, or begin anew with another --out", path)
 	}
 	if len(step) != 8 {

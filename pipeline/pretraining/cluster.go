@@ -185,7 +185,7 @@ func (t *clusterTraining) agree() (id pretrainIdentity, err error) {
 	switch {
 	case id.Start != t.base.Traits.StartHash:
 		return id, fmt.Errorf("the start %s here is not that of the other coordinators: submit the pre-training again with 'dploda submit --pretrain', which uploads it", t.spec.Start)
-	case !sameImages(id.Fingerprint, id.DataKey, t.data):
+	case !bytes.Equal(id.Fingerprint, numbered(id.DataKey, t.data)):
 		return id, errors.New("the images here are not those of the other coordinators: every node must read the same data, in files of the same names")
 	}
 	return id, nil
@@ -195,16 +195,6 @@ func (t *clusterTraining) agree() (id pretrainIdentity, err error) {
 func numbered(key []byte, data dataset.Dataset) []byte {
 	sum := dataset.Sequence(key, data, dataset.EachImage(data.Len()))
 	return sum[:]
-}
-
-// sameImages says whether a job began with these images. One of an earlier version holds a
-// hash of them in any order.
-func sameImages(print, key []byte, data dataset.Dataset) bool {
-	if bytes.Equal(print, numbered(key, data)) {
-		return true
-	}
-	earlier := dataset.Fingerprint(key, data, dataset.EachImage(data.Len()))
-	return bytes.Equal(print, earlier[:])
 }
 
 func (t *clusterTraining) observe(p coordinator.Progress) {

@@ -199,15 +199,15 @@ func TestPretrainingRefusesCheckpoints(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	earlier, err := checkpoint.Encode(slices.DeleteFunc(sections, func(s checkpoint.Section) bool { return s.Name == "exponent" }))
+	lacking, err := checkpoint.Encode(slices.DeleteFunc(sections, func(s checkpoint.Section) bool { return s.Name == "exponent" }))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(path, earlier, 0o600); err != nil {
+	if err := os.WriteFile(path, lacking, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := p.load(path); err == nil || !strings.Contains(err.Error(), "of an earlier version") {
-		t.Errorf("a checkpoint of an earlier version: error %v", err)
+	if _, err := p.load(path); err == nil || !strings.Contains(err.Error(), "is damaged") {
+		t.Errorf("a checkpoint without its exponent: error %v", err)
 	}
 	if err := os.WriteFile(path, content[:len(content)-1], 0o600); err != nil {
 		t.Fatal(err)

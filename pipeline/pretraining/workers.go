@@ -11,6 +11,8 @@ import (
 	"log/slog"
 	"runtime"
 
+	"bytes"
+
 	"github.com/dploda/dploda/coordinator"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
@@ -125,7 +127,7 @@ func NewTasksContext(ctx context.Context, j crew.Job, find func(base string) (st
 	if err != nil {
 		return nil, err
 	}
-	if !sameImages(j.Fingerprint, j.DataKey, data) {
+	if !bytes.Equal(j.Fingerprint, numbered(j.DataKey, data)) {
 		return nil, errors.New("this worker's images are not those that the training began with: every worker must read the same data, in files of the same names")
 	}
 	tasks, err := g.tasks(ctx, spec, data)
