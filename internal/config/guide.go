@@ -1,11 +1,13 @@
 package config
 
 // Guide configures private texture statistics and a private classifier, which steer the drawn images toward their classes.
+// Its keys are described for format 6.
 type Guide struct {
-	// Format is the version of the method, which init writes. Lower ones, and a config without the key, keep the results of earlier releases.
-	// docs/compatibility.md says what the other keys mean there.
+	// Format is the version of the method, which `dploda init` sets to 6. Without the key it is 3.
+	// docs/compatibility.md says what the other keys mean below 6.
 	Format int `yaml:"format,omitempty"`
 	// Share is the guide's fraction of the privacy budget, as μ². It adds up with the mixture's, and the adapters get the rest; beyond a sum of 0.99, both are scaled down.
+	// `dploda init` derives it from ε and the number of units; the default belongs to format 3.
 	Share float64 `yaml:"share"`
 	// Steps is the number of noised sums. Most give the statistics, and up to about a third train the classifier.
 	Steps int `yaml:"steps"`
@@ -17,7 +19,7 @@ type Guide struct {
 	FastSteering bool `yaml:"fast_steering"`
 }
 
-// The formats of a guide and of a mixture. docs/compatibility.md describes the earlier ones.
+// The formats of a guide and of a mixture (docs/compatibility.md).
 const (
 	latentFormat = 3 // the mixture needs no guide
 	LayoutFormat = 4 // the mixture leaves textures to the guide

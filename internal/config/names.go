@@ -49,7 +49,7 @@ func (r *RunSpec) Renumbering() (n Renumbering, err error) {
 		}
 		return found
 	}
-	n.Classes, n.Kinds = indices("class", r.Data.ClassNames, s.Classes), indices("kind of region", r.Data.Annotations.Schema().Kinds, s.Kinds)
+	n.Classes, n.Kinds = indices("class", r.Data.ClassNames, s.Classes), indices("category", r.Data.Annotations.Schema().Kinds, s.Kinds)
 	joint := s.Attributes.Schema()
 	for _, own := range r.Data.Attributes.Schema() {
 		i := slices.IndexFunc(joint, func(a attributes.Attribute) bool { return a.Name == s.Names.Of(own.Name) && a.Kind == own.Kind })

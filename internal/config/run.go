@@ -65,11 +65,11 @@ const (
 	ReplaceOne = "replace-one"
 )
 
-// Prototypes configures the release of class and cluster means.
+// Prototypes is superseded (docs/other-methods.md). It configures the release of class and cluster means.
 type Prototypes struct {
 	// Clusters is the number of means that are released for each class.
 	Clusters int `yaml:"clusters"`
-	// Rounds is the number of k-means rounds. The first releases the class means.
+	// Rounds is the number of k-means rounds. The first gives the class means.
 	Rounds int `yaml:"rounds"`
 	// NoiseMultiplier is the noise's standard deviation in each round, divided by the sensitivity.
 	NoiseMultiplier float64 `yaml:"noise_multiplier"`
@@ -201,13 +201,13 @@ type Workers struct {
 	// Threads is the number of threads of each worker. With 0, workers on one machine divide its cores, and a cluster's
 	// workers use all of theirs.
 	Threads int `yaml:"threads"`
-	// Kinds lists the kinds of device that may compute, as 'dploda status' shows them. By default all workers of a
-	// cluster take part, whatever their kind.
+	// Kinds lists the device types that may compute, as 'dploda status' shows them. By default all workers of a
+	// cluster take part, whatever their type.
 	Kinds []string `yaml:"kinds,omitempty"`
 	// Speeds gives the relative speed of one worker for each entry of Kinds.
 	Speeds []float64 `yaml:"speeds,omitempty"`
-	// SingleKind keeps a cluster's job on the kind of device that it begins on, so that its bytes do not depend on the
-	// workers. Those of other kinds stay idle, and the job waits if it has none of its own.
+	// SingleKind keeps a cluster's job on the device type that it begins on, so that its bytes do not depend on the
+	// workers. Those of other types stay idle, and the job waits if it has none of its own.
 	SingleKind bool `yaml:"single_kind,omitempty"`
 	// MicroBatch is the number of examples that a device computes at once. With 0 the device chooses.
 	MicroBatch int `yaml:"micro_batch"`

@@ -26,7 +26,7 @@ type Sites struct {
 	Label string `yaml:"label,omitempty"`
 	// Attributes lists the further labels of all sites together, as data.attributes does.
 	Attributes attributes.Columns `yaml:"attributes,omitempty"`
-	// Kinds lists the kinds of region of all sites together.
+	// Kinds lists the categories of masks or boxes of all sites together.
 	Kinds []string `yaml:"kinds,omitempty"`
 	// Names lists this site's classes, kinds, labels and values that the joint run calls otherwise. Each has the keys own and joint.
 	Names Names `yaml:"names,omitempty"`
@@ -66,7 +66,7 @@ func (s *Sites) ID() (id [16]byte) {
 	return id
 }
 
-// JointData is Data with the classes, labels and kinds of region that the synthetic images have:
+// JointData is Data with the classes, labels and categories that the synthetic images have:
 // in a joint run those of all sites. No image can be read by it.
 func (r *RunSpec) JointData() Data {
 	d, s := r.Data, r.Sites

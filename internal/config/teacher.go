@@ -1,6 +1,6 @@
 package config
 
-// Teacher configures a classifier of the private images' features, which gives the run's images
+// Teacher is superseded (docs/other-methods.md). It configures a classifier of the private images' features, which gives the run's images
 // soft labels and may choose public ones.
 type Teacher struct {
 	// Epsilon is the ε that the teacher alone would cost. It is part of the run's budget.
