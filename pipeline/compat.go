@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"errors"
-	"maps"
 
 	"github.com/dploda/dploda/audit"
 	"github.com/dploda/dploda/internal/config"
@@ -11,7 +10,6 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/runplan"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
 // What single phases cost and give, whatever the run's ε.
@@ -35,26 +33,6 @@ func (f *Forecast) setDetails(name string, details any) {
 	default:
 		f.Phases[name] = d
 	}
-}
-
-// releasedSampling is where workers of released versions look for three files and a part of the recipe.
-type releasedSampling struct {
-	Centers  []byte `json:"centers,omitempty"`
-	Teacher  []byte `json:"teacher,omitempty"`
-	Clusters []byte `json:"clusters,omitempty"`
-	//lint:ignore SA1019 released configs need it
-	Teaching *results.Teaching `json:"teaching,omitempty"`
-}
-
-// swapReleased moves them there before encoding, and back after decoding.
-func (s *samplingFrom) swapReleased() {
-	s.Teaching, s.Recipe.Teacher = s.Recipe.Teacher, s.Teaching
-	files := map[string][]byte{}
-	maps.Copy(files, s.Files)
-	for name, field := range map[string]*[]byte{compat.PrototypesFile: &s.Centers, compat.TeacherFile: &s.Teacher, compat.ClustersFile: &s.Clusters} {
-		*field, files[name] = files[name], *field
-	}
-	s.Files = files
 }
 
 // otherPlan is the run without its prototypes or, where the base could take some and the config has
@@ -126,13 +104,4 @@ func AuditDirect(images, steps int) (audit.Training, error) {
 // AuditScore is the score among Attacks.
 func AuditScore(units, steps int) (audit.Training, error) {
 	return auditedByName("score", units, steps)
-}
-
-// earlierDemos are the hashes of the configs that `dploda demo` has had.
-var earlierDemos = []string{
-	"73b0b0674d086af4cc708da658a24069f97fa8805945295adc9913ebe3c4808a", // with prototypes
-	"4d474426744efb89e6ae8bbbef9bd79e2997b1cc0a9630eaf7f1ba3cd55258c8",
-	"f33ea29c7a46a8a6fcdf09340ecb53390679f117cc0b3239e77ae6ec5835fe5a",
-	"b2f40fedc42434821b8fd6f412cbf2e0e0420d0a335d2e7485d0993f74885418", // without a guide
-	"fa7b7e9a899fec757c7cb0e5f4f637dbac5baa485a104dc9e3a8083077d5998d", // in format 4
 }

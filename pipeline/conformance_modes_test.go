@@ -8,6 +8,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -38,8 +39,17 @@ var (
 	rotated   = mode{name: "rotations", pixel: rotatedStripes, components: 2, enlarged: true}
 	modes     = []mode{onLatents, posed, rotated}
 	// ownModes are further ones of single methods, by their packages.
-	ownModes map[string][]mode
+	ownModes = map[string][]mode{"guide": {
+		{name: "direct", pixel: shiftedBlob, instance: directGuide},
+		{name: "direct by first images", pixel: shiftedBlob, instance: directGuide, legacy: true},
+	}}
 )
+
+func directGuide(r *phase.Run, guide phase.Method, _ int) error {
+	r.Classes, r.Spec.Direct = r.Classes[:3], &config.Direct{Kind: config.DirectGuide, Image: r.Base.Traits.Image[:]}
+	r.Spec.Finetune.Steps, r.Spec.Data.NominalSize = 7, 1500 // every stage has a step, and the first ones thin the units
+	return r.Add(guide)
+}
 
 const (
 	modeSide = 16
@@ -132,7 +142,7 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 	if s.mode = m; m.legacy && s.name == "score" {
 		s.mechanisms[s.own].Dim = task.ScoreDim
 	}
-	s.LegacySelection = m.legacy
+	s.SelectByFirstImage = m.legacy
 	s.addHeadroom()
 	return s
 }

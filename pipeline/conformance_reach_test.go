@@ -39,7 +39,7 @@ var mayBeUnreached = map[string]string{
 	"record: return features, features, nil": "follows an error",
 	"Record: return g.Image":                 "follows an error",
 	"Encode: g.Fail(fmt.Errorf(\"the guide needs the encoder that it was trained with, whose SHA-256 is %s\", s.Hash))": "makes an error",
-	"legacySelection: every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)":                                            "depends on the config alone",
+	"selectionByFirstImage: every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)":                                      "depends on the config alone",
 	"State: panic(err) // a field of another type":                                                                      "depends on types alone",
 	"stretch: return":                               "leaves a zero vector",
 	"LoadExample: return nil":                       "only pre-training has no class",

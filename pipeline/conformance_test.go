@@ -75,7 +75,7 @@ func specimenOf(t *testing.T, r *phase.Run) *specimen {
 				continue
 			}
 			spec := plan.Spec{Phase: m.Phase, SampleRate: 1, Nominal: specimenImages, NoiseMultiplier: 1e-3, ClipNorm: m.ClipNorm, Dim: m.Dim, Steps: m.Steps}
-			if _, ok := p.(phase.Trainer); ok {
+			if _, ok := p.(phase.NetworkTrainer); ok {
 				spec.ClipNorm, spec.Steps, spec.LossBound, spec.ClipShare = 1e-3, specimenSteps, 1, true
 			}
 			m, err := plan.New(spec)

@@ -144,11 +144,7 @@ func (d *drawing) sizes(kind string) parts.Sizes {
 	if d.set.CohortSize() > 1 {
 		return d.set.Sizes(lanes, threads, wire.MaxPiece/4/size)
 	}
-	bytes := wire.MaxPiece / 4
-	if d.opts.Replica != nil {
-		bytes = wire.MaxWork // workers up to 6cf3527 answer in one message
-	}
-	return d.set.Sizes(lanes, threads, min(max(mostPartImages, gpuStreams*lanes), bytes/size))
+	return d.set.Sizes(lanes, threads, min(max(mostPartImages, gpuStreams*lanes), d.answerBytes()/size))
 }
 
 // drawMissing has the workers draw the parts that the set lacks.

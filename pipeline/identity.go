@@ -37,12 +37,11 @@ func identityIn(folder string) (id rundir.Identity, ok bool) {
 
 // identify fixes the run's identity, and with it the mechanisms that the run was admitted with.
 func (r *run) identify() error {
-	err := r.loadIdentity()
-	if err == nil && !r.identity.Headroom {
-		r.UseLegacyMechanisms()
+	if err := r.loadIdentity(); err != nil {
+		return err
 	}
-	r.LegacySelection = !r.identity.UnitCoins
-	return err
+	r.followIdentity()
+	return nil
 }
 
 // loadIdentity reads the run's identity or, until the run is admitted, makes it.

@@ -134,7 +134,7 @@ func span(from, to int) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), uint64(to))
 }
 
-// pngPiece begins a piece for images.EncodeBatch. Workers up to 6cf3527 refuse it as an empty span.
+// pngPiece begins a piece for images.EncodeBatch. A worker that does not know it refuses it as an empty span.
 var pngPiece = span(0, 0)
 
 // Do implements worker.Doer: the pixels of the images of one or more spans and then their soft

@@ -188,7 +188,7 @@ func (w *watcher) record(phase string, committed int) {
 func (w *watcher) missed(view ledger.RunView, phase, step, charges int) (line metrics.Line, ok bool) {
 	line.Phase, line.PhaseStep, line.Charges = w.Mechanisms[phase].Phase, step, charges
 	if phase == w.TrainerIndex && w.Network != nil && w.learner.StatsAt(step) == nil {
-		return line, false // taken by an earlier version
+		return line, false // the checkpoint had no history
 	}
 	then := view
 	then.Phases = slices.Clone(view.Phases[:phase+1])

@@ -26,7 +26,7 @@ func (r *run) finishShort(view ledger.RunView, name string, l phase.Learner) err
 	if own.Mechanism.Joint() && !slices.ContainsFunc(view.Phases, released) && !slices.ContainsFunc(later, maySpend) {
 		return errors.New("another site has ended the joint run before its first step, so there is no model: propose a new run")
 	}
-	// A run that an earlier release took beyond this phase goes on.
+	// A run whose later phases have released something goes on.
 	if usable || !slices.ContainsFunc(later, maySpend) || slices.ContainsFunc(later, released) {
 		return nil
 	}

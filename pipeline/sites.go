@@ -90,10 +90,10 @@ func (a *Agreement) Text() string {
 func (a *Agreement) aboutGain() string {
 	s := a.run.Spec.Sites
 	own := s.Roster[s.Index()].Units
-	text := fmt.Sprintf("Joining gives %.1f times the signal of running alone: the noise of a run on %s, where this site has %s.",
+	text := fmt.Sprintf("Joining gives %.1f times the effective size of running alone: the noise of a run on %s, where this site has %s.",
 		a.Gain, a.run.Units(int(a.Gain*float64(own)+0.5)), terminal.Grouped(own))
 	if a.Gain < 1 {
-		return "WARNING: the other sites add more noise than signal. " + text + " Trust more sites, or leave the smallest out."
+		return "WARNING: the other sites' noise outweighs their units. " + text + " Trust more sites, or leave the smallest out."
 	}
 	return text
 }

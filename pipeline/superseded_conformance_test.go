@@ -29,14 +29,12 @@ func init() {
 		m.name, m.instance = m.name+" "+suffix, instance
 		return m
 	}
-	ownModes = map[string][]mode{
-		"mixture": {with(posed, "in format 5", func(r *phase.Run, _ phase.Method, steps int) error { return mixture5.AuditedOnPixels(r, steps) })},
-		"guide": {with(posed, "in format 5", func(r *phase.Run, guide phase.Method, steps int) error {
-			err := guide.Audit(r, steps)
-			r.Spec.Guide.Format, r.Phases = config.TokenFormat, nil
-			return errors.Join(err, r.Add(guide))
-		})},
-	}
+	ownModes["mixture"] = []mode{with(posed, "in format 5", func(r *phase.Run, _ phase.Method, steps int) error { return mixture5.AuditedOnPixels(r, steps) })}
+	ownModes["guide"] = append(ownModes["guide"], with(posed, "in format 5", func(r *phase.Run, guide phase.Method, steps int) error {
+		err := guide.Audit(r, steps)
+		r.Spec.Guide.Format, r.Phases = config.TokenFormat, nil
+		return errors.Join(err, r.Add(guide))
+	}))
 	for _, m := range modes {
 		ownModes["finetune"] = append(ownModes["finetune"], with(m, "with prototypes", func(r *phase.Run, finetune phase.Method, steps int) error {
 			base := r.Base

@@ -172,9 +172,8 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 		w.held = heldImages{}
 		return pretraining.NewTasksContext(ctx, j, w.FindBase)
 	}
-	unitCoins := j.Contributions == unitCoinsVersion
-	if own := contributionVersion(j.Mechanisms, unitCoins); j.Contributions != own {
-		return nil, fmt.Errorf("this worker computes version %d of an example's contribution, and the coordinator counts on version %d: use the same dploda everywhere", own, j.Contributions)
+	if err := checkVersions(j); err != nil {
+		return nil, err
 	}
 	spec, err := config.ParseRun("the job's config", []byte(j.Config), nil)
 	if err != nil {
@@ -208,7 +207,7 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	if len(j.Mechanisms) != len(r.Mechanisms) {
 		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.Mechanisms))
 	}
-	r.Mechanisms, r.LegacySelection = j.Mechanisms, !unitCoins
+	followJob(r, j)
 	images := inputs.Reader{Kept: KeptIn(j.Kept)}
 	if err := w.holdImages(images, spec.Data, j); err != nil {
 		return nil, err

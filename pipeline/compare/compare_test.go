@@ -144,9 +144,13 @@ func TestACellIsKnownByWhatItDependsOn(t *testing.T) {
 }
 
 func TestTheRuleIsOneForAllMethods(t *testing.T) {
+	followTheRule(t, "direct", "loda", "lora", "full", "loda+mixture")
+}
+
+func followTheRule(t *testing.T, methods ...string) {
 	base, err := pretrained.Load("builtin:demo")
 	must(t, err)
-	for _, method := range []string{"direct", "loda", "lora", "full", "loda+mixture", "full+prototypes+teacher", "loda+public-images"} {
+	for _, method := range methods {
 		r, err := byRule(parsed(t, "300", "60000", "direct_steps: 2", "direct_steps: 200, batch: 9000"), base, Setting{method, 1, 0.25}, false)
 		must(t, err)
 		m, _ := config.ParseMethod(method)

@@ -33,7 +33,7 @@ type Job struct {
 	Mechanisms []plan.Mechanism `json:"mechanisms,omitempty"`
 	// Contributions is the coordinator's worker/task.Version.
 	Contributions int `json:"contributions,omitempty"`
-	// ScreensGPUs says that the coordinator keeps out the bfloat16 GPUs of release 2e45fd8 where they have other bits.
+	// ScreensGPUs says that the coordinator keeps out the bfloat16 GPUs whose encoder has other bits.
 	ScreensGPUs bool `json:"screens_gpus,omitempty"`
 	// Trained says that a run on latents has taken its private steps: none need be computed.
 	Trained bool `json:"trained,omitempty"`

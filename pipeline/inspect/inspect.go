@@ -99,7 +99,7 @@ var fileFormats = []fileFormat{
 	{looksLikeIdx, regexp.MustCompile(`idx\d-(ubyte|short)(\.gz)?$`), inspectIdx},
 	{looksLikeSafetensors, regexp.MustCompile(`\.safetensors$`), inspectSafetensors},
 	{begins(`{"info":{"description":"synthetic images of dploda"`), regexp.MustCompile(`^coco\.json$`), note("coco", "the masks or boxes of the images beside it, as COCO has them")},
-	{begins("# Ultralytics needs"), regexp.MustCompile(`^$`), note("yolo", "the kinds of region in the labels beside it, for YOLO")}, // a config may have its name
+	{begins("# Ultralytics needs"), regexp.MustCompile(`^$`), note("yolo", "the categories in the labels beside it, for YOLO")}, // a config may have its name
 	{begins("image,class,xmin,"), regexp.MustCompile(`^boxes\.csv$`), note("boxes", "a table with a row for each box")},
 	{begins(`{"file_name":`), regexp.MustCompile(`^metadata\.jsonl$`), note("image-classes", "the class or the regions of each image beside it, for Hugging Face datasets")},
 	{begins(`{"step":`), regexp.MustCompile(`\.jsonl$`), inspectMetrics},
@@ -217,7 +217,7 @@ func inspectKnownFolder(path string, entries []fs.DirEntry) (facts, error) {
 	case disk.Exists(path, "ledger", "raft.db"):
 		return inspectState(path)
 	case besidePairs(path) && filepath.Base(path) == images.MasksFolder:
-		return note("masks", "a mask for each image beside it: PNG files whose palette's indices are 0 or a kind of region")(path)
+		return note("masks", "a mask for each image beside it: PNG files whose palette's indices are 0 or a category")(path)
 	case besidePairs(path) && filepath.Base(path) == images.YOLOFolder:
 		return note("yolo-labels", "the regions of each image beside it, for YOLO")(path)
 	}

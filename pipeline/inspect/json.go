@@ -44,7 +44,7 @@ var jsonKinds = []struct {
 		return note("comparison-statement", "the privacy statement of a comparison; check it with 'dploda ledger verify'")(path)
 	}},
 	{[]string{"format", "sample", "evaluate"}, func(path string, _ []byte) (facts, error) {
-		return note("devices", "the kinds of device that drew a stage's images and trained its classifiers")(path)
+		return note("devices", "the device types that drew a stage's images and trained its classifiers")(path)
 	}},
 	{[]string{"peft_type", "target_modules"}, func(path string, _ []byte) (facts, error) {
 		return note("peft-config", "how PEFT attaches the adapter beside it")(path)

@@ -229,7 +229,7 @@ type adapterFacts struct {
 	Classes      int             `json:"classes"`
 	BaseHash     string          `json:"base_sha256"`
 	TestMode     bool            `json:"test_mode"`
-	Recipe       *results.Recipe `json:"sampling"` // null in files of earlier versions
+	Recipe       *results.Recipe `json:"sampling"` // null in files that no run wrote
 	Parameters   int             `json:"parameters"`
 	Tensors      []tensorFacts   `json:"tensors"`
 }

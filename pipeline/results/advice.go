@@ -10,8 +10,8 @@ import (
 // leastFit is the share of its training images that a classifier gets right if it fits them.
 const leastFit = 0.98
 
-// Underfits reports that the classifier gets too many of its own training images wrong. Of an
-// earlier release's classifier this is not known.
+// Underfits reports that the classifier gets too many of its own training images wrong. It is false
+// without a Fit.
 func (c *Classifier) Underfits() bool { return c.Fit != nil && *c.Fit < leastFit }
 
 const (

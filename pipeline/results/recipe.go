@@ -31,7 +31,7 @@ type Recipe struct {
 	Image       []int         `json:"image,omitempty"`     // the config's key
 	Thumbnail   []int         `json:"thumbnail,omitempty"` // likewise
 	Sample      config.Sample `json:"sample"`              // of the run's own images
-	// EncoderSettings complete the identity of Encoder, as JSON. Releases up to 2e45fd8 wrote none.
+	// EncoderSettings complete the identity of Encoder, as JSON. Without them only its hash is checked.
 	EncoderSettings string `json:"encoder_settings,omitempty"`
 	// Files has the SHA-256 of each file beside the adapter that carries its own sampling settings.
 	Files map[string]string `json:"files,omitempty"`
@@ -49,7 +49,7 @@ func (r *Recipe) Encode() (string, error) {
 // ParseRecipe reads what Encode wrote; the words of its errors follow a path.
 func ParseRecipe(text string) (*Recipe, error) {
 	if text == "" {
-		return nil, errors.New("does not say how to sample from it: an earlier dploda wrote it; run that run again")
+		return nil, errors.New("does not say how to sample from it: no run wrote it, or its metadata were removed; take it from a run's share/")
 	}
 	var r Recipe
 	if err := jsonfile.DecodeStrict([]byte(text), &r); err != nil {

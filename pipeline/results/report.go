@@ -29,7 +29,7 @@ type Report struct {
 
 	// Parts are the private phases, in their order; none in test mode.
 	Parts []Part `json:"parts,omitempty"`
-	// History is absent in releases up to 43d9c5f.
+	// History exists since release 0.5.0.
 	History *History `json:"history,omitempty"`
 
 	// Direct says that the run trained a classifier on the images themselves, and made none.
@@ -159,7 +159,7 @@ type Classifier struct {
 	// ChosenEpoch, from 1, is the one whose weights were taken: the best on the
 	// held-out synthetic images or, by evaluate.choose, the last.
 	ChosenEpoch int `json:"chosen_epoch"`
-	// Fit is its accuracy on up to 1,000 of the images that it was trained on; absent in releases up to 43d9c5f.
+	// Fit is its accuracy on up to 1,000 of the images that it was trained on. It exists since release 0.5.0.
 	Fit *float64 `json:"fit,omitempty"`
 	// HeldOut is on the synthetic images that it was not trained on: a figure of
 	// released images alone, which tells how well they agree with themselves.

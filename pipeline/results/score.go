@@ -25,7 +25,7 @@ type Score struct {
 	WithSampling bool `json:"errors_include_sampling,omitempty"`
 	// Chance is one over the number of classes. A constant answer beats it unless they are equally large.
 	Chance float64 `json:"chance,omitempty"`
-	// ByClass is absent in runs that a release up to 6cf3527 began.
+	// ByClass is absent where the score released only totals.
 	ByClass *ScoreByClass `json:"by_class,omitempty"`
 }
 

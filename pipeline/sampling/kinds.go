@@ -42,9 +42,9 @@ func parseKinds(schema regions.Schema, t attributes.Table, conditions []string) 
 		case schema.Empty():
 			return nil, nil, ofLabels
 		case len(t.Schema) == 0 || k >= 0:
-			return nil, nil, badOption("--where takes KIND=1 or KIND=0, not %q: the run's kinds of region are %s", given, strings.Join(schema.Kinds, ", "))
+			return nil, nil, badOption("--where takes KIND=1 or KIND=0, not %q: the run's categories are %s", given, strings.Join(schema.Kinds, ", "))
 		default:
-			return nil, nil, badOption("%v; its kinds of region, which take 1 or 0, are %s", ofLabels, strings.Join(schema.Kinds, ", "))
+			return nil, nil, badOption("%v; its categories, which take 1 or 0, are %s", ofLabels, strings.Join(schema.Kinds, ", "))
 		}
 		if ofLabels == nil {
 			others = append(others, given)

@@ -35,7 +35,7 @@ type sampling struct {
 	parts           *parts.Images
 }
 
-// partImages bounds a part, unless the threads need more. Releases up to 6cf3527 made all parts
+// partImages bounds a part, unless the threads need more. Releases up to 0.3.0 made all parts
 // of this size, and numbered them.
 const partImages = 256
 
@@ -72,7 +72,7 @@ func (f *sampling) newParts(g *sampler.Generator) *parts.Images {
 	}
 	return &parts.Images{
 		Store: f.store, Name: "from", Fingerprint: f.fingerprint(), Cohorts: cohorts, CohortLanes: parts.CohortLanes(g),
-		Size: f.size(), LabelSize: g.LabelSize(), ReleasedPart: f.inPart(),
+		Size: f.size(), LabelSize: g.LabelSize(), NumberedPart: f.inPart(),
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 )
 
-// Releases up to 6cf3527 send all images as the phase's parameters, and a whole Training as one
+// Releases up to 0.3.0 send all images as the phase's parameters, and a whole Training as one
 // piece. A cluster does the same while it is being upgraded.
 
 func isWholeTraining(body []byte) bool { return bytes.HasPrefix(body, []byte(`{"set":`)) }

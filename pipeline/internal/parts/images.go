@@ -23,8 +23,8 @@ type Images struct {
 	Cohorts     iter.Seq[[]int] // the indices of the images that are drawn together
 	Size        int             // bytes of an image
 	LabelSize   int             // probabilities of an image
-	// ReleasedPart is the size of the numbered parts that releases up to 6cf3527 may have left in the store.
-	ReleasedPart int
+	// NumberedPart is the size of the parts in the store that are named by their number, and not by their first image.
+	NumberedPart int
 	// CohortLanes is how many lanes a cohort takes, even if the set has only some of its images.
 	CohortLanes int
 	// OnPart, unless nil, is shown each part that is found or stored.
@@ -58,8 +58,8 @@ func (s *Images) label(first int) string { return fmt.Sprintf("%s-%09d", s.Name,
 
 // first is the inverse of label.
 func (s *Images) first(label string) (first int, ours bool) {
-	if _, err := fmt.Sscanf(label, "images-%d", &first); err == nil && s.ReleasedPart > 0 {
-		return first * s.ReleasedPart, true
+	if _, err := fmt.Sscanf(label, "images-%d", &first); err == nil && s.NumberedPart > 0 {
+		return first * s.NumberedPart, true
 	}
 	_, err := fmt.Sscanf(label, s.Name+"-%d", &first)
 	return first, err == nil

@@ -82,7 +82,7 @@ func TestSaveReplaces(t *testing.T) {
 func inCohorts(t *testing.T, size int) *Images {
 	store, err := Open(t.TempDir())
 	must(t, err)
-	s := &Images{Store: store, Name: "set", Cohorts: slices.Chunk(slices.Collect(sampler.Range(0, 1000)), size), Size: 1, ReleasedPart: 64}
+	s := &Images{Store: store, Name: "set", Cohorts: slices.Chunk(slices.Collect(sampler.Range(0, 1000)), size), Size: 1, NumberedPart: 64}
 	must(t, s.Scan(t.Context(), watch.Quiet{}))
 	return s
 }

@@ -35,9 +35,9 @@ type Run struct {
 	Opener     task.Opener        // of a direct run's classifier
 	Phases     []Phase            // those added so far
 	Fixed      []float64          // the ε of each phase that Method.Fixed names
-	// LegacySelection makes a guide thin and validate its units as releases up to 2e45fd8 do, for the runs that these began.
-	LegacySelection bool
-	EndedAt         int // the images of a sampling that was ended early; else 0
+	// SelectByFirstImage makes a guide without a pilot thin and validate units by their first image, and not by their coins.
+	SelectByFirstImage bool
+	EndedAt            int // the images of a sampling that was ended early; else 0
 }
 
 // SyntheticImages is how many images the run hands out.

@@ -20,10 +20,9 @@ func (r *Plan) addHeadroom() {
 	}
 }
 
-// UseLegacyMechanisms switches to the mechanisms that releases up to 6cf3527 derive from the
-// config: their grids have no headroom, and the score has no counts by class.
-func (r *Plan) UseLegacyMechanisms() {
-	r.legacy = true
+// DropHeadroom returns to the calibrated mechanisms, and to a score without counts by class.
+func (r *Plan) DropHeadroom() {
+	r.noHeadroom = true
 	for i, m := range r.Calibrated {
 		if m.Phase == domain.PhaseScore {
 			m.Dim = task.ScoreDim
@@ -36,7 +35,7 @@ func (r *Plan) UseLegacyMechanisms() {
 func (r *Plan) Capacity() (training, heldOut int) {
 	for p, m := range r.Releases() {
 		n := m.Capacity()
-		if r.legacy {
+		if r.noHeadroom {
 			n = m.MostExamples()
 		}
 		if s := r.Spec.Sites; m.Joint() { // each site has its part of the room

@@ -27,7 +27,7 @@ type Plan struct {
 	TrainerIndex int                  // how many come before the trainer's
 	// Calibrated are the Mechanisms before their headroom, on the finest grids for the nominal size.
 	Calibrated []plan.Mechanism
-	legacy     bool // see UseLegacyMechanisms
+	noHeadroom bool // see DropHeadroom
 }
 
 // Dim is the number of trained parameters.

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/numeric/linalg"
 	"github.com/dploda/dploda/internal/numeric/shrinkage"
 	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/phasetest"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -107,4 +108,21 @@ func TestANewKindNeedsOnlyItsRegistration(t *testing.T) {
 	if without := bar(); !(with > without+0.2) {
 		t.Errorf("a bar of 0.8 is drawn at %v with the toy, and at %v without", with, without)
 	}
+}
+
+// barred has a bar on its left, and another on its right, of these brightnesses.
+func barred(left, right float32, random *draws.Stream) []float32 {
+	image := textured(plain, random)
+	for row := range slices.Chunk(image, square.W) {
+		row[2], row[3], row[8], row[9] = row[2]+left, row[3]+left, row[8]+right, row[9]+right
+	}
+	return image
+}
+
+// leaning is how much brighter the left bar is than the right one.
+func leaning(image []float32) (sum float32) {
+	for row := range slices.Chunk(image, square.W) {
+		sum += (row[2] + row[3] - row[8] - row[9]) / float32(2*square.H)
+	}
+	return sum
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/dploda/dploda/pipeline/internal/phase"
 )
 
-// legacySelection is that of phase.Run.LegacySelection, in which a unit's first image alone decides. It takes a thinned batch for whole.
+// selectionByFirstImage is that of releases up to 0.5.0. It takes a thinned batch for whole.
 // A direct classifier needs it on a cluster that is being upgraded.
-func (p *guide) legacySelection(m *model, whole plan.Mechanism) selection {
+func (p *guide) selectionByFirstImage(m *model, whole plan.Mechanism) selection {
 	every := max(1, int(p.stepSignal(whole)/(uncachedSignal/2)))
 	if m.Slow {
 		every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)

@@ -79,8 +79,8 @@ func (p *direct) Mechanism(noise float64) (plan.Mechanism, error) {
 func (p *guide) planWithoutPilot(m plan.Mechanism, steps []int) (trainings []*training) {
 	for i, model := range newRelease(p.settings).models {
 		part, s := m, p.selection(model, m)
-		if p.run.LegacySelection {
-			s = p.legacySelection(model, m)
+		if p.run.SelectByFirstImage {
+			s = p.selectionByFirstImage(model, m)
 		}
 		part.Steps, model.Emphasis = steps[i], nil
 		trainings = append(trainings, p.newTraining(model, part, s, part.Steps/3))

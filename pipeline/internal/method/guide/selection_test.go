@@ -71,10 +71,10 @@ func TestThinningLosesNoSignalAsTheUnitsGrow(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, r.LegacySelection = range []bool{false, true} {
+			for _, r.SelectByFirstImage = range []bool{false, true} {
 				g := p.(*guide)
 				for _, fit := range g.planWithoutPilot(g.Mechanisms[0], g.divideSteps(72)) {
-					c, signal := curve{fit.Name, r.LegacySelection}, fit.fraction*r.Signal(fit.mechanism)
+					c, signal := curve{fit.Name, r.SelectByFirstImage}, fit.fraction*r.Signal(fit.mechanism)
 					best[c], falls[c] = max(best[c], signal), falls[c] || signal < 0.999*best[c]
 					t.Logf("ε %g, %d units, %v: %.0f in a step, from %.0f passes", epsilon, units, c, signal/math.Sqrt(float64(fit.mechanism.Steps)), r.Misses(fit.mechanism, fit.fraction, 9216))
 				}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"slices"
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
@@ -36,23 +35,6 @@ func earlier(t *testing.T, file []byte) earlierLink {
 		t.Fatal(err)
 	}
 	return l
-}
-
-// barred has a bar on its left, and another on its right, of these brightnesses.
-func barred(left, right float32, random *draws.Stream) []float32 {
-	image := textured(plain, random)
-	for row := range slices.Chunk(image, square.W) {
-		row[2], row[3], row[8], row[9] = row[2]+left, row[3]+left, row[8]+right, row[9]+right
-	}
-	return image
-}
-
-// leaning is how much brighter the left bar is than the right one.
-func leaning(image []float32) (sum float32) {
-	for row := range slices.Chunk(image, square.W) {
-		sum += (row[2] + row[3] - row[8] - row[9]) / float32(2*square.H)
-	}
-	return sum
 }
 
 // A quarter of class 0 has the left bar, and the rest the right one. Class 1 has one look. The starts blend both bars, as one Gaussian's would.
@@ -180,11 +162,11 @@ func TestPyTorchSteersEarlierFormatsAlike(t *testing.T) {
 }
 
 // By the hash of an equal first slice, all units validate or none does.
-func TestEqualFirstSlicesHideTheClassesFromTheLegacySelection(t *testing.T) {
+func TestEqualFirstSlicesHideTheClassesFromTheSelectByFirstImage(t *testing.T) {
 	data, volumes := blackFirstSlices(t)
 	for legacy, want := range map[bool]int{false: 3, true: 0} {
 		method := phase.Method{New: func(r *phase.Run) (phase.Phase, error) {
-			r.LegacySelection = legacy
+			r.SelectByFirstImage = legacy
 			return withEarlier.New(r)
 		}}
 		if got := earlier(t, phasetest.FitUnits(t, method, format3At(100, 20), data, volumes, nil)).texture().steered(); got != want {

@@ -55,7 +55,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}
 	p := &regionPhase{settings: settingsOf(r), run: r, fraction: min(max(maxRead/float64(r.Spec.Nominal()), minRead/maxBatch), 1)}
 	if !p.settings.valid() {
-		return nil, fmt.Errorf("masks and boxes need grey or RGB images, sides of at most %d, and 1 to %d kinds", statistics.MaxSide, regions.MaxKinds)
+		return nil, fmt.Errorf("masks and boxes need grey or RGB images, sides of at most %d, and 1 to %d categories", statistics.MaxSide, regions.MaxKinds)
 	}
 	epsilon, err := r.ShareEpsilon(r.Spec.Regions.Share)
 	if err != nil {

@@ -104,7 +104,7 @@ func (l *Learner) Recall(sections []checkpoint.Section) error {
 			return l.history.decode(s.Data, len(l.rates))
 		}
 	}
-	return nil // of an earlier version: the steps that this replica saw are still known
+	return nil // without a history, the steps that this replica saw are still known
 }
 
 // Apply implements coordinator.Learner.

@@ -60,7 +60,7 @@ func SteeringFor(noise float32) Steering {
 // Format 3 has no keys for these blurs.
 const format3CoarseBlur, format3Window = 2, 1
 
-// Coarsened is as release 43d9c5f steers.
+// Coarsened is as a file of format 3 has it.
 func (s Steering) Coarsened() Steering {
 	s.Coarse, s.Window = 1.5, 0
 	return s

@@ -1,6 +1,6 @@
 labels: {share: 0.2}
-mixture: {format: 5, share: 0.3}
-guide: {format: 5, share: 0.4, steps: 5}
+mixture: {format: 6, share: 0.3}
+guide: {format: 6, share: 0.4, steps: 5}
 data:
   kind: folder
   class_names: [a, b, c]
