@@ -34,7 +34,7 @@ const slack = 0x1p-20
 // keeps it within GradientDelta. Gradients up to norm C·Target/GradientDelta stay
 // as they are.
 func Target(m plan.Mechanism) float64 {
-	reach := float64(m.GradientDelta()) - math.Sqrt(float64(m.GradientDim()))/2
+	reach := float64(m.GradientDelta()) - float64(math.Sqrt(float64(m.GradientDim()))/2) // converted, so that no compiler fuses it
 	return reach * (1 - slack)
 }
 
