@@ -95,7 +95,7 @@ func flagSection(cmd *cobra.Command, first map[string]string) (text string) {
 		earlier[i] = fmt.Sprintf("%s as for [%s](#%s)", strings.Join(shared[at], ", "), strings.TrimPrefix(at, "dploda "), strings.ReplaceAll(at, " ", "-"))
 	}
 	if len(earlier) > 0 {
-		text += "\nIt takes " + strings.Join(earlier, "; ") + ".\n"
+		text += "\nFlags " + strings.Join(earlier, "; ") + ".\n"
 	}
 	return text
 }
