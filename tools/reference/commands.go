@@ -36,7 +36,10 @@ func commandPage(root *cobra.Command) string {
 		if cmd.Parent() != root || about == "" { // else the index has the summary
 			about = strings.TrimSpace(cmd.Short + ".\n\n" + about)
 		}
-		fmt.Fprintf(&body, "\n%s %s\n\n    %s\n\n%s\n", level, cmd.CommandPath(), strings.TrimSuffix(cmd.UseLine(), " [flags]"), about)
+		if usage := strings.TrimSuffix(cmd.UseLine(), " [flags]"); usage != cmd.CommandPath() {
+			about = "    " + usage + "\n\n" + about
+		}
+		fmt.Fprintf(&body, "\n%s %s\n\n%s\n", level, cmd.CommandPath(), about)
 		body.WriteString(flagSection(cmd, first))
 		if !cmd.HasAvailableSubCommands() && strings.TrimSpace(cmd.Example) != cmd.CommandPath() {
 			fmt.Fprintf(&body, "\nExample:\n\n  %s\n", strings.ReplaceAll(cmd.Example, "\n", "\n  "))
