@@ -72,7 +72,7 @@ func Lanes(kind string) (int, error) {
 	if n, err := strconv.Atoi(kind[strings.LastIndex(kind, "-")+1:]); err == nil && GPU(kind) && n >= 1 && n <= maxBatch {
 		return n, nil
 	}
-	return 0, fmt.Errorf("%q is no kind of device that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-1, and of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
+	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-1, and of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
 }
 
 // allowed are those of a processor's kinds that the choice leaves, the fastest first.
