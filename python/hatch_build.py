@@ -6,7 +6,6 @@ is built already, and then no Go is needed.
 
 import os
 import platform
-import re
 import shutil
 import subprocess
 import tempfile
@@ -29,16 +28,8 @@ WHEEL_PLATFORMS = {
 
 
 def package_version() -> str:
-    """The last tag and the commits since, as PEP 440 writes them. Without a tag it is 0.0.0 and the commit."""
-    described = ""
-    if shutil.which("git") and (CHECKOUT / ".git").exists():
-        command = ["git", "describe", "--tags", "--long", "--always", "--abbrev=12", "--match", "v[0-9]*"]
-        described = subprocess.run(command, cwd=CHECKOUT, capture_output=True, text=True).stdout.strip()
-    found = re.fullmatch(r"v(.+)-(\d+)-(g[0-9a-f]+)", described)
-    if not found:
-        return f"0.0.0+g{described}" if described else "0.0.0"
-    tag, commits, commit = found.groups()
-    return tag if commits == "0" else f"{tag}.post{commits}+{commit}"
+    """The release that these sources are or lead to, as PEP 440 writes it."""
+    return (CHECKOUT / "internal/process/buildinfo/release.txt").read_text().strip().replace("-dev", ".dev0")
 
 
 def target() -> tuple[str, str]:
