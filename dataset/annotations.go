@@ -2,14 +2,13 @@ package dataset
 
 import (
 	"encoding/binary"
-	"fmt"
 	"image"
 	"io"
 	"math"
-	"path"
 	"slices"
 
 	"github.com/dploda/dploda/dataset/internal/annotation"
+	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -100,8 +99,7 @@ func (t Transform) frame(height, width int) annotation.Frame {
 	return f
 }
 
-// sharedAnnotation refuses a file or row that images of two units take, or a held-out image too: it
-// would count for both, and be protected for one.
+// sharedAnnotation refuses a file or record that images of two units take, or one that is not read too.
 func (o *Opened) sharedAnnotation(units *Units) error {
 	s := o.source
 	if s == nil || s.Annotations == nil {
@@ -112,31 +110,15 @@ func (o *Opened) sharedAnnotation(units *Units) error {
 		return err
 	}
 	defer r.Close()
-	type taker struct {
-		file string
-		unit int
+	dir, err := layout.Open(s.layout(), s.Folder)
+	if err != nil {
+		return err
 	}
-	takers := make([]taker, 0, o.Len())
+	defer dir.Close()
+	unitOf, images := map[string]int{}, layout.Paths(dir.ImagesAmong(dir.ReadableFiles()))
 	for i, unit := range units.ofImages() {
-		takers = append(takers, taker{o.Path(i), unit})
+		unitOf[o.Path(i)], images = unit, append(images, o.Path(i)) // a manifest may name any file
 	}
-	if l, err := s.list(Test); err == nil {
-		for _, f := range l.Images {
-			if o.split == Train && f.Unusable == "" {
-				takers = append(takers, taker{path.Join(l.Root, f.Path), -1})
-			}
-		}
-		l.Close()
-	}
-	first := map[string]taker{}
-	for _, t := range slices.Compact(takers) {
-		l, _ := r.Locate(t.file) // without one, nothing is shared
-		key := l.Key()
-		if other, taken := first[key]; taken && other.unit != t.unit {
-			return fmt.Errorf("%s and %s take the same annotation, %s, and are not of one unit: give each its own, by a name or path that tells them apart, or make them one unit", other.file, t.file, key)
-		} else if key != "" {
-			first[key] = t
-		}
-	}
-	return nil
+	slices.Sort(images)
+	return r.CheckSharing(slices.Compact(images), unitOf)
 }

@@ -138,11 +138,11 @@ func nifti(depth int, mirrored bool, voxel func(x, y, z int) uint8) []byte {
 	for at, v := range map[int]int{40: 3, 42: 8, 44: 6, 46: depth, 70: 2, 72: 8, 254: 1} {
 		le.PutUint16(b[at:], uint16(v))
 	}
-	sign := float32(1)
+	sign, left, top := float32(1), float32(0), float32(0)
 	if mirrored {
-		sign = -1
+		sign, left, top = -1, 7, float32(depth-1)
 	}
-	for at, v := range map[int]float32{108: 352, 280: sign, 300: 1, 320: sign} {
+	for at, v := range map[int]float32{108: 352, 280: sign, 292: left, 300: 1, 320: sign, 324: top} {
 		le.PutUint32(b[at:], math.Float32bits(v))
 	}
 	copy(b[344:], "n+1")

@@ -1,9 +1,12 @@
 package dataset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -13,6 +16,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // KnownAnnotations are what the owner says of masks or boxes before they are surveyed.
@@ -23,6 +27,8 @@ type KnownAnnotations struct {
 	Missing                string
 	// Boxes and Unturned are as in Annotations. With None, no annotation is read.
 	Boxes, Unturned, None bool
+	// Outlines and Upright declare that Boxes and Unturned are false.
+	Outlines, Upright bool
 }
 
 // Asked reports that the owner counts on annotations.
@@ -44,6 +50,10 @@ type FoundAnnotations struct {
 	Remarks   []string     `json:"remarks,omitempty"`
 	// Unscored says that the held-out images have no annotations.
 	Unscored bool `json:"unscored,omitempty"`
+	// Undecided are the settings that a few units would decide, each with the flags that declare it.
+	Undecided []string `json:"undecided,omitempty"`
+	// PlaceUnits counts the units that take their annotations from each of the Places.
+	PlaceUnits []int `json:"-"`
 
 	kinds map[string]uint16 // a bit for each, by the names of the images
 }
@@ -54,15 +64,37 @@ type surveyedFile struct {
 	grid codec.Grid
 }
 
-// surveyAnnotations completes the proposal's annotations, or remarks on why none are read.
-func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, root string, files []surveyedFile) error {
-	a := &FoundAnnotations{Annotations: *p.Annotations, kinds: map[string]uint16{}}
-	setAside := func(why string) error {
-		f.Remarks = append(f.Remarks, fmt.Sprintf("%s are set aside, %s: the synthetic images will come without masks or boxes", a.Line(), why))
-		return nil
+// setAside reports that the owner does without annotations, and remarks on it.
+func (f *Found) setAside(a *FoundAnnotations, given KnownAnnotations) bool {
+	if given.None {
+		f.Remarks = append(f.Remarks, a.Line()+" are set aside, as --annotations none says: "+survey.ComeWithout)
 	}
-	if known.None {
-		return setAside("as --annotations none says")
+	return given.None
+}
+
+// unitsOf numbers the unit of each of some images, and tells a census how many there are. Whoever
+// groups them for a run reports what is wrong with g.
+func (f *Found) unitsOf(names []string, g Grouping, census *annotation.Census) []int {
+	if file := filepath.Join(f.Folder, cmp.Or(g.File, f.Table.File)); g.File == "" && g.Column != "" || g.File != "" && (disk.Exists(file) || !disk.Exists(g.File)) {
+		g.File = file
+	}
+	images := make([]Traits, len(names))
+	for i, name := range names {
+		images[i].Name = name
+	}
+	units, err := f.units(images, g)
+	if err != nil {
+		units = EachImage(len(names))
+	}
+	census.Units = units.Len()
+	return units.ofImages()
+}
+
+// surveyAnnotations completes the proposal's annotations.
+func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, files []surveyedFile) error {
+	a, given := &FoundAnnotations{Annotations: *p.Annotations}, known.Annotations
+	if f.setAside(a, given) {
+		return nil
 	}
 	if a.Format == annotation.YOLO || a.Format == annotation.Table { // these leave out the images that show nothing
 		a.Missing = annotation.Empty
@@ -72,65 +104,39 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, ro
 		return err
 	}
 	defer r.Close()
-	missing := 0
-	for _, file := range files {
-		if _, err := r.Locate(path.Join(root, file.name)); errors.Is(err, annotation.ErrMissing) {
-			missing++
+	f.Annotations = a
+	census, names := &annotation.Census{}, make([]string, len(files))
+	for i, file := range files {
+		names[i] = file.name
+	}
+	units := f.unitsOf(names, known.Units, census)
+	sight := func() {
+		census.Sightings = nil
+		for i, s := range prefetched(len(files), decoders(), func(i int) annotation.Sighting {
+			m, err := r.Read(path.Join(root, files[i].name))
+			return r.Sight(m, err, files[i].grid)
+		}) {
+			s.Unit = units[i]
+			census.Sightings = append(census.Sightings, s)
 		}
 	}
-	if 2*missing > len(files) && !known.Asked() {
-		return setAside("since most training images have none (say --unannotated empty if those show no region)")
+	sight()
+	valueNames, err := a.namesOfValues(r, p, given, f.Folder)
+	if !census.Rotated() && !slices.ContainsFunc(given.Columns, func(pair string) bool { return strings.HasPrefix(pair, "rotation=") }) {
+		a.Columns.Rotation = ""
 	}
-	type sighted struct {
-		annotation.Sighting
-		err error
+	if census.Conventions(&a.Annotations, valueNames, given.declared()) {
+		r = r.Anew(a.Annotations)
+		sight()
 	}
-	var census annotation.Census
-	var names []string
-	for i, s := range prefetched(len(files), decoders(), func(i int) (s sighted) {
-		s.Sighting, s.err = r.Sight(path.Join(root, files[i].name), files[i].grid)
-		return s
-	}) {
-		if s.err != nil {
-			a.Unusable = append(a.Unusable, Unreadable{files[i].name, s.err.Error()})
-		} else {
-			census, names = append(census, s.Sighting), append(names, files[i].name)
-		}
-	}
-	valueNames := r.Names(p.NameFiles)
-	if valueNames == nil && strings.Contains(f.Folder, "VOC20") {
-		valueNames = annotation.VOCNames()
-	}
-	if err = census.Complete(&a.Annotations, valueNames, known.Kinds); len(a.Unusable) > len(census) {
-		err = fmt.Errorf("most images are like %s, which %s", a.Unusable[0].File, a.Unusable[0].Reason)
-	}
-	// Such sets are for classifiers.
-	labelled := errors.Is(err, annotation.ErrManyKinds) && len(f.Classes) > 1 || a.Format == annotation.Table && f.Table.File != ""
-	if err != nil && !known.Asked() && (labelled || errors.Is(err, annotation.ErrNoRegion)) {
-		return setAside("since " + err.Error())
-	}
-	if f.Annotations = a; err != nil {
-		a.Kinds, a.Values = nil, nil
-		a.Questions = append(a.Questions, fmt.Sprintf("%s cannot be read as they are, since %v; --annotations none does without them", a.Line(), err))
+	if wrong := census.MostlyWrong(); wrong != nil && !given.Asked() && known.Table.Label != "" && a.Places[0].At == f.Table.File { // the owner is after its labels
+		f.Annotations, f.Remarks = nil, append(f.Remarks, fmt.Sprintf("%s are set aside, since most are wrong (one image %v): %s", a.Line(), wrong, survey.ComeWithout))
 		return nil
 	}
-	bits, omitted := census.KindsOf(a.Annotations)
-	a.Counts, a.Remarks = make([]int, len(a.Kinds)), append(census.Doubts(known.Kinds != nil), survey.AlikeKinds(a.Kinds)...)
-	for i, has := range bits {
-		if a.kinds[names[i]] = has; has == 0 {
-			a.Empty++
-		}
-		countBits(a.Counts, has)
+	if a.ask(cmp.Or(err, a.complete(census, names, valueNames, given))); a.Kinds == nil {
+		return nil
 	}
-	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, UnnamedKind+"_") }) && known.Kinds == nil {
-		a.Remarks = append(a.Remarks, "no file names the kinds of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
-	}
-	if omitted != nil {
-		a.Remarks = append(a.Remarks, fmt.Sprintf("no kind of region has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))
-	}
-	if missing > 0 && a.Missing == annotation.Empty {
-		a.Remarks = append(a.Remarks, fmt.Sprintf("images without an annotation are taken to show no region (%s)", terminal.Count(missing, "image")))
-	}
+	a.accountFor(r, p, given, a.countPlaces(r, root, names, units))
 	if test, err := layout.List(p.Layout, f.Folder, layout.Test, nil); err == nil {
 		defer test.Close()
 		a.Unscored = !slices.ContainsFunc(test.Images, func(f datadir.File) bool {
@@ -139,6 +145,117 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known KnownAnnotations, ro
 		})
 	}
 	return nil
+}
+
+func (k KnownAnnotations) declared() annotation.Declared {
+	return annotation.Declared{Kinds: k.Kinds, Columns: k.Columns, Outlines: k.Outlines, Upright: k.Upright}
+}
+
+// namesOfValues are those that a file gives. What is wrong with them counts unless the owner gives all values.
+func (a *FoundAnnotations) namesOfValues(r *annotation.Reader, p *survey.Proposal, given KnownAnnotations, folder string) (annotation.Names, error) {
+	names, err := r.Names(p.NameFiles)
+	if names.Values == nil && strings.Contains(folder, "VOC20") {
+		names.Values = annotation.VOCNames()
+	}
+	switch {
+	case given.Kinds != nil && !slices.ContainsFunc(given.Kinds, func(kind string) bool { return !strings.Contains(kind, "=") }):
+		return names, nil
+	case names.Rivals != nil:
+		err = fmt.Errorf("%s and %s give the categories different names: say --ignore with the wrong one, or --kind NAME=NUMBER for each", names.File, names.Rivals[0])
+	case names.Others != nil:
+		a.Remarks = append(a.Remarks, fmt.Sprintf("the categories are called as in %s, and not as in %s", names.File, layout.Joined(names.Others)))
+	}
+	return names, err
+}
+
+// ask turns what keeps the annotations from being read into a question.
+func (a *FoundAnnotations) ask(err error) {
+	if err != nil {
+		a.Kinds, a.Values = nil, nil
+		a.Questions = append(a.Questions, fmt.Sprintf("%s cannot be read as they are, since %v; %s", a.Line(), err, survey.DoWithout))
+	}
+}
+
+// complete guesses the categories and what else is open, from the sightings of the images with some names.
+func (a *FoundAnnotations) complete(census *annotation.Census, names []string, valueNames annotation.Names, given KnownAnnotations) error {
+	if err := census.Implausible(a.Annotations, given.declared()); err != nil {
+		return err
+	}
+	var usable []string
+	for i, s := range census.Sightings {
+		switch {
+		case annotation.IsConflict(s.Err):
+			return fmt.Errorf("%s %w", names[i], s.Err)
+		case s.Err != nil:
+			a.Unusable = append(a.Unusable, Unreadable{names[i], s.Err.Error()})
+		default:
+			usable = append(usable, names[i])
+		}
+	}
+	if len(a.Unusable) > len(usable) {
+		return fmt.Errorf("most images are like %s, which %s", a.Unusable[0].File, a.Unusable[0].Reason)
+	}
+	census.Sightings = slices.DeleteFunc(census.Sightings, func(s annotation.Sighting) bool { return s.Err != nil })
+	if err := census.Complete(&a.Annotations, valueNames, given.declared()); err != nil {
+		return err
+	}
+	bits, omitted := census.KindsOf(a.Annotations)
+	a.Counts, a.kinds, a.Undecided = make([]int, len(a.Kinds)), map[string]uint16{}, census.Undecided
+	for i, has := range bits {
+		if a.kinds[usable[i]] = has; has == 0 {
+			a.Empty++
+		}
+		countBits(a.Counts, has)
+	}
+	a.Remarks = slices.Concat(a.Remarks, census.Doubts(given.Kinds != nil), survey.AlikeKinds(a.Kinds))
+	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, UnnamedKind+"_") }) && given.Kinds == nil {
+		a.Remarks = append(a.Remarks, "no file names the kinds of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
+	}
+	if omitted != nil {
+		a.Remarks = append(a.Remarks, fmt.Sprintf("no kind of region has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))
+	}
+	return nil
+}
+
+// countPlaces sets PlaceUnits, and returns how many images have no annotation.
+func (a *FoundAnnotations) countPlaces(r *annotation.Reader, root string, names []string, units []int) (missing int) {
+	a.PlaceUnits = make([]int, len(a.Places))
+	counted := map[[2]int]bool{}
+	for i, name := range names {
+		l, err := r.Locate(path.Join(root, name))
+		if errors.Is(err, annotation.ErrMissing) {
+			missing++
+		}
+		for _, place := range l.Places {
+			if key := [2]int{place, units[i]}; !counted[key] {
+				counted[key] = true
+				a.PlaceUnits[place]++
+			}
+		}
+	}
+	return missing
+}
+
+// accountFor names the files, records and objects that no image takes. It asks where images that seem to
+// show no region may be theirs.
+func (a *FoundAnnotations) accountFor(r *annotation.Reader, p *survey.Proposal, given KnownAnnotations, missing int) {
+	tell := func(text string, bare int) {
+		if bare > 0 && given.Missing == "" {
+			a.Questions = append(a.Questions, fmt.Sprintf("%s, and %s would show no region: correct that or, if it is right, say --unannotated empty", text, terminal.Count(bare, "image")))
+		} else {
+			a.Remarks = append(a.Remarks, "not used: "+text)
+		}
+	}
+	records, orphans := r.Untaken(p.Images)
+	if unread := slices.Concat(records, p.Unread); len(unread) > 0 {
+		tell(fmt.Sprintf("no image takes %s, such as %s", terminal.Count(len(unread), "annotation"), unread[0]), missing)
+	}
+	for _, file := range slices.Sorted(maps.Keys(orphans)) {
+		tell(fmt.Sprintf("%s has %s whose image_id it does not list", file, terminal.Count(orphans[file], "object")), a.Empty)
+	}
+	if missing > 0 && a.Missing == annotation.Empty {
+		a.Remarks = append(a.Remarks, fmt.Sprintf("images without an annotation are taken to show no region (%s)", terminal.Count(missing, "image")))
+	}
 }
 
 func countBits(counts []int, bits uint16) {

@@ -3,6 +3,7 @@ package dataset
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -12,12 +13,14 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
+var photoEnding = regexp.MustCompile(`(?i)\.(png|jpe?g)$`)
+
 // dicomFiles are those of a listing, with their tags. Unless slices are declared, names that end like
 // photographs are trusted, since no image then depends on another.
 func dicomFiles(l *layout.Listing) []taggedFile {
 	files := layout.Paths(l.Images)
 	if !l.Volumes {
-		files = slices.DeleteFunc(files, firstEnding.MatchString)
+		files = slices.DeleteFunc(files, photoEnding.MatchString)
 	}
 	return slices.DeleteFunc(readTags(l, files), func(f taggedFile) bool { return f.Kind == "" })
 }

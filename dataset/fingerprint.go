@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/binary"
+	"io"
 	"math/bits"
 )
 
@@ -18,7 +19,6 @@ import (
 // "Incremental Multiset Hash Functions", 2003, MSet-Add-Hash) and the sum is
 // hashed again together with the count; so are the units' tags.
 func Fingerprint(key []byte, d Dataset, units *Units) [sha256.Size]byte {
-	c, h, w := d.Shape()
 	mac := hmac.New(sha256.New, key)
 	var all [4]uint64 // sums of tags, least significant word first
 	var tag [sha256.Size]byte
@@ -27,9 +27,7 @@ func Fingerprint(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 		images := units.Images(u)
 		for _, i := range images {
 			mac.Reset()
-			mac.Write(words("example", append([]uint64{uint64(c), uint64(h), uint64(w)}, labelsOf(d, int(i))...)...))
-			mac.Write(d.Image(int(i)))
-			hashAnnotation(mac, d, int(i))
+			writeExample(mac, d, int(i))
 			add(&unit, mac.Sum(tag[:0]))
 		}
 		mac.Reset()
@@ -40,6 +38,24 @@ func Fingerprint(key []byte, d Dataset, units *Units) [sha256.Size]byte {
 	mac.Write(words("multiset", uint64(units.Len()), all[0], all[1], all[2], all[3]))
 	mac.Sum(tag[:0])
 	return tag
+}
+
+// writeExample writes all that a run reads of an image.
+func writeExample(to io.Writer, d Dataset, image int) {
+	c, h, w := d.Shape()
+	to.Write(words("example", append([]uint64{uint64(c), uint64(h), uint64(w)}, labelsOf(d, image)...)...))
+	to.Write(d.Image(image))
+	hashAnnotation(to, d, image)
+}
+
+// Digest is the SHA-256 of all that a run reads of the file of an image: the pixels, labels and regions
+// of each of its slices from that image on. It stands in the file's line of the manifest, and is as private as the file.
+func (o *Opened) Digest(image int) [sha256.Size]byte {
+	sum := sha256.New()
+	for i := image; i < o.Len() && o.name(i) == o.name(image); i++ {
+		writeExample(sum, o, i)
+	}
+	return [sha256.Size]byte(sum.Sum(nil))
 }
 
 // Sequence is a keyed hash of d's units in their order, each with its images in theirs.

@@ -133,7 +133,7 @@ func TestOpenFolderRefuses(t *testing.T) {
 		{"a class that is a link out", map[string][]byte{"a/1.png": one, "b/1.png": one, "c": []byte("->" + outside + "/c")}, Source{},
 			`DIR/c is a symbolic link that leads out of the data folder or to nothing; put the folder itself there, or allow such links with data.links: follow`},
 		{"a format that is not read", map[string][]byte{"a/1.png": one, "b/1.png": one, "b/2.bmp": []byte("BM")}, Source{},
-			`b/2.bmp in DIR is no image that is read (PNG, JPEG, TIFF, BMP, WebP, GIF or DICOM): repair or remove it, or leave such files out with data.unusable: leave_out; 'dploda inspect data DIR' lists them`},
+			`b/2.bmp in DIR is no image that is read (PNG, JPEG, JPEG 2000, JPEG-LS, TIFF, BMP, WebP, GIF, PBM, PGM, PPM, DICOM, NIfTI or Analyze): repair or remove it, or leave such files out with data.unusable: leave_out; 'dploda inspect data DIR' lists them`},
 		{"several corrupt files", map[string][]byte{"a/1.png": one, "b/1.png": one[:50], "b/2.png": nil, "b/3.jpg": []byte("x")}, Source{},
 			`b/1.png in DIR is truncated (and 2 more cannot be used): repair or remove it, or leave such files out with data.unusable: leave_out; 'dploda inspect data DIR' lists them`},
 		{"several sizes", map[string][]byte{"a/1.png": one, "b/1.png": greyPNG(t, 3, 4, 1)}, Source{},

@@ -53,13 +53,13 @@ func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(
 
 // readThrough returns what is cached of a file's images or else what is computed of them, with the
 // file's ID, from which sliceID derives those under which they may be cached.
-func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, legacy bool, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
+func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, naive bool, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
 	file, err := l.OpenFile(f)
 	if err != nil {
 		return nil, id, err
 	}
 	defer file.Close()
-	in, err := codec.Input{File: file, Legacy: legacy}.WithHeader(l.FS, f.Path)
+	in, err := codec.Input{File: file, Naive: naive}.WithHeader(l.FS, f.Path)
 	if err != nil {
 		return nil, id, err
 	}
@@ -100,8 +100,8 @@ func sliceID(file cache.ID, i int, last bool) cache.ID {
 // The flags of a cache's entry.
 const (
 	flagUnrotated  = 1 << iota // only Transform.Upright turns the image upright
-	flagRevised                // readFirst may give other pixels
-	flagLegacy                 // readLegacy may
+	flagRare                   // it has codec.Image.Uncorrected pixels
+	_                          // which caches may have set
 	flagPartial                // the file holds further volumes
 	flagVolume                 // it is the first slice that is read of a file with several
 	flagMask                   // it looks like a segmentation mask
@@ -129,12 +129,12 @@ type imageCache struct {
 }
 
 func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
-	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.reading, split}))
+	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.quirks, split}))
 	return &imageCache{source: s, key: key, mark: keyMark(s.Kept.Key), before: s.Kept.file(key).OpenImages(), entries: make([]cache.Entry, 0, len(l.Images))}
 }
 
 func (c *imageCache) decode(l *layout.Listing, f datadir.File) []decoded {
-	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.source.reading >= readLegacy, c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
+	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.source.has(naiveScans), c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
 	if err != nil {
 		return []decoded{{err: err}}
 	}

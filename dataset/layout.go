@@ -60,8 +60,8 @@ type Table struct {
 	// Folder, in the place of Match, makes each row name a folder: 1 stands for those that the images lie in,
 	// 2 for the ones above these, and so on.
 	Folder int `json:"folder,omitempty"`
-	// Version 2 reads a workbook's numbers unrounded, and labels as docs/labels.md says. Without it, cells are
-	// read as by release 264224c. A survey proposes the latest.
+	// Version 2, which a survey proposes, reads a workbook's numbers unrounded, and labels as docs/labels.md says.
+	// Without it, numbers count as they are displayed, and each cell as it is spelt.
 	Version int `json:"version,omitempty"`
 }
 

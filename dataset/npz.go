@@ -81,6 +81,9 @@ func trainingArrays(dir arrayFolder) (arrayFolder, error) {
 			found = append(found, name)
 		}
 	}
+	if i := slices.IndexFunc(sampledArrays, dir.exists); i >= 0 && len(found) > 1 && isSampled(dir.exists) {
+		return dir.npz(sampledArrays[i])
+	}
 	if len(found) > 1 {
 		// Beside them may be others, of features or results.
 		if full := slices.DeleteFunc(slices.Clone(found), func(name string) bool { return !dir.holdsPair(name) }); len(full) > 0 {

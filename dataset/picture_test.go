@@ -93,7 +93,7 @@ func TestDecodePictureRefuses(t *testing.T) {
 		want string
 	}{
 		"empty":                 {nil, "is empty"},
-		"text":                  {[]byte("a text"), "is no image that is read (PNG, JPEG, TIFF, BMP, WebP, GIF or DICOM)"},
+		"text":                  {[]byte("a text"), "is no image that is read (PNG, JPEG, JPEG 2000, JPEG-LS, TIFF, BMP, WebP, GIF, PBM, PGM, PPM, DICOM, NIfTI or Analyze)"},
 		"a HEIC photo":          {[]byte("\x00\x00\x00\x18ftypheic"), "is a HEIC photo, which is not read: convert its folder with ImageMagick's mogrify -format jpg -quality 95 *.[hH][eE][iI][cC], and move the originals away"},
 		"cut header":            {grey[:20], "is truncated"},
 		"cut PNG":               {grey[:idat+12], "is truncated"},

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -36,31 +35,20 @@ type Source struct {
 	Layout  Layout // of KindFolder
 	// Attributes are the columns of Layout.Table with further labels. Beside them, a table without a Label has one class.
 	Attributes attributes.Columns
-	// Annotations are the masks or boxes of KindFolder; nil: none are read.
+	// Annotations are the masks or boxes of KindFolder or KindNPZ; nil: none are read.
 	Annotations *Annotations
 	Transform   Transform
 	// LeaveOut leaves out the files that cannot be used, each for itself, where
 	// Open refuses them otherwise.
 	LeaveOut bool
-	// FirstFormats also leaves out what the first release could not read, so that its runs go
-	// on with the images that they began with.
+	// FirstFormats also leaves out all but PNG and JPEG files, as data.corrupt does.
 	FirstFormats bool
 	Kept         Kept // of KindFolder
 	// Read, unless it is nil, is told how many files of KindFolder have been read, and of how many.
 	Read func(done, of int)
 
-	reading reading
+	quirks quirks
 }
-
-// reading says as which release files are read. A run goes on with the pixels and units that it began with.
-type reading int
-
-const (
-	readNow    reading = iota
-	readScouts         // as by 264224c: with codec.Tags.EarlierKind
-	readLegacy         // as by 43d9c5f: also without DICOM series, and with codec.Input.Legacy
-	readFirst          // as by cb31c6a: also with codec.Image.Earlier
-)
 
 // Opened is a data set in memory with what its owner may want to know of it.
 type Opened struct {
@@ -93,18 +81,6 @@ type Opened struct {
 	tagsKey []byte
 	// again opens the images as they were before the transform; nil where there is none.
 	again func() (*originals, error)
-	// earlier opens them as earlier releases did; nil where that makes no difference.
-	earlier func() (*Opened, error)
-}
-
-// Earlier is the data set that earlier releases made of the same files, which they refused or
-// misread: for their runs to go on. It is nil if there is no other, and may have an Earlier itself.
-func (o *Opened) Earlier() *Opened {
-	if o.earlier == nil {
-		return nil
-	}
-	then, _ := o.earlier() // what they refused as a whole has no runs
-	return then
 }
 
 // originals are a data set's images before its transform, decoded when they are asked for.
@@ -143,16 +119,10 @@ func (s Source) Open(split Split) (*Opened, error) {
 	} else {
 		o.arrays = &s
 	}
-	if o.transform = s.Transform; o.transform == (Transform{}) && o.earlier == nil && s.Layout.Slices.Count == 0 {
+	if o.transform = s.Transform; o.transform == (Transform{}) && !slices.ContainsFunc(o.flags, isRare) && s.Layout.Slices.Count == 0 {
 		o.again = nil
 	}
 	return o, nil
-}
-
-// OpenEarlier is Open as earlier releases did it, for their runs to go on where Open refuses the files.
-func (s Source) OpenEarlier(split Split) (*Opened, error) {
-	s.reading = readLegacy
-	return s.Open(split)
 }
 
 func (s Source) checkNames() error {
@@ -167,8 +137,8 @@ func (s Source) checkNames() error {
 	if len(s.Attributes) > 0 && (s.Kind != KindFolder || s.Layout.Table.File == "") {
 		return errors.New("attributes need a table in a folder of images")
 	}
-	if s.Annotations != nil && (s.Kind != KindFolder || s.Annotations.Places == nil) {
-		return errors.New("data.annotations needs a folder of images, a format and places: 'dploda init' writes them")
+	if a := s.Annotations; a != nil && (a.Places == nil || s.Kind != map[bool]string{true: KindNPZ, false: KindFolder}[a.Format == annotation.Arrays]) {
+		return errors.New("data.annotations needs a folder of images or an npz file, a format and places: 'dploda init' writes them")
 	}
 	return s.Attributes.Check(s.Layout.Table.Label)
 }
@@ -194,13 +164,17 @@ func (s Source) openArrays(split Split) (*Opened, error) {
 	for i := range flags {
 		flags[i] = maskFlags(l.picture(i))
 	}
-	return &Opened{Memory: m, flags: flags, again: func() (*originals, error) {
+	o := &Opened{Memory: m, flags: flags, again: func() (*originals, error) {
 		l, err := s.readArrays(split)
 		if err != nil || l == nil {
 			return nil, errChanged
 		}
 		return inMemory(len(l.labels), l.picture), nil
-	}}, nil
+	}}
+	if s.Annotations != nil {
+		err = s.annotateArrays(o, l, split)
+	}
+	return o, err
 }
 
 // ErrNoHeldOut is wrapped by Open where the data have no Test split.
@@ -286,21 +260,11 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		if annotations, err = annotation.Open(*s.Annotations, s.layout(), s.Folder); err != nil {
 			return nil, err
 		}
+		annotations.Literal = s.has(literalMarks)
 		defer annotations.Close()
 	}
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
-	dicom, scouts := dicomFiles(l), false
-	for i, f := range dicom {
-		if scouts = scouts || f.EarlierKind != "" && len(s.Layout.SkipDICOM) > 0; s.reading != readNow {
-			dicom[i].Kind = cmp.Or(f.EarlierKind, f.Kind)
-		}
-	}
-	o.doubts = append(o.doubts, aboutSkipped(dicom, s.Layout.SkipDICOM)...)
-	if o.dicom, o.skipped = skipKinds(l, dicom, s.Layout.SkipDICOM); s.reading < readLegacy {
-		o.series = seriesOf(o.dicom)
-		o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
-	}
-	legacy := l.Volumes && slices.ContainsFunc(o.series, func(s series) bool { return len(s) > 1 })
+	s.selectDICOM(o, l)
 	k := s.openCache(l, split)
 	if cached := k.before; cached.Len()*cached.C*cached.H*cached.W > spool.HeapLimit {
 		b.cached = cached.File // which the garbage collector closes
@@ -310,13 +274,15 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	o.Names = make([]string, 0, len(l.Images))
 	var unrotated []string
 	var packed []annotation.Packed
-	revised, partial := false, ""
+	partial := ""
 	for f, p := range eachImage(l, s.Read, func(f datadir.File) []decoded {
 		return s.annotate(annotations, path.Join(l.Root, f.Path), k.decode(l, f))
 	}) {
+		if annotation.IsConflict(p.err) {
+			return nil, fmt.Errorf("%s in %s %w; data.unusable does not cover this", f.Path, s.Folder, p.err)
+		}
 		if p.err != nil {
 			o.LeftOut = append(o.LeftOut, Unreadable{f.Path, p.err.Error()})
-			legacy = legacy || codec.IsRevised(p.err)
 			continue
 		}
 		if err := b.take(f.Path, p, f.Class); err != nil {
@@ -335,21 +301,9 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		if p.Flags&flagPartial != 0 {
 			partial = cmp.Or(partial, f.Path)
 		}
-		legacy, revised = legacy || p.Flags&flagLegacy != 0, revised || p.Flags&flagRevised != 0
 		k.add(p)
 	}
 	k.store(&b)
-	then := s
-	if scouts && s.reading == readNow {
-		then.reading = readScouts
-	} else if legacy && s.reading < readLegacy {
-		then.reading = readLegacy
-	} else if revised {
-		then.reading = readFirst
-	}
-	if then.reading != s.reading {
-		o.earlier = func() (*Opened, error) { return then.Open(split) }
-	}
 	if partial != "" {
 		o.doubts = append(o.doubts, aboutPartial(partial))
 	}
@@ -389,27 +343,33 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 	return o, err
 }
 
+// selectDICOM takes the files out of a listing that are skipped, or none of the declared slices.
+func (s Source) selectDICOM(o *Opened, l *layout.Listing) {
+	files := dicomFiles(l)
+	for i, f := range files {
+		if s.has(usualScouts) {
+			files[i].Kind = cmp.Or(f.UsualKind, f.Kind)
+		}
+	}
+	o.doubts = append(o.doubts, aboutSkipped(files, s.Layout.SkipDICOM)...)
+	if o.dicom, o.skipped = skipKinds(l, files, s.Layout.SkipDICOM); !s.has(noSeries) {
+		o.series = seriesOf(o.dicom)
+		o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
+	}
+}
+
+func isRare(flags uint8) bool { return flags&flagRare != 0 }
+
 // transformed is what is made of the image in a file.
 func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error) {
-	first := p.FirstRelease && firstEnding.MatchString(f.Path)
-	if s.FirstFormats && first && p.Earlier != nil {
-		_, err := p.Earlier()
-		first = err == nil
-	}
-	if s.FirstFormats && !first {
-		return d, errors.New("is left out by data.corrupt, as the first release left it out; data.unusable: leave_out reads it")
-	}
-	if p, err = s.asRead(p); err != nil {
+	if p, err = s.asRead(f.Path, p); err != nil {
 		return d, err
 	}
 	if d.Entry.Grid = p.Grid(); p.Orientation != 0 {
 		d.Flags |= flagUnrotated
 	}
-	if p.Earlier != nil {
-		d.Flags |= flagRevised
-	}
-	if p.Revised {
-		d.Flags |= flagLegacy
+	if p.Uncorrected != nil {
+		d.Flags |= flagRare
 	}
 	if p.Partial {
 		d.Flags |= flagPartial
@@ -427,17 +387,6 @@ func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error
 	}
 	return d, err
 }
-
-// asRead is a decoded image, or what earlier releases made of its file where that is asked for.
-func (s Source) asRead(p codec.Image) (codec.Image, error) {
-	if s.reading == readFirst && p.Earlier != nil {
-		return p.Earlier()
-	}
-	return p, nil
-}
-
-// firstEnding is what the names of the files end with that the first release read.
-var firstEnding = regexp.MustCompile(`(?i)\.(png|jpe?g)$`)
 
 // refuse names the first file that cannot be used.
 func refuse(folder string, files []Unreadable) error {
@@ -540,12 +489,12 @@ func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) 
 		return err
 	}
 	defer file.Close()
-	in, err := codec.Input{File: file, Legacy: s.reading >= readLegacy}.WithHeader(l.FS, path)
+	in, err := codec.Input{File: file, Naive: s.has(naiveScans)}.WithHeader(l.FS, path)
 	if err != nil {
 		return err
 	}
 	_, err = codec.UseSlices(in, codec.Slices(s.Layout.Slices), func(p codec.Image) (_ any, err error) {
-		if p, err = s.asRead(p); err == nil {
+		if p, err = s.asRead(path, p); err == nil {
 			use(p)
 		}
 		return nil, err

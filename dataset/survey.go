@@ -199,7 +199,7 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	if err := survey.Annotations(known.Annotations).CheckColumns(); err != nil {
 		return nil, err
 	}
-	if known.Table != (Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
+	if dir = known.inSamples(dir); known.Table != (Table{}) || known.Paths != "" || known.Archives != "" || known.Split.Train != "" {
 		return surveyFolder(dir, known)
 	}
 	dir, kind, err := recognise(dir, known.FollowLinks)
@@ -209,21 +209,24 @@ func SurveyAs(dir string, known Known) (*Found, error) {
 	if kind == KindFolder {
 		return surveyFolder(dir, known)
 	}
-	found, err := surveyArrays(kind, dir, known.Classes, known.Each)
-	if flags := known.forFiles(); err == nil && flags != nil {
+	found, err := surveyArrays(kind, dir, known)
+	if err != nil {
+		return nil, err
+	}
+	if flags := known.forFiles(found.Annotations != nil); flags != nil {
 		found.Questions = append(found.Questions, fmt.Sprintf("the images lie in arrays (kind %s), so that %s cannot apply: give such flags only for image files", kind, layout.Joined(flags)))
 	}
-	if err == nil && !known.Grouped {
+	if !known.Grouped {
 		found.Remarks = append(found.Remarks, Source{Kind: kind, Folder: dir}.aboutUnitArrays()...)
 	}
-	return found, err
+	return found, nil
 }
 
 // forFiles are the flags for what is known, of those that only image files take.
-func (k Known) forFiles() (flags []string) {
+func (k Known) forFiles(annotated bool) (flags []string) {
 	for flag, given := range map[string]bool{
 		"--test": k.Split.Test != nil, "--test-table": k.Split.TestTables != nil, "--ignore": k.Ignore != nil, "--skip-dicom": k.SkipDICOM != nil,
-		"the flags for masks and boxes": k.Annotations.Asked(),
+		"the flags for masks and boxes": k.Annotations.Asked() && (!annotated || k.Annotations.Places != nil || k.Annotations.Columns != nil),
 		"--slices":                      k.Slices.Count != 0, "--slice-middle": k.Slices.Middle != 0, "--slice-plane": k.Slices.Plane != "",
 	} {
 		if given {
@@ -265,9 +268,12 @@ func recognise(dir string, followLinks bool) (at, kind string, err error) {
 	switch len(found) {
 	case 0:
 		if inner := t.Inner(); inner != "" && !t.Holds(".", func(at string, _ fs.DirEntry) bool { return datadir.IsTable(at) }) {
-			return recognise(t.At(inner), followLinks)
+			at, kind, err := recognise(t.At(inner), followLinks)
+			if kind != KindFolder || !t.Holds(".", func(at string, e fs.DirEntry) bool { return e.Type().IsRegular() && survey.HoldsAnnotation(t, at) }) {
+				return at, kind, err
+			}
 		}
-		if (is("*.npz") || is("*.npy")) && !t.Holds(".", t.IsFolder) {
+		if (is("*.npz") || is("*.npy")) && !t.Holds(".", func(at string, e fs.DirEntry) bool { return t.IsFolder(at, e) || datadir.MayBeImage(at) }) {
 			return dir, KindNPZ, nil // who reads them says what is missing
 		}
 		return dir, KindFolder, nil
@@ -331,7 +337,7 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 		}
 	}
 	if files != nil {
-		if err := s.found.surveyAnnotations(p, known.Annotations, l.Root, files); err != nil {
+		if err := s.found.surveyAnnotations(p, known, l.Root, files); err != nil {
 			return nil, err
 		}
 	}
@@ -356,8 +362,8 @@ func surveyFolder(dir string, known Known) (*Found, error) {
 }
 
 // surveyArrays is the survey of the kinds whose files hold many images each.
-func surveyArrays(kind, dir string, classes []string, each func(Traits)) (*Found, error) {
-	source := Source{Kind: kind, Folder: dir}
+func surveyArrays(kind, dir string, known Known) (*Found, error) {
+	source, classes := Source{Kind: kind, Folder: dir}, known.Classes
 	l, err := source.readArrays(Train)
 	if err != nil {
 		return nil, err
@@ -378,7 +384,7 @@ func surveyArrays(kind, dir string, classes []string, each func(Traits)) (*Found
 		return nil, fmt.Errorf("%s has labels beyond the %d names of its classes", dir, len(names))
 	}
 	s := newSurveyor(kind, dir)
-	s.each = each
+	s.each = known.Each
 	s.found.Classes, s.found.Counts = names, make([]int, len(names))
 	if s.found.Words = words; words && classes == nil && survey.ArePeople(names, survey.FewOfAPerson*len(names)) {
 		s.found.Questions = append(s.found.Questions, fmt.Sprintf("the labels are called like persons, such as %q: the names of classes are published, and those of persons must not be. Label the images by what they show, or name each class that may be known with --class NAME", names[0]))
@@ -393,7 +399,10 @@ func surveyArrays(kind, dir string, classes []string, each func(Traits)) (*Found
 	if test != nil {
 		s.found.TestImages = len(test.labels)
 	}
-	return s.done(), nil
+	if kind == KindNPZ {
+		err = s.found.surveyArrayAnnotations(l, known)
+	}
+	return s.done(), err
 }
 
 // numbers are the names of labels that have none.

@@ -94,8 +94,8 @@ func likenessesOf(p codec.Image, key []byte) (all [][16]byte) {
 	for _, orientation := range []int{1, 3, 6, 8} { // cameras are not held mirrored
 		all = append(all, tagOf(p.Upright(orientation), mac))
 	}
-	if p.Earlier != nil {
-		if then, err := p.Earlier(); err == nil && !bytes.Equal(then.Pix, p.Pix) {
+	if p.Uncorrected != nil {
+		if then, err := p.Uncorrected(); err == nil && !bytes.Equal(then.Pix, p.Pix) {
 			all = append(all, tagOf(then, mac))
 		}
 	}

@@ -91,7 +91,7 @@ func byTag(r roster, keyword string) (*Units, error) {
 
 // aboutTags proposes a unit for files that are units of their own, or their series', though they share a tag.
 func aboutTags(l *layout.Listing, names []string) []string {
-	return aboutSharedTags(readTags(l, slices.DeleteFunc(slices.Clone(names), firstEnding.MatchString)), unitTags[:3], func(f taggedFile) string {
+	return aboutSharedTags(readTags(l, slices.DeleteFunc(slices.Clone(names), photoEnding.MatchString)), unitTags[:3], func(f taggedFile) string {
 		if l.Volumes && f.Series != "" {
 			return f.Series
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"strconv"
 
 	"github.com/spf13/pflag"
 
@@ -10,6 +11,13 @@ import (
 
 // annotationFlags declare what init and inspect would otherwise guess of masks and boxes.
 func annotationFlags(flags *pflag.FlagSet, a *dataset.KnownAnnotations) {
+	eitherWay := func(name, usage string, yes, no *bool) {
+		flags.BoolFunc(name, usage, func(value string) (err error) {
+			*yes, err = strconv.ParseBool(value)
+			*no = !*yes
+			return err
+		})
+	}
 	flags.Func("annotations", "the `PLACE` of masks or boxes: a folder, a file, a name such as '*_mask*', patterns such as 'images/NAME=gt/NAME', or none; may be repeated (data.annotations.places; default: those that are found)", func(place string) error {
 		if place == "none" {
 			a.None = true
@@ -19,7 +27,7 @@ func annotationFlags(flags *pflag.FlagSet, a *dataset.KnownAnnotations) {
 		return nil
 	})
 	flags.StringArrayVar(&a.Kinds, "kind", nil, "a kind of region, as `NAME` or NAME=VALUES, such as tumour=1,2; may be repeated (data.annotations.kinds; default: all that are found)")
-	flags.BoolVar(&a.Boxes, "boxes", false, "read boxes where there are outlines too (data.annotations.boxes)")
+	eitherWay("boxes", "read boxes where there are outlines or keypoints too; =false reads outlines (data.annotations.boxes)", &a.Boxes, &a.Outlines)
 	flags.StringSliceVar(&a.Columns, "box-columns", nil, "the `COLUMNS` of a table with a row for each box, such as image=file,kind=type,xmin=a,ymin=b,xmax=c,ymax=d (data.annotations.columns)")
 	flags.Func("unannotated", "with the `WORD` empty, an image without an annotation shows no region (data.annotations.missing)", func(word string) error {
 		if a.Missing = word; word != "empty" {
@@ -27,5 +35,5 @@ func annotationFlags(flags *pflag.FlagSet, a *dataset.KnownAnnotations) {
 		}
 		return nil
 	})
-	flags.BoolVar(&a.Unturned, "unturned", false, "annotations lie as the pixels are stored, before EXIF data turn them (data.annotations.unturned)")
+	eitherWay("unturned", "annotations lie as the pixels are stored, before EXIF data turn them (data.annotations.unturned)", &a.Unturned, &a.Upright)
 }

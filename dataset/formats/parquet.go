@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +22,7 @@ type parquetFile struct {
 	file   *parquet.File
 	rows   int64
 	images parquet.LeafColumn
+	masks  readers.Images
 	// names are those of the numbers in a column, by the column.
 	names map[string][]string
 
@@ -61,11 +63,22 @@ func openParquet(r io.ReaderAt, size, most int64, images bool) (all readers.Imag
 		p.images.ColumnIndex = -1
 		return p, nil
 	}
-	if p.images, err = p.imageColumn(); err != nil {
+	columns, err := p.imageColumns()
+	if err != nil {
 		return nil, err
+	}
+	p.images = columns[0]
+	for _, c := range slices.Backward(columns[1:]) {
+		if maskName.MatchString(c.Path[0]) {
+			p.masks = &parquetFile{file: file, rows: p.rows, images: c}
+		}
 	}
 	return p, nil
 }
+
+var maskName = regexp.MustCompile(`(?i)mask|^(labels?|annotations?|seg|gt|target)([-_ ]|$)|segmentation|ground.?truth`)
+
+func (p *parquetFile) Masks() readers.Images { return p.masks }
 
 func (p *parquetFile) Rows() int64 { return p.rows }
 
@@ -89,38 +102,53 @@ func classNames(file *parquet.File) map[string][]string {
 	_ = json.Unmarshal([]byte(text), &meta) // without it there are numbers
 	all := map[string][]string{}
 	for column, feature := range meta.Info.Features {
-		var class struct {
-			Names   []string
-			Feature struct{ Names []string } // of a list
+		var f classFeature
+		_ = json.Unmarshal(feature, &f) // as above
+		if names := f.names(); names != nil {
+			all[column] = names
 		}
-		if err := json.Unmarshal(feature, &class); err == nil && class.Names != nil {
-			all[column] = class.Names
-		} else if class.Feature.Names != nil {
-			all[column] = class.Feature.Names
+		if category := cmp.Or(f.Category, cmp.Or(f.Feature, &f).Category); column == "objects" && category.names() != nil {
+			all[readers.Categories] = category.names()
 		}
 	}
 	return all
 }
 
-// imageColumn is the column of image files.
-func (p *parquetFile) imageColumn() (found parquet.LeafColumn, err error) {
-	var all []parquet.LeafColumn
+// classFeature is a ClassLabel of datasets, a list of such, or a struct with one called category.
+type classFeature struct {
+	Names             []string
+	Feature, Category *classFeature
+}
+
+func (f *classFeature) names() []string {
+	switch {
+	case f == nil:
+		return nil
+	case f.Names == nil && f.Feature != nil:
+		return f.Feature.Names
+	}
+	return f.Names
+}
+
+// imageColumns are the columns of image files, with that of the images first.
+func (p *parquetFile) imageColumns() (all []parquet.LeafColumn, _ error) {
 	for _, at := range p.file.Schema().Columns() {
 		c, ok := p.file.Schema().Lookup(at...)
 		if ok && c.MaxRepetitionLevel == 0 && c.Node.Type().Kind() == parquet.ByteArray && !isText(c.Node) && (len(at) == 1 || len(at) == 2 && at[1] == "bytes") {
+			c.Path = at // Lookup leaves only its last name
 			all = append(all, c)
 		}
 	}
 	if len(all) > 1 {
 		slices.SortStableFunc(all, func(a, b parquet.LeafColumn) int { return cmp.Compare(imageRank(a), imageRank(b)) })
 		if imageRank(all[0]) == len(imageNames) {
-			return found, fmt.Errorf("has several columns of images, %s and %s among them: keep one, or call it image", all[0].Path[0], all[1].Path[0])
+			return nil, fmt.Errorf("has several columns of images, %s and %s among them: keep one, or call it image", all[0].Path[0], all[1].Path[0])
 		}
 	}
 	if len(all) == 0 {
-		return found, fmt.Errorf("%w: its columns are %s", readers.ErrNoImages, strings.Join(p.columns(), ", "))
+		return nil, fmt.Errorf("%w: its columns are %s", readers.ErrNoImages, strings.Join(p.columns(), ", "))
 	}
-	return all[0], nil
+	return all, nil
 }
 
 func imageRank(c parquet.LeafColumn) int {

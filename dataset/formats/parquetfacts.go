@@ -17,7 +17,8 @@ func (p *parquetFile) Facts(yield func(row int64, facts map[string]any) error) (
 	var columns []factColumn
 	for _, at := range p.file.Schema().Columns() {
 		c, ok := p.file.Schema().Lookup(at...)
-		if ok && (len(at) == 1 && c.MaxRepetitionLevel == 0 || c.MaxRepetitionLevel == 1) && c.ColumnIndex != p.images.ColumnIndex {
+		boxes := at[0] == "objects" && slices.Contains(at, "bbox") // their numbers follow each other in one list
+		if ok && (len(at) == 1 && c.MaxRepetitionLevel == 0 || c.MaxRepetitionLevel == 1 || boxes) && c.ColumnIndex != p.images.ColumnIndex {
 			columns = append(columns, newFactColumn(p.file.Root(), at, c.ColumnIndex))
 		}
 	}

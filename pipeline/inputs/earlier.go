@@ -22,3 +22,15 @@ func Matching(d config.Data, folder string, train dataset.Dataset, units *datase
 	}
 	return train, units, false
 }
+
+// open reads for a run that has begun also what only earlier releases read.
+func (r Reader) open(s dataset.Source, split dataset.Split) (*dataset.Opened, error) {
+	s.Kept, s.Read = r.Kept, r.Read
+	opened, err := s.Open(split)
+	if err != nil && r.Begun {
+		if then, err := s.OpenEarlier(split); err == nil {
+			return then, nil
+		}
+	}
+	return opened, err
+}

@@ -99,7 +99,7 @@ func annotations(a *config.Annotations) *dataset.Annotations {
 		return nil
 	}
 	out := &dataset.Annotations{Format: a.Format, Kinds: a.Kinds, Values: a.Values, Boxes: a.Boxes,
-		Missing: a.Missing, ByName: a.ByName, Unturned: a.Unturned, Columns: dataset.BoxColumns(a.Columns)}
+		Missing: a.Missing, ByName: a.ByName, Unturned: a.Unturned, Columns: dataset.BoxColumns(a.Columns), Relative: a.Relative, Keypoints: a.Keypoints, Indexed: a.Indexed}
 	for _, p := range a.Places {
 		out.Places = append(out.Places, dataset.AnnotationPlace(p))
 	}

@@ -9,19 +9,8 @@ import (
 type Reader struct {
 	Kept dataset.Kept       // where images are kept that were decoded
 	Read func(done, of int) // is told how many files have been read; nil: nobody is
-	// Begun says that a fingerprint will fix the images, so that those which only earlier releases read are read too.
+	// Begun says that a fingerprint will fix the images; see Matching.
 	Begun bool
-}
-
-func (r Reader) open(s dataset.Source, split dataset.Split) (*dataset.Opened, error) {
-	s.Kept, s.Read = r.Kept, r.Read
-	opened, err := s.Open(split)
-	if err != nil && r.Begun {
-		if then, err := s.OpenEarlier(split); err == nil {
-			return then, nil
-		}
-	}
-	return opened, err
 }
 
 // Units are AdmittedUnits if the run has begun.

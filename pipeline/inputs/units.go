@@ -27,7 +27,7 @@ func Units(d config.Data, folder string, train dataset.Dataset) (*dataset.Units,
 }
 
 // AdmittedUnits are the Units of a run that has begun, whose fingerprint fixes its images. Conflicts
-// between files are not looked for, so that a run goes on that an earlier version admitted.
+// between files are not looked for, since the run was admitted.
 func AdmittedUnits(d config.Data, folder string, images dataset.Dataset) (*dataset.Units, error) {
 	g, err := Grouping(d, folder)
 	if err != nil {

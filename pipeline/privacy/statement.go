@@ -30,12 +30,12 @@ type Statement struct {
 	Delta          float64 `json:"delta"`
 	Adjacency      string  `json:"adjacency"`
 	Unit           string  `json:"unit"`
-	UnitRule       string  `json:"unit_rule,omitempty"` // how the config groups images; "" in releases up to 2e45fd8
+	UnitRule       string  `json:"unit_rule,omitempty"` // how the config groups images; "" in releases up to 0.5.0
 	Accountant     string  `json:"accountant"`          // name and version
 	// The same charges by Rényi DP alone: an independent upper bound.
 	RDPEpsilonGranted float64 `json:"rdp_epsilon_granted"`
 	RDPEpsilonSpent   float64 `json:"rdp_epsilon_spent"`
-	// Membership is of the granted charges; nil in the statements of releases up to 43d9c5f.
+	// Membership is of the granted charges; nil in the statements of releases up to 0.4.0.
 	Membership Membership `json:"membership_inference,omitempty"`
 
 	// Kinds are those of the devices that could take part, where these are several.
@@ -47,7 +47,7 @@ type Statement struct {
 	NominalSize int64            `json:"nominal_size"` // units, declared; never the true number
 	Mechanisms  []StatementPhase `json:"mechanisms"`
 
-	// Settings is nil in the statements of releases up to 6cf3527.
+	// Settings is nil in the statements of releases up to 0.3.0.
 	Settings *Settings `json:"settings_declared_public,omitempty"`
 
 	// Domain is the data domain that the run was charged to, with all its runs.
@@ -178,7 +178,7 @@ var (
 		"covers the spending that this ledger recorded; not other ledgers, copies or uses of the same images",
 		"does not cover look-alikes: the ledger recognises images by equal pixels alone, so a scaled, cropped or re-encoded copy, or another image of the same person, can be given a second budget",
 		"does not cover the settings, such as classes, labels, colour, size and window, which the owner declared public",
-		"compares data sets by their manifests, the owner's private list of each file's exact path, class, unit and split ('dploda inspect data --list'): neighbours differ by the lines of one unit, and their other files are equal; it does not cover how the list was made from tables and archives",
+		"compares data sets by their manifests, the owner's private list of each file's exact path, class, unit and split, with a digest of the pixels, labels and regions that are read of it ('dploda inspect data --list'): neighbours differ by the lines of one unit, whether its labels and regions lie in files of its own or in a table or COCO file that units share; it does not cover how a manifest file was made from tables and archives",
 		"does not cover the fact that the images passed the input checks: unless the owner overruled these, no class is empty and the nominal size is roughly right",
 		"does not cover timing: who watched the machines work saw how long steps took",
 	}

@@ -3,20 +3,22 @@ package annotation
 import (
 	"image"
 	"slices"
+	"strings"
 	"testing"
 	"testing/fstest"
 
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/testfiles"
+	"github.com/dploda/dploda/internal/format/arrays"
 	"github.com/dploda/dploda/internal/regions"
 )
 
 // read annotates a.png, of 50 x 40 pixels, at this size from the file of a format.
 func read(format string, content []byte, boxes bool) (a regions.Annotation, err error) {
-	file := map[string]string{Masks: "m/a.png", COCO: "m/a.json", YOLO: "m/a.txt", VOC: "m/a.xml", Table: "m/a.csv"}[format]
-	s := Spec{Format: format, Places: []Place{{"NAME", "m/NAME"}}, Kinds: []string{"1"}, Boxes: boxes, Columns: Columns{"image", "kind", []string{"box"}, Size, false}}
-	if s.collective() {
+	file := map[string]string{Masks: "m/a.png", COCO: "m/a.json", YOLO: "m/a.txt", VOC: "m/a.xml", Table: "m/a.csv", NPY: "m/a.npy"}[format]
+	s := Spec{Format: format, Places: []Place{{"NAME", "m/NAME"}}, Kinds: []string{"1"}, Boxes: boxes, Columns: Columns{Image: "image", Kind: "kind", Box: []string{"box"}, Form: Size}}
+	if Shared(format) {
 		s.Places[0].At = file
 	}
 	r, err := NewReader(s, datadir.Dir{FS: fstest.MapFS{file: {Data: content}}}, codec.Slices{})
@@ -92,13 +94,15 @@ func TestValuesOfMasks(t *testing.T) {
 
 // FuzzAnnotation: whatever a file holds, it is refused or gives regions within the image.
 func FuzzAnnotation(f *testing.F) {
-	formats := []string{Masks, COCO, YOLO, VOC, Table}
+	formats := []string{Masks, COCO, YOLO, VOC, Table, NPY}
 	for _, seed := range []struct{ format, content string }{
 		{Masks, string(testfiles.PNG(f, testfiles.Drawn(image.NewGray(image.Rect(0, 0, 50, 40)))))},
 		{COCO, string(cocoOf(drawnRuns))}, {COCO, string(cocoOf(polygon))}, {COCO, string(cocoOf(`{"size": [40, 50], "counts": [100, 900, 1000]}`))},
 		{YOLO, "1 0.5 0.5 0.2 1e-1\r1 0 0 1 0 1.01 1\n1 1 1 1 1 1 1"},
 		{VOC, "<annotation><size><width>50</width><height>40</height></size><object><name>1</name><bndbox><xmin>0</xmin><ymin>2</ymin><xmax>51</xmax><ymax>4.5</ymax></bndbox></object></annotation>"},
 		{Table, "image,kind,box\na.png,1,[1 2 0 4]\nb.png,,\n"},
+		{NPY, string(arrays.NPYHeader("|u1", 40, 50)) + strings.Repeat("\x00\x01", 1000)},
+		{COCO, string(cocoOf(`[], "bbox": [5, 5, 9, 3], "area": NaN, "attributes": {"rotation": 30}`))},
 	} {
 		if _, err := read(seed.format, []byte(seed.content), false); err != nil {
 			f.Fatal(err)
@@ -123,7 +127,7 @@ func FuzzNames(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, file := range []string{"dataset.json", "data.yaml", "_classes.csv"} {
-			parseNames(file, text, true)
+			(&Spec{Format: Masks}).parseNames(file, text)
 		}
 	})
 }

@@ -1,245 +1,220 @@
 package annotation
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/table"
-	"github.com/dploda/dploda/internal/regions"
 )
 
-// A Sighting is what a survey notes of one image's marks. A run decides nothing by it.
-type Sighting struct {
-	values []string
-	// soft says that a mask has the blurred edges of JPEG or of scaling. Its values are then rounded to 0 or 255.
-	soft, masked       bool
-	shapes, outlined   int
-	reach              float32 // the largest coordinate
-	asStored, upright  bool    // the size of the marks tells how they lie under EXIF
-	unsure, otherAxes  bool
-	background, pixels int
+// A Census guesses a Spec from the sightings of a folder's images. A Spec is published without noise, so
+// each unit has one vote, however many images and objects it has.
+type Census struct {
+	Sightings []Sighting
+	Units     int
+	// Undecided are the settings that a few units would decide, each with the flags that declare it.
+	Undecided []string
 }
 
-// Sight looks at an image's marks, and returns the error that a run would.
-func (r *Reader) Sight(image string, g codec.Grid) (s Sighting, err error) {
-	m, err := r.Read(image)
-	if err != nil {
-		return s, err
-	}
-	if _, _, err := m.fit(g, r.spec.Unturned); err != nil {
-		return s, err
-	}
-	for _, shape := range m.shapes {
-		s.values, s.reach = append(s.values, shape.value), max(s.reach, shape.box[2], shape.box[3])
-		if s.shapes++; shape.outlined() {
-			s.outlined++
-		}
-	}
-	for _, k := range m.masks {
-		s.addMask(k)
-		s.otherAxes = s.otherAxes || k.grid.Axes != g.Axes && g.Axes != 0
-	}
-	slices.Sort(s.values)
-	s.values = slices.Clone(slices.Compact(s.values))
-	if stored, told := m.lieAsStored(g, false); g.Orientation > 1 && s.values != nil {
-		s.asStored, s.upright, s.unsure = stored, told && !stored, !told
-	}
-	return s, nil
+// Declared is what the owner has said beside the Spec.
+type Declared struct {
+	Kinds   []string // NAME or NAME=VALUES
+	Columns []string // ROLE=COLUMN
+	// Outlines and Upright deny Spec.Boxes and Spec.Unturned.
+	Outlines, Upright bool
 }
 
-// mostValues of one mask are noted: more than there may be kinds, also beside a void.
-const mostValues = regions.MaxKinds + 2
-
-func (s *Sighting) addMask(k mask) {
-	counts, rounded, marked, saturated := map[shade]int{}, map[shade]int{}, 0, 0
-	for _, p := range k.slices {
-		for v, n := range runsOf(p) {
-			if counts[v] > 0 || len(counts) <= mostValues {
-				counts[v] += n
-			}
-			c := v.rgb()
-			full := func(i int) uint8 { return uint8(min(c[i]/128, 1) * 255) }
-			if s.pixels += n; v.level() >= 128 {
-				rounded[shadeOf(full(0), full(1), full(2))] += n
-				marked += n
-			}
-			if v.level() >= 224 && v.level() <= 255 {
-				saturated += n
-			}
-		}
-	}
-	if k.lossy || len(counts) > mostValues && 2*saturated > marked {
-		maps.DeleteFunc(rounded, func(_ shade, n int) bool { return 20*n < marked }) // fringes
-		s.soft, counts = true, rounded
-		counts[0] = len(k.slices)*k.slices[0].H*k.slices[0].W - marked
-	}
-	s.masked, s.background = true, s.background+counts[0]
-	for v := range counts {
-		if v != 0 {
-			s.values = append(s.values, v.String())
-		}
-	}
+func (d Declared) column(role string) bool {
+	return slices.ContainsFunc(d.Columns, func(pair string) bool { return strings.HasPrefix(pair, role+"=") })
 }
 
-// A Census is the sightings of a folder's images.
-type Census []Sighting
+// few is how many units decide nothing: up to 4, less than a tenth of all, and at least one.
+func (c *Census) few() int { return min(max((c.Units-1)/10, 1), 4) }
 
-func (c Census) count(has func(Sighting) bool) (n int) {
-	for _, s := range c {
+// count is how many units have such an image.
+func (c *Census) count(has func(Sighting) bool) int {
+	units := map[int]bool{}
+	for _, s := range c.Sightings {
 		if has(s) {
-			n++
+			units[s.Unit] = true
 		}
 	}
-	return n
+	return len(units)
 }
 
-// few images decide no setting, since settings are published.
-const few = 4
-
-// Complete wraps these where the annotations cannot be read without the owner.
-var (
-	ErrManyKinds = fmt.Errorf("there are more than %d kinds of region", regions.MaxKinds)
-	ErrNoRegion  = errors.New("no image has a region")
-)
-
-// Unnamed is the kind of masks with one value, and begins the names of values that no file names.
-const Unnamed = "region"
-
-// Complete guesses what a spec leaves open. names are those of values, and declared the owner's kinds, each NAME or NAME=VALUES.
-func (c Census) Complete(s *Spec, names map[string]string, declared []string) error {
-	shapes, outlined, reach := 0, 0, float32(0)
-	for _, one := range c {
-		shapes, outlined, reach = shapes+one.shapes, outlined+one.outlined, max(reach, one.reach)
+// vote reports whether more than a share of the votes are for something. A unit divides its vote as its
+// images do. If a few units could change the answer, the question is noted, unless it is "".
+func (c *Census) vote(share float64, of func(Sighting) (yes, no int), question string) bool {
+	units := make([][2]int, c.Units)
+	for _, s := range c.Sightings {
+		yes, no := of(s)
+		units[s.Unit] = [2]int{units[s.Unit][0] + yes, units[s.Unit][1] + no}
 	}
-	s.Boxes = s.Boxes || s.Format != Masks && 2*outlined <= shapes
-	s.Columns.Relative = s.Format == Table && reach < 1.5
-	s.Unturned = s.Unturned || c.count(func(s Sighting) bool { return s.asStored }) > few+c.count(func(s Sighting) bool { return s.upright })
-	kinds, values := c.guessKinds(s.Format, names)
-	if declared == nil {
-		s.Kinds, s.Values = kinds, values
-	}
-	for _, d := range declared {
-		kind, value, valued := strings.Cut(d, "=")
-		switch i := slices.Index(kinds, tidy(kind)); {
-		case valued && s.Format == Table && s.Columns.Kind == "":
-			return fmt.Errorf("--kind %s has values, and the table has no column of kinds: name one with --box-columns kind=COLUMN", kind)
-		case valued && s.Format == YOLO: // its classes may be given by their names
-			parts := strings.Split(value, ",")
-			for j, part := range parts {
-				if at := slices.Index(kinds, tidy(part)); at >= 0 {
-					parts[j] = values[at]
-				}
-			}
-			value = strings.Join(parts, ",")
-		case valued:
-		case i >= 0:
-			value = values[i]
-		case len(kinds) == 1 && len(declared) == 1:
-			value = values[0]
-		default:
-			return fmt.Errorf("--kind %s names none of the kinds found, which are %s: correct it, or say which values it has, as in --kind NAME=1,2", kind, layout.Joined(layout.Quoted(kinds)))
+	var yes, no float64
+	for _, u := range units {
+		if n := float64(u[0] + u[1]); n > 0 {
+			yes, no = yes+float64(u[0])/n, no+float64(u[1])/n
 		}
-		s.Kinds, s.Values = append(s.Kinds, tidy(kind)), append(s.Values, value)
 	}
-	if slices.Equal(s.Kinds, s.Values) && s.Format != Masks || s.Format == Table && s.Columns.Kind == "" {
-		s.Values = nil
+	const rounding = 1e-6
+	passes, few := func(yes, no float64) bool { return yes > share*(yes+no)+rounding }, float64(c.few())
+	if question != "" && yes > 0 && no > 0 && passes(max(yes-few, 0), no) != passes(yes, max(no-few, 0)) {
+		c.Undecided = append(c.Undecided, question)
 	}
+	return passes(yes, no)
+}
+
+// side is the vote of an image that is for something, against it, or neither.
+func side(yes, no bool) (int, int) {
+	number := map[bool]int{true: 1}
+	return number[yes], number[no]
+}
+
+// Conventions guesses what the numbers in the files mean, and reports whether they must be read again.
+func (c *Census) Conventions(s *Spec, names Names, d Declared) (changed bool) {
+	const mixed = "whether coordinates are pixels or fractions: write all of them one way"
+	relative := func(s Sighting) (int, int) { return side(s.fractional, s.placed) }
+	switch s.Format {
+	case Table:
+		s.Columns.Relative = c.vote(0.5, relative, mixed)
+	case COCO, VOC:
+		s.Relative = c.vote(0.5, relative, mixed)
+	case YOLO:
+		s.Keypoints = !d.Outlines && (names.Keypoints || s.Boxes && c.posed())
+	case Masks:
+		s.Indexed = c.wantsIndices(names, d) &&
+			c.vote(0.5, func(s Sighting) (int, int) { return side(s.paletted, s.masked && !s.paletted) }, "whether the masks have a palette: save all of them one way")
+	}
+	return s.Columns.Relative || s.Relative || s.Keypoints || s.Indexed
+}
+
+// posed reports that YOLO's lines look like keypoints, which unlike vertices are equally many.
+func (c *Census) posed() bool {
+	lengths := map[int]int{}
+	for _, s := range c.Sightings {
+		if s.poses != nil {
+			lengths[s.poses[0]]++
+		}
+	}
+	usual := 0
+	for _, n := range slices.Sorted(maps.Keys(lengths)) {
+		if lengths[n] > lengths[usual] {
+			usual = n
+		}
+	}
+	return c.vote(0.9, func(s Sighting) (int, int) {
+		all := s.poses != nil && len(s.poses) >= s.outlined && slices.Min(s.poses) == usual && slices.Max(s.poses) == usual
+		return side(all, !all && s.outlined > 0)
+	}, "")
+}
+
+// wantsIndices reports that the colours of a palette would not do: the owner or a file names numbers
+// that no mask has, or the background is not black.
+func (c *Census) wantsIndices(names Names, d Declared) bool {
+	common := func(has func(value string) bool) bool {
+		return c.count(func(s Sighting) bool { return slices.ContainsFunc(s.values, has) }) > c.few()
+	}
+	valued, unseen := false, false
+	for _, kind := range d.Kinds {
+		_, values, _ := strings.Cut(kind, "=")
+		if strings.Contains(values, "#") {
+			return false
+		}
+		if k, err := newKindMap(Spec{Format: Masks, Kinds: []string{values}}); err == nil {
+			valued, unseen = true, unseen || !common(func(v string) bool { s, _ := parseShade(v); return k.ofShade(s, false) != 0 })
+		}
+	}
+	if valued || names.Values["1"] != "" {
+		return unseen || !valued && !common(func(v string) bool { return names.Values[v] != "" })
+	}
+	return !common(func(v string) bool { return names.Values[v] != "" }) &&
+		c.vote(0.5, func(s Sighting) (int, int) { return side(s.paletted && s.background == 0, s.background > 0) }, "whether the masks' background is black: say --kind NAME=VALUES")
+}
+
+// Implausible says why the marks cannot be meant as they were read.
+func (c *Census) Implausible(s Spec, d Declared) error {
+	marked, sized := c.count(func(s Sighting) bool { return s.shapes > 0 }), s.Format == COCO || s.Columns.Form == Size
+	outside := c.count(func(s Sighting) bool { return errors.Is(s.Err, errOutside) })
 	switch {
-	case len(s.Kinds) == 0:
-		return ErrNoRegion
-	case len(s.Kinds) > regions.MaxKinds:
-		return fmt.Errorf("%w (%s): select some with --kind NAME, or join several with --kind NAME=A,B or, in masks, --kind NAME=1..255", ErrManyKinds, layout.Joined(layout.Quoted(s.Kinds)))
+	case s.Format == YOLO && !s.Keypoints && !d.Outlines && c.posed():
+		return errors.New("their lines may be boxes with keypoints, or polygons: say --boxes for keypoints, or --boxes=false")
+	case s.Columns.Rotation != "" && !d.column("rotation"):
+		return fmt.Errorf("the column %q may rotate the boxes: say --box-columns rotation=%[1]s if it has degrees, clockwise about the centre, or else --box-columns rotation=", s.Columns.Rotation)
+	case outside > c.few() && 10*outside > marked:
+		remedy := "correct the coordinates"
+		if sized && c.count(func(s Sighting) bool { return !s.cornered }) <= c.few() {
+			remedy = "they may be corners in place of left, top, width and height: convert them or, in a table, say --box-columns corners=COLUMN"
+		}
+		example := c.Sightings[slices.IndexFunc(c.Sightings, func(s Sighting) bool { return errors.Is(s.Err, errOutside) })].Err
+		return fmt.Errorf("many objects lie outside their images, and the others may be misplaced too (one image %s): %s", strings.TrimSuffix(example.Error(), ": correct the coordinates"), remedy)
+	case s.Columns.Relative && sized && len(s.Columns.Box) == 4 && table.Fold(s.Columns.Box[0]) == "x" && !d.column("x") && c.count(func(s Sighting) bool { return !s.centred }) <= c.few():
+		return fmt.Errorf("fractions in x and y may be the centres of the boxes, or their corners: say --box-columns cx=%s,cy=%s,width=%s,height=%s, or the same with x= and y=", s.Columns.Box[0], s.Columns.Box[1], s.Columns.Box[2], s.Columns.Box[3])
 	}
-	_, err := newKindMap(*s)
-	return err
+	if shades := c.shadesLost(); shades != nil && !slices.ContainsFunc(d.Kinds, func(kind string) bool { return strings.Contains(kind, "=") }) {
+		return fmt.Errorf("JPEG or scaling has blurred them, and they have the shades %s, which may be several categories: name each as in --kind NAME=%s, or join them with --kind NAME=%d..255", layout.Joined(shades), shades[0], alike)
+	}
+	return nil
 }
 
-// vocVoid is the colour of the index 255 in VOC's palette.
-const vocVoid = "#e0e0c0"
-
-func (c Census) guessKinds(format string, names map[string]string) (kinds, values []string) {
-	soft := 10*c.count(func(s Sighting) bool { return s.soft }) > c.count(func(s Sighting) bool { return s.masked })
-	seen := map[string]bool{}
-	for _, s := range c {
-		for _, v := range s.values {
-			if seen[v] || s.soft == soft {
-				seen[v] = true
+// shadesLost are the plateaus of soft masks, if rounding would drop one or join two.
+func (c *Census) shadesLost() (names []string) {
+	var all []shade
+	lost := false
+	for _, s := range c.Sightings {
+		for _, v := range s.plateaus {
+			if len(all) <= mostValues && !slices.ContainsFunc(all, func(other shade) bool { return v.distance(other) <= 2*alike }) {
+				lost = lost || v.level() < 128+alike || slices.ContainsFunc(all, func(other shade) bool { return v.rounded() == other.rounded() })
+				all, names = append(all, v), append(names, v.String())
 			}
 		}
 	}
-	values = slices.SortedFunc(maps.Keys(seen), table.CompareNatural)
-	if format == Masks {
-		index := map[string]int{} // of VOC's colours, which come in its order
-		for i := range 255 {
-			if c := vocColour(i); c >= colour {
-				index[c.String()] = i
-			}
-		}
-		slices.SortStableFunc(values, func(a, b string) int { return index[a] - index[b] })
-		mixed := c.count(func(s Sighting) bool { return len(s.values) > 1 }) > 0
-		indices := !slices.ContainsFunc(values, func(v string) bool { s, _ := parseShade(v); return s >= 100 && s != 255 })
-		values = slices.DeleteFunc(values, func(v string) bool {
-			return v == vocVoid || v == "255" && mixed && indices && names[v] == "" || noRegion.MatchString(names[v])
-		})
-		switch only := cmp.Or(names["1"], names["255"], Unnamed); {
-		case soft && len(values) == 1:
-			return []string{only}, []string{"128..255"}
-		case len(names) <= 2 && !mixed && slices.Equal(values, []string{"1", "255"}), len(names) == 0 && (slices.Equal(values, []string{"1"}) || slices.Equal(values, []string{"255"})):
-			return []string{only}, []string{"1..255"}
-		}
+	if !lost {
+		return nil
 	}
-	for _, v := range values {
-		name := names[v]
-		switch {
-		case format != Masks && format != YOLO:
-			name = cmp.Or(v, Unnamed)
-		case name == "" && len(values) == 1:
-			name = Unnamed
-		case name == "" || slices.Contains(kinds, name):
-			name = cmp.Or(name, Unnamed) + "_" + strings.TrimPrefix(v, "#")
-		}
-		kinds = append(kinds, name)
-	}
-	return kinds, values
+	return names
 }
 
-// KindsOf has a bit for each of a complete spec's kinds in each sighting. omitted are the values that are of no kind.
-func (c Census) KindsOf(s Spec) (bits []uint16, omitted []string) {
-	k, _ := newKindMap(s) // Complete has checked it
-	left := map[string]bool{}
-	for _, one := range c {
-		var has uint16
-		for _, v := range one.values {
-			label := k.names[v]
-			if shade, _ := parseShade(v); s.Format == Masks {
-				label = k.ofShade(shade, one.soft)
-			}
-			if label == 0 {
-				left[v] = true
-			} else {
-				has |= 1 << (label - 1)
-			}
-		}
-		bits = append(bits, has)
+// Complete guesses the rest of a spec, from the sightings without an error.
+func (c *Census) Complete(s *Spec, names Names, d Declared) error {
+	if s.Format == VOC || s.Format == Table {
+		s.Boxes = true
+	} else if !s.Boxes && !s.pixels() && !d.Outlines {
+		s.Boxes = !c.vote(0.5, func(s Sighting) (int, int) { return s.outlined, s.shapes - s.outlined }, "whether the regions are boxes or outlines: say --boxes or --boxes=false")
 	}
-	return bits, slices.SortedFunc(maps.Keys(left), table.CompareNatural)
+	if !s.Unturned && !d.Upright {
+		lead := c.count(func(s Sighting) bool { return s.asStored }) - c.count(func(s Sighting) bool { return s.upright })
+		if s.Unturned = lead > c.few(); s.Unturned && lead <= 2*c.few() {
+			c.Undecided = append(c.Undecided, "whether annotations were drawn before EXIF data turned the images: say --unturned or --unturned=false")
+		}
+	}
+	return c.completeKinds(s, names.Values, d.Kinds)
 }
+
+// MostlyWrong is one of the errors, if three quarters of the units have one of their own.
+func (c *Census) MostlyWrong() error {
+	wrong := func(s Sighting) bool { return s.Err != nil && !IsConflict(s.Err) }
+	if 4*c.count(wrong) <= 3*c.Units {
+		return nil
+	}
+	return c.Sightings[slices.IndexFunc(c.Sightings, wrong)].Err
+}
+
+// Rotated reports that some box is.
+func (c *Census) Rotated() bool { return c.count(func(s Sighting) bool { return s.rotated }) > 0 }
 
 // Doubts are what the owner should check on the contact sheet.
-func (c Census) Doubts(declared bool) (all []string) {
-	if c.count(func(s Sighting) bool { return s.unsure }) > 0 && c.count(func(s Sighting) bool { return s.asStored || s.upright }) <= few {
+func (c *Census) Doubts(declared bool) (all []string) {
+	if c.count(func(s Sighting) bool { return s.unsure }) > 0 && c.count(func(s Sighting) bool { return s.asStored || s.upright }) <= c.few() {
 		all = append(all, "EXIF data turn some images, and their annotations do not tell whether they were drawn before or after that: if the outlines are off, change --unturned (data.annotations.unturned)")
 	}
 	if c.count(func(s Sighting) bool { return s.otherAxes }) > 0 {
 		all = append(all, "some masks are stored in another orientation than their volumes, and each is turned by its own header: if the outlines are off, give the masks the affine of their images")
 	}
-	if !declared && 2*c.count(func(s Sighting) bool { return s.masked && 5*s.background < s.pixels }) > len(c) {
+	if !declared && 2*c.count(func(s Sighting) bool { return s.masked && 5*s.background < s.pixels }) > c.Units {
 		all = append(all, "the regions fill most images, so one value may be the background: name the others with --kind NAME=VALUES, or with --kind NAME=0..127 for black regions on white")
 	}
 	return all

@@ -2,164 +2,215 @@ package annotation
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
-	"io"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/dploda/dploda/dataset/internal/table"
 )
 
-var errCOCO = errors.New("is no JSON in the form of COCO, or has more than 1 GiB: export it again")
+// A scalar is any JSON value as text, since tools write numbers as strings, and ids as either.
+type scalar string
 
-// cocoID is a number or a string.
-type cocoID string
-
-func (id *cocoID) UnmarshalJSON(text []byte) error {
-	*id = cocoID(bytes.Trim(text, `"`))
+func (s *scalar) UnmarshalJSON(text []byte) error {
+	if string(text) != "null" && json.Unmarshal(text, (*string)(s)) != nil {
+		*s = scalar(text)
+	}
 	return nil
+}
+
+// number is 0 where there is none.
+func (s scalar) number() float32 {
+	v, _ := number(string(s))
+	return v
 }
 
 // cocoEntry is an element of any of a COCO file's three lists.
 type cocoEntry struct {
-	ID            cocoID
-	Name          string
-	FileName      string `json:"file_name"`
-	Height, Width json.Number
-	ImageID       cocoID `json:"image_id"`
-	CategoryID    cocoID `json:"category_id"`
-	IsCrowd       cocoID
-	BBox          json.RawMessage
-	Segmentation  json.RawMessage
+	ID, Name, Height, Width, IsCrowd scalar
+	FileName                         scalar `json:"file_name"`
+	ImageID                          scalar `json:"image_id"`
+	CategoryID                       scalar `json:"category_id"`
+	Mode                             scalar `json:"bbox_mode"` // Detectron2's
+	Rotation                         scalar
+	BBox, Segmentation, Attributes   json.RawMessage
 }
 
-// parseCOCO streams the lists, which may come in any order.
-func parseCOCO(file io.Reader) (collection, error) {
-	c, images, objects, categories := newCollection(), map[cocoID]*record{}, map[cocoID]*record{}, map[string]string{}
-	lists := map[string]func(e cocoEntry){
-		"categories": func(e cocoEntry) { categories[string(e.ID)] = tidy(e.Name) },
-		"images": func(e cocoEntry) {
-			r, added := c.record(e.FileName)
-			if other := images[e.ID]; other != nil {
-				other.fail(errors.New("gives its id to several images: number them anew"))
-				r.fail(other.err)
-			}
-			if images[e.ID] = r; !added {
-				r.fail(errTwice)
-			}
-			h, _ := number(string(e.Height)) // the size may be absent
-			w, _ := number(string(e.Width))
-			r.state(h, w)
-		},
-		"annotations": func(e cocoEntry) {
-			if objects[e.ImageID] == nil {
-				objects[e.ImageID] = new(record)
-			}
-			if r := objects[e.ImageID]; r.err == nil {
-				r.err = r.addCOCO(e)
-			}
-		},
+// readCOCO takes the lists in any order. Ids tie the entries of different images together, so what is
+// wrong with them is wrong with the whole file.
+func (r *Reader) readCOCO(c *collection, file string) error {
+	text, err := r.content(file, table.MaxBytes)
+	if err != nil {
+		return err
 	}
-	if err := eachEntry(json.NewDecoder(asUTF8(io.LimitReader(file, table.MaxBytes))), lists); err != nil || len(images) == 0 {
-		return c, errCOCO
+	if err := table.CheckJSON(text); err != nil {
+		return fmt.Errorf("cannot be read: %w", err)
 	}
-	for id, r := range images {
-		own := objects[id]
-		if own == nil {
+	images, objects, categories, recoded := map[string]*record{}, map[string]*record{}, map[string]string{}, !r.Literal && !utf8.Valid(text)
+	id := func(s scalar) string {
+		if r.Literal {
+			return string(s)
+		}
+		return table.ClassName(string(s)) // pandas writes 1.0
+	}
+	err = eachEntry(text, func(list string, e cocoEntry) error {
+		if recoded && strings.ContainsRune(string(e.Name+e.FileName+e.ID+e.ImageID+e.CategoryID), utf8.RuneError) {
+			return errNotUTF8
+		}
+		switch key := id(e.ID); list {
+		case "categories":
+			if other, taken := categories[key]; taken && other != tidy(string(e.Name)) {
+				return errors.New("gives its id to several categories: number them anew")
+			}
+			categories[key] = tidy(string(e.Name))
+		case "images":
+			image, added := c.record(string(e.FileName))
+			if other := images[key]; key == "" || other != nil && other != image {
+				return errors.New("has no id of its own: number the images anew")
+			} else if !added && r.Literal {
+				image.fail(errTwice)
+			} else if !added && other == nil {
+				image.conflict = errTwice
+			}
+			images[key] = image
+			image.fail(image.state(e.Height.number(), e.Width.number()))
+		case "annotations":
+			if key = id(e.ImageID); objects[key] == nil {
+				objects[key] = &record{Marks: c.empty}
+			}
+			if own := objects[key]; own.err == nil {
+				own.err = own.addCOCO(e, id(e.CategoryID))
+			}
+		}
+		return nil
+	})
+	if err == nil && len(images) == 0 {
+		err = errCOCO
+	}
+	if err != nil {
+		return err
+	}
+	for key, own := range objects {
+		image := images[key]
+		if image == nil {
+			c.orphans += max(len(own.shapes), 1)
 			continue
 		}
-		r.fail(own.err)
-		if own.h > 0 && r.h > 0 && (own.h != r.h || own.w != r.w) {
-			r.fail(errRunsSize)
+		if image.fail(own.err); image.state(float32(own.h), float32(own.w)) != nil {
+			image.fail(errRunsSize)
 		}
-		r.state(float32(own.h), float32(own.w))
-		r.shapes = own.shapes
-		for i, s := range r.shapes {
+		image.shapes = own.shapes
+		for i, s := range image.shapes {
 			name, known := categories[s.value]
-			if r.shapes[i].value = name; !known {
-				r.fail(errors.New("has an object of a category that it does not list: add it"))
+			if image.shapes[i].value = name; !known {
+				image.fail(errors.New("has an object of a category that it does not list: add it"))
 			}
 		}
 	}
-	return c, nil
+	return nil
 }
 
-// eachEntry hands the elements of a JSON object's lists to the functions of their names.
-func eachEntry(d *json.Decoder, lists map[string]func(cocoEntry)) error {
-	if open, err := d.Token(); err != nil || open != json.Delim('{') {
+// eachEntry visits the elements of the three lists in valid JSON.
+func eachEntry(text []byte, visit func(list string, e cocoEntry) error) error {
+	d := json.NewDecoder(bytes.NewReader(text))
+	opens := func(with json.Delim) bool {
+		token, _ := d.Token()
+		return token == with
+	}
+	if !opens('{') {
 		return errCOCO
 	}
 	for d.More() {
-		key, err := d.Token()
-		if err != nil {
-			return err
-		}
-		name, _ := key.(string)
-		take := lists[name]
-		if take == nil {
-			if err := d.Decode(new(json.RawMessage)); err != nil {
-				return err
-			}
+		key, _ := d.Token()
+		list, _ := key.(string)
+		if !slices.Contains([]string{"images", "annotations", "categories"}, list) {
+			_ = d.Decode(new(json.RawMessage))
 			continue
 		}
-		if open, err := d.Token(); err != nil || open != json.Delim('[') {
+		if !opens('[') {
 			return errCOCO
 		}
-		for d.More() {
+		for n := 1; d.More(); n++ {
 			var e cocoEntry
-			if err := d.Decode(&e); err != nil {
-				return err
+			err := d.Decode(&e)
+			if err != nil {
+				err = errors.New("is no JSON object: export it again")
+			} else {
+				err = visit(list, e)
 			}
-			take(e)
+			if err != nil {
+				return fmt.Errorf("cannot be read: entry %d of %q %w", n, list, err)
+			}
 		}
-		if _, err := d.Token(); err != nil {
-			return err
-		}
+		_, _ = d.Token()
 	}
-	_, err := d.Token()
-	return err
+	return nil
 }
 
 var (
+	errCOCO     = errors.New("is no JSON in the form of COCO, with the lists images, annotations and categories: export it again")
+	errNotUTF8  = errors.New("has a name that is not in UTF-8: save the file with that encoding")
 	errRuns     = errors.New("has a run-length encoding that does not fill its size: export it again")
 	errRunsSize = errors.New("has a run-length encoding of another size than its image: export it again")
 )
 
-func (m *Marks) addCOCO(e cocoEntry) error {
-	s := shape{value: string(e.CategoryID), crowd: e.IsCrowd == "1" || e.IsCrowd == "true"}
-	var box []json.Number // Roboflow writes some as strings
+func (m *Marks) addCOCO(e cocoEntry, category string) error {
+	s := shape{value: category, crowd: m.literal && (e.IsCrowd == "1" || e.IsCrowd == "true")}
+	var box []scalar
 	boxed := json.Unmarshal(e.BBox, &box) == nil && len(box) == 4
 	for i := 0; boxed && i < 4; i++ {
 		s.box[i], boxed = number(string(box[i]))
 	}
-	s.box = boxOf(Size, s.box)
-	var flat []float32
-	switch {
-	case bytes.HasPrefix(e.Segmentation, []byte("{")):
-		if err := m.decodeRuns(&s, e.Segmentation); err != nil {
-			return err
-		}
-	case len(e.Segmentation) > maxNoteBytes:
-		return errVertices
-	case e.Segmentation == nil:
-	case json.Unmarshal(e.Segmentation, &flat) == nil:
-		if len(flat) > 0 {
-			s.polygons = [][]float32{flat}
-		}
+	form := Size
+	switch mode := strings.TrimPrefix(string(e.Mode), "BoxMode."); {
+	case m.literal || slices.Contains([]string{"", "1", "XYWH_ABS"}, mode):
+	case mode == "0" || mode == "XYXY_ABS":
+		form = Corners
 	default:
-		var polygons [][]float32
-		if json.Unmarshal(e.Segmentation, &polygons) != nil {
-			return errors.New("has a segmentation that is neither polygons nor a run-length encoding: export it again")
-		}
-		for _, p := range polygons {
-			if len(p) > 0 {
-				s.polygons = append(s.polygons, p)
-			}
-		}
+		return errors.New("has a bbox_mode other than XYWH_ABS and XYXY_ABS: convert its boxes")
+	}
+	if !boxed {
+		s.box = [4]float32{}
+	}
+	s.box = boxOf(form, s.box)
+	if err := m.outline(&s, e.Segmentation); err != nil {
+		return err
 	}
 	if !boxed && !s.outlined() {
-		return errors.New("has an object without a bbox or a segmentation: export it again")
+		return errors.New("has an object with neither a bbox of four numbers nor a segmentation with an area: export it again")
+	}
+	var cvat struct{ Rotation scalar }
+	_ = json.Unmarshal(e.Attributes, &cvat) // other tools have other attributes
+	if !s.outlined() && !m.literal {
+		s.degrees = cmp.Or(cvat.Rotation.number(), e.Rotation.number())
 	}
 	return m.add(s)
+}
+
+// outline reads a segmentation. Polygons without an area, such as two corners, leave the shape its box.
+func (m *Marks) outline(s *shape, segmentation []byte) error {
+	var flat []float32
+	switch {
+	case bytes.HasPrefix(segmentation, []byte("{")):
+		return m.decodeRuns(s, segmentation)
+	case len(segmentation) > maxNoteBytes:
+		return errVertices
+	case segmentation == nil:
+	case json.Unmarshal(segmentation, &flat) == nil:
+		s.polygons = [][]float32{flat}
+	case json.Unmarshal(segmentation, &s.polygons) != nil:
+		return errors.New("has a segmentation that is neither polygons nor a run-length encoding: export it again")
+	case !m.literal && !slices.ContainsFunc(s.polygons, func(p []float32) bool { return len(p) != 2 }): // a list of points
+		s.polygons = [][]float32{slices.Concat(s.polygons...)}
+	}
+	if s.polygons = slices.DeleteFunc(s.polygons, func(p []float32) bool { return len(p) == 0 || !m.literal && len(p)%2 == 0 && isLine(p) }); len(s.polygons) == 0 {
+		s.polygons = nil
+	}
+	return nil
 }
 
 // decodeRuns reads either form of COCO's RLE, and takes the box from it.

@@ -3,54 +3,60 @@ package annotation
 import (
 	"cmp"
 	"errors"
-	"io"
+	"io/fs"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 )
 
 // A collection is a file that serves many images.
 type collection struct {
-	byName map[string]*record
-	byTail map[string]*record // by each of its tails; ambiguous where several have one
+	empty   Marks
+	byName  map[string]*record
+	byTail  map[string]*record // by each of its tails; ambiguous where several have one
+	orphans int                // objects that belong to no record
 }
-
-func newCollection() collection { return collection{map[string]*record{}, map[string]*record{}} }
 
 // A record is what a collection says of one image.
 type record struct {
-	name string
+	name, ending string
 	Marks
-	err error // it spoils no other record
+	err      error // its own defect
+	conflict error // one that another image's records may have caused
 }
 
-func (r *Reader) collection(file string) (collection, error) {
-	parse, _ := r.collections.LoadOrStore(file, sync.OnceValues(func() (collection, error) {
-		f, err := r.open(file)
-		if err != nil {
-			return collection{}, err
-		}
-		defer f.Close()
-		if r.spec.Format == COCO {
-			return parseCOCO(f)
-		}
-		return parseTable(f, file, r.spec.Columns)
-	}))
-	return parse.(func() (collection, error))()
+// collection parses a file once. Unless it is one image's own, any record may have spoilt it.
+func (r *Reader) collection(file string, own bool) (*collection, error) {
+	parse, ok := r.collections.Load(file)
+	if !ok {
+		parse, _ = r.collections.LoadOrStore(file, sync.OnceValues(func() (*collection, error) {
+			c := &collection{empty: r.newMarks(), byName: map[string]*record{}, byTail: map[string]*record{}}
+			return c, r.format.shared(r, c, file)
+		}))
+	}
+	c, err := parse.(func() (*collection, error))()
+	if err != nil && !own && !errors.Is(err, fs.ErrNotExist) {
+		err = conflict{err}
+	}
+	return c, err
 }
 
 // record returns that of a path as the file spells it, and whether it is new.
-func (c collection) record(spelt string) (_ *record, added bool) {
+func (c *collection) record(spelt string) (_ *record, added bool) {
 	name := path.Clean("/" + strings.ReplaceAll(strings.TrimSpace(spelt), `\`, "/"))[1:]
+	ending := strings.ToLower(name[len(Stem(name)):])
 	name = norm.NFC.String(Stem(name))
 	if r := c.byName[name]; r != nil {
+		if r.ending = cmp.Or(r.ending, ending); ending != "" && ending != r.ending && !c.empty.literal {
+			r.conflict = errTwice
+		}
 		return r, false
 	}
-	r := &record{name: strings.Clone(name)}
+	r := &record{name: strings.Clone(name), ending: strings.Clone(ending), Marks: c.empty}
 	c.byName[r.name] = r
 	for _, tail := range tailsOf(r.name) {
 		c.byTail[tail] = either(c.byTail[tail], r)
@@ -69,7 +75,7 @@ func tailsOf(name string) (tails []string) {
 }
 
 // find returns the record whose path ends with the image's, or with which the image's ends.
-func (c collection) find(stem string, byName bool) *record {
+func (c *collection) find(stem string, byName bool) *record {
 	stem = norm.NFC.String(stem)
 	if byName {
 		return c.byTail[path.Base(stem)]
@@ -77,11 +83,11 @@ func (c collection) find(stem string, byName bool) *record {
 	if exact := c.byName[stem]; exact != nil {
 		return exact
 	}
-	found := c.byTail[stem]
+	var longest *record
 	for _, tail := range tailsOf(stem) {
-		found = either(found, c.byName[tail])
+		longest = cmp.Or(c.byName[tail], longest)
 	}
-	return found
+	return either(c.byTail[stem], longest)
 }
 
 // either is the only one of two records that is there.
@@ -92,18 +98,51 @@ func either(a, b *record) *record {
 	return cmp.Or(a, b)
 }
 
-var ambiguous = &record{err: errTwice}
+var ambiguous = &record{conflict: errTwice}
 
-var errTwice = errors.New("has several images of its name: give each its path within the data folder")
+var errTwice = errors.New("has several images of its name: give each a name or path of its own, whatever its ending")
 
 // fail keeps a record's first error.
-func (r *record) fail(err error) {
-	if r.err == nil {
-		r.err = err
+func (r *record) fail(err error) { r.err = cmp.Or(r.err, err) }
+
+// take adds a record's objects, but for those that an earlier file has given.
+func (m *Marks) take(r *record) error {
+	m.rotated = m.rotated || r.rotated
+	if err := cmp.Or(r.err, m.state(float32(r.h), float32(r.w))); err != nil {
+		return err
 	}
+	before := m.shapes
+	for _, s := range r.shapes {
+		if !slices.ContainsFunc(before, func(other shape) bool { return other.value == s.value && other.box == s.box }) {
+			if err := m.add(s); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
-// asUTF8 decodes what Windows saves with a byte order mark.
-func asUTF8(file io.Reader) io.Reader {
-	return transform.NewReader(file, unicode.BOMOverride(transform.Nop))
+// Untaken returns the records with objects that none of some images takes, each as NAME in FILE, and how
+// many objects each file has that belong to no record.
+func (r *Reader) Untaken(images []string) (records []string, orphans map[string]int) {
+	taken, orphans := map[*record]bool{}, map[string]int{}
+	for _, image := range images {
+		l, _ := r.Locate(image) // then it takes nothing
+		for _, found := range l.records {
+			taken[found] = true
+		}
+	}
+	for file, parse := range r.collections.Range {
+		c, _ := parse.(func() (*collection, error))()
+		for found := range maps.Values(c.byName) {
+			if !taken[found] && found.shapes != nil {
+				records = append(records, cmp.Or(found.name, "a row without a name")+" in "+file.(string))
+			}
+		}
+		if c.orphans > 0 {
+			orphans[file.(string)] = c.orphans
+		}
+	}
+	slices.Sort(records)
+	return records, orphans
 }

@@ -37,7 +37,7 @@ func newKindMap(s Spec) (kindMap, error) {
 		label := uint8(kind + 1)
 		k.names[tidy(list)] = label // a category's name may hold a comma
 		for value := range strings.SplitSeq(list, ",") {
-			if value = tidy(value); s.Format != Masks {
+			if value = tidy(value); !s.pixels() {
 				if _, taken := k.names[value]; !taken {
 					k.names[value] = label
 				}
@@ -72,18 +72,12 @@ func parseShade(text string) (shade, bool) {
 
 // ofShade labels a pixel. In a lossy file it takes the nearest listed shade, unless black is nearer.
 func (k kindMap) ofShade(s shade, lossy bool) (label uint8) {
-	distance := func(to shade) (d int) {
-		for i, v := range s.rgb() {
-			d = max(d, v-to.rgb()[i], to.rgb()[i]-v)
-		}
-		return d
-	}
 	within := 1
 	if lossy {
-		within = min(max(distance(0), 1), 128)
+		within = min(max(s.distance(0), 1), 128)
 	}
 	for _, p := range k.points {
-		if d := distance(p.from); d < within {
+		if d := s.distance(p.from); d < within {
 			label, within = p.label, d
 		}
 	}

@@ -1,46 +1,111 @@
 package annotation
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/goccy/go-yaml"
+
+	"github.com/dploda/dploda/dataset/internal/archive"
+	"github.com/dploda/dploda/dataset/internal/readers"
+	"github.com/dploda/dploda/internal/regions"
 )
 
 var (
-	namesFile = regexp.MustCompile(`(?i)^(dataset\.json|labelmap\.txt|_classes\.csv|(classes|class_names)\.txt|.*\.(names|labels|ya?ml))$`)
-	noRegion  = regexp.MustCompile(`(?i)^_*(background|ignore|void|unlabell?ed)_*$`)
+	// namesFiles are called like those that name the values of annotations, the likeliest first.
+	namesFiles = []*regexp.Regexp{
+		regexp.MustCompile(`(?i)^(sample\.json|dataset\.json|data(set)?\.ya?ml)$`),
+		regexp.MustCompile(`(?i)^(labelmap\.txt|_classes\.csv|(classes|class_names)\.txt|.*\.(names|labels))$`),
+		regexp.MustCompile(`(?i)\.ya?ml$`),
+	}
+	noRegion = regexp.MustCompile(`(?i)^_*(background|ignore|void|unlabell?ed|no[-_ ]?finding)_*$`)
 )
 
-// NamesKinds reports whether a file is called like one that names the values of annotations.
-func NamesKinds(file string) bool { return namesFile.MatchString(path.Base(file)) }
-
-// Names are those that the topmost of some files gives to the values of masks or to YOLO's classes.
-func (r *Reader) Names(files []string) map[string]string {
-	const mostTried, mostBytes = 20, 1 << 18
-	files = slices.Clone(files)
-	slices.SortStableFunc(files, func(a, b string) int { return strings.Count(a, "/") - strings.Count(b, "/") })
-	for _, file := range files[:min(len(files), mostTried)] {
-		if text, err := r.text(file); err == nil && len(text) <= mostBytes {
-			if names := parseNames(strings.ToLower(path.Base(file)), text, r.spec.Format == Masks); len(names) > 0 {
-				return names
-			}
-		}
-	}
-	return nil
+func rankOfNames(file string) int {
+	return slices.IndexFunc(namesFiles, func(name *regexp.Regexp) bool { return name.MatchString(path.Base(file)) })
 }
 
-func parseNames(file string, text []byte, masks bool) map[string]string {
-	names := map[string]string{}
+// NamesKinds reports whether a file is called like one that names the values of annotations.
+func NamesKinds(file string) bool { return rankOfNames(file) >= 0 }
+
+// Names are those of the values of masks, or of numbered categories.
+type Names struct {
+	File      string
+	Values    map[string]string
+	Keypoints bool     // the file declares some
+	Rivals    []string // are as likely as File, and say otherwise
+	Others    []string // are less likely, and say otherwise
+}
+
+// Numbered are Names of a list of categories, which count from 1 in masks and else from 0.
+func (s *Spec) Numbered(list []string) (n Names) {
+	first := 0
+	if s.pixels() {
+		first = 1
+	}
+	n.Values = map[string]string{}
+	for i, name := range list {
+		n.Values[strconv.Itoa(first+i)] = tidy(name)
+	}
+	return n
+}
+
+// Names reads the likeliest of some files, and of these the topmost.
+func (r *Reader) Names(files []string) (n Names, _ error) {
+	if mounted, ok := r.dir.FS.(archive.FS); ok && mounted.ClassNames[readers.Categories] != nil {
+		return r.spec.Numbered(mounted.ClassNames[readers.Categories]), nil
+	}
+	if !r.spec.pixels() && r.spec.Format != YOLO {
+		return n, nil
+	}
+	const mostTried, mostBytes = 20, 1 << 18
+	order := func(a, b string) int {
+		return cmp.Or(rankOfNames(a)-rankOfNames(b), strings.Count(a, "/")-strings.Count(b, "/"))
+	}
+	files = slices.SortedStableFunc(slices.Values(files), order)
+	for _, file := range files[:min(len(files), mostTried)] {
+		text, err := r.text(file)
+		if err != nil || len(text) > mostBytes {
+			continue
+		}
+		switch values := r.spec.parseNames(strings.ToLower(path.Base(file)), []byte(text)); {
+		case len(values) == 0 || maps.Equal(values, n.Values):
+		case n.File == "":
+			n = Names{File: file, Values: values, Keypoints: keypointShape.MatchString(text)}
+			for _, name := range values {
+				if !utf8.ValidString(text) && (!utf8.ValidString(name) || strings.ContainsRune(name, utf8.RuneError)) {
+					return Names{}, fmt.Errorf("%s %w", file, errNotUTF8)
+				}
+			}
+		case order(file, n.File) == 0:
+			n.Rivals = append(n.Rivals, file)
+		default:
+			n.Others = append(n.Others, file)
+		}
+	}
+	return n, nil
+}
+
+var keypointShape = regexp.MustCompile(`(?m)^kpt_shape\s*:`)
+
+func (s *Spec) parseNames(file string, text []byte) map[string]string {
+	names, masks := map[string]string{}, s.pixels()
 	switch ending := path.Ext(file); ending {
 	case ".json": // nnU-Net has names to numbers, and its first version the reverse
-		var d struct{ Labels map[string]any }
+		var d struct {
+			Labels  map[string]any
+			Regions regions.Schema // of `dploda sample`
+		}
 		_ = json.Unmarshal(text, &d) // then it names nothing
+		names = s.Numbered(d.Regions.Kinds).Values
 		for key, v := range d.Labels {
 			if _, err := strconv.Atoi(key); err == nil {
 				names[key] = tidy(fmt.Sprint(v))
@@ -63,6 +128,9 @@ func parseNames(file string, text []byte, masks bool) map[string]string {
 		}
 		for i, name := range byNumber.Names {
 			names[strconv.Itoa(i)] = tidy(name)
+		}
+		if masks && !noRegion.MatchString(names["0"]) {
+			return nil // these are YOLO's, which count from 0
 		}
 		return names
 	}
@@ -102,5 +170,5 @@ func vocColour(index int) shade {
 // VOCNames are the classes of Pascal VOC by their colours.
 func VOCNames() map[string]string {
 	const classes = "background aeroplane bicycle bird boat bottle bus car cat chair cow diningtable dog horse motorbike person pottedplant sheep sofa train tvmonitor"
-	return parseNames("", []byte(strings.ReplaceAll(classes, " ", "\n")), true)
+	return (&Spec{Format: Masks}).parseNames("", []byte(strings.ReplaceAll(classes, " ", "\n")))
 }

@@ -16,6 +16,7 @@ func (r *Reader) Annotate(m Marks, g codec.Grid, n int, lying bool, frame func(h
 	if err != nil {
 		return nil, err
 	}
+	m.rotate(h, w)
 	turn := 1
 	if stored, _ := m.lieAsStored(g, r.spec.Unturned); stored != lying {
 		if turn = max(int(g.Orientation), 1); lying && (turn == 6 || turn == 8) { // the others undo themselves
@@ -41,7 +42,7 @@ func (r *Reader) Annotate(m Marks, g codec.Grid, n int, lying bool, frame func(h
 	return all, nil
 }
 
-// boxes leaves out those of crowds, which are no objects, and what the frame cuts off.
+// boxes leaves out what the frame cuts off.
 func (r *Reader) boxes(m Marks, h, w, turn int, f Frame) (objects []regions.Object) {
 	for _, s := range m.shapes {
 		label, b := r.kinds.names[s.value], m.fractions(s.box, h, w)

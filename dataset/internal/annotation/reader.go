@@ -1,7 +1,6 @@
 package annotation
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/dataset/internal/codec"
@@ -28,20 +29,25 @@ const (
 
 // A Reader finds and parses annotations in a data folder. It is safe for concurrent use.
 type Reader struct {
+	// Literal takes coordinates at face value and refuses less: it ignores rotation and stated conventions, keeps
+	// shapes without an area, drops crowds from boxes, and reads only the first of several shared files.
+	Literal bool
+
 	spec   Spec
+	format format
 	dir    datadir.Dir
 	slices codec.Slices
 	places []place
 	kinds  kindMap
 
 	folders     sync.Map // of func() map[string][]string: the files by their stems
-	collections sync.Map // of func() (collection, error)
+	collections sync.Map // of func() (*collection, error)
 }
 
 // NewReader reads in a folder, whose Ignore does not count.
 func NewReader(s Spec, dir datadir.Dir, slices codec.Slices) (r *Reader, err error) {
 	dir.Ignore = nil
-	r = &Reader{spec: s, dir: dir, slices: slices, places: make([]place, len(s.Places))}
+	r = &Reader{spec: s, format: formatOf(s.Format), dir: dir, slices: slices, places: make([]place, len(s.Places))}
 	for i, p := range s.Places {
 		if r.places[i], err = compile(p); err != nil {
 			return nil, err
@@ -56,7 +62,7 @@ func Open(s Spec, y layout.Layout, folder string) (*Reader, error) {
 	y.Ignore = slices.DeleteFunc(slices.Clone(y.Ignore), func(pattern string) bool {
 		return slices.ContainsFunc(s.Places, func(p Place) bool {
 			at := wildcard.ReplaceAllString(strings.ReplaceAll(p.At, "**/", ""), "x")
-			names := append(strings.Split(at, "/"), path.Base(at)+".png", path.Base(at)+".txt", path.Base(at)+".xml")
+			names := append(strings.Split(at, "/"), path.Base(at)+".png", path.Base(at)+formatOf(s.Format).ending)
 			return slices.ContainsFunc(names, func(name string) bool { ok, _ := path.Match(pattern, name); return ok })
 		})
 	})
@@ -71,70 +77,70 @@ func Open(s Spec, y layout.Layout, folder string) (*Reader, error) {
 	return r, err
 }
 
+// Anew is a reader of the same folder and places, for a spec with other conventions.
+func (r *Reader) Anew(s Spec) *Reader {
+	return &Reader{spec: s, format: r.format, dir: r.dir, slices: r.slices, places: r.places}
+}
+
 // Close closes the folder.
 func (r *Reader) Close() error { return r.dir.Close() }
 
 // A Location is where an image's annotation lies. It has no files where the image is declared to have no regions.
 type Location struct {
-	Files  []string
-	record *record // within a file that serves many images
+	Places  []int // of Spec.Places
+	Files   []string
+	records []*record // one in each file, if these serve many images
 }
 
-// Key is equal for images that share an annotation; "" without one.
-func (l Location) Key() string {
-	switch {
-	case l.record == ambiguous: // it is refused for itself
-	case l.record != nil:
-		return l.record.name + " in " + l.Files[0]
-	case l.Files != nil:
-		return l.Files[0]
+// Categories are those of the objects in its records.
+func (l Location) Categories() (all []string) {
+	for _, r := range l.records {
+		for _, s := range r.shapes {
+			all = append(all, s.value)
+		}
 	}
-	return ""
+	return all
 }
 
 // ErrMissing is wrapped where no place has anything for an image.
 var ErrMissing = errors.New("has no annotation")
 
-// Locate tries the places in their order, for an image's path within the data folder.
-func (r *Reader) Locate(image string) (Location, error) {
+// Locate tries the places in their order, for an image's path within the data folder. Shared files
+// with the same pattern of images are read together.
+func (r *Reader) Locate(image string) (l Location, _ error) {
 	stem, tried := Stem(image), "no entry of data.annotations.places fits its path"
-	for _, p := range r.places {
+	for i, p := range r.places {
 		at, ok := p.of(stem)
 		switch {
-		case !ok:
+		case !ok || l.Files != nil && (r.Literal || at == "" || p.Images != r.places[l.Places[0]].Images):
 		case at == "":
-			return Location{}, nil
-		case r.spec.collective():
-			c, err := r.collection(at)
+			return l, nil
+		case r.format.shared != nil:
+			c, err := r.collection(at, strings.Contains(p.At, "NAME"))
 			if err != nil {
 				return Location{}, fmt.Errorf("has its annotation in %s, which %w", at, err)
 			}
 			if found := c.find(stem, r.spec.ByName); found != nil {
-				return Location{[]string{at}, found}, nil
+				l = Location{append(l.Places, i), append(l.Files, at), append(l.records, found)}
 			}
 			tried = at + " does not name it"
 		default:
 			if files := r.filesAt(at, p, image); len(files) > 0 {
-				return Location{Files: files}, nil
+				return Location{Places: []int{i}, Files: files}, nil
 			}
-			tried = "there is no " + at + map[string]string{Masks: ".*", YOLO: ".txt", VOC: ".xml"}[r.spec.Format]
+			tried = "there is no " + at + r.format.ending
 		}
 	}
-	return Location{}, fmt.Errorf("%w (%s): add it or, if such images show no region, say --unannotated empty (data.annotations.missing)", ErrMissing, tried)
+	if l.Files != nil {
+		return l, nil
+	}
+	return l, fmt.Errorf("%w (%s): add it or, if such images show no region, say --unannotated empty (data.annotations.missing)", ErrMissing, tried)
 }
 
 var (
 	numbered   = regexp.MustCompile(`^(.*[A-Za-z])[-_ ]?\(?\d+\)?$`)
 	endsInWord = regexp.MustCompile(`[A-Za-z]$`)
 )
-
-// Holds reports whether a file is called like one of a format that has a file for each image.
-func Holds(format, file string) bool {
-	if format == Masks {
-		return datadir.MayBeImage(file)
-	}
-	return strings.EqualFold(path.Ext(file), map[string]string{YOLO: ".txt", VOC: ".xml"}[format])
-}
 
 // filesAt are the files with a stem. Where a fixed word ends it, a number may follow: elsewhere that
 // would be another image's file.
@@ -143,7 +149,7 @@ func (r *Reader) filesAt(at string, p place, image string) []string {
 	index, _ := r.folders.LoadOrStore(folder, sync.OnceValue(func() map[string][]string {
 		byStem := map[string][]string{}
 		_ = r.dir.Each(folder, func(file string, e fs.DirEntry) error { // what cannot be listed is missing
-			if stem := norm.NFC.String(Stem(e.Name())); !e.IsDir() && Holds(r.spec.Format, file) {
+			if stem := norm.NFC.String(StemOf(e.Name())); !e.IsDir() && FormatOf(file) == r.spec.Format {
 				byStem[stem] = append(byStem[stem], file)
 				if m := numbered.FindStringSubmatch(stem); m != nil {
 					byStem[m[1]+"/"] = append(byStem[m[1]+"/"], file)
@@ -155,38 +161,45 @@ func (r *Reader) filesAt(at string, p place, image string) []string {
 	}))
 	byStem, stem := index.(func() map[string][]string)(), norm.NFC.String(path.Base(at))
 	files := slices.Clone(byStem[stem])
-	if r.spec.Format == Masks && endsInWord.MatchString(p.At) && !strings.HasSuffix(p.At, "NAME") {
+	if r.spec.pixels() && endsInWord.MatchString(p.At) && !strings.HasSuffix(p.At, "NAME") {
 		files = append(files, byStem[stem+"/"]...)
 	}
 	slices.Sort(files)
 	return slices.DeleteFunc(files, func(file string) bool { return file == image })
 }
 
-// Read parses an image's annotation.
-func (r *Reader) Read(image string) (m Marks, err error) {
+// Read parses an image's annotation. An error is the image's own defect, unless IsConflict says otherwise.
+func (r *Reader) Read(image string) (Marks, error) {
+	m := r.newMarks()
 	l, err := r.Locate(image)
 	switch {
 	case errors.Is(err, ErrMissing) && r.spec.Missing == Empty:
 		return m, nil
 	case err != nil:
 		return m, err
-	case l.record != nil:
-		m, err = l.record.Marks, l.record.err
-		m.File = l.Files[0]
 	case len(l.Files) > maxMaskFiles:
 		return m, fmt.Errorf("has more than %d masks: join them into one file", maxMaskFiles)
-	default:
-		for _, file := range l.Files {
-			m.File = file
-			if err = r.readFile(&m, file); err != nil {
-				break
-			}
+	}
+	for i, found := range l.records {
+		if m.File = l.Files[i]; found.conflict != nil {
+			return m, m.fault(conflict{found.conflict})
 		}
 	}
-	if err != nil {
-		return m, m.fault(err)
+	for i, file := range l.Files {
+		if m.File = file; l.records != nil {
+			err = m.take(l.records[i])
+		} else {
+			err = r.format.own(r, &m, image, file)
+		}
+		if err != nil {
+			return m, m.fault(err)
+		}
 	}
 	return m, nil
+}
+
+func (r *Reader) newMarks() Marks {
+	return Marks{literal: r.Literal, relative: r.spec.Relative || r.spec.Columns.Relative || r.spec.Format == YOLO}
 }
 
 // open refuses a pipe, which would wait for its writer.
@@ -205,35 +218,28 @@ func (r *Reader) open(file string) (fs.File, error) {
 	return f, nil
 }
 
-func (r *Reader) readFile(m *Marks, file string) error {
-	if r.spec.Format == Masks {
-		return r.readMask(m, file)
-	}
-	text, err := r.text(file)
-	switch {
-	case err != nil:
-		return err
-	case r.spec.Format == YOLO:
-		return m.parseYOLO(text)
-	}
-	return m.parseVOC(text)
-}
-
-var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
-
-func (r *Reader) text(file string) ([]byte, error) {
+// content decodes what Windows saves with a byte order mark.
+func (r *Reader) content(file string, most int) ([]byte, error) {
 	f, err := r.open(file)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	content, err := io.ReadAll(io.LimitReader(f, maxNoteBytes+1))
-	if err != nil {
+	content, err := io.ReadAll(io.LimitReader(f, int64(most)+1))
+	switch {
+	case err != nil:
 		return nil, fmt.Errorf("cannot be read: %w", err)
+	case len(content) > most:
+		return nil, fmt.Errorf("has more than %d MiB: simplify its outlines", most>>20)
+	case len(content) > 0 && content[0] >= 0xef:
+		content, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	}
-	if len(content) > maxNoteBytes {
-		return nil, fmt.Errorf("has more than %d MiB: simplify its outlines", maxNoteBytes>>20)
-	}
-	content, err = io.ReadAll(asUTF8(bytes.NewReader(content)))
-	return []byte(lineEnds.Replace(string(content))), err
+	return content, err
+}
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+func (r *Reader) text(file string) (string, error) {
+	content, err := r.content(file, maxNoteBytes)
+	return lineEnds.Replace(string(content)), err
 }

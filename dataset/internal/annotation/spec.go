@@ -12,29 +12,23 @@ import (
 	"github.com/dploda/dploda/dataset/internal/layout"
 )
 
-// The formats.
-const (
-	Masks = "masks"
-	COCO  = "coco"
-	YOLO  = "yolo"
-	VOC   = "voc"
-	Table = "table"
-)
-
 // Empty is the Spec.Missing by which an image without a file or row has no regions.
 const Empty = "empty"
 
 // Spec is config.Annotations, which documents it and its parts.
 type Spec struct {
-	Format   string   `json:"format"`
-	Places   []Place  `json:"places"`
-	Kinds    []string `json:"kinds"`
-	Values   []string `json:"values,omitempty"`
-	Boxes    bool     `json:"boxes,omitempty"`
-	Missing  string   `json:"missing,omitempty"`
-	ByName   bool     `json:"by_name,omitempty"`
-	Unturned bool     `json:"unturned,omitempty"`
-	Columns  Columns  `json:"columns,omitzero"`
+	Format    string   `json:"format"`
+	Places    []Place  `json:"places"`
+	Kinds     []string `json:"kinds"`
+	Values    []string `json:"values,omitempty"`
+	Boxes     bool     `json:"boxes,omitempty"`
+	Missing   string   `json:"missing,omitempty"`
+	ByName    bool     `json:"by_name,omitempty"`
+	Unturned  bool     `json:"unturned,omitempty"`
+	Columns   Columns  `json:"columns,omitzero"`
+	Relative  bool     `json:"relative,omitempty"`
+	Keypoints bool     `json:"keypoints,omitempty"`
+	Indexed   bool     `json:"indexed,omitempty"`
 }
 
 // A Place says where the annotations of some images lie. Without At, these have no regions.
@@ -50,6 +44,8 @@ type Columns struct {
 	Box      []string `json:"box"`
 	Form     string   `json:"form"`
 	Relative bool     `json:"relative,omitempty"`
+	Size     []string `json:"size,omitempty"`
+	Rotation string   `json:"rotation,omitempty"`
 }
 
 // The values of Columns.Form.
@@ -71,12 +67,17 @@ func (s *Spec) Line() string {
 	if s.Boxes {
 		what = "boxes"
 	}
-	what = map[string]string{Masks: "masks", COCO: "COCO " + what, YOLO: "YOLO " + what, VOC: "VOC boxes", Table: "a row for each box"}[s.Format]
+	if s.Format == Arrays && !s.Boxes {
+		what = "masks"
+	}
+	what = strings.Replace(formatOf(s.Format).words, "%s", what, 1)
 	return fmt.Sprintf("%s in %s", what, layout.Joined(layout.Quoted(slices.Compact(at))))
 }
 
-// collective reports that one file serves many images.
-func (s *Spec) collective() bool { return s.Format == COCO || s.Format == Table }
+// pixels reports that regions are values of pixels, and not shapes.
+func (s *Spec) pixels() bool {
+	return s.Format == Masks || s.Format == NPY || s.Format == Arrays && !s.Boxes
+}
 
 var (
 	wildcard = regexp.MustCompile(`\*\*/|\*\*|\*|NAME`)

@@ -1,68 +1,108 @@
 package annotation
 
 import (
-	"bytes"
 	"encoding/xml"
 	"errors"
+	"fmt"
 	"io"
-	"strconv"
+	"math"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/htmlindex"
 )
 
-// parseVOC reads Pascal VOC's XML, whose coordinates count pixels from 1 and include both ends.
-func (m *Marks) parseVOC(text []byte) error {
-	var file struct {
-		XMLName xml.Name `xml:"annotation"`
-		Width   string   `xml:"size>width"`
-		Height  string   `xml:"size>height"`
-		Objects []struct {
-			Name   string `xml:"name"`
-			Left   string `xml:"bndbox>xmin"`
-			Top    string `xml:"bndbox>ymin"`
-			Right  string `xml:"bndbox>xmax"`
-			Bottom string `xml:"bndbox>ymax"`
-		} `xml:"object"`
+type vocObject struct {
+	Name       string `xml:"name"`
+	Left       string `xml:"bndbox>xmin"`
+	Top        string `xml:"bndbox>ymin"`
+	Right      string `xml:"bndbox>xmax"`
+	Bottom     string `xml:"bndbox>ymax"`
+	Attributes []struct {
+		Name  string `xml:"name"`
+		Value string `xml:"value"`
+	} `xml:"attributes>attribute"` // CVAT's
+	Rotated *struct {
+		X       string `xml:"cx"`
+		Y       string `xml:"cy"`
+		W       string `xml:"w"`
+		H       string `xml:"h"`
+		Radians scalar `xml:"angle"`
+	} `xml:"robndbox"` // roLabelImg's
+}
+
+var (
+	declaredEncoding = regexp.MustCompile(`^\s*<\?xml[^>]*encoding\s*=\s*["']([^"']+)`)
+	// Western words have no three such letters in a row. Those of other scripts come out so.
+	misdecoded = regexp.MustCompile(`[^\x00-\x7f]{3}|^[^a-zA-Z]*[^\x00-\x7f][^a-zA-Z]*$`)
+)
+
+// readVOC reads Pascal VOC's XML, whose coordinates count pixels from 1 and include both ends.
+func (r *Reader) readVOC(m *Marks, _, name string) error {
+	text, err := r.text(name)
+	if err != nil {
+		return err
 	}
-	if !utf8.Valid(text) {
-		text, _ = charmap.Windows1252.NewDecoder().Bytes(text) // it takes any bytes
-	}
-	d := xml.NewDecoder(bytes.NewReader(text))
-	d.Strict = false // tools leave & in paths as it is
-	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
-	if d.Decode(&file) != nil {
-		return errors.New("is no XML in the form of Pascal VOC: export it again")
-	}
-	h, _ := number(file.Height) // some tools leave the size empty, or 0
-	w, _ := number(file.Width)
-	m.state(h, w)
-	for _, o := range file.Objects {
-		s := shape{value: tidy(o.Name)}
-		for i, text := range []string{o.Left, o.Top, o.Right, o.Bottom} {
-			var ok bool
-			if s.box[i], ok = number(text); !ok {
-				return errors.New("has an object without xmin, ymin, xmax and ymax: correct it")
+	guessed := false
+	if !utf8.ValidString(text) {
+		decoder := charmap.Windows1252.NewDecoder()
+		if found := declaredEncoding.FindStringSubmatch(text); !m.literal {
+			guessed = true
+			if found != nil && !strings.HasPrefix(strings.ToLower(found[1]), "utf") {
+				if e, err := htmlindex.Get(found[1]); err == nil {
+					decoder, guessed = e.NewDecoder(), false
+				}
 			}
 		}
-		s.box[0], s.box[1] = s.box[0]-1, s.box[1]-1
-		if err := m.add(s); err != nil {
-			return err
+		text, _ = decoder.String(text) // it takes any bytes
+	}
+	var file struct {
+		XMLName xml.Name    `xml:"annotation"`
+		Width   scalar      `xml:"size>width"` // some tools leave the size empty, or 0
+		Height  scalar      `xml:"size>height"`
+		Objects []vocObject `xml:"object"`
+	}
+	d := xml.NewDecoder(strings.NewReader(text))
+	d.Strict = false // tools leave & in paths as it is
+	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
+	if err := d.Decode(&file); err != nil {
+		line, _ := d.InputPos()
+		return fmt.Errorf("is no XML in the form of Pascal VOC from line %d on: export it again", line)
+	}
+	err = m.state(file.Height.number(), file.Width.number())
+	for _, o := range file.Objects {
+		if guessed && misdecoded.MatchString(o.Name) {
+			return errNotUTF8
+		}
+		if err == nil {
+			err = m.addVOC(o)
 		}
 	}
-	return nil
+	return err
 }
 
-// number also takes a decimal comma.
-func number(text string) (float32, bool) {
-	v, err := strconv.ParseFloat(strings.Replace(strings.TrimSpace(text), ",", ".", 1), 32)
-	return float32(v), err == nil
-}
-
-// state notes the image's size, if a file gives one.
-func (m *Marks) state(h, w float32) {
-	if h >= 1 && w >= 1 {
-		m.h, m.w = int(min(h, 1<<30)), int(min(w, 1<<30))
+func (m *Marks) addVOC(o vocObject) error {
+	s, cells, rotated := shape{value: tidy(o.Name)}, []string{o.Left, o.Top, o.Right, o.Bottom}, o.Rotated != nil && !m.literal
+	if b := o.Rotated; rotated {
+		cells, s.degrees = []string{b.X, b.Y, b.W, b.H}, b.Radians.number()*180/math.Pi
 	}
+	for _, a := range o.Attributes {
+		if a.Name == "rotation" && !m.literal {
+			s.degrees = scalar(a.Value).number()
+		}
+	}
+	for i, cell := range cells {
+		var ok bool
+		if s.box[i], ok = number(cell); !ok {
+			return errors.New("has an object without xmin, ymin, xmax and ymax: correct it")
+		}
+	}
+	if rotated {
+		s.box = boxOf(Centre, s.box)
+	} else if m.literal || !m.relative && !inFractions(s.box) {
+		s.box[0], s.box[1] = s.box[0]-1, s.box[1]-1
+	}
+	return m.add(s)
 }

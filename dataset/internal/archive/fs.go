@@ -39,6 +39,14 @@ func newFS() FS {
 	return FS{&index{entries: map[string]*Entry{".": {name: ".", mode: fs.ModeDir}}, users: 1, ClassNames: map[string][]string{}}, "."}
 }
 
+// Outside reports whether a file that passes a test lies above the root, which is the innermost folder that holds all images.
+func (a FS) Outside(test func(whole datadir.Dir, file string) bool) bool {
+	whole := datadir.Dir{FS: FS{a.index, "."}}
+	return a.folder != "." && slices.ContainsFunc(whole.ReadableFiles(), func(f datadir.File) bool {
+		return !strings.HasPrefix(f.Path, a.folder+"/") && test(whole, f.Path)
+	})
+}
+
 // Entry is a file or folder of an archive, and says so itself.
 type Entry struct {
 	name   string

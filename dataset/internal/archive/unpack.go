@@ -11,6 +11,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"path"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -41,14 +43,22 @@ type record struct {
 
 // formats are the files that are read like folders, by their first bytes.
 var formats = []struct {
-	begins string
-	unpack func(r io.ReaderAt, size int64) (*contents, error)
+	name, begins string
+	unpack       func(r io.ReaderAt, size int64) (*contents, error)
 }{
-	{"PK\x03\x04", unpackZip},
-	{"PK\x05\x06", unpackZip}, // without a file in it
-	{"PAR1", unpackParquet},
-	{"\x1f\x8b", unpackGzip},
-	{strings.Repeat("?", 257) + "ustar", unpackTar},
+	{"zip", "PK\x03\x04", unpackZip},
+	{"zip", "PK\x05\x06", unpackZip}, // without a file in it
+	{"parquet", "PAR1", unpackParquet},
+	{"tar.gz", "\x1f\x8b", unpackGzip},
+	{"tar", strings.Repeat("?", 257) + "ustar", unpackTar},
+}
+
+// Formats names them.
+func Formats() (names []string) {
+	for _, f := range formats {
+		names = append(names, f.name)
+	}
+	return slices.Compact(names)
 }
 
 var errNoArchive = errors.New("is not a folder, nor an archive that is read (zip, tar, tar.gz, npz or Parquet)")
@@ -161,14 +171,24 @@ func unpackParquet(r io.ReaderAt, size int64) (*contents, error) {
 	all := &contents{opened: images, sharded: true, classNames: images.ClassNames(), records: func(yield func(record) error) error {
 		return images.Facts(func(row int64, facts map[string]any) error { return yield(record{name(row), facts}) })
 	}}
-	for row := range images.Rows() {
-		all.files = append(all.files, &Entry{name: name(row), open: func() (io.ReadCloser, error) {
-			content, err := images.Image(row)
-			return io.NopCloser(bytes.NewReader(content)), err
-		}})
+	add := func(folder string, column readers.Images) {
+		for row := range column.Rows() {
+			all.files = append(all.files, &Entry{name: path.Join(folder, name(row)), open: func() (io.ReadCloser, error) {
+				content, err := column.Image(row)
+				return io.NopCloser(bytes.NewReader(content)), err
+			}})
+		}
+	}
+	add(".", images)
+	if masks := images.Masks(); masks != nil {
+		add(MaskFolder, masks)
+		all.opened = Closers{images, masks}
 	}
 	return all, nil
 }
+
+// MaskFolder holds the masks of a Parquet file, beside its images. It is hidden, so that they never pass for images.
+const MaskFolder = ".mask"
 
 // isSparse is so for files that lie in the archive without their zeros.
 func isSparse(h *tar.Header) bool {

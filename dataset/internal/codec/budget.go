@@ -49,7 +49,7 @@ type lease struct {
 	bytes  int64
 	volume bool // the file may be one
 	arena  *arena
-	legacy bool // Input.Legacy
+	naive  bool // Input.Naive
 }
 
 func (m *lease) maxBytes() int {

@@ -35,14 +35,14 @@ func (f *dicomFile) decode(m *lease) (Image, error) {
 			p.Pix[i] ^= 0xff
 		}
 	}
-	if l := p.Levels; f.novel {
-		p.Earlier = refusedEarlier
-	} else if l != nil && p.Earlier == nil && (l.Padding != nil || l.Function == Sigmoid) {
-		then, levels := p, *l // earlier releases knew neither
+	if l := p.Levels; f.rare {
+		p.Uncorrected = undecodable
+	} else if l != nil && p.Uncorrected == nil && (l.Padding != nil || l.Function == Sigmoid) {
+		then, levels := p, *l // with neither
 		if then.Levels, levels.Padding = &levels, nil; l.Function == Sigmoid {
 			levels.Window = nil
 		}
-		p.Earlier = func() (Image, error) { return then, nil }
+		p.Uncorrected = func() (Image, error) { return then, nil }
 	}
 	return p, nil
 }
@@ -126,8 +126,8 @@ func (f *dicomFile) image(m *lease) (Image, error) {
 		if err != nil {
 			return p, err
 		}
-		if s.shortAdobe && len(content) > len(f.pixels) { // earlier releases took its RGB for YCbCr
-			p.Earlier = func() (Image, error) { return decodeJPEG(f.pixels, m) }
+		if s.shortAdobe && len(content) > len(f.pixels) { // uncorrected, its RGB passes for YCbCr
+			p.Uncorrected = func() (Image, error) { return decodeJPEG(f.pixels, m) }
 		}
 		return f.throughPalette(p)
 	}
@@ -196,7 +196,7 @@ func (f *dicomFile) throughPalette(p Image) (Image, error) {
 	if f.photometric() != "PALETTE COLOR" {
 		return p, nil
 	}
-	f.novel = true
+	f.rare = true
 	n := p.H * p.W
 	out := Image{C: 3, H: p.H, W: p.W, Pix: make([]uint8, 0, 3*n)}
 	for c := range uint32(3) {

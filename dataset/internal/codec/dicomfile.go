@@ -172,8 +172,8 @@ type dicomFile struct {
 	implicit  bool
 	words     bool        // pixels are of the type OW
 	unread    dicomReader // what follows the last tag that was asked for
-	// novel says that earlier releases refused the file.
-	novel bool
+	// rare says that the file has no Image.Uncorrected pixels.
+	rare bool
 }
 
 func readDICOM(content []byte, m *lease) (*dicomFile, error) {
@@ -184,7 +184,7 @@ func readDICOM(content []byte, m *lease) (*dicomFile, error) {
 func readDICOMUpTo(last uint32, content []byte, m *lease) (*dicomFile, error) {
 	f := &dicomFile{order: binary.LittleEndian, facts: map[uint32][]byte{}}
 	r := &dicomReader{rest: bytes.TrimPrefix(content, []byte("DICM")), order: f.order}
-	if f.novel = len(content) < 132 || string(content[128:132]) != "DICM"; !f.novel {
+	if f.rare = len(content) < 132 || string(content[128:132]) != "DICM"; !f.rare {
 		r.rest = content[132:]
 	}
 	for len(r.rest) >= 2 && r.order.Uint16(r.rest) == dicomSyntax>>16 {
@@ -197,7 +197,7 @@ func readDICOMUpTo(last uint32, content []byte, m *lease) (*dicomFile, error) {
 		}
 	}
 	if f.syntax == "" {
-		if f.syntax, f.novel = dicomExplicit, true; len(r.rest) >= 2 && r.rest[0] == 0 && r.rest[1] == 8 {
+		if f.syntax, f.rare = dicomExplicit, true; len(r.rest) >= 2 && r.rest[0] == 0 && r.rest[1] == 8 {
 			f.syntax = dicomBigEndian
 		}
 	}
@@ -219,7 +219,7 @@ func readDICOMUpTo(last uint32, content []byte, m *lease) (*dicomFile, error) {
 	isLetter := func(b byte) bool { return b >= 'A' && b <= 'Z' }
 	r.implicit = len(r.rest) < 6 || !isLetter(r.rest[4]) || !isLetter(r.rest[5])
 	f.implicit = r.implicit
-	f.novel = f.novel || r.implicit != (f.syntax == dicomImplicit)
+	f.rare = f.rare || r.implicit != (f.syntax == dicomImplicit)
 	for len(r.rest) > 0 {
 		e, err := r.next()
 		if err != nil {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The kinds of files in an exported study. Configs name them, so a file that changes its kind keeps Tags.EarlierKind.
+// The kinds of files in an exported study. Configs name them, so a file that changes its kind keeps Tags.UsualKind.
 const (
 	Acquired         = "acquired"
 	SecondaryCapture = "secondary_capture"
@@ -29,8 +29,8 @@ var (
 	examination       = regexp.MustCompile(`(?i)skelet|bone|osseous|myelom|metasta|trauma`)
 )
 
-// laterLocalizer reports a scout that releases up to 264224c took for an acquired image.
-func (f *dicomFile) laterLocalizer() bool {
+// unusualLocalizer reports a scout by a description that only some scanners give it.
+func (f *dicomFile) unusualLocalizer() bool {
 	modality, description := dicomText(f.facts[dicomModality]), []byte(dicomText(f.facts[dicomDescription]))
 	return (modality == "CT" || modality == "MR") && furtherLocalizers.Match(description) && !examination.Match(description)
 }

@@ -26,7 +26,7 @@ func (f *dicomFile) samples(p Image, m *lease) (pix []uint8, err error) {
 		if pix, wide, ok = losslessJPEG(f.pixels, p); !ok {
 			err = errors.New("cannot be decoded (lossless JPEG)")
 		}
-		f.novel = f.novel || wide
+		f.rare = f.rare || wide
 	default:
 		pix, err = f.native(p)
 	}
@@ -39,7 +39,7 @@ func (f *dicomFile) samples(p Image, m *lease) (pix []uint8, err error) {
 // fromCodestream decodes samples that say themselves how many bits they have; whether they have a
 // sign the DICOM file says (PS3.5, section 8.2).
 func (f *dicomFile) fromCodestream(p Image, m *lease, decode func([]byte, *lease) (*raster, error)) ([]uint8, error) {
-	f.novel = true
+	f.rare = true
 	r, err := decode(f.pixels, m)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (f *dicomFile) fromCodestream(p Image, m *lease, decode func([]byte, *lease
 func (f *dicomFile) native(p Image) ([]uint8, error) {
 	n, depth := p.H*p.W, p.Depth()
 	if depth == 1 && f.syntax == dicomBigEndian {
-		f.novel = true
+		f.rare = true
 		f.swapWords()
 	}
 	if f.photometric() == "YBR_FULL_422" {
@@ -90,7 +90,7 @@ func (f *dicomFile) native(p Image) ([]uint8, error) {
 
 // native422 are n pixels of which each two are stored as Y, Y, Cb, Cr.
 func (f *dicomFile) native422(n int) ([]uint8, error) {
-	if f.novel = true; len(f.pixels) < 2*n {
+	if f.rare = true; len(f.pixels) < 2*n {
 		return nil, errTruncated
 	}
 	if len(f.pixels) >= 3*n {

@@ -17,9 +17,9 @@ type Tags struct {
 	Normal [3]float64
 	Depth  float64
 	Kind   string // one of Kinds
-	// EarlierKind is Kind as releases up to 264224c had it, where that differs.
-	EarlierKind string
-	BurnedIn    bool // BurnedInAnnotation
+	// UsualKind is Kind if only the usual descriptions mark a scout, where that differs.
+	UsualKind string
+	BurnedIn  bool // BurnedInAnnotation
 }
 
 // tagsHead is as much of a file as usually holds its Tags.
@@ -50,8 +50,8 @@ func ReadTags(file io.Reader) (Tags, error) {
 	text := func(tag uint32) string { return strings.Trim(string(f.facts[tag]), " \x00") }
 	t := Tags{Patient: text(dicomPatientID), Study: text(dicomStudyUID), Series: text(dicomSeriesUID), Instance: text(dicomInstanceUID)}
 	t.Kind, t.BurnedIn = f.kind(), f.burnedIn()
-	if (t.Kind == Acquired || t.Kind == SecondaryCapture) && f.laterLocalizer() {
-		t.Kind, t.EarlierKind = Localizer, t.Kind
+	if (t.Kind == Acquired || t.Kind == SecondaryCapture) && f.unusualLocalizer() {
+		t.Kind, t.UsualKind = Localizer, t.Kind
 	}
 	t.Number, _ = strconv.Atoi(text(dicomNumber))
 	if frames, _ := strconv.Atoi(dicomText(f.facts[dicomFrames])); f.has(dicomRows) {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"golang.org/x/image/bmp"
@@ -23,6 +24,16 @@ type Format struct {
 	decode func(content []byte, m *lease) (Image, error)
 }
 
+// Formats names those that are known, whether they are read or not.
+func Formats() (names []string) {
+	for _, f := range formats {
+		if !slices.Contains(names, f.Name) {
+			names = append(names, f.Name)
+		}
+	}
+	return names
+}
+
 // unread is a format that is known and not read.
 func unread(name, remedy string, begins ...string) Format {
 	return Format{name, begins, func([]byte, *lease) (Image, error) {
@@ -33,7 +44,7 @@ func unread(name, remedy string, begins ...string) Format {
 const toPNG = "convert it to PNG"
 
 // formatsRead names those that are.
-const formatsRead = "PNG, JPEG, TIFF, BMP, WebP, GIF or DICOM"
+const formatsRead = "PNG, JPEG, JPEG 2000, JPEG-LS, TIFF, BMP, WebP, GIF, PBM, PGM, PPM, DICOM, NIfTI or Analyze"
 
 // formatHead is how many bytes of a file tell its format.
 const formatHead = 352

@@ -25,13 +25,13 @@ type Image struct {
 	Orientation int
 	// Volume is a hash of the whole volume, on the first slice that is read of one, and otherwise nil.
 	Volume *[sha256.Size]byte
-	// FirstRelease says that the first release read the file, too, if its name did not hide it.
-	FirstRelease bool
-	// Earlier gives what the releases so far made of the file, where that may differ: stored runs
-	// began with those pixels, and sites know charged images by them. nil: they made the same.
-	Earlier func() (Image, error)
-	// Revised says that Input.Legacy refuses the file or reads it otherwise.
-	Revised bool
+	// Indices are those of each pixel in the file's palette; nil without one.
+	Indices []uint8
+	// Basic says that the file is a PNG file, or a JPEG file of 8 bits in grey or colour.
+	Basic bool
+	// Uncorrected decodes the file without the handling of a rare feature that it has; nil: it has none.
+	// Ledgers may know the image by those pixels.
+	Uncorrected func() (Image, error)
 	// Partial says that the file holds further volumes, which are not read.
 	Partial bool
 
@@ -106,16 +106,10 @@ func (l *Levels) Sample(raw uint16) int {
 // Value rescales a sample. It rounds the product, so that no processor fuses it with the sum.
 func (l *Levels) Value(sample int) float64 { return float64(l.Slope*float64(sample)) + l.Intercept }
 
-// refusedEarlier is Image.Earlier of a file that earlier releases could not read.
-func refusedEarlier() (Image, error) {
+// undecodable is Image.Uncorrected of a file that cannot be read at all without its rare feature.
+func undecodable() (Image, error) {
 	return Image{}, errors.New("could not be read by the version that this run began with")
 }
-
-// revisedError refuses a file that Input.Legacy may read.
-type revisedError struct{ error }
-
-// IsRevised reports whether Input.Legacy may read the file that was refused with err.
-func IsRevised(err error) bool { return errors.As(err, new(revisedError)) }
 
 // Decode reads an image file of untrusted bytes, whatever its name ends with.
 // Its errors go on a sentence that begins with the file's name.
@@ -137,7 +131,7 @@ func useIn[T any](a *arena, in Input, use func(Image) (T, error)) (none T, err e
 	if in.Header != nil {
 		return none, needsSlices("is " + niftiName)
 	}
-	m := lease{arena: a, legacy: in.Legacy}
+	m := lease{arena: a, naive: in.Naive}
 	defer m.release()
 	content, err := readFile(in.File, &m)
 	if err != nil {

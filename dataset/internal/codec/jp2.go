@@ -14,7 +14,7 @@ type raster = jpeg2000.Image
 
 // fromRaster keeps the low byte of each sample or, with levels, two.
 func fromRaster(r *raster, levels *Levels) Image {
-	p := Image{C: len(r.Planes), H: r.H, W: r.W, Levels: levels, Earlier: refusedEarlier}
+	p := Image{C: len(r.Planes), H: r.H, W: r.W, Levels: levels, Uncorrected: undecodable}
 	p.Pix = make([]uint8, 0, p.C*p.H*p.W*p.Depth())
 	for _, plane := range r.Planes {
 		for _, v := range plane {

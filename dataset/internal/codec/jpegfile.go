@@ -66,7 +66,7 @@ func decodeJPEG(content []byte, m *lease) (Image, error) {
 	}
 	if l.frame == jpegBaseline && l.scans > 0 && !l.huffman && HasMagic(content, "\xff\xd8") {
 		p, err := decodeJPEG(slices.Concat(content[:2], standardHuffman(), content[2:]), m)
-		p.Earlier = refusedEarlier
+		p.Uncorrected = undecodable
 		return p, err
 	}
 	if l.bits == 12 {
@@ -92,12 +92,12 @@ func decodeJPEG(content []byte, m *lease) (Image, error) {
 		p = s.oriented(decoded, m.arena)
 	} else if decoded, ok := l.restartedScans(content); ok {
 		p = s.oriented(decoded, m.arena)
-		p.Earlier = byLibrary
+		p.Uncorrected = byLibrary
 	} else {
 		p, err = byLibrary()
 	}
-	if bytes.Count(content, []byte{0xff, jpegScan}) > maxScans { // which earlier releases took for scans
-		p.Earlier = refusedEarlier
+	if bytes.Count(content, []byte{0xff, jpegScan}) > maxScans { // also where these bytes mark no scan
+		p.Uncorrected = undecodable
 	}
 	return p, err
 }
@@ -131,7 +131,7 @@ func (s jpegFacts) oriented(decoded image.Image, a *arena) (p Image) {
 	} else {
 		p = fromImage(decoded)
 	}
-	p.FirstRelease = s.components < 4
+	p.Basic = s.components < 4
 	if s.filled {
 		return p.unrotated(s.orientation)
 	}

@@ -4,7 +4,7 @@ import "encoding/binary"
 
 // losslessJPEG reads samples as DICOM files have them compressed most often (ITU-T T.81, annex H):
 // channel by channel, with the high byte first where there are two. The shape is p's. wide says
-// that the file has more than two Huffman tables, which earlier releases refused.
+// that the file has more than two Huffman tables, which is rare.
 func losslessJPEG(content []byte, p Image) (pix []uint8, wide, ok bool) {
 	d := jpegDecoder{kind: jpegLossless}
 	if len(content) < 2 {

@@ -35,7 +35,7 @@ func (r *netpbm) number(digits int) (v int) {
 func decodeNetpbm(content []byte, m *lease) (Image, error) {
 	const digits = 9
 	kind, r := content[1], netpbm{rest: content[2:]}
-	p, white := Image{C: 1, W: r.number(digits), H: r.number(digits), Earlier: refusedEarlier}, 1
+	p, white := Image{C: 1, W: r.number(digits), H: r.number(digits), Uncorrected: undecodable}, 1
 	if kind == '3' || kind == '6' {
 		p.C = 3
 	}

@@ -22,7 +22,7 @@ var nifti1Magic = strings.Repeat("?", 344) + "n+1\x00"
 
 // refuseNIfTI is the decoder where no slices are declared.
 func refuseNIfTI(content []byte, m *lease) (Image, error) {
-	if _, _, err := openNIfTI(bufio.NewReader(bytes.NewReader(content)), nil, m.legacy); err != nil {
+	if _, _, err := openNIfTI(bufio.NewReader(bytes.NewReader(content)), nil, m.naive); err != nil {
 		return Image{}, err
 	}
 	return Image{}, needsSlices("is " + niftiName)
@@ -31,7 +31,7 @@ func refuseNIfTI(content []byte, m *lease) (Image, error) {
 // readNIfTI keeps the declared slices of a file's first volume. However it is stored, they lie as
 // radiologists view them: the front or the top is up, and the patient's right or front is on the left.
 func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, error) {
-	h, voxels, err := openNIfTI(file, header, m.legacy)
+	h, voxels, err := openNIfTI(file, header, m.naive)
 	if err != nil {
 		return volume{}, err
 	}
@@ -93,9 +93,9 @@ func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, e
 		for world, axis := range axes {
 			p.axes = 6*p.axes + uint8(2*axis+min(stored(world, 0), 1))
 		}
-		p.Partial, p.Revised = h.series && !h.rgb, h.rgb || h.unoriented || header != nil
+		p.Partial = h.series && !h.rgb
 		if now := p; h.unoriented && v.depth == 1 && across == 0 { // ledgers know a single image by its pixels
-			p.Earlier = func() (Image, error) { return now.Upright(2), nil }
+			p.Uncorrected = func() (Image, error) { return now.Upright(2), nil }
 		}
 		return p, nil
 	}

@@ -23,6 +23,7 @@ type niftiHeader struct {
 	slope, intercept float64
 	// directions[w][v] is how far voxel axis v points to the right, the front or the top (w).
 	directions [3][3]float64
+	affine     [3][4]float64 // from a voxel's indices to millimetres; zero without qform and sform
 }
 
 // numberType is a kind as numpy calls it, or 'c' for RGB, and a size in bytes.
@@ -86,7 +87,7 @@ func isAnalyze(header []byte) bool {
 }
 
 // openNIfTI reads the header of a plain or gzipped file, unless it is given, and returns a reader at the first voxel.
-func openNIfTI(file *bufio.Reader, head []byte, legacy bool) (h niftiHeader, voxels *bufio.Reader, err error) {
+func openNIfTI(file *bufio.Reader, head []byte, naive bool) (h niftiHeader, voxels *bufio.Reader, err error) {
 	paired := head != nil
 	if !paired {
 		if magic, _ := file.Peek(len(gzipMagic)); string(magic) == gzipMagic {
@@ -135,10 +136,10 @@ func openNIfTI(file *bufio.Reader, head []byte, legacy bool) (h niftiHeader, vox
 	if size > maxVoxelBytes {
 		return h, nil, fmt.Errorf("has more than %d GiB of voxels", maxVoxelBytes>>30)
 	}
-	if intent := field(v.codeType, v.intent, 0); h.series && !legacy && !analyze {
+	if intent := field(v.codeType, v.intent, 0); h.series && !naive && !analyze {
 		h.rgb = volumes == 3 && h.voxel.kind != 'c' && (intent == intentRGB || intent == intentVector && h.voxel == numberType{'u', 1})
 		if !h.rgb && (components > 1 || slices.Contains([]float64{intentDisplacement, intentVector, intentRGB, intentRGBA}, intent)) {
-			return h, nil, revisedError{errors.New("is a NIfTI volume of vectors that are not RGB: save one component or channel")}
+			return h, nil, errors.New("is a NIfTI volume of vectors that are not RGB: save one component or channel")
 		}
 	}
 	number := func(at, i int) float64 { return field(v.realType, at, i) }
@@ -152,9 +153,15 @@ func openNIfTI(file *bufio.Reader, head []byte, legacy bool) (h niftiHeader, vox
 		for i := range 9 {
 			h.directions[i/3][i%3] = number(v.srow, i+i/3)
 		}
+		for i := range 12 {
+			h.affine[i/4][i%4] = number(v.srow, i)
+		}
 	} else if !analyze && field(v.codeType, v.codes, 0) > 0 {
 		h.directions = rotation(number(v.quatern, 0), number(v.quatern, 1), number(v.quatern, 2), number(v.pixdim, 0) < 0)
-	} else if !legacy { // as Analyze and nibabel have it, x runs to the left
+		for w, d := range h.directions {
+			h.affine[w] = [4]float64{d[0] * number(v.pixdim, 1), d[1] * number(v.pixdim, 2), d[2] * number(v.pixdim, 3), number(v.quatern, 3+w)}
+		}
+	} else if !naive { // as Analyze and nibabel have it, x runs to the left
 		h.directions, h.unoriented = [3][3]float64{{-1, 0, 0}, {0, 1, 0}, {0, 0, 1}}, true
 	}
 	if !paired {

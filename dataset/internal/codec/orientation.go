@@ -76,6 +76,9 @@ func (p Image) Upright(orientation int) Image {
 	if orientation >= 5 {
 		q.H, q.W = p.W, p.H
 	}
+	if p.Indices != nil {
+		q.Indices = Image{C: 1, H: p.H, W: p.W, Pix: p.Indices}.Upright(orientation).Pix
+	}
 	// Of pixel (y, x) the file has what lies at first + y·down + x·right.
 	first, down, right := 0, p.W, 1
 	switch orientation {
@@ -109,8 +112,7 @@ func (p Image) Upright(orientation int) Image {
 	return q
 }
 
-// unrotated is the image as it is stored in a file whose orientation the first release did not see: so it
-// was trained on, and so a config means it that does not say Transform.Upright.
+// unrotated is the image as it is stored in a file whose orientation only Transform.Upright applies.
 func (p Image) unrotated(orientation int) Image {
 	if orientation != 1 {
 		p.Orientation = orientation

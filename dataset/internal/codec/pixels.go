@@ -40,11 +40,15 @@ func fromImage(m image.Image) Image {
 		p.takePlanes(m.Pix, m.Stride, 8)
 	default:
 		if p.C == 4 {
-			return fromImage(remodelled(m, image.NewNRGBA(b), color.NRGBAModel))
+			p = fromImage(remodelled(m, image.NewNRGBA(b), color.NRGBAModel))
+		} else {
+			rgba := image.NewRGBA(b)
+			draw.Draw(rgba, b, m, b.Min, draw.Src)
+			p.takePlanes(rgba.Pix, rgba.Stride, 4)
 		}
-		rgba := image.NewRGBA(b)
-		draw.Draw(rgba, b, m, b.Min, draw.Src)
-		p.takePlanes(rgba.Pix, rgba.Stride, 4)
+		if m, ok := m.(*image.Paletted); ok && m.Stride == p.W {
+			p.Indices = m.Pix[:p.H*p.W]
+		}
 	}
 	return p
 }
@@ -132,5 +136,5 @@ func fromIndexed(m image.Image) Image {
 			return p
 		}
 	}
-	return Image{C: 1, H: p.H, W: p.W, Pix: p.Pix[:p.H*p.W]}
+	return Image{C: 1, H: p.H, W: p.W, Pix: p.Pix[:p.H*p.W], Indices: p.Indices}
 }

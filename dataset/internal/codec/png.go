@@ -32,7 +32,7 @@ func decodePNG(content []byte, mem *lease) (Image, error) {
 			exif = data
 		}
 	}
-	p.FirstRelease = true
+	p.Basic = true
 	return p.unrotated(exifOrientation(exif)), nil
 }
 

@@ -161,19 +161,18 @@ func (d directory) isPicture(order binary.ByteOrder) bool {
 }
 
 // sortEntries orders the entries of the first directory and drops repeated tags, which the library
-// refuses: tifffile writes two descriptions. It reports whether there was anything to do.
-func sortEntries(content []byte) bool {
+// refuses: tifffile writes two descriptions.
+func sortEntries(content []byte) {
 	order, d := tiffHeader(content)
 	byTag := func(a, b []byte) int { return int(order.Uint16(a)) - int(order.Uint16(b)) }
 	sorted := slices.CompactFunc(slices.SortedStableFunc(slices.Values(d.entries), byTag), func(a, b []byte) bool { return byTag(a, b) == 0 })
 	if len(sorted) == len(d.entries) && slices.IsSortedFunc(d.entries, byTag) {
-		return false
+		return
 	}
 	rest, next := content[order.Uint32(content[4:]):], make([]byte, 4)
 	order.PutUint32(next, d.next)
 	copy(rest[2:], slices.Concat(append(sorted, next)...))
 	order.PutUint16(rest, uint16(len(sorted)))
-	return true
 }
 
 // decodePage reads the first page of a classic file. It applies the fill order, which the library
@@ -184,7 +183,7 @@ func decodePage(content []byte, mem *lease) (Image, error) {
 		return readTIFF(content, mem)
 	}
 	p, err := readTIFF(withBitsReversed(content, order, first), mem)
-	p.Earlier = func() (Image, error) { return readTIFF(slices.Clone(content), mem) }
+	p.Uncorrected = func() (Image, error) { return readTIFF(slices.Clone(content), mem) }
 	return p, err
 }
 
@@ -202,16 +201,15 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 	case 3:
 		return Image{}, errors.New("has floating-point numbers, and nothing says which are black and white: save it with 8 or 16 bits a channel")
 	}
-	planar := first.number(order, tiffPlanar) == 2
 	switch {
 	case first.number(order, tiffSubfileType)&1 != 0 || first.entry(order, tiffRaw) != nil:
 		return Image{}, errors.New("is a camera's raw file, or holds a preview alone: convert it to PNG")
 	case first.number(order, tiffPhotometric) == 5:
 		return Image{}, errors.New("is a TIFF file in the inks of a printer: save it as RGB")
-	case planar && (first.number(order, tiffSamples) > 1 || mem.legacy):
+	case first.number(order, tiffPlanar) == 2 && (first.number(order, tiffSamples) > 1 || mem.naive):
 		return Image{}, errors.New("is a TIFF file with a plane for each channel: save it with the channels of a pixel together (planar configuration 1)")
-	case first.number(order, tiffPhotometric) != 2 && first.number(order, tiffSamples) > 1 && first.number(order, tiffCompression) != 7 && !mem.legacy:
-		return Image{}, revisedError{errors.New("is a TIFF file with several channels that are not RGB: save one channel, or convert it to RGB")}
+	case first.number(order, tiffPhotometric) != 2 && first.number(order, tiffSamples) > 1 && first.number(order, tiffCompression) != 7 && !mem.naive:
+		return Image{}, errors.New("is a TIFF file with several channels that are not RGB: save one channel, or convert it to RGB")
 	case severalPictures(content, order, first):
 		return Image{}, needsSlices("holds several pictures")
 	}
@@ -220,7 +218,6 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 		return Image{}, err
 	}
 	p := fromIndexed(m)
-	p.Revised = planar
 	if isFax(first.number(order, tiffCompression)) && first.number(order, tiffPhotometric) == 1 {
 		for i := range p.Pix { // a fax's white is the value 0, which is black here; the library overlooks that
 			p.Pix[i] ^= 0xff

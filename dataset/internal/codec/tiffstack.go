@@ -20,15 +20,14 @@ type tiffFile struct {
 	order   binary.ByteOrder
 	first   directory
 	layout  stackLayout
-	revised bool
 }
 
 func openTIFF(content []byte, m *lease) (f tiffFile, err error) {
 	if len(content) < 8 {
 		return f, errTruncated
 	}
-	if f.revised = content[2] == '+' || content[3] == '+'; f.revised {
-		if m.legacy {
+	if content[2] == '+' || content[3] == '+' {
+		if m.naive {
 			return f, errors.New("is a BigTIFF file")
 		}
 		if content, err = fromBigTIFF(content); err != nil {
@@ -36,13 +35,11 @@ func openTIFF(content []byte, m *lease) (f tiffFile, err error) {
 		}
 	}
 	f.content = content
-	if f.order, f.first = tiffHeader(content); m.legacy {
+	if f.order, f.first = tiffHeader(content); m.naive {
 		return f, nil
 	}
-	if f.layout, err = layoutOfStack(content, f.order, f.first); err != nil {
-		return f, revisedError{err}
-	}
-	return f, nil
+	f.layout, err = layoutOfStack(content, f.order, f.first)
+	return f, err
 }
 
 // decodeTIFF reads a file of one picture. It changes content.
@@ -52,18 +49,19 @@ func decodeTIFF(content []byte, m *lease) (Image, error) {
 		return Image{}, err
 	}
 	if f.layout.planes > 1 {
-		return Image{}, revisedError{needsSlices("holds several pictures")}
+		return Image{}, needsSlices("holds several pictures")
 	}
 	return f.decode(m)
 }
 
 // decode reads the page that the header points to.
 func (f tiffFile) decode(m *lease) (Image, error) {
-	unsorted := !m.legacy && sortEntries(f.content)
+	if !m.naive {
+		sortEntries(f.content)
+	}
 	p, err := decodePage(f.content, m)
-	p.Revised = p.Revised || f.revised || unsorted || f.layout.planes > 1
 	if c := f.layout.calibration; err == nil && c != nil && p.Levels == PlainLevels {
-		p.Levels, p.Revised = c, true
+		p.Levels = c
 	}
 	return p, err
 }

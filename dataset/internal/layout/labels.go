@@ -151,7 +151,7 @@ func (v verdict) equal(w verdict) bool {
 
 // read applies the table of labels or, with test, one of held-out images, which need have no labels.
 func (r *labelReader) read(file string, test bool) error {
-	cells, verdicts, quoted, err := r.rows(file, test)
+	cells, verdicts, hidden, err := r.rows(file, test)
 	if err != nil {
 		return err
 	}
@@ -202,10 +202,11 @@ func (r *labelReader) read(file string, test bool) error {
 	if len(blockers) > 0 {
 		r.noteConflict("the images in a folder %s keep rows of %s from images of the same name elsewhere: say with data.table.match: path or name what is meant", blockers[0], file)
 	}
-	if quoted != nil {
-		r.match(quoted, cmp.Or(r.spec.Match, ByName), func(_ int, images []int, _ bool) {
-			if i := slices.IndexFunc(images, func(i int) bool { return seen[i] == nil }); i >= 0 {
-				r.noteConflict("the row of %s in %s lies inside a cell of another row: remove the stray quotation mark or line break before it", r.Images[images[i]].Path, file)
+	if hidden != nil {
+		united := slices.ContainsFunc(r.declared, func(c attributes.Column) bool { return c.Kind == attributes.Items }) // each further row counts
+		r.match(hidden, cmp.Or(r.spec.Match, ByName), func(_ int, images []int, _ bool) {
+			if i := slices.IndexFunc(images, func(i int) bool { return seen[i] == nil || united }); i >= 0 {
+				r.noteConflict("the row of %s in %s %s", r.Images[images[i]].Path, file, table.HiddenRow)
 			}
 		})
 	}
@@ -231,9 +232,8 @@ func isImage(t datadir.Dir, at string) bool {
 	return err == nil && info.Mode().IsRegular() && codec.FormatOf(t.FS, at) != nil
 }
 
-// rows are the names of the images in a table, and what it says of each. Quoted are the values in
-// cells of several lines, which may be rows that a stray quotation mark has swallowed.
-func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []verdict, quoted []string, err error) {
+// rows are the names of the images in a table, and what it says of each. hidden are the names in its hidden rows.
+func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []verdict, hidden []string, err error) {
 	var rows *table.Table
 	spec, mark := r.spec, -1
 	if test {
@@ -259,12 +259,13 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 			return nil, nil, nil, fmt.Errorf("it has no column %q (data.split.test_column), or two", name)
 		}
 	}
-	quoted = swallowed(rows.Columns, rows.Separator)
+	for row := range rows.Hidden {
+		hidden = append(hidden, row.Cells[columns.image])
+	}
 	for row, err := range rows.Rows {
 		if err != nil {
 			return nil, nil, nil, err
 		}
-		quoted = append(quoted, swallowed(row.Cells, rows.Separator)...)
 		v := verdict{heldOut: test}
 		if unlabelled == nil {
 			v.class, v.unusable = columns.class(row.Cells)
@@ -281,15 +282,7 @@ func (r *labelReader) rows(file string, test bool) (cells []string, verdicts []v
 	if spec.Version >= table.Version {
 		uniteItems(cells, verdicts, r.declared.Schema())
 	}
-	return cells, verdicts, quoted, nil
-}
-
-// swallowed splits a row of CSV again, without regard to quotes, if it spans several lines.
-func swallowed(cells []string, separator string) []string {
-	if separator == "" || !slices.ContainsFunc(cells, func(cell string) bool { return strings.ContainsAny(cell, "\r\n") }) {
-		return nil
-	}
-	return strings.FieldsFunc(strings.Join(cells, separator), func(c rune) bool { return c == '\r' || c == '\n' || c == rune(separator[0]) })
+	return cells, verdicts, hidden, nil
 }
 
 // OpenTable reads a table of a data folder.

@@ -25,11 +25,16 @@ var ErrTooLarge = errors.New("holds far more than a file of its size can well ho
 // ErrNoImages says that a Parquet file is a mere table.
 var ErrNoImages = errors.New("has no column of image files")
 
+// Categories is the key of Images.ClassNames for the categories of objects, whose facts stay numbers.
+const Categories = "names of objects.category"
+
 // Images are rows with an image file each. Their methods are safe for concurrent use.
 type Images interface {
 	Rows() int64
 	// Image is the file in a row.
 	Image(row int64) ([]byte, error)
+	// Masks are the rows with the files of a column of masks in the place of the images; nil without one.
+	Masks() Images
 	// Facts yields what else stands in each row, by the names of the columns: truths, numbers,
 	// words, and lists of these.
 	Facts(yield func(row int64, facts map[string]any) error) error

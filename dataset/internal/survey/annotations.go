@@ -1,7 +1,6 @@
 package survey
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,11 +8,13 @@ import (
 	"maps"
 	"path"
 	"path/filepath"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/annotation"
+	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/internal/display/terminal"
@@ -24,6 +25,7 @@ type Annotations struct {
 	Places, Kinds, Columns []string
 	Missing                string
 	Boxes, Unturned, None  bool
+	Outlines, Upright      bool
 }
 
 // Asked reports that the owner counts on annotations.
@@ -51,15 +53,12 @@ func matchesPart(patterns []string, file string) bool {
 }
 
 var (
-	noMask     = regexp.MustCompile(`(?i)superpixel|overlay|segmentationobject|visuali[sz]`)
-	noObjects  = regexp.MustCompile(`(?i)^(captions|person_keypoints|image_info|panoptic)|submission`)
-	yoloLine   = regexp.MustCompile(`^[^\x20-\x7e]*\s*\d+(\.0*)?(\s+-?[\d.]+(e[-+]?\d+)?){4}`)
-	flawless   = regexp.MustCompile(`(?i)^(good|ok|normal|healthy|negative|no[-_ ]?(defect|tumou?r|finding|lesion)s?|defect[-_ ]?free)$`)
-	formatRank = []string{annotation.Masks, annotation.COCO, annotation.YOLO, annotation.VOC, annotation.Table}
+	noMask    = regexp.MustCompile(`(?i)superpixel|overlay|segmentationobject|visuali[sz]`)
+	noObjects = regexp.MustCompile(`(?i)^(captions|person_keypoints|image_info|panoptic)|submission`)
+	flawless  = regexp.MustCompile(`(?i)^(good|ok|normal|healthy|negative|no[-_ ]?(defect|tumou?r|finding|lesion)s?|defect[-_ ]?free)$`)
 )
 
-// findAnnotations sets Annotations, without their kinds, to the first format that covers nearly as many
-// images as any. masks and doubtful are those of masksOf.
+// findAnnotations sets Annotations, without their kinds, to the first format that it finds. masks and doubtful are those of masksOf.
 func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, doubtful []string) error {
 	given := &p.given.Annotations
 	given.Places = slices.Clone(given.Places)
@@ -69,67 +68,59 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 	if !slices.ContainsFunc(all, func(f datadir.File) bool { return imagesFolder.MatchString(path.Base(path.Dir(f.Path))) }) {
 		doubtful = nil
 	}
-	masks = slices.Concat(masks, doubtful)
-	var images []string
-	files := map[string][]string{} // that may hold each format
-	for _, f := range all {
-		isImage, named := datadir.MayBeImage(f.Path), given.names(f.Path)
-		isMask := isImage && (named || matchesPart(masks, f.Path))
-		switch {
-		case f.Unusable != "":
-		case isImage && !isMask:
-			images = append(images, f.Path)
-		case annotation.NamesKinds(f.Path):
-			p.NameFiles = append(p.NameFiles, f.Path)
-		case given.Places != nil && !named, !named && (isMask && noMask.MatchString(f.Path) || noObjects.MatchString(path.Base(f.Path))):
-		case isMask:
-			files[annotation.Masks] = append(files[annotation.Masks], f.Path)
-		default:
-			format := map[string]string{".json": annotation.COCO, ".txt": annotation.YOLO, ".xml": annotation.VOC}[strings.ToLower(path.Ext(f.Path))]
-			if datadir.IsTable(f.Path) {
-				format = annotation.Table
-			}
-			files[format] = append(files[format], f.Path)
-		}
-	}
+	files, others := p.sortFiles(all, slices.Concat(masks, doubtful))
 	var found []*pairing
-	most := 0
-	for _, format := range formatRank {
-		if one := p.pair(t, format, images, files[format]); len(one.covered) > 0 && (given.Asked() || 20*len(one.covered) >= len(images)) {
-			found, most = append(found, one), max(most, len(one.covered))
-		} else if one.damage != "" && given.Asked() {
-			return fmt.Errorf("%s: %s", t.Where, one.damage)
-		} else if one.damage != "" {
-			p.Remarks = append(p.Remarks, one.damage)
+	damage := ""
+	for _, format := range annotation.Formats() {
+		one := p.pair(t, format, files[format])
+		if damage = cmp.Or(damage, one.damage); len(one.covered) > 0 {
+			found = append(found, one)
 		}
 	}
-	if found == nil {
-		if given.Asked() {
-			return fmt.Errorf("no masks or boxes of the images were found in %s%s: say where they lie with --annotations, as a folder, a file, or patterns such as 'images/NAME=masks/NAME_mask' (docs/masks.md)",
-				t.Where, map[bool]string{true: " that fit --boxes or --box-columns"}[given.Boxes || given.Columns != nil])
-		}
+	switch {
+	case found == nil && given.Asked() && damage != "":
+		return fmt.Errorf("%s: %s", t.Where, damage)
+	case found == nil && given.Asked():
+		return fmt.Errorf("no masks or boxes of the images were found in %s%s: say where they lie with --annotations, as a folder, a file, or patterns such as 'images/NAME=masks/NAME_mask' (docs/masks.md)",
+			t.Where, map[bool]string{true: " that fit --boxes or --box-columns"}[given.Boxes || given.Columns != nil])
+	case found == nil:
+		p.askAboutUnread(t, all, slices.DeleteFunc(others, func(file string) bool { return datadir.MayBeImage(file) && !matchesPart(masks, file) }), damage)
 		return nil
 	}
-	best := found[slices.IndexFunc(found, func(one *pairing) bool { return 10*len(one.covered) >= 9*most })]
+	best := found[0]
 	for _, place := range given.Places {
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(best.claimed)), Annotations{Places: []string{place}}.names) {
 			return fmt.Errorf("--annotations %s names nothing that is read beside %s: a run reads one format, and one place for an image", terminal.Quote(place), best.spec.Line())
 		}
 	}
-	for _, other := range found {
-		if other != best && !given.None {
-			p.Remarks = append(p.Remarks, fmt.Sprintf("not used: other annotations, such as %s; --annotations with their folder or file reads them instead", slices.Min(slices.Collect(maps.Keys(other.claimed)))))
-		}
-	}
-	if stray := slices.DeleteFunc(files[annotation.Masks], func(file string) bool { return best.claimed[file] }); best.spec.Format == annotation.Masks && len(stray) > 0 && !given.None {
-		p.Remarks = append(p.Remarks, fmt.Sprintf("not used: %s that no image takes, such as %s", terminal.Count(len(stray), "mask"), stray[0]))
-		if own, other := best.alternative(stray); own != "" && given.Places == nil {
-			p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each kind", own, other)
-		}
-	}
 	best.declareFlawless()
-	p.Annotations, p.annotated = &best.spec, best
+	if p.Annotations, p.annotated = &best.spec, best; !given.None {
+		p.accountFor(t, found, others)
+	}
 	return p.ignoreMasks()
+}
+
+// sortFiles sets Images and NameFiles. It returns the files that may be annotations, and these by their formats.
+func (p *Proposal) sortFiles(all []datadir.File, masks []string) (byFormat map[string][]string, others []string) {
+	given, byFormat := p.given.Annotations, map[string][]string{}
+	for _, f := range all {
+		format, named := annotation.FormatOf(f.Path), given.names(f.Path)
+		switch isImage := format == annotation.Masks; {
+		case f.Unusable != "":
+		case isImage && !named && !matchesPart(masks, f.Path):
+			p.Images = append(p.Images, f.Path)
+		case annotation.NamesKinds(f.Path):
+			p.NameFiles = append(p.NameFiles, f.Path)
+		case named:
+			byFormat[format], others = append(byFormat[format], f.Path), append(others, f.Path)
+		case given.Places != nil, isImage && noMask.MatchString(f.Path), noObjects.MatchString(path.Base(f.Path)):
+		default:
+			if others = append(others, f.Path); format != annotation.NPY || calledMask(f.Path) {
+				byFormat[format] = append(byFormat[format], f.Path)
+			}
+		}
+	}
+	return byFormat, others
 }
 
 // within cuts the data folder off a path that was typed with it.
@@ -147,53 +138,38 @@ func within(t datadir.Dir, place string) string {
 }
 
 // pair finds the places of one format among the files that are called like it.
-func (p *Proposal) pair(t datadir.Dir, format string, images, files []string) *pairing {
+func (p *Proposal) pair(t datadir.Dir, format string, files []string) *pairing {
 	given := p.given.Annotations
-	one := &pairing{Dir: t, images: images, covered: map[string]bool{}, claimed: map[string]bool{},
+	one := &pairing{Dir: t, images: p.Images, covered: map[string]*coverage{}, claimed: map[string]bool{},
 		spec: annotation.Spec{Format: format, Boxes: given.Boxes, Missing: given.Missing, Unturned: given.Unturned}}
-	if given.Boxes && format == annotation.Masks || given.Columns != nil && format != annotation.Table {
+	if given.Boxes && (format == annotation.Masks || format == annotation.NPY) || given.Columns != nil && format != annotation.Table {
 		return one
 	}
-	begins := func(like func([]byte) bool) bool { // of many files, only some are opened
-		for i := 0; i < len(files); i += 1 + len(files)/200 {
-			if like(head(t, files[i])) {
-				return true
-			}
+	switch _, mounted := t.FS.(archive.FS); format {
+	case annotation.Masks:
+		if place := (annotation.Place{Images: "**/NAME", At: "**/" + archive.MaskFolder + "/NAME"}); mounted && given.Places == nil {
+			one.add(place, one.located(place))
 		}
-		return false
-	}
-	switch format {
 	case annotation.YOLO, annotation.VOC:
-		if !begins(map[string]func([]byte) bool{annotation.YOLO: yoloLine.Match, annotation.VOC: func(b []byte) bool { return bytes.Contains(b, []byte("<bndbox")) }}[format]) {
+		if !slices.ContainsFunc(sample(files, 200), func(file string) bool { return signatures[format].Match(head(t, file)) }) {
 			return one
 		}
 	case annotation.COCO:
-		files = slices.DeleteFunc(files[:min(len(files), maxTables)], func(file string) bool { return findCOCO(t, []string{file}) < 0 })
+		files = slices.DeleteFunc(files, func(file string) bool { return !signatures[format].Match(head(t, file)) })
 	case annotation.Table:
-		files = slices.DeleteFunc(files[:min(len(files), maxTables)], func(file string) bool {
-			names := columnsOf(t, file)
-			c := boxColumnsOf(names, given.Columns)
-			if hasBoxes(names) || c.Box != nil {
-				p.boxTables = append(p.boxTables, file)
-			}
-			if one.spec.Columns.Box == nil && c.Box != nil && c.Image != "" {
-				one.spec.Columns = c
-			}
-			return c.Box == nil || !slices.Equal(c.Box, one.spec.Columns.Box)
-		})
+		files = p.boxTablesAmong(t, files, &one.spec.Columns)
 	}
 	if len(files) == 0 {
 		return one
 	}
 	for _, place := range given.Places {
 		if from, at, ok := strings.Cut(place, "="); ok {
-			images, claimed := one.located(annotation.Place{Images: from, At: at})
-			one.add(annotation.Place{Images: from, At: at}, images, claimed)
+			one.add(annotation.Place{Images: from, At: at}, one.located(annotation.Place{Images: from, At: at}))
 		}
 	}
 	switch {
 	case one.spec.Places != nil:
-	case format != annotation.COCO && format != annotation.Table:
+	case !annotation.Shared(format):
 		one.pairFiles(files)
 	default:
 		for _, byName := range []bool{false, true} {
@@ -208,6 +184,26 @@ func (p *Proposal) pair(t datadir.Dir, format string, images, files []string) *p
 		}
 	}
 	return one
+}
+
+// boxTablesAmong returns the tables that have the columns of the first with boxes, and sets these.
+func (p *Proposal) boxTablesAmong(t datadir.Dir, files []string, columns *annotation.Columns) (tables []string) {
+	// Hugging Face's metadata repeats what other tables say.
+	slices.SortStableFunc(files, func(a, b string) int { return strings.Count(a, "metadata.jsonl") - strings.Count(b, "metadata.jsonl") })
+	for _, file := range files {
+		names := columnsOf(t, file)
+		c := boxColumnsOf(names, p.given.Annotations.Columns)
+		if (hasBoxes(names) || c.Box != nil) && !slices.Contains(names, annotation.ObjectBoxes) { // that has a row for each image, with its labels
+			p.boxTables = append(p.boxTables, file)
+		}
+		if columns.Box == nil && c.Box != nil && c.Image != "" {
+			*columns = c
+		}
+		if c.Box != nil && reflect.DeepEqual(c, *columns) {
+			tables = append(tables, file)
+		}
+	}
+	return tables
 }
 
 // boxColumnsOf guesses the columns that the owner has not given as ROLE=COLUMN. Box is nil if one of those is absent.
@@ -232,6 +228,12 @@ func boxColumnsOf(names, given []string) annotation.Columns {
 	if column, ok := roles["kind"]; ok {
 		c.Kind = column
 	}
+	if column, ok := roles["rotation"]; ok {
+		c.Rotation = column
+	}
+	if slices.ContainsFunc(c.Size, func(column string) bool { return slices.Contains(c.Box, column) }) {
+		c.Size = nil
+	}
 	c.Image = cmp.Or(roles["image"], c.Image)
 	return c
 }
@@ -240,12 +242,12 @@ func boxColumnsOf(names, given []string) annotation.Columns {
 func (a Annotations) CheckColumns() error {
 	var roles []string
 	for _, pair := range a.Columns {
-		if role, _, ok := strings.Cut(pair, "="); !ok || role != "image" && role != "kind" && role != annotation.Corners {
+		if role, _, ok := strings.Cut(pair, "="); !ok || role != "image" && role != "kind" && role != "rotation" && role != annotation.Corners {
 			roles = append(roles, role)
 		}
 	}
 	if len(annotation.GuessColumns(roles).Box) != len(roles) {
-		return errors.New("--box-columns takes image=COLUMN, kind=COLUMN, and the columns of xmin,ymin,xmax,ymax, of x,y,width,height or of cx,cy,width,height; bbox=COLUMN holds x, y, width and height in one, and corners=COLUMN the corners")
+		return errors.New("--box-columns takes image=COLUMN, kind=COLUMN, rotation=COLUMN, and the columns of xmin,ymin,xmax,ymax, of x,y,width,height or of cx,cy,width,height; bbox=COLUMN holds x, y, width and height in one, and corners=COLUMN the corners")
 	}
 	return nil
 }
@@ -255,7 +257,7 @@ func (p *pairing) declareFlawless() {
 	annotated := map[string]bool{}
 	for _, image := range p.images {
 		if folder := path.Base(path.Dir(image)); flawless.MatchString(folder) {
-			annotated[folder] = annotated[folder] || p.covered[image]
+			annotated[folder] = annotated[folder] || p.covered[image] != nil
 		}
 	}
 	for _, folder := range slices.Sorted(maps.Keys(annotated)) {
@@ -271,7 +273,7 @@ func (p *Proposal) ignoreMasks() error {
 		return nil
 	}
 	for _, file := range slices.Sorted(maps.Keys(p.annotated.claimed)) {
-		if matchesPart(p.Layout.Ignore, file) {
+		if matchesPart(p.Layout.Ignore, file) || matchesPart([]string{archive.MaskFolder}, file) {
 			continue
 		}
 		var patterns []string
@@ -315,7 +317,7 @@ func (p *Proposal) proposeAnnotated(t datadir.Dir, all []datadir.File) bool {
 	}
 	s := &p.Layout.Split
 	images := slices.DeleteFunc(slices.Clone(p.annotated.images), func(image string) bool {
-		return !p.annotated.covered[image] && path.Dir(image) == "." || s.Train != "" && !s.Trains(path.Dir(image))
+		return p.annotated.covered[image] == nil && path.Dir(image) == "." || s.Train != "" && !s.Trains(path.Dir(image))
 	})
 	if len(images) == 0 {
 		return false
@@ -326,7 +328,7 @@ func (p *Proposal) proposeAnnotated(t datadir.Dir, all []datadir.File) bool {
 		generic = generic && !slices.ContainsFunc(folders, func(folder string) bool { return !isGeneric(folder) })
 		if i := slices.IndexFunc(folders, layout.IsPart); i >= 0 {
 			part := path.Join(root, path.Join(folders[:i+1]...))
-			parts[part] = parts[part] || p.annotated.covered[image]
+			parts[part] = parts[part] || p.annotated.covered[image] != nil
 		}
 	}
 	if annotated, ok := parts[path.Join(root, "train")]; ok && !annotated && parts[path.Join(root, "test")] && !generic && s.Train == "" && s.Test == nil {

@@ -17,8 +17,9 @@ import (
 type givenTable struct {
 	spec layout.Table
 	// named is how many images its rows name. For rows of folders it is minus their level, and it is noImages for other rows.
-	named int
-	image int // the column that does so
+	named   int
+	image   int  // the column that does so
+	counted bool // that column numbers the rows
 }
 
 const noImages = -1 << 30
@@ -35,7 +36,7 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 	}
 	var given []givenTable
 	first, m := 0, layout.NewMatcher(layout.Paths(s.images), nil)
-	for i, file := range files {
+	for _, file := range files {
 		file = path.Clean(strings.ReplaceAll(file, `\`, "/"))
 		if slices.ContainsFunc(given, func(g givenTable) bool { return g.spec.File == file }) {
 			return fmt.Errorf("%s is given twice as a table", file)
@@ -44,7 +45,14 @@ func (s *tableSurvey) arrangeTables(p *Proposal) error {
 		if err != nil {
 			return fmt.Errorf("%s: %w", file, err)
 		}
-		if given = append(given, g); g.named > given[first].named && (g.spec.Image != "" || given[first].spec.Image == "") || g.spec.Image != "" && given[first].spec.Image == "" {
+		given = append(given, g)
+	}
+	for i, g := range given {
+		// pandas numbers the rows of any table, and these numbers only look like the names of images.
+		if g.counted && slices.ContainsFunc(given, func(other givenTable) bool { return other.named != noImages && !other.counted }) {
+			g.named, given[i].named = noImages, noImages
+		}
+		if g.named > given[first].named && (g.spec.Image != "" || given[first].spec.Image == "") || g.spec.Image != "" && given[first].spec.Image == "" {
 			first = i
 		}
 	}
@@ -106,8 +114,9 @@ func (s tableSurvey) readGiven(file string, m *layout.Matcher) (givenTable, erro
 	}
 	if g.spec.Image = image; f.spec.Folder == 0 {
 		named := map[int]bool{}
+		g.counted = image == "" && !f.spec.NoHeader && table.Counter.MatchString(f.source.Columns[f.image])
 		for _, cell := range cellsOf(f.source, f.image) {
-			named[m.Find(cell)] = true
+			named[m.Find(cell)], g.counted = true, g.counted && strings.Trim(cell, "0123456789") == ""
 		}
 		g.named = len(named)
 	}

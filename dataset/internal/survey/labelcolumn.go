@@ -136,8 +136,23 @@ func (c *labelColumn) guessKind(every attributes.Column) error {
 		}
 	}
 	inherit(&c.Empty, every.Empty)
-	inherit(&c.Uncertain, every.Uncertain)
 	inherit(&c.Other, every.Other)
+	named := c.Uncertain != ""
+	inherit(&c.Uncertain, every.Uncertain)
+	return c.applyUncertain(named)
+}
+
+// applyUncertain gives the declaration its effect beyond labels of yes and no, in which alone a run takes -1 for uncertain.
+func (c *labelColumn) applyUncertain(named bool) error {
+	switch minusOne := c.images["-1"] != nil && !slices.Contains(c.Values, "-1"); {
+	case c.Uncertain == "" || c.Kind == attributes.Binary:
+	case minusOne && c.Uncertain == cmp.Or(c.Empty, attributes.UnknownWord) && c.Kind != attributes.Items: // missing cells mean what empty ones do
+		if !cells.Missing("-1", c.Column) {
+			c.Missing = append(slices.Clip(c.Missing), "-1")
+		}
+	case named && (minusOne || c.with(func(cell string) bool { return cells.Uncertain(cell, c.Kind) }) == nil):
+		return fmt.Errorf("%s has no effect, since the label is not one of yes and no: say %s for the cells that mark an unknown value", c.flag("uncertain", c.Uncertain), c.flag("missing", "A,B"))
+	}
 	return nil
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
-	"github.com/dploda/dploda/dataset/internal/table"
 )
 
 // A pairing finds the places of one format's annotations.
@@ -23,9 +22,17 @@ type pairing struct {
 	datadir.Dir
 	spec    annotation.Spec
 	images  []string
-	covered map[string]bool // the images that have an annotation
-	claimed map[string]bool // the files that hold these
-	damage  string          // why a file that serves many images cannot be read
+	covered map[string]*coverage // the images that have an annotation
+	claimed map[string]bool      // the files that hold these
+	damage  string               // why a file that serves many images cannot be read
+	rivals  [2]string            // two such files that mark the same category in one image
+}
+
+// coverage is where an image's annotation lies.
+type coverage struct {
+	place      int
+	files      []string
+	categories []string // in files that serve many images
 }
 
 const (
@@ -34,34 +41,43 @@ const (
 	fewPlaced = 4
 )
 
-// located are the images that a place gives an annotation, and the files that hold these.
-func (p *pairing) located(place annotation.Place) (images, files []string) {
-	spec := p.spec
+// located are the images that a place gives an annotation, but for those that an earlier one has given a file of their own.
+func (p *pairing) located(place annotation.Place) map[string]*coverage {
+	spec, found := p.spec, map[string]*coverage{}
 	spec.Places = []annotation.Place{place}
 	r, err := annotation.NewReader(spec, p.Dir, codec.Slices{})
 	if err != nil {
-		return nil, nil
+		return nil
 	}
 	for _, image := range p.images {
-		if l, err := r.Locate(image); err == nil && !p.covered[image] {
-			images, files = append(images, image), append(files, l.Files...)
+		if l, err := r.Locate(image); err == nil && (p.covered[image] == nil || annotation.Shared(spec.Format)) {
+			found[image] = &coverage{len(p.spec.Places), l.Files, l.Categories()}
 		} else if err != nil && p.damage == "" && !errors.Is(err, annotation.ErrMissing) {
 			p.damage = image + " " + err.Error()
 		}
 	}
-	return images, files
+	return found
 }
 
-func (p *pairing) add(place annotation.Place, images, files []string) {
-	if len(images) == 0 {
+func (p *pairing) add(place annotation.Place, found map[string]*coverage) {
+	if len(found) == 0 {
 		return
 	}
 	p.spec.Places = append(p.spec.Places, place)
-	for _, image := range images {
-		p.covered[image] = true
-	}
-	for _, file := range files {
-		p.claimed[file] = true
+	for _, image := range slices.Sorted(maps.Keys(found)) {
+		c := found[image]
+		for _, file := range c.files {
+			p.claimed[file] = true
+		}
+		before := p.covered[image]
+		if before == nil {
+			p.covered[image] = c
+			continue
+		}
+		if slices.ContainsFunc(c.categories, func(category string) bool { return slices.Contains(before.categories, category) }) {
+			p.rivals = [2]string{before.files[0], c.files[0]}
+		}
+		before.categories = append(before.categories, c.categories...)
 	}
 }
 
@@ -92,7 +108,7 @@ var (
 
 // cutsOf are the likeliest first.
 func cutsOf(file string, isImage bool) []cut {
-	stem, prefix := annotation.Stem(path.Base(file)), maskPrefix
+	stem, prefix := annotation.StemOf(path.Base(file)), maskPrefix
 	cuts := []cut{{file, "", stem, ""}}
 	last := strings.LastIndexAny(stem, "-_")
 	if m := maskFile.FindStringSubmatch(stem); m != nil && !isImage {
@@ -141,8 +157,8 @@ func (p *pairing) pairFiles(files []string) {
 			})
 			if place := placeOf(image, c); !tried[place] && !ofOtherClass(image.file, file) && len(p.spec.Places) < maxPlaces {
 				tried[place] = true
-				if images, files := p.located(place); len(images) > fewPlaced || p.spec.Places == nil {
-					p.add(place, images, files)
+				if found := p.located(place); len(found) > fewPlaced || p.spec.Places == nil {
+					p.add(place, found)
 				}
 			}
 			break
@@ -218,28 +234,43 @@ func isGeneric(folder string) bool {
 
 // pairCollection gives a file that names images to those that lie nearest to it.
 func (p *pairing) pairCollection(file string) {
-	named, _ := p.located(annotation.Place{Images: "**", At: file})
-	if named == nil || len(p.spec.Places) == maxPlaces {
+	found := p.located(annotation.Place{Images: "**", At: file})
+	if len(found) == 0 || len(p.spec.Places) == maxPlaces {
 		return
 	}
-	byKinship := map[int][]string{}
-	for _, image := range named {
-		n := kinship(image, file)
+	nearness := func(image string) int {
 		if partOf(file) == "" {
-			n /= 2
+			return kinship(image, file) / 2
 		}
-		byKinship[n] = append(byKinship[n], image)
+		return kinship(image, file)
 	}
-	named = byKinship[slices.Max(slices.Collect(maps.Keys(byKinship)))]
-	own, place := foldersOf(file), annotation.Place{Images: path.Join(commonFolder(named), "**"), At: file}
+	nearest := 0
+	for image := range found {
+		nearest = max(nearest, nearness(image))
+	}
+	maps.DeleteFunc(found, func(image string, _ *coverage) bool { return nearness(image) < nearest })
+	own, place := foldersOf(file), annotation.Place{Images: path.Join(commonFolder(slices.Collect(maps.Keys(found))), "**"), At: file}
 	if len(own) > 0 && strings.HasPrefix(place.Images, path.Dir(file)+"/") && slices.ContainsFunc(own, func(f string) bool { return !isGeneric(f) }) {
 		above := strings.Repeat("*/", len(own)) // they may be called after people
 		place = annotation.Place{Images: above + "**", At: above + path.Base(file)}
-		named, files := p.located(place)
-		p.add(place, named, files)
+		p.add(place, p.located(place))
 		return
 	}
-	p.add(place, named, []string{file})
+	// Files are read together where their places have one pattern.
+	together, patterns := map[string]bool{}, []string{place.Images}
+	for image := range found {
+		if before := p.covered[image]; before != nil && !together[p.spec.Places[before.place].Images] {
+			other := p.spec.Places[before.place].Images
+			together[other], patterns = true, append(patterns, other)
+		}
+	}
+	place.Images = path.Join(commonFolder(patterns), "**")
+	for i, other := range p.spec.Places {
+		if together[other.Images] {
+			p.spec.Places[i].Images = place.Images
+		}
+	}
+	p.add(place, found)
 }
 
 // commonFolder is the deepest one that holds all of some files.
@@ -266,12 +297,7 @@ func head(t datadir.Dir, file string) []byte {
 
 // columnsOf are those of a table; nil if it is none.
 func columnsOf(t datadir.Dir, file string) []string {
-	f, err := t.Open(file)
-	if err != nil {
-		return nil
-	}
-	defer f.Close()
-	if rows, err := table.Read(f, table.Format{Name: file}); err == nil {
+	if rows, err := annotation.OpenTable(t, file); err == nil {
 		return rows.Columns
 	}
 	return nil

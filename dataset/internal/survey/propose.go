@@ -35,12 +35,15 @@ type Proposal struct {
 
 	Annotations *annotation.Spec // without their kinds; nil: none were found
 	NameFiles   []string         // that may name the kinds
+	Images      []string         // of all splits
+	Unread      []string         // annotations beside those that no image takes, each as FILE, with WHAT
 
-	annotated  *pairing
-	boxTables  []string
-	given      Given
-	lacksLabel bool // its table has no column of the name given
-	isText     bool // its table is no workbook
+	annotated    *pairing
+	boxTables    []string
+	unknownNotes string // a file that may be an annotation, and is of no known format
+	given        Given
+	lacksLabel   bool // its table has no column of the name given
+	isText       bool // its table is no workbook
 }
 
 // Given is what the owner has said beside the layout.
@@ -84,6 +87,12 @@ func archiveMode(dir string, y layout.Layout) string {
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return strings.Contains(name, "/") }) {
 		return archive.Folders
+	}
+	if t, err := layout.Open(y, dir); err == nil {
+		defer t.Close()
+		if mounted, ok := t.FS.(archive.FS); ok && mounted.Outside(HoldsAnnotation) {
+			return archive.Folders
+		}
 	}
 	y.Archives = archive.Folders
 	t, err := layout.Open(y, dir)
@@ -137,7 +146,10 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 	doubtful = slices.DeleteFunc(doubtful, func(folder string) bool { return matchesPart(p.Layout.Ignore, folder) })
 	t.Ignore = p.Layout.Ignore
 	if all = unignored(t, all); p.Layout.Paths == "" && !p.proposeAnnotated(t, all) {
-		if err := proposeClasses(t, p, all); err != nil || p.Within != "" {
+		asked := p.Questions != nil
+		if err := proposeClasses(t, p, all); err != nil && asked && p.Layout.Table == (layout.Table{}) { // unread annotations may be the cause
+			p.Layout.Paths = "**"
+		} else if err != nil || p.Within != "" {
 			return p, err
 		}
 		if len(doubtful) > 0 && p.Layout.Table.File == "" && p.Layout.Paths == "" {
@@ -154,11 +166,11 @@ func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error)
 		}
 	}
 	p.nameUnused(t, unignored(t, all), known)
-	if masks = append(masks, slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) })...); len(masks) > 0 && p.Annotations == nil {
+	if masks = slices.DeleteFunc(slices.Clone(known.Ignore), func(pattern string) bool { return !namesMasks(pattern) }); len(masks) > 0 && p.Annotations == nil {
 		p.Remarks = append(p.Remarks, fmt.Sprintf("the masks in %s are set aside: the synthetic images will come without masks", layout.Joined(layout.Quoted(masks))))
 	}
-	if p.Annotations == nil {
-		p.mentionAnnotations(t)
+	if p.unknownNotes != "" && p.Questions == nil {
+		p.Remarks = append(p.Remarks, fmt.Sprintf("any boxes or outlines in files such as %s are set aside: %s", p.unknownNotes, ComeWithout))
 	}
 	p.Remarks = append(p.Remarks, withoutEffect(t, known)...)
 	return p, nil
@@ -408,7 +420,7 @@ func proposePaths(t datadir.Dir, p *Proposal, s shape, all []datadir.File) error
 	case s.deepest == 1:
 		return fmt.Errorf("%s has images in %s, which are parts of a collection and no classes, and no table beside them gives each image a class: put the images into a folder for each class, or beside them a table with the columns image and label", t.Where, layout.Joined(layout.Quoted(names)))
 	case len(names) == 1 && s.depths[0] == 0:
-		if _, mounted := t.FS.(archive.FS); !mounted && p.Layout.Split.Train == "" && !p.annotatedOutside(names[0]) {
+		if _, mounted := t.FS.(archive.FS); !mounted && p.Layout.Split.Train == "" && p.Questions == nil && !p.annotatedOutside(names[0]) {
 			p.Within = names[0]
 			return nil
 		}

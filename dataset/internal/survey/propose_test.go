@@ -115,7 +115,7 @@ func TestFoldersAsPeopleHaveThem(t *testing.T) {
 		{"labels that are a class", testfiles.Numbered(2, "price_labels/p#.png", "receipts/r#.png"), `price_labels 2; receipts 2`},
 		{"the same, numbered alike", testfiles.Numbered(2, "price_labels/#.png", "receipts/#.png"), `price_labels 2; receipts 2; asks for --ignore`},
 		{"with and without masks", testfiles.Numbered(2, "with_masks/#.png", "without_masks/#.png"), `with_masks 2; without_masks 2`},
-		{"masks of another class", testfiles.Numbered(2, "good/#.png", "ground_truth/crack/#_mask.png"), `without "*_mask*" and "ground_truth"; good 2; says: the masks in "*_mask*" and "ground_truth" are set aside: the synthetic images will come without masks`},
+		{"masks of another class", testfiles.Numbered(2, "good/#.png", "ground_truth/crack/#_mask.png"), `without "*_mask*" and "ground_truth"; good 2; says: annotations such as ground_truth/crack/0_mask.png, with a mask, are set aside: the synthetic images will come without masks or boxes`},
 		{"Image and Mask", testfiles.Numbered(2, "Image/#.png", "Mask/#.png"), `paths like "**"; training images in "Image"; without "Mask"; masks in "Mask/NAME"; images 2`},
 		{"images and something", testfiles.Numbered(2, "images/#.png", "depth/#.png"), `depth 2; images 2; asks for --ignore`},
 		{"labels of a detector", append(testfiles.Numbered(2, "images/#.png"), "instances.json"), `images 2; asks for --paths '*/*'`},

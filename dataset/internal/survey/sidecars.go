@@ -170,17 +170,17 @@ var (
 // notesOf are patterns for notes among the images of class folders, and for folders that
 // hold nothing else.
 func notesOf(all []datadir.File) []string {
-	pictured := map[string]bool{}
+	pictured := map[string]bool{} // by their names, as patterns go
 	for _, f := range all {
 		for folder := path.Dir(f.Path); datadir.MayBeImage(f.Path) && folder != "."; folder = path.Dir(folder) {
-			pictured[folder] = true
+			pictured[path.Base(folder)] = true
 		}
 	}
 	patterns := map[string]bool{}
 	for _, f := range all {
 		switch folder := path.Dir(f.Path); {
 		case folder == "." || datadir.MayBeImage(f.Path):
-		case !pictured[folder]:
+		case !pictured[path.Base(folder)]:
 			patterns[layout.Literal(path.Base(folder))] = true
 		case path.Ext(f.Path) != "":
 			patterns["*"+layout.Literal(path.Ext(f.Path))] = true

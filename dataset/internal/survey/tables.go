@@ -91,9 +91,6 @@ func proposeTable(t datadir.Dir, p *Proposal, all []datadir.File, tables []strin
 	}
 	switch len(sensible) {
 	case 0:
-		if p.Layout.Table.File == "" && p.askAboutCOCO(t, s.tables) {
-			return true, nil
-		}
 		if notes != nil {
 			return false, fmt.Errorf("%s has no folder for each class, and no table that gives the images classes: %s%s", t.Where, strings.Join(notes, "; "), s.adviceOnTables())
 		}

@@ -92,8 +92,8 @@ func (p *Proposal) nameUnused(t datadir.Dir, all []datadir.File, known layout.La
 		return file == path.Clean(p.given.UnitFile) || p.annotated != nil && p.annotated.claimed[file]
 	})
 	if len(u.tables) > 0 && len(p.Classes) == 1 && p.Layout.Table.File == "" && len(p.Questions) == 0 {
-		p.ask("all images are of the one class %q, and no labels were understood in %s: save them as a table with the columns image and label, or say --paths '*/*' (data.paths) if there is one class",
-			p.Classes[0], layout.Joined(u.tables))
+		p.ask("all images are of the one class %q, and no labels were understood in %s: save them as a table with the columns image and label, or say --paths '*/*' (data.paths) if there is one class%s",
+			p.Classes[0], layout.Joined(u.tables), map[bool]string{true: "; either way, " + ComeWithout}[p.unknownNotes != ""])
 		u.tables = nil
 	}
 	_, heldOut := u.folderList(true)

@@ -92,7 +92,7 @@ func exactly(shown string, x float64) string {
 var month = regexp.MustCompile(`(?i)jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec|\d ?[ap]m`)
 
 // parseParquet reads the columns of plain values, and of lists of such.
-func parseParquet(content []byte) (*Table, error) {
+func parseParquet(content []byte, _ Format) (*Table, error) {
 	if readers.Parquet == nil {
 		return nil, &Error{0, noReader}
 	}

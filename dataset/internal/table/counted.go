@@ -9,7 +9,7 @@ import (
 var counted = regexp.MustCompile(`^\d+ *\r?\n\w+( +\w+){2,} *\r?\n`)
 
 // parseCounted calls the first column image_id, as CelebA's other lists do.
-func parseCounted(text []byte) (*Table, error) {
+func parseCounted(text []byte, _ Format) (*Table, error) {
 	return newTable(func(yield func(Row, error) bool) {
 		row := Row{}
 		for line := range strings.Lines(string(text)) {

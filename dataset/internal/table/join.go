@@ -92,6 +92,12 @@ func (t *Table) Join(right *Table, k Keys, name string) (*Table, error) {
 		}
 		byKey[key] = append(byKey[key], Row{row.Line, slices.Clone(row.Cells), slices.Clone(row.raw)})
 	}
+	hidden := map[string]int{} // the lines, by their keys
+	for row := range right.Hidden {
+		if key, _ := k.Of(row, to); key != "" {
+			hidden[key] = row.Line
+		}
+	}
 	combine := func(left, right Row) (Row, error) {
 		row := Row{left.Line, make([]string, len(joined.Columns)), make([]string, len(joined.Columns))}
 		for i, cell := range left.Cells {
@@ -108,21 +114,41 @@ func (t *Table) Join(right *Table, k Keys, name string) (*Table, error) {
 		}
 		return row, nil
 	}
+	matches := func(key string) []Row {
+		if key == "" || byKey[key] == nil {
+			return []Row{{}}
+		}
+		return byKey[key]
+	}
+	joined.hidden = func(yield func(Row) bool) {
+		for row := range t.Hidden {
+			key, _ := k.Of(row, from)
+			for _, match := range matches(key) {
+				if row, _ := combine(row, match); !yield(row) { // its other cells may be any text
+					return
+				}
+			}
+		}
+		for row := range right.Hidden {
+			if row, _ := combine(Row{Line: row.Line}, row); to != nil || !yield(row) {
+				return
+			}
+		}
+	}
 	joined.Rows = func(yield func(Row, error) bool) {
 		for row, err := range t.Rows {
 			var key string
 			if err == nil {
 				key, err = keyOf(0, row, from)
 			}
+			if line, ok := hidden[key]; ok {
+				err = &Error{0, fmt.Sprintf("the row in line %d of %s %s", line, name, HiddenRow)}
+			}
 			if err != nil {
 				yield(row, err)
 				return
 			}
-			matches := byKey[key]
-			if key == "" || matches == nil {
-				matches = []Row{{}}
-			}
-			for _, match := range matches {
+			for _, match := range matches(key) {
 				if row, err := combine(row, match); !yield(row, err) || err != nil {
 					return
 				}

@@ -3,8 +3,11 @@ package table
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"iter"
 	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,6 +64,54 @@ func fromObjects(objects iter.Seq2[object, error]) (*Table, error) {
 // maxKeys bounds the columns, since each row has a cell for each.
 const maxKeys = 1 << 17
 
+// isJSON leaves to JSON Lines a file whose first line is a whole object.
+func isJSON(text []byte, f Format) bool {
+	if !strings.EqualFold(path.Ext(f.Name), ".json") {
+		return false
+	}
+	first, rest, _ := bytes.Cut(bytes.TrimSpace(text), []byte("\n"))
+	if first[0] != '{' && first[0] != '[' {
+		return json.Valid(text)
+	}
+	return len(rest) == 0 || first[0] == '[' || CheckJSON(first) != nil
+}
+
+// CheckJSON says where a text stops being JSON. It first overwrites NaN and Infinity, which Python writes, by "".
+func CheckJSON(text []byte) error {
+	blankNonFinite(text)
+	if json.Valid(text) {
+		return nil
+	}
+	at := len(text)
+	if e := (*json.SyntaxError)(nil); errors.As(json.Unmarshal(text, new(struct{})), &e) {
+		at = int(e.Offset)
+	}
+	before := text[:max(at-1, 0)]
+	return &Error{1 + bytes.Count(before, []byte("\n")), fmt.Sprintf("it is not valid JSON from column %d on: correct it, or export it again", len(before)-bytes.LastIndexByte(before, '\n'))}
+}
+
+func blankNonFinite(text []byte) {
+	for i, quoted := 0, false; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			quoted = !quoted
+		case c == '\\':
+			i++
+		case !quoted && (c == 'N' || c == 'I' || c == '-'):
+			for _, word := range []string{"NaN", "Infinity", "-Infinity"} {
+				if bytes.HasPrefix(text[i:], []byte(word)) {
+					i += copy(text[i:], `""       `[:len(word)]) - 1
+				}
+			}
+		}
+	}
+}
+
+func parseJSONLines(text []byte, _ Format) (*Table, error) {
+	blankNonFinite(text)
+	return fromObjects(jsonLines(text))
+}
+
 func jsonLines(text []byte) iter.Seq2[object, error] {
 	return func(yield func(object, error) bool) {
 		row := object{values: map[string]json.RawMessage{}}
@@ -84,7 +135,11 @@ func jsonLines(text []byte) iter.Seq2[object, error] {
 // parseJSON reads an array of rows, an object whose only array is one, or an object whose members
 // are rows, with their names in a column key. A row is an object, an array with the columns 1, 2
 // and so on, or a single value.
-func parseJSON(text []byte) (*Table, error) {
+func parseJSON(text []byte, _ Format) (*Table, error) {
+	if err := CheckJSON(text); err != nil {
+		return nil, err
+	}
+	text = bytes.TrimSpace(text)
 	var members map[string]json.RawMessage
 	if json.Unmarshal(text, &members) == nil {
 		arrays := 0

@@ -5,12 +5,10 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/csv"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"iter"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +26,8 @@ type Table struct {
 	Sheets    []string // all of a workbook
 	Separator string   // of text
 
-	beside *Table // the other members of a JSON object whose array is the table
+	beside *Table        // the other members of a JSON object whose array is the table
+	hidden iter.Seq[Row] // see Hidden; nil: the format can hide none
 }
 
 // Row is a row that has a value. Its cells are as many as the table has columns, and
@@ -107,30 +106,58 @@ func Read(file io.Reader, f Format) (*Table, error) {
 		return nil, err
 	case len(content) > MaxBytes:
 		return nil, &Error{0, TooLong}
-	case bytes.HasPrefix(content, []byte("PK\x03\x04")):
-		return parseExcel(content, f)
 	case bytes.HasPrefix(content, []byte("\xd0\xcf\x11\xe0")):
 		return nil, &Error{0, OldExcel}
-	case bytes.HasPrefix(content, []byte("PAR1")) && bytes.HasSuffix(content, []byte("PAR1")):
-		return parseParquet(content)
+	}
+	if r := readerOf(binaryReaders, content, f); r != nil {
+		return r.parse(content, f)
 	}
 	text, err := utf8Text(content)
 	if err != nil {
 		return nil, err
 	}
-	switch start := bytes.TrimSpace(text); {
-	case len(start) == 0:
+	if len(bytes.TrimSpace(text)) == 0 {
 		return nil, &Error{0, Empty}
-	case strings.EqualFold(path.Ext(f.Name), ".json") && json.Valid(text):
-		return parseJSON(start)
-	case start[0] == '{':
-		return fromObjects(jsonLines(text))
-	case !f.NoHeader && counted.Match(text):
-		return parseCounted(text)
-	case f.NoHeader && f.Separator == " ":
-		return parseList(text), nil
 	}
-	return parseCSV(text, f)
+	return readerOf(textReaders, text, f).parse(text, f)
+}
+
+// A reader is that of one format. The first that takes a file reads it.
+type reader struct {
+	name  string
+	takes func(content []byte, f Format) bool
+	parse func(content []byte, f Format) (*Table, error)
+}
+
+var (
+	binaryReaders = []reader{
+		{"xlsx", func(b []byte, _ Format) bool { return bytes.HasPrefix(b, []byte("PK\x03\x04")) }, parseExcel},
+		{"parquet", func(b []byte, _ Format) bool {
+			return bytes.HasPrefix(b, []byte("PAR1")) && bytes.HasSuffix(b, []byte("PAR1"))
+		}, parseParquet},
+	}
+	textReaders = []reader{
+		{"json", isJSON, parseJSON},
+		{"jsonl", func(b []byte, _ Format) bool { return bytes.TrimSpace(b)[0] == '{' }, parseJSONLines},
+		{"counted", func(b []byte, f Format) bool { return !f.NoHeader && counted.Match(b) }, parseCounted},
+		{"list", func(_ []byte, f Format) bool { return f.NoHeader && f.Separator == " " }, parseList},
+		{"csv", func([]byte, Format) bool { return true }, parseCSV},
+	}
+)
+
+func readerOf(all []reader, content []byte, f Format) *reader {
+	if i := slices.IndexFunc(all, func(r reader) bool { return r.takes(content, f) }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// Formats names those that are read.
+func Formats() (names []string) {
+	for _, r := range slices.Concat(binaryReaders, textReaders) {
+		names = append(names, r.name)
+	}
+	return names
 }
 
 // utf8Text takes the mark before a text away and knows UTF-16, too, which spreadsheets
@@ -239,7 +266,7 @@ func parseCSV(text []byte, f Format) (*Table, error) {
 	if f.NoHeader { // where no names of columns would show that a row has tipped the guess
 		separator = rune(cmp.Or(f.Separator, ",")[0])
 	}
-	t, err := newTable(func(yield func(Row, error) bool) {
+	records := func(yield func(Row, error) bool) {
 		r := csv.NewReader(bytes.NewReader(text))
 		r.Comma, r.FieldsPerRecord, r.ReuseRecord = separator, -1, true
 		for first := true; ; first = false {
@@ -261,15 +288,19 @@ func parseCSV(text []byte, f Format) (*Table, error) {
 				return
 			}
 		}
-	}, f.NoHeader)
-	if err == nil {
-		t.Separator = string(separator)
 	}
-	return t, err
+	t, err := newTable(records, f.NoHeader)
+	if err != nil {
+		return nil, err
+	}
+	if t.Separator = string(separator); bytes.ContainsRune(text, '"') {
+		t.hidden = linesInCells(records, t.Separator, len(t.Columns))
+	}
+	return t, nil
 }
 
 // parseList reads lines such as "images/1.png 0".
-func parseList(text []byte) *Table {
+func parseList(text []byte, _ Format) (*Table, error) {
 	return &Table{Columns: []string{"1", "2"}, Separator: " ", Rows: func(yield func(Row, error) bool) {
 		row := Row{}
 		for line := range strings.Lines(string(text)) {
@@ -283,7 +314,7 @@ func parseList(text []byte) *Table {
 				return
 			}
 		}
-	}}
+	}}, nil
 }
 
 const separators = ",;\t|"

@@ -18,7 +18,7 @@ func (d *draft) annotations() *config.Annotations {
 		return nil
 	}
 	a := &config.Annotations{Format: found.Format, Kinds: found.Kinds, Values: found.Values, Boxes: found.Boxes,
-		Missing: found.Missing, ByName: found.ByName, Unturned: found.Unturned, Columns: config.BoxColumns(found.Columns)}
+		Missing: found.Missing, ByName: found.ByName, Unturned: found.Unturned, Columns: config.BoxColumns(found.Columns), Relative: found.Relative, Keypoints: found.Keypoints, Indexed: found.Indexed}
 	for _, p := range found.Places {
 		a.Places = append(a.Places, config.AnnotationPlace(p))
 	}
@@ -40,33 +40,39 @@ func (d *draft) leaveOutAnnotations() error {
 	return nil
 }
 
-// askOfPlaces returns a question where the places are more than a train, a test and a validation part need, or "".
+// askOfPlaces returns a question where a place serves only a few units, or they are more than a train, a test and a validation part need; else "".
 func (d *draft) askOfPlaces() string {
 	a, given := d.found.Annotations, d.Known.Annotations.Places
 	if a == nil || slices.ContainsFunc(given, func(place string) bool { return strings.Contains(place, "=") }) {
 		return ""
 	}
 	var places []string
-	for _, p := range a.Places {
+	rare := false
+	for i, p := range a.Places {
 		if p.At != "" && !slices.Contains(given, p.At) {
+			rare = rare || i < len(a.PlaceUnits) && a.PlaceUnits[i] > 0 && a.PlaceUnits[i] <= d.few()
 			places = append(places, "--annotations "+terminal.Quote(p.Images+"="+p.At))
 		}
 	}
-	if len(places) <= 3 {
+	if len(places) <= 3 && !rare {
 		return ""
 	}
-	return "the places of the annotations are published, and these many may be called after people. Put the annotations into one folder or file or, if anybody may know the names, say " + strings.Join(places, " ")
+	return "the places of the annotations are published, and these are many or serve few units, so they may be called after people. Put the annotations into one folder or file or, if anybody may know the names, say " + strings.Join(places, " ")
 }
 
 // askOfKinds returns a question about names of kinds that may identify people, or "".
 func (d *draft) askOfKinds() string {
 	a := d.found.Annotations
-	if a == nil || d.Known.Annotations.Kinds != nil || len(a.Kinds) == 1 && a.Kinds[0] == dataset.UnnamedKind {
+	if a == nil || d.Known.Annotations.Kinds != nil {
 		return ""
 	}
 	var odd []string
+	few := maxFew
+	if slices.Equal(a.Kinds, []string{dataset.UnnamedKind}) { // which tells only that there are regions
+		few = d.few()
+	}
 	for kind, n := range a.UnitsOfKinds(d.units) {
-		if n <= maxFew || len(a.Kinds[kind]) > longClass {
+		if n <= few || len(a.Kinds[kind]) > longClass {
 			odd = append(odd, fmt.Sprintf("%q (%s)", a.Kinds[kind], terminal.Count(n, d.unitName())))
 		}
 	}

@@ -23,7 +23,7 @@ func TestInitAsksWhichFolderOfMasksIsMeant(t *testing.T) {
 		writePNG(t, filepath.Join(dir, "images", fmt.Sprint(i, ".png")), 28, 28, false, uint8(i))
 		for j, folder := range []string{"masks/left", "masks/right", "by Ann"} {
 			mask := image.NewGray(image.Rect(0, 0, 28, 28))
-			mask.Pix[j] = 255
+			mask.Pix[j], mask.Pix[28+j], mask.Pix[56+j] = 255, 255, 255
 			var content bytes.Buffer
 			must(t, errors.Join(png.Encode(&content, mask), os.MkdirAll(filepath.Join(dir, folder), 0o755)))
 			must(t, os.WriteFile(filepath.Join(dir, folder, fmt.Sprint(i, ".png")), content.Bytes(), 0o644))

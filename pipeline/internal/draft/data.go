@@ -140,7 +140,11 @@ func (d *draft) ask() error {
 			questions = append(questions, q)
 		}
 	}
-	for _, q := range slices.Compact(d.undecided) {
+	undecided := slices.Compact(d.undecided)
+	if a := d.found.Annotations; a != nil {
+		undecided = slices.Concat(undecided, a.Undecided)
+	}
+	for _, q := range undecided {
 		questions = append(questions, fmt.Sprintf("settings are published without noise, and a few %ss decide %s", d.unitName(), q))
 	}
 	if questions == nil {

@@ -18,6 +18,9 @@ var DrawnShapes = fmt.Sprintf("the model draws up to %d objects in an image, eac
 type regionCensus struct {
 	ofKind                [][]int // the images that have each kind, and last those that have none
 	marked, crowded, thin int
+	// Of the marked images, those whose regions are specks, cover them, or lie in their top left quarter.
+	specks, covered, cornered int
+	places                    map[regions.Box]bool // of some largest regions
 }
 
 // countRegions is zero for images without annotations.
@@ -27,7 +30,7 @@ func (d Data) countRegions() (c regionCensus) {
 		return c
 	}
 	none := len(schema.Kinds)
-	c.ofKind = make([][]int, none+1)
+	c.ofKind, c.places = make([][]int, none+1), map[regions.Box]bool{}
 	for i := range d.Images.Len() {
 		a := of(i)
 		if len(a.Objects) == 0 {
@@ -45,8 +48,46 @@ func (d Data) countRegions() (c regionCensus) {
 		if !schema.Boxes && isThin(a) {
 			c.thin++
 		}
+		c.noteExtent(a)
 	}
 	return c
+}
+
+// variedPlaces is how many places of regions cannot share a quarter of the image by chance.
+const variedPlaces = 12
+
+func (c *regionCensus) noteExtent(a regions.Annotation) {
+	top, left, bottom, right := a.Objects[0].Pixels(a.H, a.W)
+	if (bottom-top)*(right-left) <= 2 {
+		c.specks++
+	}
+	if !slices.ContainsFunc(a.Mask, func(label uint8) bool { return label != a.Mask[0] }) {
+		c.covered++
+	}
+	if !slices.ContainsFunc(a.Objects, func(o regions.Object) bool { return max(o.Right, o.Bottom) > 0.52 }) {
+		c.cornered++
+	}
+	if len(c.places) < variedPlaces {
+		c.places[a.Objects[0].Box] = true
+	}
+}
+
+// misreadRegions finds regions that nobody would draw, whatever has caused them.
+func (d Data) misreadRegions() *problem {
+	c := d.regions
+	of := func(images int) string { return fmt.Sprintf("%d of %d images with regions", images, c.marked) }
+	switch {
+	case 2*c.specks > c.marked:
+		return &problem{cause: "most images have regions of only one or two pixels", evidence: of(c.specks),
+			remedy: "the coordinates may be points or fractions, or the values wrong; if the regions are that small, crop the images or choose a larger size"}
+	case 2*c.covered > c.marked:
+		return &problem{cause: "one region covers most images entirely", evidence: of(c.covered),
+			remedy: "correct the coordinates, or name only the values that are no background (--kind NAME=VALUES)"}
+	case len(c.places) == variedPlaces && 20*c.cornered >= 19*c.marked:
+		return &problem{cause: "the regions lie in the top left quarter of the images", evidence: of(c.cornered),
+			remedy: "the coordinates may be percentages, or made for smaller images: convert them to pixels"}
+	}
+	return nil
 }
 
 // isThin reports whether most of a mask lies in shapes that fill under a third of the ellipse with their

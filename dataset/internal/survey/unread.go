@@ -1,0 +1,175 @@
+package survey
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/dataset/internal/annotation"
+	"github.com/dploda/dploda/dataset/internal/datadir"
+	"github.com/dploda/dploda/dataset/internal/layout"
+)
+
+// A run without the regions that a folder has would spend the budget all the same. So each file that
+// looks like an annotation is read, or else named, and a survey stops where regions would be lost.
+
+// signatures are how the files of some formats begin.
+var signatures = map[string]*regexp.Regexp{
+	annotation.COCO: regexp.MustCompile(`(?s)^[^[]*?\{.*?("(annotations|categories|licenses)"\s*:\s*\[\s*\{|"images"\s*:\s*\[\s*\{[^{}]*"file_name")`),
+	annotation.YOLO: regexp.MustCompile(`^[^\x20-\x7e]*\s*\d+(\.0*)?(\s+-?[\d.]+(e[-+]?\d+)?){4}`),
+	annotation.VOC:  regexp.MustCompile(`<(ro)?bndbox`),
+}
+
+// lookalikes are the contents of annotations in any format, by the endings of their files.
+var lookalikes = []struct {
+	endings, what string
+	content       *regexp.Regexp
+}{
+	{".json .jsonl .csv .tsv", "Label Studio's regions", regexp.MustCompile(`"(rectangle|polygon|brush|ellipse)labels"`)},
+	{".json", "LabelMe's shapes", regexp.MustCompile(`"shapes"\s*:\s*\[\s*\{`)},
+	{".json", "COCO annotations", regexp.MustCompile(`"(bbox|segmentation)"\s*:\s*[\[{]|"images"\s*:\s*\[\s*\{[^{}]*"file_name"[\s\S]*("(width|height)"|"annotations"\s*:)`)},
+	{".json .jsonl .ndjson .geojson .manifest", "boxes or outlines", regexp.MustCompile(`"(shape_attributes|geometryType|FeatureCollection|box2d|poly2d|polygons?|coordinates|bounding_?[bB]ox(es)?|b?boxes|bbox|x_?min)"\s*[:,]`)},
+	{".xml", "boxes or outlines", regexp.MustCompile(`<((ro)?bndbox|Vertex |Coordinate |polygon[ >]|(box|mask|polyline|ellipse) )`)},
+	{".txt", "boxes or outlines", regexp.MustCompile(`(?m)\A[^\x20-\x7e]*(\d+(\s+[01]?\.\d+){4}|.*\.(jpe?g|png) +\d+(,\d+){4})`)},
+}
+
+var (
+	outlineColumn = regexp.MustCompile(`^(encodedpixels|rle|rlemask|maskrle|runlengths?|segmentation|polygons?|wkt|multipolygonwkt|boxesstring|predictionstring)$`)
+	arrayEnding   = regexp.MustCompile(`(?i)\.(np[yz]|mat|h5|hdf5|pth?|pkl)$`)
+	fourNumbers   = regexp.MustCompile(`(?m)^[^\s,]*([ ,\t]+-?[\d.]+){3}[ ,\t]+-?\d`)
+)
+
+// calledMask judges a file by its name and folder.
+func calledMask(file string) bool {
+	stem := strings.TrimSuffix(path.Base(file), path.Ext(file))
+	return maskFolder.MatchString(tellingFolder(file)) || maskFile.MatchString(stem) || onlyMask.MatchString(path.Base(file))
+}
+
+// likeAnnotation says what a file that is no image seems to hold, or "". paired says that it is called like an image.
+func likeAnnotation(t datadir.Dir, file string, paired bool) string {
+	ending := strings.ToLower(path.Ext(file))
+	if arrayEnding.MatchString(file) {
+		return map[bool]string{true: "masks"}[calledMask(file) && (paired || strings.Contains(strings.ToLower(path.Base(file)), "mask"))]
+	}
+	begin := head(t, file)
+	for _, l := range lookalikes {
+		if slices.Contains(strings.Fields(l.endings), ending) && l.content.Match(begin) {
+			return l.what
+		}
+	}
+	if ending == ".txt" && paired && fourNumbers.Match(begin) {
+		return "boxes or outlines"
+	}
+	if !datadir.IsTable(file) {
+		return ""
+	}
+	columns := columnsOf(t, file)
+	if i := slices.IndexFunc(columns, func(name string) bool { return outlineColumn.MatchString(plain(name)) }); i >= 0 {
+		return fmt.Sprintf("run lengths, outlines or boxes in the column %q", columns[i])
+	}
+	return map[bool]string{true: "boxes"}[hasBoxes(columns)]
+}
+
+// HoldsAnnotation reports whether a file that is no image looks like masks or boxes.
+func HoldsAnnotation(t datadir.Dir, file string) bool {
+	return !datadir.MayBeImage(file) && !noObjects.MatchString(path.Base(file)) && likeAnnotation(t, file, false) != ""
+}
+
+// sample is about n of some files, evenly spaced.
+func sample(files []string, n int) (some []string) {
+	for i := 0; i < len(files); i += 1 + len(files)/n {
+		some = append(some, files[i])
+	}
+	return some
+}
+
+// unread returns those of some files that look like annotations, each as FILE, with WHAT. Images among them are masks.
+func (p *Proposal) unread(t datadir.Dir, files []string) (found []string) {
+	stems, byEnding := map[string]bool{}, map[string][]string{}
+	for _, image := range p.Images {
+		stems[annotation.Stem(path.Base(image))] = true
+	}
+	for _, file := range files {
+		byEnding[path.Ext(file)] = append(byEnding[path.Ext(file)], file)
+	}
+	for _, ending := range slices.Sorted(maps.Keys(byEnding)) {
+		for _, file := range sample(byEnding[ending], 1000) {
+			what, stem := "a mask", strings.TrimSuffix(path.Base(file), ending)
+			if m := maskFile.FindStringSubmatch(stem); !datadir.MayBeImage(file) {
+				what = likeAnnotation(t, file, stems[stem] || m != nil && stems[m[1]])
+			}
+			if what != "" {
+				found = append(found, file+", with "+what)
+			}
+		}
+	}
+	return found
+}
+
+// DoWithout is the remedy for annotations that cannot be read, and ComeWithout what follows from it.
+const (
+	DoWithout   = "--annotations none does without them, and " + ComeWithout
+	ComeWithout = "the synthetic images will come without masks or boxes"
+)
+
+// askAboutUnread is for a folder in which no annotation was found that can be read.
+func (p *Proposal) askAboutUnread(t datadir.Dir, all []datadir.File, files []string, damage string) {
+	unread := p.unread(t, files)
+	allFlawless := !slices.ContainsFunc(p.Images, func(image string) bool { return !flawless.MatchString(path.Base(path.Dir(image))) })
+	switch stops := !p.given.Annotations.None && !allFlawless; {
+	case stops && damage != "":
+		p.ask("%s; %s", damage, DoWithout)
+	case stops && unread != nil:
+		p.ask("there are annotations that cannot be read or name no image, such as %s: save them as masks, COCO, YOLO, VOC or a table of boxes (docs/masks.md) that are called as the images are, "+
+			"or say where they lie with --annotations, and the columns of a table with --box-columns; %s", unread[0], DoWithout)
+	case unread != nil:
+		p.Remarks = append(p.Remarks, fmt.Sprintf("annotations such as %s, are set aside: %s", unread[0], ComeWithout))
+	default:
+		p.unknownNotes = besideEach(all)
+		if i := slices.IndexFunc(sample(files, 20), func(file string) bool {
+			return annotation.FormatOf(file) == annotation.COCO && bytes.Contains(head(t, file), []byte(`"annotations"`))
+		}); i >= 0 {
+			p.unknownNotes = sample(files, 20)[i]
+		}
+	}
+}
+
+// accountFor speaks of all that the first of some pairings leaves unread of some files.
+func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
+	best, given := found[0], p.given.Annotations
+	for _, other := range found[1:] {
+		example := slices.Min(slices.Collect(maps.Keys(other.claimed)))
+		if i := slices.IndexFunc(p.Images, func(image string) bool {
+			c := other.covered[image]
+			return best.covered[image] == nil && c != nil && (c.categories != nil || !annotation.Shared(other.spec.Format))
+		}); i >= 0 && given.Missing == "" {
+			p.ask("%s has an annotation in %s, and none among the %s. A run reads one format: convert them to one, or name its folder or file with --annotations", p.Images[i], other.covered[p.Images[i]].files[0], best.spec.Line())
+		} else {
+			p.Remarks = append(p.Remarks, fmt.Sprintf("not used: other annotations, such as %s; --annotations with their folder or file reads them instead", example))
+		}
+	}
+	files = slices.DeleteFunc(files, func(file string) bool {
+		return slices.ContainsFunc(found, func(one *pairing) bool { return one.claimed[file] }) || path.Base(file) == "metadata.jsonl"
+	})
+	own, other := best.alternative(files)
+	switch i := slices.IndexFunc(files, func(file string) bool {
+		return annotation.FormatOf(file) == best.spec.Format && HoldsAnnotation(t, file)
+	}); {
+	case best.damage != "":
+		p.ask("%s; if that file is not needed, name it with --ignore", best.damage)
+	case best.rivals[0] != "" && !(slices.Contains(given.Places, best.rivals[0]) && slices.Contains(given.Places, best.rivals[1])) && !slices.ContainsFunc(given.Places, isPair):
+		p.ask("%s and %s mark the same category in the same images: name the right one with --annotations, or each with its own if they are to be read together", best.rivals[0], best.rivals[1])
+	case given.Places != nil:
+	case own != "":
+		p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each kind", own, other)
+	case i >= 0 && best.spec.Format == annotation.Table && !layout.IsHeldOut(partOf(files[i])):
+		p.ask("%s is not read beside %s, since it has other columns or names no image: correct that, or name the right table with --annotations", files[i], best.spec.Line())
+	}
+	p.Unread = p.unread(t, files)
+}
+
+func isPair(place string) bool { return strings.Contains(place, "=") }

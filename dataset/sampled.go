@@ -1,0 +1,36 @@
+package dataset
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+
+	"github.com/dploda/dploda/internal/storage/disk"
+)
+
+// A folder of `dploda sample`, or a run's share/, holds one data set in several formats, beside a grid of its images.
+
+// sampledArrays are its npz files with images, the most complete first. labels.npz has none.
+var sampledArrays = []string{"samples.npz", "samples-rgb.npz", "gen.npz"}
+
+const sampledLabels = "images/metadata.csv"
+
+func isSampled(exists func(name string) bool) bool {
+	return exists("sample.json") || exists("privacy.json")
+}
+
+// inSamples says which format of such a folder a survey reads: the arrays, unless flags are for files, or else the
+// image files, or else Parquet. Other folders it leaves as they are.
+func (k *Known) inSamples(dir string) string {
+	exists := func(name string) bool { return disk.Exists(dir, name) }
+	switch forFiles := k.Table != (Table{}) || k.Paths != "" || k.Annotations.Places != nil; {
+	case !isSampled(exists) || k.Split.Train != "" || slices.ContainsFunc(sampledArrays, exists) && !forFiles:
+	case exists("images"):
+		if k.Split.Train = "images"; k.Table.Label != "" && exists(sampledLabels) {
+			k.Table.File = cmp.Or(k.Table.File, sampledLabels)
+		}
+	case exists("samples.parquet"):
+		return filepath.Join(dir, "samples.parquet")
+	}
+	return dir
+}
