@@ -3,6 +3,7 @@
 import io
 import numbers
 import os
+import re
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -13,8 +14,9 @@ from dploda.pairing import scalar
 
 Kinds = Sequence[str] | Mapping[str, Any] | None
 
-BOX_COLUMNS = ("image", "class", "xmin", "ymin", "xmax", "ymax")
+BOX_COLUMNS = ("image", "class", "xmin", "ymin", "xmax", "ymax", "image_height", "image_width")  # the last two where boxes state them
 UNNAMED = "region"  # as the program calls the only kind
+BACKGROUND = re.compile(r"(?i)_*(background|bg)_*")
 
 NO_MASK = ("a mask must be a path, a PIL image, or an array [height, width] of whole numbers from 0 to 65535, of colours, "
            "or with a channel of 0 and 1 for each of kinds=: round or threshold other values")
@@ -28,6 +30,7 @@ class Regions(NamedTuple):
     masks: Any = None
     boxes: Any = None
     kinds: Kinds = None
+    literal: bool = False  # ignores a stated format, padding and a background among the kinds, for a run that began so
 
     @property
     def given(self) -> Any:
@@ -36,6 +39,12 @@ class Regions(NamedTuple):
     @property
     def keyword(self) -> str:
         return "boxes" if self.masks is None else "masks"
+
+    @property
+    def skipped(self) -> int:
+        """1 if a list of kinds begins with the name of the value 0, as those of torchvision and MONAI do."""
+        names = [] if isinstance(self.kinds, Mapping) else list(self.kinds or ())
+        return int(len(names) > 1 and not self.literal and bool(BACKGROUND.fullmatch(names[0])))
 
     def options(self, staged: bool) -> dict[str, Any]:
         """The flags of `dploda init`, for images in memory or in a folder."""
@@ -50,9 +59,11 @@ class Regions(NamedTuple):
         kinds = list(self.kinds or ())
         if isinstance(self.kinds, Mapping):
             kinds = [f"{name}={','.join(str(value) for value in np.ravel(values))}" for name, values in self.kinds.items()]
-        elif self.masks is not None and len(kinds) > 1:
-            kinds = [f"{name}={value}" for value, name in enumerate(kinds, 1)]
-        options = {"kind": kinds or None, "boxes": None if staged else self.boxes or None}
+        elif self.masks is not None and len(kinds) > 1 + self.skipped:
+            kinds = [f"{name}={value}" for value, name in enumerate(kinds[self.skipped:], 1)]
+        else:
+            kinds = kinds[self.skipped:]
+        options = {"kind": kinds or None, "boxes": None if staged else "false" if self.boxes is False and not self.literal else self.boxes or None}
         if staged and self.given is not None:
             options["annotations"] = ["boxes.csv" if self.masks is None else "images/NAME=masks/NAME"]
         return {name: value for name, value in options.items() if value is not None}
@@ -76,15 +87,21 @@ class Regions(NamedTuple):
         if 1 in (first, last):
             return array[..., 0] if last == 1 else array[0]
         kinds = 0 if is_picture or isinstance(self.kinds, Mapping) else len(self.kinds or ())
-        if kinds in (first, last) and array.max() <= 1:
-            channels = array if last == kinds else array.transpose(1, 2, 0)
-            return np.asarray((channels * np.arange(1, kinds + 1)).max(2))
+        named = kinds - self.skipped
+        for count in kinds, named:  # with a channel for the background, or without
+            if count in (first, last) and array.max() <= 1:
+                channels = array if last == count else array.transpose(1, 2, 0)
+                return np.asarray((channels[..., count - named:] * np.arange(1, named + 1)).max(2))
         if last in (3, 4) and array.dtype == np.uint8:
             return array
         raise ValueError(NO_MASK)
 
     def rows(self, boxes: Any) -> list[list[Any]]:
         """One image's rows of the table, without its name."""
+        tensor = None if self.literal else boxes  # torchvision's BoundingBoxes state their format and the image's size
+        stated, size = getattr(getattr(tensor, "format", None), "name", "XYXY"), getattr(tensor, "canvas_size", ())
+        if stated not in ("XYXY", "XYWH", "CXCYWH"):
+            raise ValueError("rotated boxes cannot be passed: convert their format to XYXY, or pass masks=")
         boxes = boxes.tolist() if hasattr(boxes, "tolist") else boxes
         if not isinstance(boxes, list | tuple):
             raise ValueError(NO_BOXES)
@@ -93,15 +110,18 @@ class Regions(NamedTuple):
             cells = [scalar(cell) for cell in box] if isinstance(box, list | tuple) or hasattr(box, "tolist") else []
             if len(cells) not in (4, 5) or not all(isinstance(cell, numbers.Real) and np.isfinite(float(cell)) for cell in cells[:4]):
                 raise ValueError(NO_BOXES)
-            rows.append([self.kind(cells[4:]), *cells[:4]])
+            x, y, u, v = cells[:4]
+            corners = {"XYXY": [x, y, u, v], "XYWH": [x, y, x + u, y + v], "CXCYWH": [x - u / 2, y - v / 2, x + u / 2, y + v / 2]}[stated]
+            if self.literal or max(corners) > 0:  # zeros and -1 pad a batch
+                rows.append([self.kind(cells[4:]), *corners, *size])
         return rows
 
     def kind(self, cell: list[Any]) -> str:
         names = list(self.kinds or [UNNAMED])
         if not cell:
-            if len(names) > 1 or isinstance(self.kinds, Mapping):
+            if len(names) > 1 + self.skipped or isinstance(self.kinds, Mapping):
                 raise ValueError("a box has no kind: give it one in a fifth column")
-            return names[0]
+            return names[-1]
         kind = int(cell[0]) if isinstance(cell[0], float) and cell[0].is_integer() else cell[0]
         if self.kinds is None or isinstance(self.kinds, Mapping) or kind in names:
             return str(kind)

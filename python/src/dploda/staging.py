@@ -71,11 +71,9 @@ def write_masks(examples: Examples, folder: Path) -> None:
 
 
 def write_boxes(examples: Examples, names: list[str], path: Path) -> None:
+    rows = [[name, *row] for name, boxes in zip(names, examples.annotations(), strict=True) for row in examples.regions.rows(boxes) or [[""] * 5]]
     with open(path, "w", encoding="utf-8", newline="") as file:
-        table = csv.writer(file, quoting=csv.QUOTE_ALL)
-        table.writerow(BOX_COLUMNS)
-        for name, boxes in zip(names, examples.annotations(), strict=True):
-            table.writerows([name, *row] for row in examples.regions.rows(boxes) or [[""] * 5])
+        csv.writer(file, quoting=csv.QUOTE_ALL).writerows([BOX_COLUMNS[:max(map(len, rows))], *rows])
 
 
 def write_file(image: Any, stem: Path) -> Path:

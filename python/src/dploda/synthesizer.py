@@ -135,7 +135,8 @@ class Synthesizer:
         with workspace.open():
             begun = self._begun()
             earlier = begun and "version" not in workspace.stored_config()["data"].get("table", {"version": None})
-            data = self._stage(images, labels, groups, image_column, options, earlier, Regions(masks, boxes, kinds))
+            literal = begun and "regions_version" not in workspace.recorded()
+            data = self._stage(images, labels, groups, image_column, options, earlier, Regions(masks, boxes, kinds, literal))
             request = self._settings() | {"options": data.options, "cluster": self._on_cluster}
             if self._on_cluster:  # elsewhere the program compares the images
                 request["data"] = staging.digest(data.folder, contents=True)
@@ -356,7 +357,7 @@ class Synthesizer:
         spec, remarks = self._configure(data, "fit", drafter)
         self._tell(remarks, "fit")
         found = config.read(self._workspace.folder / "fit.yaml")["data"]["folder"]  # may lie within the given one
-        config.write(self._workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder)})
+        config.write(self._workspace.request, request | {"labels_are_names": data.labels_are_names, "within": os.path.relpath(found, data.folder), "regions_version": 2})
         return spec
 
     def _resume(self, data: Input, request: dict[str, Any]) -> config.Config:
