@@ -52,11 +52,19 @@ func Recommended(r *phase.Run, testUnits int, grouped bool) *config.Score {
 		return c
 	}
 	needed := fewestUnits(r, sigma) / n
-	if needed > max(c.HeldOut, maxHeldOut) {
+	if needed > max(c.HeldOut, mostHeldOut(r)) {
 		return nil
 	}
 	c.HeldOut = max(c.HeldOut, phase.TwoDigitsUp(needed))
 	return c
+}
+
+// mostHeldOut is less in a joint run, where the units that one site holds out are lost to all.
+func mostHeldOut(r *phase.Run) float64 {
+	if r.Spec.Sites != nil {
+		return usualHeldOut
+	}
+	return maxHeldOut
 }
 
 // fewestUnits is how many scored units tell a useful model from a useless one, by its accuracy or by its Dice.

@@ -39,6 +39,16 @@ func TestMoreThanATwentiethIsHeldOutOnlyToDecideSomething(t *testing.T) {
 	}
 }
 
+func TestASiteHoldsOutAtMostATwentieth(t *testing.T) {
+	for units, scored := range map[int]bool{400: false, 600: true} {
+		r := runOf(units, 2, 0, 10)
+		r.Spec.Sites = &config.Sites{}
+		if s := Recommended(r, 0, false); (s != nil) != scored || scored && s.HeldOut != 0.05 {
+			t.Errorf("%d units: %+v", units, s)
+		}
+	}
+}
+
 // The smallest score that init writes must tell a classifier that is right three times in four from a coin. It does
 // so about half of the time, by design. The test is seeded; of other seeds, fewer than 1e-6 would fail it.
 func TestTheFewestUnitsTellAClassifierFromACoin(t *testing.T) {
