@@ -132,7 +132,8 @@ func TestATinyLesionSurvivesScaling(t *testing.T) {
 }
 
 // nifti has 8 x 6 x depth voxels. With mirrored it stores the same volume from left to right and from the top.
-func nifti(depth int, mirrored bool, voxel func(x, y, z int) uint8) []byte {
+// Shifts move it to the front.
+func nifti(depth int, mirrored bool, voxel func(x, y, z int) uint8, shifts ...float32) []byte {
 	b, le := make([]byte, 352), binary.LittleEndian
 	le.PutUint32(b, 348)
 	for at, v := range map[int]int{40: 3, 42: 8, 44: 6, 46: depth, 70: 2, 72: 8, 254: 1} {
@@ -144,6 +145,9 @@ func nifti(depth int, mirrored bool, voxel func(x, y, z int) uint8) []byte {
 	}
 	for at, v := range map[int]float32{108: 352, 280: sign, 292: left, 300: 1, 320: sign, 324: top} {
 		le.PutUint32(b[at:], math.Float32bits(v))
+	}
+	for _, by := range shifts {
+		le.PutUint32(b[308:], math.Float32bits(by))
 	}
 	copy(b[344:], "n+1")
 	for i := range 8 * 6 * depth {

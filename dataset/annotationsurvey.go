@@ -247,8 +247,11 @@ func (a *FoundAnnotations) accountFor(r *annotation.Reader, p *survey.Proposal, 
 		}
 	}
 	records, orphans := r.Untaken(p.Images)
-	if unread := slices.Concat(records, p.Unread); len(unread) > 0 {
-		tell(fmt.Sprintf("no image takes %s, such as %s", terminal.Count(len(unread), "annotation"), unread[0]), missing)
+	if len(records) > 0 {
+		tell(fmt.Sprintf("no image takes %s, such as %s", terminal.Count(len(records), "record"), records[0]), missing)
+	}
+	if len(p.Unread) > 0 {
+		tell(fmt.Sprintf("no image takes files such as %s", p.Unread[0]), missing)
 	}
 	for _, file := range slices.Sorted(maps.Keys(orphans)) {
 		tell(fmt.Sprintf("%s has %s whose image_id it does not list", file, terminal.Count(orphans[file], "object")), a.Empty)

@@ -2,6 +2,7 @@ package dataset
 
 import (
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -46,6 +47,51 @@ func TestEarlier(t *testing.T) {
 			if !blank[i] && !slices.Contains(known, tag) {
 				t.Fatal("an image that was charged passes for a new one")
 			}
+		}
+	}
+}
+
+// TestEarlierAnnotations: of files that 0.7.0 misread, Earlier gives the regions that its runs began with.
+func TestEarlierAnnotations(t *testing.T) {
+	t.Parallel()
+	set := func() collection { return collection{t, map[string][]byte{}}.images("images/#.png") }
+	const file, box = "$n$.png", `"bbox": [$x0$, $y0$, 8, 4], `
+	rotated := strings.Replace(vocBox, "$y1$</ymax></bndbox>", "$y0+$</ymax></bndbox><attributes><attribute><name>rotation</name><value>30</value></attribute></attributes>", 1)
+	shifted := func(int) []byte { return nifti(1, false, func(x, y, _ int) uint8 { return uint8(x * y % 2) }) }
+	for name, c := range map[string]struct {
+		collection
+		format, at, value string
+		boxes             bool
+		want              string // Sequence, as 0.7.0 opens the folder
+	}{
+		"two corners": {set().coco("a.json", file, box+`"segmentation": [[$x0$, $y0$, $x1$, $y1$]]`), "coco", "a.json", "cat", false, "a9e40ddd77dda23e"},
+		"rotation":    {set().coco("a.json", file, box+`"attributes": {"rotation": 90}`), "coco", "a.json", "cat", true, "1fc5cc15c9e78a3e"},
+		"crowds":      {set().coco("a.json", file, box+`"iscrowd": $id$`), "coco", "a.json", "cat,dog", true, "1fc5cc15c9e78a3e"},
+		"fractions":   {set().coco("a.json", file, `"bbox": [$l$, $t$, $w$, $h$]`), "coco", "a.json", "cat", true, "f34f5cf1e6a4316d"},
+		"two files":   {set().coco("a.json", file, cocoBox).coco("b.json", file, `"bbox": [1, 2, 3, 4]`), "coco", "a.json b.json", "cat", true, "249b538479d1c55a"},
+		"zeros":       {set().texts("labels/#.txt", yoloBox+"0 0 0 0 0\n"), "yolo", "labels/NAME", "0", true, "36e8cf16b3925679"},
+		"VOC":         {set().texts("xml/#.xml", rotated), "voc", "xml/NAME", "cat", true, "799bc475e38a9f0f"},
+		"code page":   {set().texts("xml/#.xml", strings.Replace(vocBox, "$kind$", "\xf1\xea\xee\xeb", 1)), "voc", "xml/NAME", "ñêîë", true, "d48a7128411cdd65"},
+		"origin": {collection{t, map[string][]byte{}}.each("labels/#.nii.gz", shifted).each("images/#.nii.gz", func(n int) []byte {
+			return nifti(1, true, func(x, _, _ int) uint8 { return uint8(x + n) }, 40)
+		}), "masks", "labels/NAME", "1", false, "ea943b73486f1934"},
+	} {
+		s := annotated(tree(t, c.files), c.format, "", c.boxes, c.value)
+		s.Annotations.Places, s.Layout.Slices.Count = nil, 1
+		for at := range strings.FieldsSeq(c.at) {
+			s.Annotations.Places = append(s.Annotations.Places, AnnotationPlace{Images: "images/NAME", At: at})
+		}
+		then, err := s.Open(Train)
+		if err != nil {
+			then, err = s.OpenEarlier(Train)
+		} else {
+			then = then.Earlier()
+		}
+		if err != nil || then == nil {
+			t.Fatalf("%s: no earlier reading: %v", name, err)
+		}
+		if got := fmt.Sprintf("%.8x", Sequence(nil, then, EachImage(then.Len()))); got != c.want {
+			t.Errorf("%s: got %s", name, got)
 		}
 	}
 }

@@ -130,14 +130,19 @@ var cocoSpoilers = []struct{ old, new string }{
 	{`"file_name": "`, `"file_name": 5, "x": "`}, {`"bbox"`, `"segmentation": {"size": [2, 2], "counts": "zz"}, "bbox"`},
 }
 
-// writeCOCO has one file, or one for each class.
+// writeCOCO has one file, or two: for the same images, or of which the first is for one folder.
 func writeCOCO(t *testing.T, all []example, variant int) (map[string][]byte, Source, Grouping) {
 	files, source := imagesOf(t, all)
 	var places []AnnotationPlace
+	apart := variant%4 == 3
 	for part, parts := 0, 1+variant%2; part < parts; part++ {
 		lists := [3][]string{2: {`{"id": 1, "name": "spot"}`}}
 		for _, s := range all {
-			if s.n%parts != part || s.bare && variant%3 == 0 {
+			own := s.n % parts
+			if apart {
+				own = map[bool]int{false: 1}[s.stray || s.unit == "p0"]
+			}
+			if own != part || s.bare && variant%3 == 0 {
 				continue
 			}
 			for i, entry := range []string{
@@ -151,7 +156,7 @@ func writeCOCO(t *testing.T, all []example, variant int) (map[string][]byte, Sou
 		}
 		name := fmt.Sprintf("%d.json", part)
 		files[name] = fmt.Appendf(nil, `{"images": [%s], "annotations": [%s], "categories": [%s]}`, strings.Join(lists[0], ","), strings.Join(lists[1], ","), strings.Join(lists[2], ","))
-		places = append(places, AnnotationPlace{Images: "**", At: name})
+		places = append(places, AnnotationPlace{Images: map[bool]string{false: "**", true: "a/p0/**"}[apart && part == 0], At: name})
 	}
 	source.Annotations = spots("coco", "spot", variant, places...)
 	return files, source, Grouping{}
@@ -256,9 +261,7 @@ func writeLabels(format string) func(*testing.T, []example, int) (map[string][]b
 		rows, more := [][]string{{"image_id", "label", "unit", "item", "note"}}, [][]string{{"unit", "sex", "remark", "note"}}
 		for _, item := range []string{"x", "y"}[:1+variant%3%2] {
 			for _, s := range all {
-				if !s.stray || item == "x" {
-					rows = append(rows, []string{s.spelt(variant / 3), s.class(), s.unit, item, s.note()})
-				}
+				rows = append(rows, []string{s.spelt(variant / 3), s.class(), s.unit, item, map[string]string{"x": s.note(), "y": "ok"}[item]})
 			}
 		}
 		y, grouping := &source.Layout, Grouping{Column: "unit"}
@@ -290,28 +293,46 @@ func writeLabels(format string) func(*testing.T, []example, int) (map[string][]b
 	}
 }
 
-// packed has an archive for each unit, with its images and YOLO files. Merged, these may hide each other.
+// packed has images and YOLO files in an archive for each unit, where they may hide each other if these are merged, or in
+// one for all. There a stray may lie outside the folder that holds all others, or tip the share of images with sidecars.
 func packed(ending string, pack func(testing.TB, map[string][]byte) []byte) generator {
 	return generator{3, func(t *testing.T, all []example, variant int) (map[string][]byte, Source, Grouping) {
 		members, files := map[string]map[string][]byte{}, map[string][]byte{}
 		_, source := imagesOf(t, nil)
+		y, place := &source.Layout, AnnotationPlace{Images: "a/**/NAME", At: "notes/NAME"}
+		switch y.Archives = []string{"merge", "folders", "", ""}[variant%4]; variant % 4 {
+		case 1:
+			y.Paths, place = "*/CLASS/**", AnnotationPlace{Images: "*/a/**/NAME", At: "*/notes/NAME"}
+		case 2:
+			y.Paths = "**/CLASS/*/*"
+		case 3:
+			y.Paths, y.Ignore, place = "**/CLASS/*/*", []string{"*.txt", "*.jsonl"}, AnnotationPlace{Images: "**/NAME", At: "**/NAME"}
+		}
 		for _, s := range all {
-			if members[s.unit] == nil {
-				members[s.unit] = map[string][]byte{}
+			name, root, note := strings.Replace(s.unit, "late", "z", 1), "", "notes/"+path.Base(s.path)
+			if y.Archives == "" {
+				name, root = "all", map[bool]string{false: "export/"}[s.stray && variant%4 == 2]
+			}
+			if members[name] == nil {
+				members[name] = map[string][]byte{}
+			}
+			if y.Archives == "" && !s.stray {
+				members[name][root+"b/readme.md"] = nil
 			}
 			if image, _ := imagesOf(t, []example{s}); !s.gone {
-				members[s.unit]["a/"+s.path] = image["a/"+s.path]
+				members[name][root+"a/"+s.path] = image["a/"+s.path]
 			}
-			members[s.unit]["notes/"+annotation.Stem(path.Base(s.path))+".txt"] = s.spoilt(fmt.Appendln(nil, 0, float64(s.n+4)/32, 0.5, 0.25, 0.25))
+			if variant%4 == 3 {
+				note = "a/" + s.path
+			}
+			if s.n < 4 || s.stray {
+				members[name][root+annotation.Stem(note)+".txt"] = s.spoilt(fmt.Appendln(nil, 0, float64(s.n+4)/32, 0.5, 0.25, 0.25))
+			}
 		}
-		for unit, own := range members {
-			files[strings.Replace(unit, "late", "z", 1)+ending] = pack(t, own)
+		for name, own := range members {
+			files[name+ending] = pack(t, own)
 		}
-		source.Layout.Archives, source.Annotations = "merge", spots("yolo", "0", variant, AnnotationPlace{Images: "a/**/NAME", At: "notes/NAME"})
-		if variant%2 == 1 {
-			source.Layout.Archives, source.Layout.Paths = "folders", "*/CLASS/**"
-			source.Annotations.Places = []AnnotationPlace{{Images: "*/a/**/NAME", At: "*/notes/NAME"}}
-		}
+		source.Annotations = spots("yolo", "0", variant, place)
 		return files, source, Grouping{}
 	}}
 }

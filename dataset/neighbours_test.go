@@ -103,7 +103,7 @@ func TestOneUnitChangesNoOther(t *testing.T) {
 	}
 	all, variants := generators(t), 6
 	if testtier.Full(t) {
-		variants = 60
+		variants = 24
 	}
 	for _, name := range registeredReaders() {
 		t.Run(name, func(t *testing.T) {

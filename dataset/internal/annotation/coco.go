@@ -17,7 +17,10 @@ import (
 type scalar string
 
 func (s *scalar) UnmarshalJSON(text []byte) error {
-	if string(text) != "null" && json.Unmarshal(text, (*string)(s)) != nil {
+	if text[0] == '"' {
+		return json.Unmarshal(text, (*string)(s))
+	}
+	if string(text) != "null" {
 		*s = scalar(text)
 	}
 	return nil

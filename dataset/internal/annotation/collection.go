@@ -29,8 +29,8 @@ type record struct {
 	conflict error // one that another image's records may have caused
 }
 
-// collection parses a file once. Unless it is one image's own, any record may have spoilt it.
-func (r *Reader) collection(file string, own bool) (*collection, error) {
+// collection parses the file of a pattern once. Unless it is one image's own, any record may have spoilt it.
+func (r *Reader) collection(file, pattern string) (*collection, error) {
 	parse, ok := r.collections.Load(file)
 	if !ok {
 		parse, _ = r.collections.LoadOrStore(file, sync.OnceValues(func() (*collection, error) {
@@ -39,7 +39,7 @@ func (r *Reader) collection(file string, own bool) (*collection, error) {
 		}))
 	}
 	c, err := parse.(func() (*collection, error))()
-	if err != nil && !own && !errors.Is(err, fs.ErrNotExist) {
+	if own := strings.Contains(pattern, "NAME") || file != pattern && errors.Is(err, fs.ErrNotExist); err != nil && !own {
 		err = conflict{err}
 	}
 	return c, err

@@ -59,7 +59,7 @@ func FormatOf(file string) string {
 	switch {
 	case datadir.MayBeImage(file):
 		return Masks
-	case datadir.IsTable(file):
+	case datadir.IsTable(file), strings.EqualFold(path.Ext(file), ".parquet"):
 		return Table
 	}
 	for _, f := range formats {

@@ -3,6 +3,7 @@ package annotation
 import (
 	"errors"
 	"fmt"
+	"sync"
 
 	"github.com/dploda/dploda/dataset/internal/archive"
 )
@@ -25,12 +26,18 @@ func (r *Reader) CheckSharing(images []string, unitOf map[string]int) error {
 		record *record
 	}
 	takers, files := map[part]string{}, map[string]bool{}
+	possible := sync.OnceValue(r.possibleFiles)
 	for image := range unitOf {
 		takers[part{file: image}] = image
 	}
 	for _, image := range images {
-		l, _ := r.Locate(image) // without one, nothing is shared
+		l, err := r.Locate(image)
 		unit, read := unitOf[image]
+		if err != nil && r.movable {
+			if file := r.displaced(image, possible()); file != "" {
+				return fmt.Errorf("%s may have its annotation in %s, depending on where the paths in the archives begin: unpack them, or give dploda init --archives folders (data.archives)", image, file)
+			}
+		}
 		for i, file := range l.Files {
 			p, what := part{file: file}, file
 			if l.records != nil {
@@ -55,4 +62,35 @@ func (r *Reader) CheckSharing(images []string, unitOf map[string]int) error {
 		}
 	}
 	return nil
+}
+
+// possibleFiles are the files of the format in archives, by each path that other files could give them.
+func (r *Reader) possibleFiles() map[string]string {
+	files := map[string]string{}
+	for _, f := range r.dir.ReadableFiles() {
+		for _, at := range r.dir.FS.(archive.FS).PossiblePaths(f.Path) {
+			if r.format.shared != nil {
+				files[at] = f.Path
+			} else if FormatOf(at) == r.spec.Format {
+				files[StemOf(at)] = f.Path
+			}
+		}
+	}
+	return files
+}
+
+// displaced is the file that an image without an annotation would take, if archives were mounted otherwise; else "".
+func (r *Reader) displaced(image string, possible map[string]string) string {
+	for _, p := range r.places {
+		own, fits := p.of(Stem(image))
+		for _, other := range r.dir.FS.(archive.FS).PossiblePaths(image) {
+			at, ok := p.of(Stem(other))
+			file := possible[at]
+			// Where the place fits as it is, only the annotation can have moved.
+			if ok && file != "" && file != image && (!fits || r.format.shared == nil && at == own || r.format.shared != nil && file != own) {
+				return file
+			}
+		}
+	}
+	return ""
 }

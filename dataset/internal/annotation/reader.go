@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/transform"
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/codec"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
@@ -33,12 +34,13 @@ type Reader struct {
 	// shapes without an area, drops crowds from boxes, and reads only the first of several shared files.
 	Literal bool
 
-	spec   Spec
-	format format
-	dir    datadir.Dir
-	slices codec.Slices
-	places []place
-	kinds  kindMap
+	spec    Spec
+	format  format
+	dir     datadir.Dir
+	slices  codec.Slices
+	places  []place
+	kinds   kindMap
+	movable bool // paths in archives depend on what lies beside them
 
 	folders     sync.Map // of func() map[string][]string: the files by their stems
 	collections sync.Map // of func() (*collection, error)
@@ -72,9 +74,13 @@ func Open(s Spec, y layout.Layout, folder string) (*Reader, error) {
 	}
 	r, err := NewReader(s, dir, y.Slices)
 	if err != nil {
-		dir.Close()
+		return nil, errors.Join(err, dir.Close())
 	}
-	return r, err
+	if mounted, ok := dir.FS.(archive.FS); ok {
+		mounted.ShowSidecars(nil) // whether they are hidden depends on the other images
+		r.movable = y.Archives != archive.Folders
+	}
+	return r, nil
 }
 
 // Anew is a reader of the same folder and places, for a spec with other conventions.
@@ -116,7 +122,7 @@ func (r *Reader) Locate(image string) (l Location, _ error) {
 		case at == "":
 			return l, nil
 		case r.format.shared != nil:
-			c, err := r.collection(at, strings.Contains(p.At, "NAME"))
+			c, err := r.collection(at, p.At)
 			if err != nil {
 				return Location{}, fmt.Errorf("has its annotation in %s, which %w", at, err)
 			}

@@ -31,12 +31,13 @@ type index struct {
 	Sharded    bool     // an archive is Parquet or WebDataset
 	Archives   []string // the paths of those that are mounted
 	duplicates []duplicate
-	Recoded    string // a name that was not UTF-8, as it is read
-	users      int    // archives that are not closed yet
+	sidecars   map[string]*Entry // that are hidden, by their paths
+	Recoded    string            // a name that was not UTF-8, as it is read
+	users      int               // archives that are not closed yet
 }
 
 func newFS() FS {
-	return FS{&index{entries: map[string]*Entry{".": {name: ".", mode: fs.ModeDir}}, users: 1, ClassNames: map[string][]string{}}, "."}
+	return FS{&index{entries: map[string]*Entry{".": {name: ".", mode: fs.ModeDir}}, users: 1, sidecars: map[string]*Entry{}, ClassNames: map[string][]string{}}, "."}
 }
 
 // Outside reports whether a file that passes a test lies above the root, which is the innermost folder that holds all images.

@@ -171,14 +171,14 @@ func (a FS) mount(files fs.FS, names, tables []string) error {
 			if err != nil {
 				return err
 			}
-			if c.sharded {
-				c.dropSidecars()
-			}
 			at := set
 			if len(parts) > 1 {
 				at = path.Join(set, Stem(name))
 			}
 			from := &origin{name, at}
+			if c.sharded {
+				a.hideSidecars(c, at, from)
+			}
 			for _, f := range c.files {
 				f.origin = from
 				if err := a.add(path.Join(at, f.name), f); err != nil {

@@ -120,7 +120,7 @@ func mountAll(t datadir.Dir, only, mode string) (fs.FS, error) {
 					at = path.Dir(f.Path)
 				}
 				if mode == Folders && c.records != nil {
-					c.dropSidecars()
+					a.hideSidecars(c, at, nil)
 				}
 			}
 			for _, e := range c.files {

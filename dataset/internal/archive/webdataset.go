@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -62,9 +63,37 @@ func (c *contents) asSamples() *contents {
 	return c
 }
 
-// dropSidecars hides the files that the records stand for.
-func (c *contents) dropSidecars() {
-	c.files = slices.DeleteFunc(c.files, func(f *Entry) bool { return c.sidecars[f] })
+// hideSidecars sets the files aside that the records of an archive in a folder stand for.
+func (a FS) hideSidecars(c *contents, folder string, from *origin) {
+	c.files = slices.DeleteFunc(c.files, func(f *Entry) bool {
+		if c.sidecars[f] {
+			f.origin, a.sidecars[cleanPath(path.Join(folder, cleanPath(f.name)))] = from, f
+		}
+		return c.sidecars[f]
+	})
+}
+
+// ShowSidecars makes them files again, since they may be annotations, if test is nil or true of the beginning of one.
+// It tests up to a thousand, and reports whether it shows any.
+func (a FS) ShowSidecars(test func(file string, head []byte) bool) bool {
+	files := slices.Sorted(maps.Keys(a.sidecars))
+	shown := test == nil
+	for i := 0; i < len(files) && !shown; i += 1 + len(files)/1000 {
+		if r, err := a.sidecars[files[i]].open(); err == nil {
+			head, _ := io.ReadAll(io.LimitReader(r, 1<<16)) // what cannot be read passes no test
+			r.Close()
+			shown = test(files[i], head)
+		}
+	}
+	if !shown || files == nil {
+		return false
+	}
+	for _, file := range files {
+		_ = a.add(file, a.sidecars[file]) // where a folder has its name, it is missing
+	}
+	clear(a.sidecars)
+	a.sort()
+	return true
 }
 
 // sampleName parts a path at the first dot of the file's name.

@@ -53,9 +53,10 @@ func matchesPart(patterns []string, file string) bool {
 }
 
 var (
-	noMask    = regexp.MustCompile(`(?i)superpixel|overlay|segmentationobject|visuali[sz]`)
-	noObjects = regexp.MustCompile(`(?i)^(captions|person_keypoints|image_info|panoptic)|submission`)
-	flawless  = regexp.MustCompile(`(?i)^(good|ok|normal|healthy|negative|no[-_ ]?(defect|tumou?r|finding|lesion)s?|defect[-_ ]?free)$`)
+	noMask       = regexp.MustCompile(`(?i)superpixel|overlay|segmentationobject|visuali[sz]`)
+	noObjects    = regexp.MustCompile(`(?i)^(captions|image_info)|submission`)
+	otherObjects = regexp.MustCompile(`(?i)^(person_keypoints|panoptic).*\.json$`) // which COCO has beside its instances
+	flawless     = regexp.MustCompile(`(?i)^(good|ok|normal|healthy|negative|no[-_ ]?(defect|tumou?r|finding|lesion)s?|defect[-_ ]?free)$`)
 )
 
 // findAnnotations sets Annotations, without their kinds, to the first format that it finds. masks and doubtful are those of masksOf.
@@ -114,6 +115,8 @@ func (p *Proposal) sortFiles(all []datadir.File, masks []string) (byFormat map[s
 		case named:
 			byFormat[format], others = append(byFormat[format], f.Path), append(others, f.Path)
 		case given.Places != nil, isImage && noMask.MatchString(f.Path), noObjects.MatchString(path.Base(f.Path)):
+		case otherObjects.MatchString(path.Base(f.Path)):
+			others = append(others, f.Path)
 		default:
 			if others = append(others, f.Path); format != annotation.NPY || calledMask(f.Path) {
 				byFormat[format] = append(byFormat[format], f.Path)
@@ -155,9 +158,9 @@ func (p *Proposal) pair(t datadir.Dir, format string, files []string) *pairing {
 			return one
 		}
 	case annotation.COCO:
-		files = slices.DeleteFunc(files, func(file string) bool { return !signatures[format].Match(head(t, file)) })
+		files = slices.DeleteFunc(p.sharedAmong(files), func(file string) bool { return !signatures[format].Match(head(t, file)) })
 	case annotation.Table:
-		files = p.boxTablesAmong(t, files, &one.spec.Columns)
+		files = p.boxTablesAmong(t, p.sharedAmong(files), &one.spec.Columns)
 	}
 	if len(files) == 0 {
 		return one

@@ -36,9 +36,10 @@ type Proposal struct {
 	Annotations *annotation.Spec // without their kinds; nil: none were found
 	NameFiles   []string         // that may name the kinds
 	Images      []string         // of all splits
-	Unread      []string         // annotations beside those that no image takes, each as FILE, with WHAT
+	Unread      []Unread         // beside those
 
 	annotated    *pairing
+	byStem       map[string]string // of Images
 	boxTables    []string
 	unknownNotes string // a file that may be an annotation, and is of no known format
 	given        Given
@@ -128,6 +129,9 @@ func archiveMode(dir string, y layout.Layout) string {
 // propose finds out how an image folder is meant. What is known is not asked.
 func propose(t datadir.Dir, known layout.Layout, given Given) (*Proposal, error) {
 	p := &Proposal{Layout: known, given: given}
+	if mounted, ok := t.FS.(archive.FS); ok && mounted.ShowSidecars(func(file string, head []byte) bool { return beginsLike(file, head, false) != "" }) {
+		p.boxTables = []string{archive.RecordTable} // its labels would be lines of YOLO
+	}
 	all, err := t.Files()
 	if err != nil {
 		return nil, err

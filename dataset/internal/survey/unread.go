@@ -51,27 +51,27 @@ func calledMask(file string) bool {
 
 // likeAnnotation says what a file that is no image seems to hold, or "". paired says that it is called like an image.
 func likeAnnotation(t datadir.Dir, file string, paired bool) string {
-	ending := strings.ToLower(path.Ext(file))
 	if arrayEnding.MatchString(file) {
 		return map[bool]string{true: "masks"}[calledMask(file) && (paired || strings.Contains(strings.ToLower(path.Base(file)), "mask"))]
 	}
-	begin := head(t, file)
-	for _, l := range lookalikes {
-		if slices.Contains(strings.Fields(l.endings), ending) && l.content.Match(begin) {
-			return l.what
-		}
-	}
-	if ending == ".txt" && paired && fourNumbers.Match(begin) {
-		return "boxes or outlines"
-	}
-	if !datadir.IsTable(file) {
-		return ""
+	if what := beginsLike(file, head(t, file), paired); what != "" || annotation.FormatOf(file) != annotation.Table {
+		return what
 	}
 	columns := columnsOf(t, file)
 	if i := slices.IndexFunc(columns, func(name string) bool { return outlineColumn.MatchString(plain(name)) }); i >= 0 {
 		return fmt.Sprintf("run lengths, outlines or boxes in the column %q", columns[i])
 	}
 	return map[bool]string{true: "boxes"}[hasBoxes(columns)]
+}
+
+func beginsLike(file string, head []byte, paired bool) string {
+	ending := strings.ToLower(path.Ext(file))
+	for _, l := range lookalikes {
+		if slices.Contains(strings.Fields(l.endings), ending) && l.content.Match(head) {
+			return l.what
+		}
+	}
+	return map[bool]string{true: "boxes or outlines"}[ending == ".txt" && paired && fourNumbers.Match(head)]
 }
 
 // HoldsAnnotation reports whether a file that is no image looks like masks or boxes.
@@ -87,23 +87,52 @@ func sample(files []string, n int) (some []string) {
 	return some
 }
 
-// unread returns those of some files that look like annotations, each as FILE, with WHAT. Images among them are masks.
-func (p *Proposal) unread(t datadir.Dir, files []string) (found []string) {
-	stems, byEnding := map[string]bool{}, map[string][]string{}
-	for _, image := range p.Images {
-		stems[annotation.Stem(path.Base(image))] = true
+// imageOf is the image whose name, alone or before a separator, begins a file's; else "".
+func (p *Proposal) imageOf(file string) string {
+	if p.byStem == nil {
+		p.byStem = map[string]string{}
+		for _, image := range p.Images {
+			p.byStem[annotation.Stem(path.Base(image))] = image
+		}
 	}
+	name := path.Base(file)
+	for i := len(name); i > 0; i = strings.LastIndexAny(name[:i], "-_. ") {
+		if image := p.byStem[name[:i]]; image != "" {
+			return image
+		}
+	}
+	return ""
+}
+
+// sharedAmong are the first of some files that may serve many images.
+func (p *Proposal) sharedAmong(files []string) []string {
+	rank := func(file string) int { return min(len(p.imageOf(file)), 1) }
+	files = slices.SortedStableFunc(slices.Values(files), func(a, b string) int { return rank(a) - rank(b) })
+	return files[:min(len(files), maxTables)]
+}
+
+// An Unread is a file that looks like an annotation.
+type Unread struct{ File, Holds string }
+
+func (u Unread) String() string { return u.File + ", with " + u.Holds }
+
+// unread returns those of some files that look like annotations. Images among them are masks. Of
+// many with one ending, it opens a thousand that are called like images, and a hundred others.
+func (p *Proposal) unread(t datadir.Dir, files []string) (found []Unread) {
+	groups := map[string][]string{}
 	for _, file := range files {
-		byEnding[path.Ext(file)] = append(byEnding[path.Ext(file)], file)
+		key := fmt.Sprint(p.imageOf(file) != "", path.Ext(file))
+		groups[key] = append(groups[key], file)
 	}
-	for _, ending := range slices.Sorted(maps.Keys(byEnding)) {
-		for _, file := range sample(byEnding[ending], 1000) {
-			what, stem := "a mask", strings.TrimSuffix(path.Base(file), ending)
-			if m := maskFile.FindStringSubmatch(stem); !datadir.MayBeImage(file) {
-				what = likeAnnotation(t, file, stems[stem] || m != nil && stems[m[1]])
+	for _, key := range slices.Sorted(maps.Keys(groups)) {
+		paired := p.imageOf(groups[key][0]) != ""
+		for _, file := range sample(groups[key], map[bool]int{true: 1000, false: maxTables}[paired]) {
+			what := "a mask"
+			if !datadir.MayBeImage(file) {
+				what = likeAnnotation(t, file, paired)
 			}
 			if what != "" {
-				found = append(found, file+", with "+what)
+				found = append(found, Unread{file, what})
 			}
 		}
 	}
@@ -155,10 +184,14 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 	files = slices.DeleteFunc(files, func(file string) bool {
 		return slices.ContainsFunc(found, func(one *pairing) bool { return one.claimed[file] }) || path.Base(file) == "metadata.jsonl"
 	})
+	p.Unread = p.unread(t, files)
 	own, other := best.alternative(files)
-	switch i := slices.IndexFunc(files, func(file string) bool {
-		return annotation.FormatOf(file) == best.spec.Format && HoldsAnnotation(t, file)
-	}); {
+	i := slices.IndexFunc(p.Unread, func(u Unread) bool { // of the same format, and likely of an image that is there
+		shared := annotation.Shared(best.spec.Format)
+		image := p.imageOf(u.File)
+		return annotation.FormatOf(u.File) == best.spec.Format && !otherObjects.MatchString(path.Base(u.File)) && (shared && !layout.IsHeldOut(partOf(u.File)) || !shared && best.covered[image] != nil && partOf(u.File) == partOf(image))
+	})
+	switch {
 	case best.damage != "":
 		p.ask("%s; if that file is not needed, name it with --ignore", best.damage)
 	case best.rivals[0] != "" && !(slices.Contains(given.Places, best.rivals[0]) && slices.Contains(given.Places, best.rivals[1])) && !slices.ContainsFunc(given.Places, isPair):
@@ -166,10 +199,11 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 	case given.Places != nil:
 	case own != "":
 		p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each kind", own, other)
-	case i >= 0 && best.spec.Format == annotation.Table && !layout.IsHeldOut(partOf(files[i])):
-		p.ask("%s is not read beside %s, since it has other columns or names no image: correct that, or name the right table with --annotations", files[i], best.spec.Line())
+	case i >= 0 && annotation.Shared(best.spec.Format):
+		p.ask("%s is not read beside %s, since it has another form or names no image: correct that, or name the right file with --annotations", p.Unread[i].File, best.spec.Line())
+	case i >= 0:
+		p.ask("%s is not read beside %s, since a run reads one place for an image: name the right one with --annotations, or join each image's annotations into one file", p.Unread[i].File, best.spec.Line())
 	}
-	p.Unread = p.unread(t, files)
 }
 
 func isPair(place string) bool { return strings.Contains(place, "=") }

@@ -3,7 +3,9 @@ package draft
 import (
 	"errors"
 	"fmt"
+	"slices"
 
+	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/inputs"
@@ -34,13 +36,14 @@ func (d *draft) useTestImages() error {
 		}
 		return nil
 	}
-	d.testUnits, err = d.countTestUnits(spec.Data)
+	marked := 0
+	d.testUnits, marked, err = d.countTestUnits(spec.Data)
 	switch {
 	case err != nil:
 		return terminal.Usage(fmt.Errorf("the score cannot use the folder's test images; correct them, or say --score-on held-out: %s", inputs.ForOwner(err)))
 	case declared:
 		d.testUnits = room
-	case d.scoresTestUnits(d.testUnits) != d.scoresTestUnits(d.testUnits-maxFew):
+	case d.scoresTestUnits(d.testUnits) != d.scoresTestUnits(d.testUnits-maxFew), d.found.Annotations != nil && marked <= maxFew:
 		return terminal.Usage(fmt.Errorf("%s: settings are published without noise, and a few %ss decide whether the score reads the folder's test images: say --score-on test or --score-on held-out", d.found.Folder, d.unitName()))
 	}
 	return d.chooseSettings()
@@ -53,14 +56,20 @@ func (d *draft) scoresTestUnits(n int) bool {
 	return trial.chooseSettings() == nil && trial.settings.ScoresTestImages()
 }
 
-func (d *draft) countTestUnits(data config.Data) (int, error) {
+// countTestUnits also counts those that have regions.
+func (d *draft) countTestUnits(data config.Data) (all, marked int, _ error) {
 	images, err := inputs.Reader{Kept: d.Known.Kept, Read: d.Known.Read}.Test(data, d.found.Folder)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	units, err := inputs.Units(data, d.found.Folder, images)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	return units.Len(), nil
+	for unit, of := 0, dataset.AnnotationsOf(images); of != nil && unit < units.Len(); unit++ {
+		if slices.ContainsFunc(units.Images(unit), func(i uint32) bool { return len(of(int(i)).Objects) > 0 }) {
+			marked++
+		}
+	}
+	return units.Len(), marked, nil
 }

@@ -110,6 +110,9 @@ STOPS = {
     "different names": lambda: (each("labels/{}.txt", f"0 {YOLO_BOX}\n"), write("mine.yaml", "names: [rust]\n"), write("coco8.yaml", "names: [person]\n")),
     r"first\.json and second\.json": lambda: (coco({}, name="first.json"), coco(dict(bbox=[22, 20, 6, 6]), name="second.json")),
     r"more\.csv": lambda: (table(CORNERS, lambda n: f"{n}.png,4,6,20,16"), table("image,x,y,w,h", lambda n: f"{n}.png,22,20,6,6", "more.csv")),
+    r"0_seg\.png": lambda: (each("images/{}_mask.png", mask(BOX)), each("images/{}_seg.png", mask(OTHER))),
+    "labels_old": lambda: (each("labels/{}.txt", f"0 {YOLO_BOX}\n"), each("labels_old/{}.txt", "0 0.5 0.5 0.25 0.25\n")),
+    "person_keypoints": lambda: coco({}, name="annotations/person_keypoints.json"),
     "one format": lambda: (each("labels/{}.txt", f"0 {YOLO_BOX}\n", range(30)), each("xml/{}.xml", voc(), range(30, N))),
     "no image takes 10": lambda: table(CORNERS, lambda n: f"{n if n < 30 else f'scan {n}'}.png,4,6,20,16"),
     r"labels/IMG_3\d\.txt": lambda: (each("labels/{}.txt", f"0 {YOLO_BOX}\n", range(30)), each("labels/IMG_{}.txt", f"0 {YOLO_BOX}\n", range(30, N))),
@@ -208,6 +211,23 @@ def test_hugging_face_shards_with_masks():
         parquet.write_table(arrow.table(dict(label=[png(mask(BOX))] * len(part), pixel_values=list(map(png, part)))), place(f"data/{name}.parquet"))
     said = read()
     assert "40 images" in said and "10 held out" in said and outlined() == [BOX]
+
+
+def test_yolo_beside_its_images_in_a_tar_archive():
+    """Elsewhere such files are WebDataset's labels."""
+    images("images/a{}.png")
+    each("images/a{}.txt", lambda n: f"{n % 2} {YOLO_BOX}\n")
+    archive = shutil.make_archive("set", "tar", "data")
+    shutil.rmtree("data")
+    shutil.move(archive, place("set.tar"))
+    assert without_regions(read()) == 0 and len(kinds()) == 2 and outlined() == [BOX]
+
+
+def test_a_table_of_boxes_in_parquet():
+    arrow, parquet = pytest.importorskip("pyarrow"), pytest.importorskip("pyarrow.parquet")
+    images()
+    parquet.write_table(arrow.table(dict(image=[f"{n}.png" for n in range(N)], bbox=[COCO_BOX] * N)), place("boxes.parquet"))
+    assert read() and outlined() == [BOX]
 
 
 def test_masks_beside_arrays():
