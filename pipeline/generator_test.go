@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/phase/dpsgd"
 	"github.com/dploda/dploda/pipeline/internal/sampler"

@@ -9,7 +9,7 @@ import (
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/pretrained" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/internal/method/mixture/latent"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
