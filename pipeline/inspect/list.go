@@ -21,6 +21,8 @@ type fileList struct {
 	Notice   string       `json:"notice"`
 	Files    []listedFile `json:"files"`
 	Problems []string     `json:"problems"`
+
+	digests bool // the images are transformed as a run's
 }
 
 type listedFile struct {
@@ -29,11 +31,13 @@ type listedFile struct {
 	Unit   string `json:"unit"`
 	Split  string `json:"split"`
 	Images int    `json:"images"` // more than one for a volume
+	// Digest is dataset.Opened.Digest. Only a config says what a run reads.
+	Digest string `json:"digest,omitempty"`
 	// Labels are those that are known, if there are several.
 	Labels map[string]string `json:"labels,omitzero"`
 }
 
-// ListConfig lists each file that a run of a config would read, with its class, unit and split,
+// ListConfig lists each file that a run of a config would read, with its class, unit, split and digest,
 // for the owner alone. A folder, if given, takes the place of the config's.
 func ListConfig(d config.Data, folder string) (value any, text string, err error) {
 	if d.Drawn() {
@@ -46,7 +50,7 @@ func ListConfig(d config.Data, folder string) (value any, text string, err error
 	if err != nil {
 		return nil, "", err
 	}
-	return list(inputs.Source(d, folder), g)
+	return list(inputs.Source(d, folder), g, true)
 }
 
 // ListFolder is ListConfig for the layout that init would propose.
@@ -63,7 +67,7 @@ func ListFolder(dir string, known Known, g dataset.Grouping) (value any, text st
 	s.Transform = dataset.Transform{ // which fits every image
 		Window: dataset.Window{Own: dataset.WindowMinMax}, Background: dataset.White, Channels: dataset.Grey, Resize: [2]int{1, 1},
 	}
-	return list(s, g, found.Questions...)
+	return list(s, g, false, found.Questions...)
 }
 
 func sourceOf(found *dataset.Found) dataset.Source {
@@ -72,8 +76,8 @@ func sourceOf(found *dataset.Found) dataset.Source {
 
 const wouldBeRefused = "a private run would be refused: "
 
-func list(s dataset.Source, g dataset.Grouping, problems ...string) (value any, text string, err error) {
-	l := &fileList{Notice: ownersNotice, Problems: append([]string{}, problems...)}
+func list(s dataset.Source, g dataset.Grouping, digests bool, problems ...string) (value any, text string, err error) {
+	l := &fileList{Notice: ownersNotice, Problems: append([]string{}, problems...), digests: digests}
 	train, err := s.Open(dataset.Train)
 	if err != nil {
 		return nil, "", err
@@ -103,6 +107,9 @@ func (l *fileList) add(s dataset.Source, o *dataset.Opened, g dataset.Grouping, 
 			f := listedFile{File: o.Path(i), Class: o.Classes()[o.Label(i)], Unit: unit, Split: split}
 			if schema != nil {
 				f.label(s.Layout.Table.Label, schema, o.Attributes[i])
+			}
+			if l.digests {
+				f.Digest = fmt.Sprintf("%x", o.Digest(i))
 			}
 			l.Files = append(l.Files, f)
 		}
@@ -142,9 +149,9 @@ func (l *fileList) text() string {
 		return cmp.Or(text, "?")
 	}
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintf(w, "%s\nfile\tclass\tunit\tsplit\timages\n", l.Notice)
+	fmt.Fprintf(w, "%s\nfile\tclass\tunit\tsplit\timages%s\n", l.Notice, map[bool]string{true: "\tdigest"}[l.digests])
 	for _, f := range l.Files {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", cell(f.File), cell(f.Class), cell(f.Unit), f.Split, f.Images)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", cell(f.File), cell(f.Class), cell(f.Unit), f.Split, strings.TrimSpace(fmt.Sprintf("%d\t%.32s", f.Images, f.Digest)))
 	}
 	w.Flush()
 	for _, p := range l.Problems {
