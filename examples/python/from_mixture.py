@@ -1,1 +1,1 @@
-../../pipeline/internal/method/mixture/format3/mixture.py
+../../pipeline/internal/method/mixture/latent/mixture.py
