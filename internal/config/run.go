@@ -262,6 +262,9 @@ func (r *RunSpec) fill() {
 	if r.Adapter.Kind == "lora" {
 		r.Adapter.Nonlinearity = "identity" // what makes it LoRA
 	}
+	if r.Score != nil && r.Score.Parallel && !r.hasModelToScore() {
+		r.Score = nil // a script that turns the classifiers off cannot know whether init wrote a score
+	}
 }
 
 // Validate reports the first impossible value. LoadRun has called it; who

@@ -55,6 +55,11 @@ func (s Split) HasTest() bool { return len(s.Test) > 0 || len(s.TestTables) > 0 
 // Partial says that the run trains on a share of the units.
 func (r *RunSpec) Partial() bool { return r.DataShare > 0 && r.DataShare < 1 }
 
+// hasModelToScore is false if the run has classes, and trains no classifier of them.
+func (r *RunSpec) hasModelToScore() bool {
+	return len(r.Evaluate.Classifiers) > 0 || (len(r.Data.Attributes) > 0 || r.Data.Annotations != nil) && len(r.JointData().ClassNames) == 1
+}
+
 // checkParts checks how the units are divided.
 func (r *RunSpec) checkParts(c *checker) {
 	c.require("data_share", r.DataShare > 0 && r.DataShare <= 1, "must be more than 0 and at most 1, not %v", r.DataShare)
@@ -65,7 +70,7 @@ func (r *RunSpec) checkParts(c *checker) {
 			c.require("score.test_images", r.Data.Kind != KindFolder || r.Data.Split.HasTest(), "needs data.split to declare the test images")
 		}
 		c.require("score.held_out", r.Score.TestImages || r.NominalHeldOut() > 0, "leaves none of the %d declared %s to be held out", r.Data.NominalSize, r.Data.counted())
-		c.require("score", len(r.Evaluate.Classifiers) > 0 || (len(r.Data.Attributes) > 0 || r.Data.Annotations != nil) && len(r.JointData().ClassNames) == 1, "counts what the first of evaluate.classifiers gets right, and there is none")
+		c.require("score", r.hasModelToScore(), "counts what the first of evaluate.classifiers gets right, and there is none")
 	}
 	c.require("data_share", r.Nominal() > 0, "leaves none of the %d declared %s to train on", r.Data.NominalSize, r.Data.counted())
 	c.require("finetune.batch", r.Nominal() == r.Data.NominalSize || r.Finetune.Batch <= r.Nominal(),

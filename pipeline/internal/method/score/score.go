@@ -155,6 +155,9 @@ func unused(r *phase.Run) string {
 	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && extensionDim(r) == 0 {
 		return ""
 	}
+	if len(r.Classes) > 1 && len(r.Spec.Evaluate.Classifiers) == 0 && r.Spec.HasBase() {
+		return "nothing will be measured on real images, because evaluate.classifiers is empty"
+	}
 	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which at this ε needs about %.0f %s or more; "+
 		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε",
 		phase.TwoDigitsUp(fewestUnits(r, inParallel(r).sigma(r))/mostHeldOut(r)), r.Counted())
