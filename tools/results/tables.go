@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -51,13 +50,7 @@ func cnn(f figures) float64      { return f.CNN }
 func probe(f figures) float64    { return f.Probe }
 func distance(f figures) float64 { return f.Distance }
 
-type figures struct {
-	CNN, Probe, Distance float64
-	// With several labels, there are these too.
-	MeanAUC     float64 `json:"mean_auc"`
-	AUC         map[string]float64
-	WithinClass map[string]float64 `json:"within_class"`
-}
+type figures struct{ CNN, Probe, Distance float64 }
 
 func (f figures) cells() string { return fmt.Sprintf("%.1f | %.1f | %.0f", f.CNN, f.Probe, f.Distance) }
 
@@ -78,18 +71,6 @@ var forms = map[string]form{
 	"full": {"set | units | pixels | images | cnn | probe | distance | reverse | minutes", func(r record) []string {
 		return []string{fmt.Sprintf("%s | %d | %d | %d | %s | %s | %s | %.1f | %.0f", r.Title, r.Units, r.side(), r.Judged,
 			r.beside("%.1f", cnn), r.beside("%.1f", probe), r.beside("%.0f", distance), r.Reverse, r.Seconds/60)}
-	}},
-	"labels": {"column | AUC | AUC within a class", func(r record) (rows []string) {
-		cell := func(synthetic, real float64) string {
-			if real == 0 {
-				return ""
-			}
-			return fmt.Sprintf("%.3f (%.3f)", synthetic, real)
-		}
-		for _, name := range slices.Sorted(maps.Keys(r.Synthetic.AUC)) {
-			rows = append(rows, fmt.Sprintf("`%s` | %s | %s", name, cell(r.Synthetic.AUC[name], r.Real.AUC[name]), cell(r.Synthetic.WithinClass[name], r.Real.WithinClass[name])))
-		}
-		return append(rows, "mean | "+cell(r.Synthetic.MeanAUC, r.Real.MeanAUC)+" | ")
 	}},
 	"parts": {"set | drawn with | cnn | probe | distance", func(r record) []string {
 		rows := []string{r.Title + " | all parts | " + r.Synthetic.cells()}

@@ -1,8 +1,8 @@
 // Command thresholds writes docs/reference/thresholds.md from the comments on the method's constants. Run it at the
 // repository's root.
 //
-// A constant is in the table if its own comment ends in a sentence that begins with "Source:". The comment of a function
-// or of a group may name the source of all values in it, which then stay out of the table.
+// A constant is in the table if its own comment ends in a sentence that begins with "Source:", and is written for the manual:
+// it does not begin with the constant's name. The comment of a function or of a group may name the source of all values in it.
 package main
 
 import (
@@ -21,8 +21,7 @@ var sections = []struct {
 	patterns []string
 }{
 	{"Budget and time", []string{"draft/budget.go", "draft/allocation.go", "draft/encoder.go", "draft/gradients.go", "draft/loda.go", "draft/methods.go", "phase/*.go", "forecast/verdict.go"}},
-	{"Private means and labels", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go"}},
-	{"Mixture", []string{"method/mixture/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
+	{"Mixture", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go", "method/mixture/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
 	{"Guide and steering", []string{"method/guide/*.go", "statistics/*.go", "statistics/*/*.go"}},
 	{"Regions", []string{"method/region/*.go", "method/region/outline/*.go"}},
 	{"Score", []string{"method/score/*.go"}},

@@ -36,6 +36,9 @@ func explained() any { return struct{ Rate float32 }{Rate: 0.1} }
 func settings() any { return struct{ Rate float32 }{Rate: 0.1} }
 
 const floor, count = 1e-9, 3
+
+// gain is not for the manual. Source: trials.
+const gain = 0.5
 `)
 	if err != nil {
 		t.Fatal(err)

@@ -39,14 +39,14 @@ func (f file) constants() (all []constant) {
 				comment = group.Doc.Text()
 			}
 			meaning, source, ok := strings.Cut(strings.Join(strings.Fields(comment), " "), marker)
-			if !ok || meaning == "" {
+			if !ok || meaning == "" || strings.HasPrefix(meaning, v.Names[0].Name+" ") {
 				continue
 			}
 			var names, values []string
 			for i, value := range v.Values {
 				names, values = append(names, v.Names[i].Name), append(values, strings.ReplaceAll(types.ExprString(value), "_", ","))
 			}
-			all = append(all, constant{strings.Join(names, ", "), strings.Join(values, "; "), strings.TrimSpace(meaning), strings.TrimSuffix(source, ".")})
+			all = append(all, constant{strings.Join(names, ", "), strings.Join(values, "; "), strings.TrimSpace(meaning), strings.TrimSuffix(strings.TrimSuffix(source, "."), " on the sets of tools/suite.py")})
 		}
 	}
 	return all

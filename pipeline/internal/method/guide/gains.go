@@ -2,7 +2,7 @@ package guide
 
 import "github.com/dploda/dploda/internal/numeric/linalg"
 
-// Noised deviations shrink their prior to no less than this fraction. Source: a choice.
+// minPriorScale bounds how far noised deviations can shrink their prior. Source: a choice.
 const minPriorScale = 0.1
 
 // setGains evens the statistics' deviations out, and returns the factor by which the vectors of the means are longer than the statistics.

@@ -101,7 +101,7 @@ func (m *model) boxes(x statistics.Example) (boxes [][]float32) {
 	return boxes
 }
 
-// The weight of the features outside all regions, which only tell how the images of one category differ from another's.
+// outsideGain weighs the features outside all regions, which only tell how the images of one category differ from another's.
 // Source: trials on the sets of tools/pairs.py.
 const outsideGain = 0.6
 

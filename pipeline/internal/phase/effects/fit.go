@@ -13,7 +13,7 @@ import (
 // An image adds the outer product of its regressors with its residual and with themselves. Clipping weights rare rows
 // down. Since it weights both products alike, it does not shrink their effects.
 
-// The weight of the labels beside the residual in a regression's sum, relative to its typical norm.
+// gramWeight is that of the regressors beside the residual, relative to its typical norm.
 // Source: trials on the labelled sets of tools/suite.py.
 const gramWeight = 0.35
 

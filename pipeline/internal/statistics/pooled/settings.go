@@ -35,7 +35,7 @@ type Settings struct {
 	Int8        bool             `json:"int8,omitempty"` // processors steer with products in 8 bits
 }
 
-// maxView is the side of a square with the most pixels that the encoder sees. Source: a limit on time, which is linear in them.
+// The guide's encoder sees as many pixels as a square of this side has. Source: a limit on time, which is linear in them.
 const maxView = 84
 
 // NewSettings are those of a new run. Source: trials by the distance of tools/judge.py, on brain MRI, blood cells and flowers.

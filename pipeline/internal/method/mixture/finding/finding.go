@@ -19,7 +19,7 @@ type Shape struct {
 // Len is the number of a finding's values. It is a Gaussian bump, and has a token, a colour, and the mean and the range of its place.
 func (s Shape) Len() int { return s.Map.Channels + s.Image.C + 4 }
 
-// A bump's standard deviation is bumpWidth of a side, and at least minBumpCells of a grid. Source: trials on brain MRI.
+// bumpWidth of a side is a bump's standard deviation, and at least minBumpCells of a grid. Source: trials on brain MRI.
 const bumpWidth, minBumpCells = 0.07, 0.55
 
 // bump is the DCT of a Gaussian of height 1 on a grid, less its mean. A place is from -1 to 1.

@@ -6,7 +6,8 @@ import "github.com/dploda/dploda/internal/numeric/warp"
 // are the differences from the identity, by rows: xx, xy, x, yx, yy, y.
 type Affine [6]float32
 
-// Limit bounds each number of a pose. Source: below ½, the map stays invertible.
+// Limit bounds each number of a pose.
+// Source: below ½, the map stays invertible.
 const Limit = 0.45
 
 // Inverse undoes a.

@@ -207,7 +207,7 @@ func (o *Outline) Leads(larger *Outline) bool {
 	return o[left] < larger[left] && o[logSize] > larger[logSize]-0.55
 }
 
-// Offsets within an outer outline are scaled by this. Source: a choice.
+// nestedGain scales an offset in the sizes of the outer outline. Source: a choice.
 const nestedGain = 0.25
 
 // Within has its place and size relative to those of an outer outline.
