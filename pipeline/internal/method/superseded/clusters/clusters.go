@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/model/distill" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -90,7 +90,6 @@ func calibrate(r *phase.Run) (phase.Phase, error) {
 
 // Task takes over the features that the teacher's has computed.
 func (p *clusters) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
-	//lint:ignore SA1019 released configs need it
 	t, _ := phase.Find[*task.Teacher](w.Earlier)
 	return t.Clusters(m, distill.NewClustering(p.spec, phase.Sigma(m))), nil
 }
@@ -98,13 +97,11 @@ func (p *clusters) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) 
 func (p *clusters) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	c := p.run.Spec.Distill
 	return &phase.Fit{Estimator: distill.NewClustering(p.spec, phase.Sigma(m)), Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
-		//lint:ignore SA1019 released configs need it
 		recipe.Teacher.Distilling = results.Distilling{Hash: hash, PerClass: c.PerClass, Steps: c.Steps}
 	}}, nil
 }
 
 func (p *clusters) Report(_ context.Context, o *phase.Outcome) error {
-	//lint:ignore SA1019 released configs need it
 	d := &results.Distilled{Images: o.Generator.Count(results.OriginDistilled, p.run.SyntheticImages()), Rounds: p.run.Spec.Distill.Rounds, EpsilonAlone: o.EpsilonAlone}
 	link, _ := sampler.First[*Link](o.Generator)
 	for k, motifs := range link.Motifs {

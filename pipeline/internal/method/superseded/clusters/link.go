@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/model/distill" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/distill"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/internal/compat"
@@ -29,15 +29,12 @@ type featureSource interface{ FeatureEncoder() *encoder.Encoder }
 
 // Link distils the first images of each class from its cluster means.
 type Link struct {
-	//lint:ignore SA1019 released configs need it
 	Settings results.Distilling
 	Encoder  *encoder.Encoder
 	Motifs   [][]distill.Motif // by class
 }
 
 // open checks the clusters' file against a number of classes, an encoder and a base.
-//
-//lint:ignore SA1019 released configs need it
 func open(settings results.Distilling, content []byte, classes int, e *encoder.Encoder, base *pretrained.Base) (*Link, error) {
 	c, err := distill.Parse(content)
 	if err != nil {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/dploda/dploda/internal/numeric/tensors"
 	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/pipeline/internal/compat"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/diffusion"
 	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"

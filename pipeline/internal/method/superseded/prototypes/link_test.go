@@ -3,7 +3,7 @@ package prototypes
 import (
 	"testing"
 
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/prototype"
 )
 
 // FuzzPrototypes: a file of prototypes is refused or comes back as it was.

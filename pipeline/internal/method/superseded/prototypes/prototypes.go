@@ -14,7 +14,7 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/prototype"
 	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/results"
@@ -77,9 +77,7 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	}}, err
 }
 
-//lint:ignore SA1019 released configs need it
 func (p *Phase) task(m plan.Mechanism, w *phase.Worker) *task.Prototypes {
-	//lint:ignore SA1019 released configs need it
 	return &task.Prototypes{Mechanism: m, Data: w.Data, Latents: w.Latents, Units: w.Units, Centers: prototype.New(p.Spec)}
 }
 
@@ -98,7 +96,6 @@ func (p *Phase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, 
 
 // Report implements phase.Phase.
 func (p *Phase) Report(_ context.Context, o *phase.Outcome) error {
-	//lint:ignore SA1019 released configs need it
 	o.Report.Prototypes = &results.Prototypes{Clusters: p.Spec.Clusters, Rounds: p.Spec.Rounds, EpsilonAlone: o.EpsilonAlone}
 	return nil
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/model/encoder"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/teacher" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/teacher"
 	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
@@ -25,7 +25,6 @@ var format = sampler.Format{File: File, Describe: describe, Open: func(g *sample
 
 // Link gives images their soft labels, and hands out the public images that the teacher chose.
 type Link struct {
-	//lint:ignore SA1019 released configs need it
 	Settings results.Teaching
 	Teacher  *teacher.Teacher
 	Encoder  *encoder.Encoder
@@ -33,8 +32,6 @@ type Link struct {
 }
 
 // open checks a teacher's file against a number of classes and a base.
-//
-//lint:ignore SA1019 released configs need it
 func open(settings results.Teaching, content []byte, classes int, base *pretrained.Base) (_ *Link, err error) {
 	l := &Link{Settings: settings, Encoder: base.Encoder}
 	if l.Teacher, err = teacher.Parse(content); err != nil {

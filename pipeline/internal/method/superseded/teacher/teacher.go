@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/model/classifier"
 	"github.com/dploda/dploda/model/encoder"
-	"github.com/dploda/dploda/model/teacher" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/model/teacher"
 	"github.com/dploda/dploda/pipeline/internal/compat"
 	"github.com/dploda/dploda/pipeline/internal/phase"
 	"github.com/dploda/dploda/pipeline/internal/sampler"
@@ -46,7 +46,6 @@ func newPhase(r *phase.Run) (phase.Phase, error) {
 	if len(r.Classes) < 2 {
 		return nil, errors.New("a teacher tells classes apart, and there is one: leave the section teacher out")
 	}
-	//lint:ignore SA1019 released configs need it
 	e, err := r.Base.TeachersEncoder()
 	if err != nil {
 		return nil, fmt.Errorf("teacher: %w", err)
@@ -93,9 +92,7 @@ func (p *Phase) Check(ctx context.Context, w *phase.Worker) error {
 	return nil
 }
 
-//lint:ignore SA1019 released configs need it
 func (p *Phase) task(m plan.Mechanism, w *phase.Worker) *task.Teacher {
-	//lint:ignore SA1019 released configs need it
 	return &task.Teacher{
 		Mechanism: m, Data: w.Data, Units: w.Units, Training: teacher.NewTraining(p.spec, phase.Sigma(m)),
 		Encoder: p.Encoder, Device: w.Device, Threads: w.Threads,
@@ -111,7 +108,6 @@ func (p *Phase) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
 func (p *Phase) Learner(m plan.Mechanism, _ *phase.Coordinator) (phase.Learner, error) {
 	t, c := teacher.NewTraining(p.spec, phase.Sigma(m)), p.run.Spec.Teacher
 	return &phase.Fit{Estimator: t, Mechanism: m, File: p.File, Describe: func(recipe *results.Recipe, hash string) {
-		//lint:ignore SA1019 released configs need it
 		recipe.Teacher = &results.Teaching{Hash: hash, Temperature: c.Temperature, Trust: c.Trust}
 		if rule := p.rule(&t.Teacher); rule != nil && rule.Likeness >= rule.Least {
 			recipe.Teacher.Knowledge = p.run.Base.Knowledge
@@ -131,7 +127,6 @@ func (p *Phase) rule(t *teacher.Teacher) *results.Rule {
 func (p *Phase) Report(ctx context.Context, o *phase.Outcome) error {
 	link, _ := sampler.First[*Link](o.Generator)
 	t, e := link.Teacher, link.Encoder
-	//lint:ignore SA1019 released configs need it
 	section := &results.Teacher{EpsilonAlone: o.EpsilonAlone, Steps: p.spec.Steps, Encoder: e.Name, EncoderHash: e.Hash, Licence: e.Licence, Rule: p.rule(t)}
 	o.Report.Teacher, o.Report.PublicImages = section, o.Generator.Credit(p.run.SyntheticImages())
 	for k, name := range p.run.Classes {
