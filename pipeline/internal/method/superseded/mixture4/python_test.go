@@ -50,7 +50,7 @@ func TestPyTorchSamplesAlike(t *testing.T) {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(python, "-B", "-c", sampledInPyTorch)
-	cmd.Dir, cmd.Stdin = "..", bytes.NewReader(input)
+	cmd.Dir, cmd.Stdin = "../../mixture", bytes.NewReader(input)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, output)
 	}
