@@ -207,7 +207,7 @@ func (a *FoundAnnotations) complete(census *annotation.Census, names []string, v
 		}
 		countBits(a.Counts, has)
 	}
-	a.Remarks = slices.Concat(a.Remarks, census.Doubts(given.Kinds != nil), survey.AlikeKinds(a.Kinds))
+	a.Remarks = slices.Concat(a.Remarks, census.Doubts(), survey.AlikeKinds(a.Kinds))
 	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, UnnamedKind+"_") }) && given.Kinds == nil {
 		a.Remarks = append(a.Remarks, "no file names the kinds of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
 	}

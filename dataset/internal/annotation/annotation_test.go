@@ -29,6 +29,7 @@ func read(format string, content []byte, boxes bool) (a regions.Annotation, err 
 	if err != nil {
 		return a, err
 	}
+	r.Sight(m, nil, codec.Grid{H: 40, W: 50, Depth: 1})
 	packed, err := r.Annotate(m, codec.Grid{H: 40, W: 50, Depth: 1}, 1, false, func(h, w int) Frame {
 		whole := image.Rect(0, 0, w, h)
 		return Frame{whole, whole, whole, h, w}
@@ -101,6 +102,8 @@ func FuzzAnnotation(f *testing.F) {
 		{YOLO, "1 0.5 0.5 0.2 1e-1\r1 0 0 1 0 1.01 1\n1 1 1 1 1 1 1"},
 		{VOC, "<annotation><size><width>50</width><height>40</height></size><object><name>1</name><bndbox><xmin>0</xmin><ymin>2</ymin><xmax>51</xmax><ymax>4.5</ymax></bndbox></object></annotation>"},
 		{Table, "image,kind,box\na.png,1,[1 2 0 4]\nb.png,,\n"},
+		{Table, "image,kind,box\na.png,\"[1, 1]\",\"[[1, 2, 3, 4],\n[2, 2, 5, 5]]\"\n"},
+		{VOC, "<annotation><object><name>1</name><robndbox><cx>9</cx><cy>9</cy><w>8</w><h>2</h><angle>1</angle></robndbox></object></annotation>"},
 		{NPY, string(arrays.NPYHeader("|u1", 40, 50)) + strings.Repeat("\x00\x01", 1000)},
 		{COCO, string(cocoOf(`[], "bbox": [5, 5, 9, 3], "area": NaN, "attributes": {"rotation": 30}`))},
 	} {
@@ -127,6 +130,7 @@ func FuzzNames(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		for _, file := range []string{"dataset.json", "data.yaml", "_classes.csv"} {
+			_ = checkSyntax(file, string(text))
 			(&Spec{Format: Masks}).parseNames(file, text)
 		}
 	})

@@ -144,6 +144,10 @@ func (c *Census) Implausible(s Spec, d Declared) error {
 		return errors.New("their lines may be boxes with keypoints, or polygons: say --boxes for keypoints, or --boxes=false")
 	case s.Columns.Rotation != "" && !d.column("rotation"):
 		return fmt.Errorf("the column %q may rotate the boxes: say --box-columns rotation=%[1]s if it has degrees, clockwise about the centre, or else --box-columns rotation=", s.Columns.Rotation)
+	case c.vote(0.5, func(s Sighting) (int, int) { return s.cornersByArea, s.shapes - s.cornersByArea }, ""):
+		return errors.New("by their area, the numbers in bbox are corners, and COCO has left, top, width and height: convert them, or give each object \"bbox_mode\": \"XYXY_ABS\"")
+	case d.Kinds == nil && c.vote(0.5, func(s Sighting) (int, int) { return side(5*s.background < s.pixels, 5*s.background >= s.pixels) }, ""):
+		return errors.New("the regions fill most images, so one value may be the background: name the others with --kind NAME=VALUES, or with --kind NAME=0..127 for black regions on white")
 	case outside > c.few() && 10*outside > marked:
 		remedy := "correct the coordinates"
 		if sized && c.count(func(s Sighting) bool { return !s.cornered }) <= c.few() {
@@ -207,15 +211,12 @@ func (c *Census) MostlyWrong() error {
 func (c *Census) Rotated() bool { return c.count(func(s Sighting) bool { return s.rotated }) > 0 }
 
 // Doubts are what the owner should check on the contact sheet.
-func (c *Census) Doubts(declared bool) (all []string) {
+func (c *Census) Doubts() (all []string) {
 	if c.count(func(s Sighting) bool { return s.unsure }) > 0 && c.count(func(s Sighting) bool { return s.asStored || s.upright }) <= c.few() {
 		all = append(all, "EXIF data turn some images, and their annotations do not tell whether they were drawn before or after that: if the outlines are off, change --unturned (data.annotations.unturned)")
 	}
 	if c.count(func(s Sighting) bool { return s.otherAxes }) > 0 {
 		all = append(all, "some masks are stored in another orientation than their volumes, and each is turned by its own header: if the outlines are off, give the masks the affine of their images")
-	}
-	if !declared && 2*c.count(func(s Sighting) bool { return s.masked && 5*s.background < s.pixels }) > c.Units {
-		all = append(all, "the regions fill most images, so one value may be the background: name the others with --kind NAME=VALUES, or with --kind NAME=0..127 for black regions on white")
 	}
 	return all
 }

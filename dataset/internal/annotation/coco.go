@@ -39,7 +39,7 @@ type cocoEntry struct {
 	ImageID                          scalar `json:"image_id"`
 	CategoryID                       scalar `json:"category_id"`
 	Mode                             scalar `json:"bbox_mode"` // Detectron2's
-	Rotation                         scalar
+	Rotation, Area                   scalar
 	BBox, Segmentation, Attributes   json.RawMessage
 }
 
@@ -178,6 +178,9 @@ func (m *Marks) addCOCO(e cocoEntry, category string) error {
 	}
 	if !boxed {
 		s.box = [4]float32{}
+	}
+	if b, area := s.box, e.Area.number(); form == Size && area > 0 && b[2] > b[0] && abs((b[2]-b[0])*(b[3]-b[1])-area) < area/1000 && abs(b[2]*b[3]-area) > area/10 {
+		s.cornersByArea = true
 	}
 	s.box = boxOf(form, s.box)
 	if err := m.outline(&s, e.Segmentation); err != nil {

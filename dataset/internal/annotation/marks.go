@@ -36,6 +36,8 @@ type shape struct {
 	runs     []uint32    // COCO's: down the columns, outside first
 	degrees  float32     // by which the box is rotated about its centre, clockwise
 	crowd    bool
+	// cornersByArea tells a survey that its stated area is that of its numbers taken for corners.
+	cornersByArea bool
 }
 
 func (s *shape) outlined() bool { return s.polygons != nil || s.runs != nil }

@@ -3,6 +3,7 @@ package annotation
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -16,6 +17,7 @@ import (
 
 	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/readers"
+	"github.com/dploda/dploda/dataset/internal/table"
 	"github.com/dploda/dploda/internal/regions"
 )
 
@@ -23,8 +25,7 @@ var (
 	// namesFiles are called like those that name the values of annotations, the likeliest first.
 	namesFiles = []*regexp.Regexp{
 		regexp.MustCompile(`(?i)^(sample\.json|dataset\.json|data(set)?\.ya?ml)$`),
-		regexp.MustCompile(`(?i)^(labelmap\.txt|_classes\.csv|(classes|class_names)\.txt|.*\.(names|labels))$`),
-		regexp.MustCompile(`(?i)\.ya?ml$`),
+		regexp.MustCompile(`(?i)^(labelmap\.txt|_classes\.csv|(classes|class_names)\.txt|.*\.(names|labels|ya?ml))$`),
 	}
 	noRegion = regexp.MustCompile(`(?i)^_*(background|ignore|void|unlabell?ed|no[-_ ]?finding)_*$`)
 )
@@ -76,6 +77,9 @@ func (r *Reader) Names(files []string) (n Names, _ error) {
 		if err != nil || len(text) > mostBytes {
 			continue
 		}
+		if err := checkSyntax(file, text); err != nil && n.File == "" && rankOfNames(file) == 0 {
+			return n, fmt.Errorf("%s cannot be read: %w", file, err)
+		}
 		switch values := r.spec.parseNames(strings.ToLower(path.Base(file)), []byte(text)); {
 		case len(values) == 0 || maps.Equal(values, n.Values):
 		case n.File == "":
@@ -92,6 +96,22 @@ func (r *Reader) Names(files []string) (n Names, _ error) {
 		}
 	}
 	return n, nil
+}
+
+// mostBrackets of a YAML file are parsed, which is slow on deep nests.
+const mostBrackets = 1000
+
+func checkSyntax(file, text string) error {
+	if FormatOf(file) == COCO {
+		return table.CheckJSON([]byte(text))
+	}
+	if strings.Count(text, "[")+strings.Count(text, "{") > mostBrackets {
+		return nil
+	}
+	if err := yaml.UnmarshalWithOptions([]byte(text), new(any), yaml.AllowDuplicateMapKey()); err != nil {
+		return errors.New(yaml.FormatError(err, false, false))
+	}
+	return nil
 }
 
 var keypointShape = regexp.MustCompile(`(?m)^kpt_shape\s*:`)
@@ -117,11 +137,11 @@ func (s *Spec) parseNames(file string, text []byte) map[string]string {
 	case ".yaml", ".yml": // Ultralytics has a list, or numbers to names
 		var list struct{ Names []string }
 		var byNumber struct{ Names map[int]string }
-		if strings.Count(string(text), "[")+strings.Count(string(text), "{") > 1000 { // the parser is slow on deep nests
+		if strings.Count(string(text), "[")+strings.Count(string(text), "{") > mostBrackets {
 			return nil
 		}
-		if yaml.Unmarshal(text, &list) != nil {
-			_ = yaml.Unmarshal(text, &byNumber) // then it names nothing
+		if yaml.UnmarshalWithOptions(text, &list, yaml.AllowDuplicateMapKey()) != nil {
+			_ = yaml.UnmarshalWithOptions(text, &byNumber, yaml.AllowDuplicateMapKey()) // then it names nothing
 		}
 		for i, name := range list.Names {
 			names[strconv.Itoa(i)] = tidy(name)

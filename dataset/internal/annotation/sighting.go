@@ -24,6 +24,7 @@ type Sighting struct {
 	poses              []int
 	fractional, placed bool // coordinates are fractions, or else pixels
 	cornered, centred  bool // all boxes may be corners, or centres, that were taken for left, top, width and height
+	cornersByArea      int
 	rotated            bool
 	asStored, upright  bool // the size of the marks tells how they lie under EXIF
 	unsure, otherAxes  bool
@@ -41,6 +42,8 @@ func (r *Reader) Sight(m Marks, err error, g codec.Grid) Sighting {
 		s.cornered, s.centred = s.cornered && b[2] > 2*b[0] && b[3] > 2*b[1], s.centred && 3*b[0] > b[2]-0.02 && 3*b[1] > b[3]-0.02
 		if s.shapes++; shape.outlined() {
 			s.outlined++
+		} else if shape.cornersByArea {
+			s.cornersByArea++
 		}
 	}
 	for _, k := range m.masks {

@@ -61,7 +61,7 @@ func (m *Marks) addRow(c Columns, line int, cell func(column string) string) err
 		numbers = append(numbers, cell(name))
 	}
 	if len(numbers) == 1 {
-		numbers = strings.FieldsFunc(numbers[0], func(r rune) bool { return strings.ContainsRune("[](),; ", r) })
+		numbers = strings.FieldsFunc(numbers[0], func(r rune) bool { return strings.ContainsRune("[](),; \n", r) })
 	}
 	if !slices.ContainsFunc(numbers, func(text string) bool { return !noNumber.MatchString(text) }) {
 		return nil
@@ -180,8 +180,8 @@ func GuessColumns(names []string) (c Columns) {
 			c.Box, c.Form = []string{name}, one[0]
 		}
 	}
-	if c.Box == nil {
-		return c
+	if c.Box == nil || find("x3") != "" && find("y3") != "" { // those are four corners
+		return Columns{Image: c.Image, Kind: c.Kind}
 	}
 	if slices.Contains(c.Box, ObjectBoxes) && c.Kind != objectCategories { // another column labels the whole image
 		c.Kind = ""

@@ -20,6 +20,7 @@ type vocObject struct {
 	Top        string `xml:"bndbox>ymin"`
 	Right      string `xml:"bndbox>xmax"`
 	Bottom     string `xml:"bndbox>ymax"`
+	Angle      scalar `xml:"angle"` // in no agreed unit
 	Attributes []struct {
 		Name  string `xml:"name"`
 		Value string `xml:"value"`
@@ -87,6 +88,9 @@ func (m *Marks) addVOC(o vocObject) error {
 	s, cells, rotated := shape{value: tidy(o.Name)}, []string{o.Left, o.Top, o.Right, o.Bottom}, o.Rotated != nil && !m.literal
 	if b := o.Rotated; rotated {
 		cells, s.degrees = []string{b.X, b.Y, b.W, b.H}, b.Radians.number()*180/math.Pi
+	}
+	if o.Angle.number() != 0 && !m.literal {
+		return errors.New("has an angle of rotation in an unknown unit: write it in radians, within robndbox")
 	}
 	for _, a := range o.Attributes {
 		if a.Name == "rotation" && !m.literal {

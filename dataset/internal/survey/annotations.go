@@ -56,6 +56,8 @@ var (
 	noMask       = regexp.MustCompile(`(?i)superpixel|overlay|segmentationobject|visuali[sz]`)
 	noObjects    = regexp.MustCompile(`(?i)^(captions|image_info)|submission`)
 	otherObjects = regexp.MustCompile(`(?i)^(person_keypoints|panoptic).*\.json$`) // which COCO has beside its instances
+	formatColumn = regexp.MustCompile(`^(b?box(format|mode)|format)$`)
+	counterName  = regexp.MustCompile(`(?i)^(id|frame|name)$`) // which may number the rows, or name categories
 	flawless     = regexp.MustCompile(`(?i)^(good|ok|normal|healthy|negative|no[-_ ]?(defect|tumou?r|finding|lesion)s?|defect[-_ ]?free)$`)
 )
 
@@ -194,8 +196,8 @@ func (p *Proposal) boxTablesAmong(t datadir.Dir, files []string, columns *annota
 	// Hugging Face's metadata repeats what other tables say.
 	slices.SortStableFunc(files, func(a, b string) int { return strings.Count(a, "metadata.jsonl") - strings.Count(b, "metadata.jsonl") })
 	for _, file := range files {
-		names := columnsOf(t, file)
-		c := boxColumnsOf(names, p.given.Annotations.Columns)
+		names, first, _ := columnsOf(t, file) // likeAnnotation reports that
+		c := boxColumnsOf(names, first, p.given.Annotations.Columns)
 		if (hasBoxes(names) || c.Box != nil) && !slices.Contains(names, annotation.ObjectBoxes) { // that has a row for each image, with its labels
 			p.boxTables = append(p.boxTables, file)
 		}
@@ -204,13 +206,16 @@ func (p *Proposal) boxTablesAmong(t datadir.Dir, files []string, columns *annota
 		}
 		if c.Box != nil && reflect.DeepEqual(c, *columns) {
 			tables = append(tables, file)
+			if i := slices.IndexFunc(names, func(name string) bool { return formatColumn.MatchString(plain(name)) }); i >= 0 && len(c.Box) == 1 && p.given.Annotations.Columns == nil {
+				p.statedFormat = fmt.Sprintf("%s states the format of its boxes in the column %q: say --box-columns bbox=%s for left, top, width and height, or --box-columns corners=%[3]s", file, names[i], c.Box[0])
+			}
 		}
 	}
 	return tables
 }
 
 // boxColumnsOf guesses the columns that the owner has not given as ROLE=COLUMN. Box is nil if one of those is absent.
-func boxColumnsOf(names, given []string) annotation.Columns {
+func boxColumnsOf(names, first, given []string) annotation.Columns {
 	roles := map[string]string{}
 	for _, pair := range given {
 		role, column, _ := strings.Cut(pair, "=")
@@ -236,6 +241,10 @@ func boxColumnsOf(names, given []string) annotation.Columns {
 	}
 	if slices.ContainsFunc(c.Size, func(column string) bool { return slices.Contains(c.Box, column) }) {
 		c.Size = nil
+	}
+	isFile := func(cell string) bool { return annotation.Stem(cell) != cell && datadir.MayBeImage(cell) }
+	if i, guessed := slices.IndexFunc(first, isFile), slices.Index(names, c.Image); i >= 0 && i < len(names) && (guessed < 0 || counterName.MatchString(c.Image) && !isFile(first[guessed])) {
+		c.Image = names[i]
 	}
 	c.Image = cmp.Or(roles["image"], c.Image)
 	return c

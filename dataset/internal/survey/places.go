@@ -295,10 +295,15 @@ func head(t datadir.Dir, file string) []byte {
 	return bytes.ReplaceAll(content, []byte{0}, nil)
 }
 
-// columnsOf are those of a table; nil if it is none.
-func columnsOf(t datadir.Dir, file string) []string {
-	if rows, err := annotation.OpenTable(t, file); err == nil {
-		return rows.Columns
+// columnsOf are those of a table, with its first row.
+func columnsOf(t datadir.Dir, file string) (names, first []string, _ error) {
+	rows, err := annotation.OpenTable(t, file)
+	if err != nil {
+		return nil, nil, err
 	}
-	return nil
+	for row := range rows.Rows {
+		first = row.Cells
+		break
+	}
+	return rows.Columns, first, nil
 }

@@ -40,6 +40,7 @@ type Proposal struct {
 
 	annotated    *pairing
 	byStem       map[string]string // of Images
+	statedFormat string            // a question about a table of boxes
 	boxTables    []string
 	unknownNotes string // a file that may be an annotation, and is of no known format
 	given        Given

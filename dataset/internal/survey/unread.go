@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/dataset/internal/annotation"
+	"github.com/dploda/dploda/dataset/internal/archive"
 	"github.com/dploda/dploda/dataset/internal/datadir"
 	"github.com/dploda/dploda/dataset/internal/layout"
 )
@@ -32,7 +33,7 @@ var lookalikes = []struct {
 	{".json .jsonl .csv .tsv", "Label Studio's regions", regexp.MustCompile(`"(rectangle|polygon|brush|ellipse)labels"`)},
 	{".json", "LabelMe's shapes", regexp.MustCompile(`"shapes"\s*:\s*\[\s*\{`)},
 	{".json", "COCO annotations", regexp.MustCompile(`"(bbox|segmentation)"\s*:\s*[\[{]|"images"\s*:\s*\[\s*\{[^{}]*"file_name"[\s\S]*("(width|height)"|"annotations"\s*:)`)},
-	{".json .jsonl .ndjson .geojson .manifest", "boxes or outlines", regexp.MustCompile(`"(shape_attributes|geometryType|FeatureCollection|box2d|poly2d|polygons?|coordinates|bounding_?[bB]ox(es)?|b?boxes|bbox|x_?min)"\s*[:,]`)},
+	{".json .jsonl .ndjson .geojson .manifest", "boxes or outlines", regexp.MustCompile(`"(shape_attributes|box2d|poly2d|polygons?|bounding_?[bB]ox(es)?|b?boxes|bbox)"\s*:\s*[\[{]|"(geometryType|x_?min)"\s*:|"(Multi)?Polygon"|"coordinates"\s*:\s*\{\s*"[xywh]`)},
 	{".xml", "boxes or outlines", regexp.MustCompile(`<((ro)?bndbox|Vertex |Coordinate |polygon[ >]|(box|mask|polyline|ellipse) )`)},
 	{".txt", "boxes or outlines", regexp.MustCompile(`(?m)\A[^\x20-\x7e]*(\d+(\s+[01]?\.\d+){4}|.*\.(jpe?g|png) +\d+(,\d+){4})`)},
 }
@@ -54,10 +55,17 @@ func likeAnnotation(t datadir.Dir, file string, paired bool) string {
 	if arrayEnding.MatchString(file) {
 		return map[bool]string{true: "masks"}[calledMask(file) && (paired || strings.Contains(strings.ToLower(path.Base(file)), "mask"))]
 	}
+	if stem := archive.Stem(path.Base(file)); stem != path.Base(file) && annotation.FormatOf(file) == "" {
+		return map[bool]string{true: "packed masks or boxes"}[onlyMasks.MatchString(stem)]
+	}
 	if what := beginsLike(file, head(t, file), paired); what != "" || annotation.FormatOf(file) != annotation.Table {
 		return what
 	}
-	columns := columnsOf(t, file)
+	columns, _, err := columnsOf(t, file)
+	if err != nil {
+		header, _, _ := strings.Cut(string(head(t, file)), "\n")
+		return map[bool]string{true: fmt.Sprintf("boxes (%v)", err)}[hasBoxes(strings.FieldsFunc(header, func(r rune) bool { return strings.ContainsRune(",;\t|", r) }))]
+	}
 	if i := slices.IndexFunc(columns, func(name string) bool { return outlineColumn.MatchString(plain(name)) }); i >= 0 {
 		return fmt.Sprintf("run lengths, outlines or boxes in the column %q", columns[i])
 	}
@@ -194,6 +202,8 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 	switch {
 	case best.damage != "":
 		p.ask("%s; if that file is not needed, name it with --ignore", best.damage)
+	case p.statedFormat != "" && best.spec.Format == annotation.Table:
+		p.ask("%s", p.statedFormat)
 	case best.rivals[0] != "" && !(slices.Contains(given.Places, best.rivals[0]) && slices.Contains(given.Places, best.rivals[1])) && !slices.ContainsFunc(given.Places, isPair):
 		p.ask("%s and %s mark the same category in the same images: name the right one with --annotations, or each with its own if they are to be read together", best.rivals[0], best.rivals[1])
 	case given.Places != nil:

@@ -135,6 +135,18 @@ func BenchmarkMillionRows(b *testing.B) {
 
 // FuzzTable: whatever the bytes are, each row has a cell for each column, and what is
 // wrong is a tableError, which quotes nothing.
+func TestBrokenJSONNamesItsPlace(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"a": [NaN, -Infinity, "NaN \" NaN"]}`: "",
+		"{\n \"a\": 1\n \"b\": 2}":              "line 3: it is not valid JSON from column 2 on",
+		"[1,\n2":                                "line 2: it is not valid JSON",
+	} {
+		if err := CheckJSON([]byte(text)); (err == nil) != (want == "") || err != nil && !strings.HasPrefix(err.Error(), want) {
+			t.Errorf("%s: %v", text, err)
+		}
+	}
+}
+
 func FuzzTable(f *testing.F) {
 	for _, seed := range []string{"a,b\n1,2\n", "1\na b c\nx 1 -1  1\n", "sep=;\na;b\n", "{\"a\": 1}\n", "a\x00,\x00b\x00", "\xfe\xff\x00a", "a\tb\n\"", "PK\x03\x04"} {
 		f.Add([]byte(seed), uint8(0))
