@@ -38,12 +38,6 @@ func (t *arm64) emit() {
 
 func (t *arm64) text() []byte { return append([]byte(fileHead), t.body.Bytes()...) }
 
-// begin opens a function of one argument, a pointer to a struct, left in R0.
-func (t *arm64) begin(family, name, key, arguments string) {
-	t.open(family, name, key, arguments)
-	t.p("MOVD a+0(FP), R0")
-}
-
 func (t *arm64) end() { t.p("RET") }
 
 // next counts a register down and jumps unless it became zero.

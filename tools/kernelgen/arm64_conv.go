@@ -18,7 +18,7 @@ func (t *arm64) conv(o, n int) {
 	input, weight := o*n, o*n+n
 	args := func(field, register string) { t.field("convArgs", field, register) }
 
-	t.begin("conv", fmt.Sprintf("conv%dx%d", o, n), fmt.Sprintf("[2]int{%d, %d}", o, n), "convArgs")
+	t.open("conv", fmt.Sprintf("conv%dx%d", o, n), key{rows: o, cols: n})
 	for _, f := range [][2]string{{"x", x}, {"dst", dst}, {"w", w}, {"bias", bias}, {"wStep", wStep}, {"dstChan", dstChan}, {"groups", groups}} {
 		args(f[0], f[1])
 	}

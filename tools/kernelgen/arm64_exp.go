@@ -169,7 +169,7 @@ func (t *arm64) tanhPlanes() {
 func (t *arm64) softmax() {
 	// rows opens a kernel whose passes each walk the row by pixels.
 	rows := func(op, name string, open func(p *neonPlane, pass func(label string, pixel func()))) {
-		t.begin("plane", name, op, "planeArgs")
+		t.open("plane", name, key{op: op})
 		t.field("planeArgs", "dst", "R1")
 		t.field("planeArgs", "x", "R2")
 		t.field("planeArgs", "v", "R13")

@@ -9,7 +9,7 @@ type neonFlat struct {
 }
 
 func (t *arm64) flat(f neonFlat) {
-	t.begin("flat", f.name, f.op, "flatArgs")
+	t.open("flat", f.name, key{op: f.op})
 	pointers := registers(1, 4)
 	for i, tensor := range []string{"dst", "x", "y", "z"} {
 		t.field("flatArgs", tensor, pointers[i])

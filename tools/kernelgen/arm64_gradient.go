@@ -5,7 +5,7 @@ package main
 // makes passes over as many parts of the lanes, the current one's first lane
 // in R15.
 func (t *arm64) gradient(name string, passes int, setup, one, finish func()) {
-	t.begin("", name, "", "gradientArgs")
+	t.open(name, name, key{})
 	for i, field := range []string{"dst", "g", "n", "scale", "mask"} {
 		t.field("gradientArgs", field, registers(1, 5)[i])
 	}

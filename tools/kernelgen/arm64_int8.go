@@ -18,7 +18,7 @@ const sdotByElement = 0x4f80e000
 // SDOT, and int8Pairs widens pairs of products. R1 to R4 address a tile's weights, results, addends and
 // biases, R10 and R11 a token's results and inputs, and R12 and R13 the next weights and inputs.
 func (t *arm64) int8Product(family string, tokens int) {
-	t.begin(family, fmt.Sprintf("%s%d", family, tokens), fmt.Sprintf("[2]int{%d, %d}", int8Rows, tokens), "int8Args")
+	t.open(family, fmt.Sprintf("%s%d", family, tokens), key{rows: int8Rows, cols: tokens})
 	for i, f := range []string{"w", "y", "addend", "bias", "tiles", "xToken", "yToken"} {
 		t.field("int8Args", f, fmt.Sprint("R", 1+i))
 	}
@@ -111,7 +111,7 @@ func (t *arm64) int8Product(family string, tokens int) {
 
 // toInt8 is kernel.toInt8Portable. R1, R2 and R3 address a chain's inputs, gains and results.
 func (t *arm64) toInt8() {
-	t.begin("", "toInt8", "", "toInt8Args")
+	t.open("toInt8", "toInt8", key{})
 	for i, f := range []string{"x", "gains", "dst", "chains"} {
 		t.field("toInt8Args", f, fmt.Sprint("R", 1+i))
 	}

@@ -6,7 +6,7 @@ import "fmt"
 // additions, as for the other targets.
 func (t *arm64) peaks() {
 	for _, n := range []int{8, 12, 16, 24} {
-		t.begin("", fmt.Sprintf("peak%d", n), "", "peakArgs")
+		t.open("peak", fmt.Sprintf("peak%d", n), key{cols: n})
 		for i := range n + 2 {
 			t.zero(i)
 		}
@@ -20,7 +20,7 @@ func (t *arm64) peaks() {
 		t.next("R1", "loop")
 		t.end()
 	}
-	t.begin("", "chain", "", "peakArgs")
+	t.open("chain", "chain", key{})
 	t.p("MOVD $0, R2")
 	t.p("MOVD $1, R3")
 	t.field("peakArgs", "iterations", "R1")

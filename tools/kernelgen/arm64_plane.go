@@ -34,7 +34,7 @@ func (t *arm64) plane(s neonStream) {
 		field, row, pixel, step string
 		scale                   int
 	}{{"dst", "R1", "R4", "R9", max(1, s.scaleDst)}, {"x", "R2", "R5", "R10", max(1, s.scaleX)}, {"y", "R3", "R6", "R11", 1}}
-	t.begin("plane", s.name, s.op, "planeArgs")
+	t.open("plane", s.name, key{op: s.op})
 	for _, f := range [][2]string{{"dRow", "R9"}, {"xRow", "R10"}, {"yRow", "R11"}} {
 		t.field("planeArgs", f[0], f[1])
 		t.p("LSL $2, %s", f[1])

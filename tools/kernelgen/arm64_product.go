@@ -11,7 +11,7 @@ func (t *arm64) product(o, n int) {
 	args := func(field, register string) { t.field("productArgs", field, register) }
 	acc := func(i, j int) int { return i*n + j }
 
-	t.begin("product", fmt.Sprintf("product%dx%d", o, n), fmt.Sprintf("[2]int{%d, %d}", o, n), "productArgs")
+	t.open("product", fmt.Sprintf("product%dx%d", o, n), key{rows: o, cols: n})
 	for _, f := range [][2]string{{"aPix", aPix}, {"bPix", bPix}, {"aSkip", aSkip}, {"bSkip", bSkip}} {
 		args(f[0], f[1])
 	}

@@ -16,7 +16,7 @@ func (t *arm64) summed() {
 func (t *arm64) summedProduct(rows int) {
 	const x, dst, dy, xRow, xRun, dyLane, dstRow, tiles, runs, accumulate = "R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9", "R10"
 	args := func(field, register string) { t.field("summedArgs", field, register) }
-	t.begin("summed", fmt.Sprintf("summed%dx1", rows), fmt.Sprintf("[2]int{%d, 1}", rows), "summedArgs")
+	t.open("summed", fmt.Sprintf("summed%dx1", rows), key{rows: rows, cols: 1})
 	g := &group{arm64: t, size: 4}
 	var sums []vec
 	for range rows {
@@ -85,7 +85,7 @@ func (t *arm64) summedProduct(rows int) {
 // transpose takes 4 rows at a time, in blocks of 4 columns.
 func (t *arm64) transpose() {
 	const src, dst, srcRow, dstRow, srcStep, dstStep, n, from, to = "R1", "R2", "R3", "R4", "R5", "R6", "R7", "R8", "R9"
-	t.begin("", "transpose", "", "transposeArgs")
+	t.open("transpose", "transpose", key{})
 	for _, f := range [][2]string{{"src", src}, {"dst", dst}, {"srcRow", srcRow}, {"dstRow", dstRow}, {"srcStep", srcStep}, {"dstStep", dstStep}, {"n", n}} {
 		t.field("transposeArgs", f[0], f[1])
 	}
@@ -122,7 +122,7 @@ func (t *arm64) transpose() {
 func (t *arm64) winogradGradient() {
 	const src, dst, n, row = "R1", "R2", "R3", 8
 	const odd, free = 24, 25
-	t.begin("", "winogradGradient", "", "winogradGradientArgs")
+	t.open("winogradGradient", "winogradGradient", key{})
 	t.field("winogradGradientArgs", "src", src)
 	t.field("winogradGradientArgs", "dst", dst)
 	t.winogradSetup("winogradGradientArgs")

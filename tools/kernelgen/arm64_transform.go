@@ -13,7 +13,7 @@ import (
 // plane, positions and addend. Within a pass, R6 walks half, R5 the other side and R7 the addend.
 // R9 to R15 hold one to seven steps between rows of positions.
 func (t *arm64) transform(k tileKernel) {
-	t.begin("transform", "transform"+k.name, "transform"+k.name, "transformArgs")
+	t.open("transform", "transform"+k.name, key{op: "transform" + k.name})
 	for _, f := range [][2]string{{"plane", "R1"}, {"positions", "R2"}, {"addend", "R3"}, {"n", "R4"}, {"positionRow", "R9"}} {
 		t.field("transformArgs", f[0], f[1])
 	}

@@ -65,7 +65,7 @@ func (t *arm64) storePosition(v, row, j int) {
 // positions that R8 addresses. R1 to R6 address the rows of d.
 func (t *arm64) winogradInput(cols int) {
 	const dst, row, channels, quarters, step = "R7", "R8", "R14", "R15", "R16"
-	t.begin("winogradInput", fmt.Sprintf("winogradInput%d", cols), fmt.Sprintf("[2]int{6, %d}", cols), "winogradInArgs")
+	t.open("winogradInput", fmt.Sprintf("winogradInput%d", cols), key{rows: 6, cols: cols})
 	rows := registers(1, 6)
 	for i, r := range rows {
 		t.element("winogradInArgs", "row", i, r)
@@ -187,7 +187,7 @@ func (t *arm64) winogradOutput(cols int, add bool) {
 	if add {
 		name, mode = "winogradOutputAdd", 1
 	}
-	t.begin("winogradOutput", fmt.Sprintf("%s%d", name, cols), fmt.Sprintf("[2]int{%d, %d}", mode, cols), "winogradOutArgs")
+	t.open("winogradOutput", fmt.Sprintf("%s%d", name, cols), key{rows: mode, cols: cols})
 	t.winogradSetup("winogradOutArgs")
 	sources, outputs := registers(1, 6), []string{"R7", "R8", "R14", "R15"}
 	t.field("winogradOutArgs", "src", sources[0])
@@ -296,7 +296,7 @@ func (t *arm64) winogradProduct(o, n int) {
 	acc := func(i, h int) int { return 2*i + h }
 	input, weight := 2*o, 2*o+2
 
-	t.begin("winogradProduct", fmt.Sprintf("winogradProduct%dx%d", o, n), fmt.Sprintf("[2]int{%d, %d}", o, n), "winogradProductArgs")
+	t.open("winogradProduct", fmt.Sprintf("winogradProduct%dx%d", o, n), key{rows: o, cols: n})
 	for _, f := range [][2]string{{"dst", dst}, {"x", x}, {"w", w}, {"kStep", kStep}, {"wStep", wStep}, {"dstChan", dstChan}, {"positions", positions}} {
 		args(f[0], f[1])
 	}

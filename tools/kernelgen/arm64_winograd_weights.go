@@ -5,7 +5,7 @@ package main
 func (t *arm64) winogradWeights() {
 	const g, near, odd, far, half, x, out, factor = 18, 21, 22, 23, 24, 25, 26, 27
 	const quarter, sixth, minusSixth, twelfth, twentyFourth = factor, factor + 1, factor + 2, factor + 3, factor + 4
-	t.begin("", "winogradWeights", "", "winogradWeightArgs")
+	t.open("winogradWeights", "winogradWeights", key{})
 	t.field("winogradWeightArgs", "dst", "R1")
 	t.field("winogradWeightArgs", "position", "R3")
 	for i, name := range []string{"quarter", "sixth", "minusSixth", "twelfth", "twentyFourth"} {

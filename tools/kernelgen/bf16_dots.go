@@ -32,7 +32,7 @@ func (t *pairTarget) dots(weights bool, n int) {
 	}
 	fused := func(sum, a, b int) { t.p("VFMADD231PS %s, %s, %s", t.v(b), t.v(a), t.v(sum)) }
 
-	t.flushing(family, fmt.Sprintf("%s%dx%d", family, o, n), fmt.Sprintf("[2]int{%d, %d}", o, n), "dotArgs", func() {
+	t.flushing(family, fmt.Sprintf("%s%dx%d", family, o, n), key{rows: o, cols: n}, "dotArgs", func() {
 		t.p("MOVQ $0, dotArgs_done(DI)")
 		t.p("MOVQ dotArgs_terms(DI), AX")
 		t.p("MOVQ dotArgs_depth(DI), CX")

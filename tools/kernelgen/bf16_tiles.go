@@ -9,7 +9,7 @@ import "fmt"
 // Tiles belong to a thread, and Go moves goroutines between threads but never inside
 // assembly: each call configures and releases them.
 func (t *pairTarget) tiles(o, n int) {
-	t.begin("", fmt.Sprintf("tiles%dx%d", o, n), "", "tileArgs")
+	t.open("tiles", fmt.Sprintf("tiles%dx%d", o, n), key{rows: o, cols: n})
 	pixels := []string{"R8", "R9", "R10", "R11"}[:n]
 	const done, weightRow, pixelRow, sumRow = "R14", "SI", "BX", "R12"
 	addresses := func(buffer, table string) {

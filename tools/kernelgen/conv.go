@@ -6,7 +6,7 @@ import "fmt"
 // places. Each step of k loads n places and multiplies them by o weights; the
 // o·n sums stay in registers.
 func (t *target) conv(o, n int) {
-	t.begin("conv", fmt.Sprintf("conv%dx%d", o, n), fmt.Sprintf("[2]int{%d, %d}", o, n), "convArgs")
+	t.open("conv", fmt.Sprintf("conv%dx%d", o, n), key{rows: o, cols: n})
 	place := []string{"R8", "R9", "R10", "R11", "R12", "R13", "R14", "R15"}[:n]
 	acc := func(i, p int) string { return t.v(i*n + p) }
 	x := func(p int) string { return t.v(o*n + p) }

@@ -12,7 +12,7 @@ type flat struct {
 }
 
 func (t *target) flat(f flat) {
-	t.begin("flat", f.name, f.op, "flatArgs")
+	t.open("flat", f.name, key{op: f.op})
 	for i, tensor := range []string{"dst", "x", "y", "z"} {
 		t.p("MOVQ flatArgs_%s(DI), R%d", tensor, 8+i)
 	}
@@ -239,7 +239,7 @@ func (t *target) adam(op, name string, at func(pointer string, off int) string, 
 
 // addRows writes the kernel of rowsArgs. R8 and R9 address 16 columns of dst and of the matrix.
 func (t *target) addRows() {
-	t.begin("", "addRows", "", "rowsArgs")
+	t.open("addRows", "addRows", key{})
 	for _, f := range [][2]string{{"dst", "R8"}, {"matrix", "R9"}, {"n", "R10"}, {"row", "BX"}} {
 		t.p("MOVQ rowsArgs_%s(DI), %s", f[0], f[1])
 	}

@@ -3,7 +3,7 @@ package main
 // gradient writes a kernel on n coordinates of per-example gradients: SI walks
 // g, CX counts its coordinates; dst, scale and mask stay in R8, R9 and R10.
 func (t *target) gradient(name string, setup, one, finish func()) {
-	t.begin("", name, "", "gradientArgs")
+	t.open(name, name, key{})
 	t.p("MOVQ gradientArgs_dst(DI), R8")
 	t.p("MOVQ gradientArgs_g(DI), SI")
 	t.p("MOVQ gradientArgs_n(DI), CX")

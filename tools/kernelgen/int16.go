@@ -26,7 +26,7 @@ func (t *target) multiplyPairs(family, a, b, acc, free string) {
 
 // toInt16 is kernel.toInt16Portable, for the lanes of one register after another.
 func (t *target) toInt16() {
-	t.begin("", "toInt16", "", "toInt16Args")
+	t.open("toInt16", "toInt16", key{})
 	scale, step, rounder := t.v(4), t.v(5), t.v(6)
 	t.p("VBROADCASTSS toInt16Args_rounder(DI), %s", rounder)
 	for part := 0; part < 64; part += t.width {

@@ -29,7 +29,7 @@ func (t *target) int8s() {
 // the offset of the inputs wraps around and cancels; int8Dots takes VNNI. R8, R9, R10 and R11 address a tile's
 // weights, results, addends and biases, and AX and DX a run's weights and inputs.
 func (t *target) int8Product(family string, tokens int) {
-	t.begin(family, fmt.Sprintf("%s%d", family, tokens), fmt.Sprintf("[2]int{%d, %d}", int8Rows, tokens), "int8Args")
+	t.open(family, fmt.Sprintf("%s%d", family, tokens), key{rows: int8Rows, cols: tokens})
 	for _, f := range [][2]string{{"w", "R8"}, {"y", "R9"}, {"addend", "R10"}, {"bias", "R11"}, {"tiles", "R12"}, {"fetch", "R13"}, {"xToken", "BX"}, {"yToken", "SI"}} {
 		t.p("MOVQ int8Args_%s(DI), %s", f[0], f[1])
 	}
@@ -171,7 +171,7 @@ func (t *target) int8Product(family string, tokens int) {
 
 // toInt8 is kernel.toInt8Portable. R8, R9 and R10 address a chain's inputs, gains and results.
 func (t *target) toInt8() {
-	t.begin("", "toInt8", "", "toInt8Args")
+	t.open("toInt8", "toInt8", key{})
 	for _, f := range [][2]string{{"x", "R8"}, {"gains", "R9"}, {"dst", "R10"}, {"chains", "R11"}} {
 		t.p("MOVQ toInt8Args_%s(DI), %s", f[0], f[1])
 	}

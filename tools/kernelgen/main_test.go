@@ -10,12 +10,13 @@ import (
 
 // TestCommitted fails if the generator was changed and not run.
 func TestCommitted(t *testing.T) {
-	files, err := outputs()
+	dir := filepath.Join("..", "..", "internal", "device", "cpu", "kernel")
+	files, err := outputs(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, want := range files {
-		got, err := os.ReadFile(filepath.Join("..", "..", "internal", "device", "cpu", "kernel", name))
+		got, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}

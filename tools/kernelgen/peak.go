@@ -15,7 +15,7 @@ func (t *target) peakSums() []int {
 // of the benchmarks.
 func (t *target) peaks() {
 	for _, n := range t.peakSums() {
-		t.begin("", fmt.Sprintf("peak%d", n), "", "peakArgs")
+		t.open("peak", fmt.Sprintf("peak%d", n), key{cols: n})
 		for i := range n + 2 {
 			t.p("VXORPS %[1]s, %[1]s, %[1]s", t.v(i))
 		}
@@ -39,7 +39,7 @@ const peakUnroll = 2
 // cycle each, by which the clock is measured. Both operands are registers, for
 // some processors add a constant in no time.
 func (t *target) chain() {
-	t.begin("", "chain", "", "peakArgs")
+	t.open("chain", "chain", key{})
 	t.p("XORQ AX, AX")
 	t.p("MOVQ $1, BX")
 	t.p("MOVQ peakArgs_iterations(DI), CX")

@@ -29,7 +29,7 @@ type stream struct {
 }
 
 func (t *target) plane(s stream) {
-	t.begin("plane", s.name, s.op, "planeArgs")
+	t.open("plane", s.name, key{op: s.op})
 	t.p("MOVQ planeArgs_dst(DI), R8")
 	t.p("MOVQ planeArgs_x(DI), R9")
 	t.p("MOVQ planeArgs_y(DI), R10")

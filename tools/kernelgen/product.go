@@ -8,7 +8,7 @@ import "fmt"
 // take both halves of a tile in turn. Those of a whole one do their multiply-adds fast
 // enough to wait for left factors that are not fetched ahead.
 func (t *target) product(o, n int) {
-	t.begin("product", fmt.Sprintf("product%dx%d", o, n), fmt.Sprintf("[2]int{%d, %d}", o, n), "productArgs")
+	t.open("product", fmt.Sprintf("product%dx%d", o, n), key{rows: o, cols: n})
 	left := []string{"SI", "BX", "R14", "R15"}[:o]
 	right := []string{"R8", "R9", "R10", "R11", "R12", "R13"}[:n]
 	acc := func(i, j int) string { return t.v(i*n + j) }

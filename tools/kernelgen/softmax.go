@@ -15,7 +15,7 @@ const softmaxChains = 3
 
 func (t *target) softmaxRow(name, op string) softmaxRow {
 	r := softmaxRow{t, t.v(9), t.v(10), t.v(11)}
-	t.begin("plane", name, op, "planeArgs")
+	t.open("plane", name, key{op: op})
 	t.p("MOVQ planeArgs_dst(DI), R8")
 	t.p("MOVQ planeArgs_x(DI), R9")
 	t.p("MOVQ planeArgs_v(DI), DX")

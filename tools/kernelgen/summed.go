@@ -30,7 +30,7 @@ func (t *target) denseTiles(family string) {
 // sizes. The latter does without VNNI.
 func (t *target) summedProduct(family string, rows, groups int) {
 	quantized := family != "summed"
-	t.begin(family, fmt.Sprintf("%s%dx%d", family, rows, groups), fmt.Sprintf("[2]int{%d, %d}", rows, groups), "summedArgs")
+	t.open(family, fmt.Sprintf("%s%dx%d", family, rows, groups), key{rows: rows, cols: groups})
 	n := groups * 64 / t.width // registers of a row
 	acc := func(i, j int) string { return t.v(i*n + j) }
 	gradient := func(j int) string { return t.v(rows*n + j) }
@@ -174,7 +174,7 @@ func (t *target) summedProduct(family string, rows, groups int) {
 // those of row i+4, and each half is transposed. R8 to R11 address the rows 0, 4, 8 and 12 of
 // src, R12 and R13 one and three rows of dst.
 func (t *target) transpose() {
-	t.begin("", "transpose", "", "transposeArgs")
+	t.open("transpose", "transpose", key{})
 	for _, f := range []struct{ field, register string }{{"src", "R8"}, {"srcRow", "BX"}, {"dst", "DX"}, {"dstRow", "R12"}, {"n", "CX"}} {
 		t.p("MOVQ transposeArgs_%s(DI), %s", f.field, f.register)
 	}
@@ -212,7 +212,7 @@ func (t *target) transpose() {
 // winogradGradient writes A y Aᵀ, a register of the square at a time: the rows of A y by ones
 // and pairs that share their work, and from each the row of positions that R15 addresses.
 func (t *target) winogradGradient() {
-	t.begin("", "winogradGradient", "", "winogradGradientArgs")
+	t.open("winogradGradient", "winogradGradient", key{})
 	t.p("MOVQ winogradGradientArgs_src(DI), DX")
 	t.p("MOVQ winogradGradientArgs_dst(DI), AX")
 	t.p("MOVQ winogradGradientArgs_position(DI), BX")

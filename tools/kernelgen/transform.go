@@ -14,7 +14,7 @@ import (
 // of the positions. R8, R9 and R10 address a tile's plane, positions and addend. Within a pass,
 // DX walks half, AX the other side and R13 the addend.
 func (t *target) transform(k tileKernel) {
-	t.begin("transform", "transform"+k.name, "transform"+k.name, "transformArgs")
+	t.open("transform", "transform"+k.name, key{op: "transform" + k.name})
 	for _, f := range [][2]string{{"plane", "R8"}, {"positions", "R9"}, {"addend", "R10"}, {"n", "R11"}, {"positionRow", "BX"}} {
 		t.p("MOVQ transformArgs_%s(DI), %s", f[0], f[1])
 	}

@@ -52,7 +52,7 @@ func inputRow(i int) string { return fmt.Sprintf("R%d", 8+i) }
 // rows of Bᵀd by ones and pairs that share their work, and from each the row
 // of positions that R15 addresses.
 func (t *target) winogradInput(cols int) {
-	t.begin("winogradInput", fmt.Sprintf("winogradInput%d", cols), fmt.Sprintf("[2]int{6, %d}", cols), "winogradInArgs")
+	t.open("winogradInput", fmt.Sprintf("winogradInput%d", cols), key{rows: 6, cols: cols})
 	for i := range 6 {
 		t.p("MOVQ (winogradInArgs_row+%d)(DI), %s", 8*i, inputRow(i))
 	}
@@ -210,7 +210,7 @@ func (t *target) winogradOutput(cols int, add bool) {
 	if add {
 		name, mode = "winogradOutputAdd", 1
 	}
-	t.begin("winogradOutput", fmt.Sprintf("%s%d", name, cols), fmt.Sprintf("[2]int{%d, %d}", mode, cols), "winogradOutArgs")
+	t.open("winogradOutput", fmt.Sprintf("%s%d", name, cols), key{rows: mode, cols: cols})
 	t.p("MOVQ winogradOutArgs_src(DI), R8")
 	t.p("MOVQ winogradOutArgs_position(DI), BX")
 	t.winogradSteps()
@@ -316,7 +316,7 @@ func (t *target) outputStore(row [6]int, k, cols, half int, add bool) {
 // channels. R15, R9 and R10 address a position's results, inputs and weights,
 // R11 a group's results. The arguments stay as they are.
 func (t *target) winogradProduct(o, tiles int) {
-	t.begin("winogradProduct", fmt.Sprintf("winogradProduct%dx%d", o, tiles), fmt.Sprintf("[2]int{%d, %d}", o, tiles), "winogradProductArgs")
+	t.open("winogradProduct", fmt.Sprintf("winogradProduct%dx%d", o, tiles), key{rows: o, cols: tiles})
 	n := tiles * 64 / t.width // registers of a channel
 	acc := func(i, j int) string { return t.v(i*n + j) }
 	kept := func(i int) string { return t.v(o*n + i) }

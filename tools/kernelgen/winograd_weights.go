@@ -6,7 +6,7 @@ import "fmt"
 // G g of each column into scratch, then each of its rows times Gᵀ. R8 addresses
 // dst, R9 steps through positions.
 func (t *target) winogradWeights() {
-	t.begin("", "winogradWeights", "", "winogradWeightArgs")
+	t.open("winogradWeights", "winogradWeights", key{})
 	toFloat32, narrow := "VCVTPD2PS", "Y"
 	if t == avx2 {
 		toFloat32, narrow = "VCVTPD2PSY", "X"

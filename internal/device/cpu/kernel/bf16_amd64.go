@@ -2,6 +2,15 @@ package kernel
 
 import "golang.org/x/sys/cpu"
 
+// pairKernels are [kernels] in bfloat16.
+type pairKernels struct {
+	pair                 entry[pairArgs]
+	weightDots, laneDots shapes[dotArgs]
+	tiles                shapes[tileArgs]
+}
+
+var bf16Kernels, bf16emulatedKernels pairKernels
+
 // instructions lists what the processor says it has. Tiles get their pairs from AVX512_BF16.
 func instructions() []Multiplier {
 	dots := Multiplier{by: byProcessor}
@@ -32,9 +41,9 @@ func (m Multiplier) pair(dst, first, second []float32) {
 	a := pairArgs{dst: &dst[0], first: &first[0], second: &second[0], bytes: 4 * len(dst)}
 	switch m.by {
 	case byProcessor:
-		pairBF16(&a)
+		bf16Kernels.pair.run(&a)
 	case byAVX2:
-		pairEmulated(&a)
+		bf16emulatedKernels.pair.run(&a)
 	default:
 		pairPortable(dst, first, second)
 	}
@@ -100,19 +109,19 @@ func (s *pairSums) dots(by implementation, x pairOperands) {
 func (a *dotArgs) run(by implementation, weights bool, n int) {
 	switch {
 	case by == byProcessor && weights:
-		weightDotsBF16(wholeTile, n, a)
+		bf16Kernels.weightDots[wholeTile][n].run(a)
 	case by == byProcessor:
-		laneDotsBF16(wholeTile, n, a)
+		bf16Kernels.laneDots[wholeTile][n].run(a)
 	default:
 		upper := *a
 		upper.dst, upper.b = upperHalf(a.dst), upperHalf(a.b)
 		if weights {
-			weightDotsEmulated(wholeTile, n, a)
-			weightDotsEmulated(wholeTile, n, &upper)
+			bf16emulatedKernels.weightDots[wholeTile][n].run(a)
+			bf16emulatedKernels.weightDots[wholeTile][n].run(&upper)
 			return
 		}
 		upper.a = upperHalf(a.a)
-		laneDotsEmulated(wholeTile, n, a)
-		laneDotsEmulated(wholeTile, n, &upper)
+		bf16emulatedKernels.laneDots[wholeTile][n].run(a)
+		bf16emulatedKernels.laneDots[wholeTile][n].run(&upper)
 	}
 }

@@ -41,9 +41,9 @@ func (s *pairSums) tiles(x pairOperands) {
 	for o := 0; o < s.left.n; o += 2 * s.rows {
 		a.dst, a.a, a.start = &x.dst[s.left.dst[o]], &x.a[s.left.at[o]], &x.start[o*Lanes]
 		if o+s.rows < s.left.n {
-			tiles2x2BF16(&a)
+			bf16Kernels.tiles[2][2].run(&a)
 		} else {
-			tiles1x4BF16(&a)
+			bf16Kernels.tiles[1][4].run(&a)
 		}
 	}
 }

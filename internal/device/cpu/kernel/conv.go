@@ -301,3 +301,20 @@ func fillLanes(v *[Lanes]float32, s float32) {
 		v[l] = s
 	}
 }
+
+// convArgs are the arguments of a convolution kernel: blocks of places for
+// groups of output channels. The assembly of amd64 advances w, dst and bias,
+// counts groups down, and keeps its position in the last three.
+type convArgs struct {
+	dst, x, w, bias             *float32
+	k                           *int32
+	kLen                        int
+	xPlace, dstPlace            *int32
+	blocks, groups              int
+	dstChan, wStep              int    // bytes
+	dstGroup, wGroup, biasGroup int    // bytes
+	start                       int    // of the sums: 0 zero, 1 bias, 2 dst
+	fetch, fetchLen             int    // a group's share of k, whose inputs AVX2 fetches ahead
+	xNext, dstNext              *int32 //lint:ignore U1000 the assembly's own
+	left                        int    //lint:ignore U1000 the assembly's own
+}

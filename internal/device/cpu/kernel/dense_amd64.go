@@ -16,10 +16,10 @@ func (a *summedArgs) multiplyDense(rows, groups int, lines *ahead) {
 	lines.share(a)
 	switch {
 	case !a.quantized:
-		summedAVX512(tile, groups, a)
+		avx512Kernels.summed[tile][groups].run(a)
 	case cpu.X86.HasAVX512VNNI:
-		int16ProductAVX512(tile, groups, a)
+		avx512Kernels.int16Product[tile][groups].run(a)
 	default:
-		int16AddedAVX512(tile, groups, a)
+		avx512Kernels.int16Added[tile][groups].run(a)
 	}
 }

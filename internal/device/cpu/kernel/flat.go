@@ -117,6 +117,7 @@ const (
 	opAddRounded                     // d, an integer, += round(s0·x) where |s0·x| < s1
 	opAdam                           // d, x, y = p, m, v of Adam
 	opAdamNoise                      // the same with a noise variance
+	flatOps
 )
 
 type flatScalars [10]float32
@@ -148,7 +149,7 @@ func (op flatOp) run(dst, x, y, z []float32, s0, s1 float32) {
 	}
 	var a flatArgs
 	a.dst, a.x, a.y, a.z, a.n, a.s[0], a.s[1] = &dst[0], &x[0], &y[0], &z[0], n/Lanes, s0, s1
-	runFlat(op, &a)
+	assembly().flat[op].run(&a)
 }
 
 // run reports what flatArgs.found does.
@@ -164,7 +165,7 @@ func (f *flat) run() bool {
 	for i := 0; i < whole; i += maxFlat {
 		a := flatArgs{dst: &f.dst[i], n: (min(i+maxFlat, whole) - i) / Lanes, s: f.s}
 		a.x, a.y, a.z = floatAt(f.x, i), floatAt(f.y, i), floatAt(f.z, i)
-		runFlat(f.op, &a)
+		assembly().flat[f.op].run(&a)
 		found = found || a.found != 0
 	}
 	return whole < len(f.dst) && f.tail(whole) || found
@@ -184,7 +185,7 @@ func (f *flat) tail(whole int) bool {
 	if f.z != nil {
 		copy(z[:], f.z[whole:])
 	}
-	runFlat(f.op, &a)
+	assembly().flat[f.op].run(&a)
 	copy(f.dst[whole:], dst[:])
 	switch f.op {
 	case opMultiplyAbs, opAbsBackward:

@@ -3,6 +3,7 @@ package kernel
 import (
 	"math"
 	"math/bits"
+	"unsafe"
 )
 
 // maxCoordinates bounds the coordinates of one kernel call on gradients.
@@ -129,4 +130,46 @@ func accumulatePortable(sum []int32, g []float32, scale *[Lanes]float64, mask *[
 			sum[i] += toGrid(v[l], scale[l]) & mask[l]
 		}
 	}
+}
+
+// gradientArgs are the arguments of the kernels on n coordinates of per-example
+// gradients g.
+type gradientArgs struct {
+	dst   unsafe.Pointer
+	g     *float32
+	n     int
+	scale *[Lanes]float64
+	mask  *[Lanes]int32
+}
+
+func sumLanes(dst, g []float32) {
+	if active == portable {
+		sumLanesPortable(dst, g)
+		return
+	}
+	assembly().sumLanes.run(&gradientArgs{dst: unsafe.Pointer(&dst[0]), g: &g[0], n: len(dst)})
+}
+
+func squaredNorms(acc *[Lanes]float64, g []float32) {
+	if active == portable {
+		squaredNormsPortable(acc, g)
+		return
+	}
+	assembly().squaredNorms.run(&gradientArgs{dst: unsafe.Pointer(acc), g: &g[0], n: len(g) / Lanes})
+}
+
+func quantize(q *quantizeState, g []float32, scale *[Lanes]float64) {
+	if active == portable {
+		quantizePortable(q, g, scale)
+		return
+	}
+	assembly().quantize.run(&gradientArgs{dst: unsafe.Pointer(q), g: &g[0], n: len(g) / Lanes, scale: scale})
+}
+
+func accumulate(sum []int32, g []float32, scale *[Lanes]float64, mask *[Lanes]int32) {
+	if active == portable {
+		accumulatePortable(sum, g, scale, mask)
+		return
+	}
+	assembly().accumulate.run(&gradientArgs{dst: unsafe.Pointer(&sum[0]), g: &g[0], n: len(sum), scale: scale, mask: mask})
 }

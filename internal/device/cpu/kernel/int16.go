@@ -29,7 +29,12 @@ type toInt16Args struct {
 }
 
 func lanesToInt16(x []float32, channels int) {
-	runToInt16(&toInt16Args{&x[:channels*Lanes][0], channels, int16Norm, rounder, squaresFloor})
+	a := toInt16Args{&x[:channels*Lanes][0], channels, int16Norm, rounder, squaresFloor}
+	if active == portable || !HasInt16() {
+		toInt16Portable(&a)
+		return
+	}
+	assembly().toInt16.run(&a)
 }
 
 func toInt16Portable(a *toInt16Args) {

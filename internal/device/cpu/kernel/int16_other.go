@@ -6,6 +6,4 @@ package kernel
 // products of int16 are as wide as its fused multiply-adds.
 func HasInt16() bool { return false }
 
-func runToInt16(a *toInt16Args) { toInt16Portable(a) }
-
 func runInt16Product(rows, groups int, a *summedArgs) { int16ProductPortable(rows, groups, a) }

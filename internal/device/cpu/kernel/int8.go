@@ -219,3 +219,22 @@ func int8ProductPortable(tokens int, a *int8Args) {
 		}
 	}
 }
+
+func runToInt8(a *toInt8Args) {
+	if active == portable {
+		toInt8Portable(a)
+		return
+	}
+	assembly().toInt8.run(a)
+}
+
+func runInt8Product(tokens int, a *int8Args) {
+	switch {
+	case active == portable:
+		int8ProductPortable(tokens, a)
+	case active == widest && hasDotProducts:
+		assembly().int8Dots[int8Rows][tokens].run(a)
+	default:
+		assembly().int8Pairs[int8Rows][tokens].run(a)
+	}
+}

@@ -495,9 +495,7 @@ DATA twoAVX2<>+16(SB)/8, $0x4000000040000000
 DATA twoAVX2<>+24(SB)/8, $0x4000000040000000
 GLOBL twoAVX2<>(SB), RODATA|NOPTR, $32
 
-// func conv4x3AVX2(a *convArgs)
-TEXT ·conv4x3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x3AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -732,9 +730,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv4x2AVX2(a *convArgs)
-TEXT ·conv4x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x2AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -921,9 +917,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv4x1AVX2(a *convArgs)
-TEXT ·conv4x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x1AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1067,9 +1061,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x4AVX2(a *convArgs)
-TEXT ·conv2x4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x4AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1265,9 +1257,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x2AVX2(a *convArgs)
-TEXT ·conv2x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x2AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1410,9 +1400,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x1AVX2(a *convArgs)
-TEXT ·conv2x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x1AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1530,9 +1518,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x8AVX2(a *convArgs)
-TEXT ·conv1x8AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x8AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1731,9 +1717,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x4AVX2(a *convArgs)
-TEXT ·conv1x4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x4AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1876,9 +1860,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x2AVX2(a *convArgs)
-TEXT ·conv1x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x2AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1993,9 +1975,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x1AVX2(a *convArgs)
-TEXT ·conv1x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x1AVX2<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -2097,9 +2077,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func product1x1AVX2(a *productArgs)
-TEXT ·product1x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x1AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2166,9 +2144,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x2AVX2(a *productArgs)
-TEXT ·product1x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x2AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2243,9 +2219,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x3AVX2(a *productArgs)
-TEXT ·product1x3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x3AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2328,9 +2302,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x4AVX2(a *productArgs)
-TEXT ·product1x4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x4AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2421,9 +2393,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x1AVX2(a *productArgs)
-TEXT ·product2x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x1AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2502,9 +2472,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x2AVX2(a *productArgs)
-TEXT ·product2x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x2AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2596,9 +2564,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x3AVX2(a *productArgs)
-TEXT ·product2x3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x3AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2703,9 +2669,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x4AVX2(a *productArgs)
-TEXT ·product2x4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x4AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2823,9 +2787,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x1AVX2(a *productArgs)
-TEXT ·product3x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x1AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -2915,9 +2877,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x2AVX2(a *productArgs)
-TEXT ·product3x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x2AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -3024,9 +2984,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x3AVX2(a *productArgs)
-TEXT ·product3x3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x3AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -3150,9 +3108,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x4AVX2(a *productArgs)
-TEXT ·product3x4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x4AVX2<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -3293,9 +3249,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func copyAVX2(a *planeArgs)
-TEXT ·copyAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT copyAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3365,9 +3319,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func copyAroundAVX2(a *planeArgs)
-TEXT ·copyAroundAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT copyAroundAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3438,9 +3390,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func addAroundAVX2(a *planeArgs)
-TEXT ·addAroundAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addAroundAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3525,9 +3475,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func fillAVX2(a *planeArgs)
-TEXT ·fillAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT fillAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3577,9 +3525,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func addAVX2(a *planeArgs)
-TEXT ·addAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3663,9 +3609,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func axpyAVX2(a *planeArgs)
-TEXT ·axpyAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT axpyAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3729,9 +3673,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func scaleAVX2(a *planeArgs)
-TEXT ·scaleAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT scaleAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3788,9 +3730,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func addVectorAVX2(a *planeArgs)
-TEXT ·addVectorAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addVectorAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3847,9 +3787,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func reluAVX2(a *planeArgs)
-TEXT ·reluAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT reluAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -3920,9 +3858,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func reluBackwardAVX2(a *planeArgs)
-TEXT ·reluBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT reluBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4021,9 +3957,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func reluBackwardAddAVX2(a *planeArgs)
-TEXT ·reluBackwardAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT reluBackwardAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4101,9 +4035,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func scaledDifferenceAVX2(a *planeArgs)
-TEXT ·scaledDifferenceAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT scaledDifferenceAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4174,9 +4106,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func scaledDifferenceAddAVX2(a *planeArgs)
-TEXT ·scaledDifferenceAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT scaledDifferenceAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4247,9 +4177,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluAVX2(a *planeArgs)
-TEXT ·siluAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4419,9 +4347,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBackwardAVX2(a *planeArgs)
-TEXT ·siluBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4621,9 +4547,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBackwardAddAVX2(a *planeArgs)
-TEXT ·siluBackwardAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBackwardAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4828,9 +4752,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBase2AVX2(a *planeArgs)
-TEXT ·siluBase2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBase2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -4905,9 +4827,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBase2BackwardAVX2(a *planeArgs)
-TEXT ·siluBase2BackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBase2BackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -5006,9 +4926,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func tanhAVX2(a *planeArgs)
-TEXT ·tanhAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tanhAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -5183,9 +5101,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func tanhBackwardAVX2(a *planeArgs)
-TEXT ·tanhBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tanhBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -5263,9 +5179,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func tanhBackwardAddAVX2(a *planeArgs)
-TEXT ·tanhBackwardAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tanhBackwardAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -5350,9 +5264,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func geluAVX2(a *planeArgs)
-TEXT ·geluAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT geluAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -5716,9 +5628,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func geluBackwardAVX2(a *planeArgs)
-TEXT ·geluBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT geluBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6122,9 +6032,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func affineAVX2(a *planeArgs)
-TEXT ·affineAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT affineAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6211,9 +6119,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func affineSiLUAVX2(a *planeArgs)
-TEXT ·affineSiLUAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT affineSiLUAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6406,9 +6312,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func affineSiLUBackwardAVX2(a *planeArgs)
-TEXT ·affineSiLUBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT affineSiLUBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6631,9 +6535,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func normBackwardAVX2(a *planeArgs)
-TEXT ·normBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT normBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6721,9 +6623,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func normBackwardAddAVX2(a *planeArgs)
-TEXT ·normBackwardAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT normBackwardAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6818,9 +6718,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func sumAVX2(a *planeArgs)
-TEXT ·sumAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT sumAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6878,9 +6776,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func squaresAVX2(a *planeArgs)
-TEXT ·squaresAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT squaresAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6953,9 +6849,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func squaredDifferenceAVX2(a *planeArgs)
-TEXT ·squaredDifferenceAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT squaredDifferenceAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7027,9 +6921,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func normSumsAVX2(a *planeArgs)
-TEXT ·normSumsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT normSumsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7133,9 +7025,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func upsampleAVX2(a *planeArgs)
-TEXT ·upsampleAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT upsampleAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7173,9 +7063,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func upsampleBackwardAVX2(a *planeArgs)
-TEXT ·upsampleBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT upsampleBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7214,9 +7102,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func upsampleBackwardAddAVX2(a *planeArgs)
-TEXT ·upsampleBackwardAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT upsampleBackwardAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7256,9 +7142,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolAVX2(a *planeArgs)
-TEXT ·maxPoolAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7308,9 +7192,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolWideAVX2(a *planeArgs)
-TEXT ·maxPoolWideAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolWideAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7355,9 +7237,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolWideBackwardAVX2(a *planeArgs)
-TEXT ·maxPoolWideBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolWideBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7482,9 +7362,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolBackwardAVX2(a *planeArgs)
-TEXT ·maxPoolBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7595,9 +7473,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func softmaxAVX2(a *planeArgs)
-TEXT ·softmaxAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT softmaxAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_v(DI), DX
@@ -7805,9 +7681,7 @@ quotientDone:
 	VZEROUPPER
 	RET
 
-// func softmaxBase2AVX2(a *planeArgs)
-TEXT ·softmaxBase2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT softmaxBase2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_v(DI), DX
@@ -7974,9 +7848,7 @@ quotientDone:
 	VZEROUPPER
 	RET
 
-// func softmaxBackwardAVX2(a *planeArgs)
-TEXT ·softmaxBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT softmaxBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_v(DI), DX
@@ -8054,9 +7926,7 @@ gradientDone:
 	VZEROUPPER
 	RET
 
-// func winogradInput3AVX2(a *winogradInArgs)
-TEXT ·winogradInput3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput3AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -8562,9 +8432,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradInput4AVX2(a *winogradInArgs)
-TEXT ·winogradInput4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput4AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -9104,9 +8972,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradInput5AVX2(a *winogradInArgs)
-TEXT ·winogradInput5AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput5AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -9680,9 +9546,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradInput6AVX2(a *winogradInArgs)
-TEXT ·winogradInput6AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput6AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -10290,9 +10154,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput1AVX2(a *winogradOutArgs)
-TEXT ·winogradOutput1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -10590,9 +10452,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd1AVX2(a *winogradOutArgs)
-TEXT ·winogradOutputAdd1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -10882,9 +10742,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput2AVX2(a *winogradOutArgs)
-TEXT ·winogradOutput2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -11234,9 +11092,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd2AVX2(a *winogradOutArgs)
-TEXT ·winogradOutputAdd2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -11578,9 +11434,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput3AVX2(a *winogradOutArgs)
-TEXT ·winogradOutput3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput3AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -11958,9 +11812,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd3AVX2(a *winogradOutArgs)
-TEXT ·winogradOutputAdd3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd3AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -12330,9 +12182,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput4AVX2(a *winogradOutArgs)
-TEXT ·winogradOutput4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput4AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -12746,9 +12596,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd4AVX2(a *winogradOutArgs)
-TEXT ·winogradOutputAdd4AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd4AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -13154,9 +13002,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradProduct3x2AVX2(a *winogradProductArgs)
-TEXT ·winogradProduct3x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct3x2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13236,9 +13082,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct3x1AVX2(a *winogradProductArgs)
-TEXT ·winogradProduct3x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct3x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13298,9 +13142,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct2x2AVX2(a *winogradProductArgs)
-TEXT ·winogradProduct2x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct2x2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13366,9 +13208,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct2x1AVX2(a *winogradProductArgs)
-TEXT ·winogradProduct2x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct2x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13420,9 +13260,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct1x2AVX2(a *winogradProductArgs)
-TEXT ·winogradProduct1x2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct1x2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13474,9 +13312,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct1x1AVX2(a *winogradProductArgs)
-TEXT ·winogradProduct1x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct1x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13520,9 +13356,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradWeightsAVX2(a *winogradWeightArgs)
-TEXT ·winogradWeightsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradWeightsAVX2<>(SB), NOSPLIT, $0-0
 	VBROADCASTSD winogradWeightArgs_quarter(DI), Y11
 	VBROADCASTSD winogradWeightArgs_sixth(DI), Y12
 	VBROADCASTSD winogradWeightArgs_minusSixth(DI), Y13
@@ -13794,9 +13628,7 @@ TEXT ·winogradWeightsAVX2(SB), NOSPLIT, $0-8
 	VZEROUPPER
 	RET
 
-// func transformInputAVX2(a *transformArgs)
-TEXT ·transformInputAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformInputAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -14802,9 +14634,7 @@ columnsDone:
 	VZEROUPPER
 	RET
 
-// func transformOutputGradientAVX2(a *transformArgs)
-TEXT ·transformOutputGradientAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformOutputGradientAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -15551,9 +15381,7 @@ columnsDone:
 	VZEROUPPER
 	RET
 
-// func transformWeightsAVX2(a *transformArgs)
-TEXT ·transformWeightsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformWeightsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -16292,9 +16120,7 @@ columnsDone:
 	VZEROUPPER
 	RET
 
-// func transformOutputAVX2(a *transformArgs)
-TEXT ·transformOutputAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformOutputAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -17074,9 +16900,7 @@ rowsDone:
 	VZEROUPPER
 	RET
 
-// func transformOutputAddAVX2(a *transformArgs)
-TEXT ·transformOutputAddAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformOutputAddAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -17932,9 +17756,7 @@ rowsDone:
 	VZEROUPPER
 	RET
 
-// func transformWeightGradientAVX2(a *transformArgs)
-TEXT ·transformWeightGradientAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformWeightGradientAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -18633,9 +18455,7 @@ rowsDone:
 	VZEROUPPER
 	RET
 
-// func summed1x1AVX2(a *summedArgs)
-TEXT ·summed1x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed1x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -18820,9 +18640,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed2x1AVX2(a *summedArgs)
-TEXT ·summed2x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed2x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -19069,9 +18887,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed3x1AVX2(a *summedArgs)
-TEXT ·summed3x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed3x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -19380,9 +19196,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed4x1AVX2(a *summedArgs)
-TEXT ·summed4x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed4x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -19753,9 +19567,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed5x1AVX2(a *summedArgs)
-TEXT ·summed5x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed5x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -20188,9 +20000,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed6x1AVX2(a *summedArgs)
-TEXT ·summed6x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed6x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -20685,9 +20495,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func winogradGradientAVX2(a *winogradGradientArgs)
-TEXT ·winogradGradientAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradGradientAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ winogradGradientArgs_src(DI), DX
 	MOVQ winogradGradientArgs_dst(DI), AX
 	MOVQ winogradGradientArgs_position(DI), BX
@@ -20886,9 +20694,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func transposeAVX2(a *transposeArgs)
-TEXT ·transposeAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transposeAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ transposeArgs_src(DI), R8
 	MOVQ transposeArgs_srcRow(DI), BX
 	MOVQ transposeArgs_dst(DI), DX
@@ -21073,9 +20879,7 @@ square:
 	VZEROUPPER
 	RET
 
-// func int16Product1x1AVX2(a *summedArgs)
-TEXT ·int16Product1x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product1x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -21301,9 +21105,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product2x1AVX2(a *summedArgs)
-TEXT ·int16Product2x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product2x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -21632,9 +21434,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product3x1AVX2(a *summedArgs)
-TEXT ·int16Product3x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product3x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -22066,9 +21866,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product4x1AVX2(a *summedArgs)
-TEXT ·int16Product4x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product4x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -22603,9 +22401,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product5x1AVX2(a *summedArgs)
-TEXT ·int16Product5x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product5x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -23243,9 +23039,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product6x1AVX2(a *summedArgs)
-TEXT ·int16Product6x1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product6x1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -23986,9 +23780,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func toInt16AVX2(a *toInt16Args)
-TEXT ·toInt16AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT toInt16AVX2<>(SB), NOSPLIT, $0-0
 	VBROADCASTSS toInt16Args_rounder(DI), Y6
 	VBROADCASTSS toInt16Args_floor(DI), Y0
 	VBROADCASTSS toInt16Args_floor(DI), Y1
@@ -24095,9 +23887,7 @@ round32:
 	VZEROUPPER
 	RET
 
-// func int8Pairs1AVX2(a *int8Args)
-TEXT ·int8Pairs1AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Pairs1AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -24538,9 +24328,7 @@ run1:
 	VZEROUPPER
 	RET
 
-// func int8Pairs2AVX2(a *int8Args)
-TEXT ·int8Pairs2AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Pairs2AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -25373,9 +25161,7 @@ run3:
 	VZEROUPPER
 	RET
 
-// func int8Pairs3AVX2(a *int8Args)
-TEXT ·int8Pairs3AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Pairs3AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -26600,9 +26386,7 @@ run5:
 	VZEROUPPER
 	RET
 
-// func toInt8AVX2(a *toInt8Args)
-TEXT ·toInt8AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT toInt8AVX2<>(SB), NOSPLIT, $0-0
 	MOVQ toInt8Args_x(DI), R8
 	MOVQ toInt8Args_gains(DI), R9
 	MOVQ toInt8Args_dst(DI), R10
@@ -26751,9 +26535,7 @@ round32:
 	VZEROUPPER
 	RET
 
-// func combineAVX2(a *flatArgs)
-TEXT ·combineAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT combineAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26778,9 +26560,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addScaledAVX2(a *flatArgs)
-TEXT ·addScaledAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addScaledAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26802,9 +26582,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func divideDifferenceAVX2(a *flatArgs)
-TEXT ·divideDifferenceAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT divideDifferenceAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26831,9 +26609,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func multiplyAVX2(a *flatArgs)
-TEXT ·multiplyAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT multiplyAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26854,9 +26630,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addMultipliedAVX2(a *flatArgs)
-TEXT ·addMultipliedAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addMultipliedAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26879,9 +26653,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func multiplySignAVX2(a *flatArgs)
-TEXT ·multiplySignAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT multiplySignAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26903,9 +26675,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func inverseSqrtAVX2(a *flatArgs)
-TEXT ·inverseSqrtAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT inverseSqrtAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26930,9 +26700,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func multiplyAbsAVX2(a *flatArgs)
-TEXT ·multiplyAbsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT multiplyAbsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26958,9 +26726,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func absBackwardAVX2(a *flatArgs)
-TEXT ·absBackwardAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT absBackwardAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -26995,9 +26761,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addProductsAVX2(a *flatArgs)
-TEXT ·addProductsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addProductsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -27024,9 +26788,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func clampAVX2(a *flatArgs)
-TEXT ·clampAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT clampAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -27058,9 +26820,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func minMaxAVX2(a *flatArgs)
-TEXT ·minMaxAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT minMaxAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -27087,9 +26847,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addRoundedAVX2(a *flatArgs)
-TEXT ·addRoundedAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addRoundedAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -27125,9 +26883,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func adamAVX2(a *flatArgs)
-TEXT ·adamAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT adamAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -27188,9 +26944,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func adamNoiseAVX2(a *flatArgs)
-TEXT ·adamNoiseAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT adamNoiseAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -27253,9 +27007,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addRowsAVX2(a *rowsArgs)
-TEXT ·addRowsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addRowsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ rowsArgs_dst(DI), R8
 	MOVQ rowsArgs_matrix(DI), R9
 	MOVQ rowsArgs_n(DI), R10
@@ -27287,9 +27039,7 @@ row:
 	VZEROUPPER
 	RET
 
-// func sumLanesAVX2(a *gradientArgs)
-TEXT ·sumLanesAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT sumLanesAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -27314,9 +27064,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func squaredNormsAVX2(a *gradientArgs)
-TEXT ·squaredNormsAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT squaredNormsAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -27346,9 +27094,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func quantizeAVX2(a *gradientArgs)
-TEXT ·quantizeAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT quantizeAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -27448,9 +27194,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func accumulateAVX2(a *gradientArgs)
-TEXT ·accumulateAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT accumulateAVX2<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -27490,9 +27234,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak8AVX2(a *peakArgs)
-TEXT ·peak8AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak8AVX2<>(SB), NOSPLIT, $0-0
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
@@ -27527,9 +27269,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak10AVX2(a *peakArgs)
-TEXT ·peak10AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak10AVX2<>(SB), NOSPLIT, $0-0
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
@@ -27570,9 +27310,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak12AVX2(a *peakArgs)
-TEXT ·peak12AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak12AVX2<>(SB), NOSPLIT, $0-0
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
@@ -27619,9 +27357,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak14AVX2(a *peakArgs)
-TEXT ·peak14AVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak14AVX2<>(SB), NOSPLIT, $0-0
 	VXORPS Y0, Y0, Y0
 	VXORPS Y1, Y1, Y1
 	VXORPS Y2, Y2, Y2
@@ -27674,9 +27410,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func chainAVX2(a *peakArgs)
-TEXT ·chainAVX2(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT chainAVX2<>(SB), NOSPLIT, $0-0
 	XORQ AX, AX
 	MOVQ $1, BX
 	MOVQ peakArgs_iterations(DI), CX
@@ -27750,3 +27484,138 @@ loop:
 	JNZ loop
 	VZEROUPPER
 	RET
+
+DATA ·avx2Kernels+(kernels_conv+8*(1*const_shapeSide+1))(SB)/8, $conv1x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(1*const_shapeSide+2))(SB)/8, $conv1x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(1*const_shapeSide+4))(SB)/8, $conv1x4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(1*const_shapeSide+8))(SB)/8, $conv1x8AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(2*const_shapeSide+1))(SB)/8, $conv2x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(2*const_shapeSide+2))(SB)/8, $conv2x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(2*const_shapeSide+4))(SB)/8, $conv2x4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(4*const_shapeSide+1))(SB)/8, $conv4x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(4*const_shapeSide+2))(SB)/8, $conv4x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_conv+8*(4*const_shapeSide+3))(SB)/8, $conv4x3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(1*const_shapeSide+1))(SB)/8, $product1x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(1*const_shapeSide+2))(SB)/8, $product1x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(1*const_shapeSide+3))(SB)/8, $product1x3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(1*const_shapeSide+4))(SB)/8, $product1x4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(2*const_shapeSide+1))(SB)/8, $product2x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(2*const_shapeSide+2))(SB)/8, $product2x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(2*const_shapeSide+3))(SB)/8, $product2x3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(2*const_shapeSide+4))(SB)/8, $product2x4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(3*const_shapeSide+1))(SB)/8, $product3x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(3*const_shapeSide+2))(SB)/8, $product3x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(3*const_shapeSide+3))(SB)/8, $product3x3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_product+8*(3*const_shapeSide+4))(SB)/8, $product3x4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opCopy)(SB)/8, $copyAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opCopyAround)(SB)/8, $copyAroundAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAddAround)(SB)/8, $addAroundAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opFill)(SB)/8, $fillAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAdd)(SB)/8, $addAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAxpy)(SB)/8, $axpyAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opScale)(SB)/8, $scaleAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAddVector)(SB)/8, $addVectorAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSiLU)(SB)/8, $siluAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSiLUBackward)(SB)/8, $siluBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSiLUBackwardAdd)(SB)/8, $siluBackwardAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opReLU)(SB)/8, $reluAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opReLUBackward)(SB)/8, $reluBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opReLUBackwardAdd)(SB)/8, $reluBackwardAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opTanh)(SB)/8, $tanhAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opTanhBackward)(SB)/8, $tanhBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opTanhBackwardAdd)(SB)/8, $tanhBackwardAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opGELU)(SB)/8, $geluAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opGELUBackward)(SB)/8, $geluBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opScaledDifference)(SB)/8, $scaledDifferenceAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opScaledDifferenceAdd)(SB)/8, $scaledDifferenceAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAffine)(SB)/8, $affineAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAffineSiLU)(SB)/8, $affineSiLUAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opAffineSiLUBackward)(SB)/8, $affineSiLUBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSiLUBase2)(SB)/8, $siluBase2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSiLUBase2Backward)(SB)/8, $siluBase2BackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opNormBackward)(SB)/8, $normBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opNormBackwardAdd)(SB)/8, $normBackwardAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSum)(SB)/8, $sumAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSquares)(SB)/8, $squaresAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSquaredDifference)(SB)/8, $squaredDifferenceAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opNormSums)(SB)/8, $normSumsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opUpsample)(SB)/8, $upsampleAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opUpsampleBackward)(SB)/8, $upsampleBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opUpsampleBackwardAdd)(SB)/8, $upsampleBackwardAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opMaxPool)(SB)/8, $maxPoolAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opMaxPoolWide)(SB)/8, $maxPoolWideAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opMaxPoolBackward)(SB)/8, $maxPoolBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opMaxPoolWideBackward)(SB)/8, $maxPoolWideBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSoftmax)(SB)/8, $softmaxAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSoftmaxBase2)(SB)/8, $softmaxBase2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_plane+8*const_opSoftmaxBackward)(SB)/8, $softmaxBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opCombine)(SB)/8, $combineAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAddScaled)(SB)/8, $addScaledAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opDivideDifference)(SB)/8, $divideDifferenceAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opMultiply)(SB)/8, $multiplyAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAddMultiplied)(SB)/8, $addMultipliedAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opMultiplySign)(SB)/8, $multiplySignAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opInverseSqrt)(SB)/8, $inverseSqrtAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opMultiplyAbs)(SB)/8, $multiplyAbsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAbsBackward)(SB)/8, $absBackwardAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAddProducts)(SB)/8, $addProductsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opClamp)(SB)/8, $clampAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opMinMax)(SB)/8, $minMaxAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAddRounded)(SB)/8, $addRoundedAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAdam)(SB)/8, $adamAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_flat+8*const_opAdamNoise)(SB)/8, $adamNoiseAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transform+8*const_transformInput)(SB)/8, $transformInputAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transform+8*const_transformOutputGradient)(SB)/8, $transformOutputGradientAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transform+8*const_transformWeights)(SB)/8, $transformWeightsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transform+8*const_transformOutput)(SB)/8, $transformOutputAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transform+8*const_transformWeightGradient)(SB)/8, $transformWeightGradientAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transform+8*const_transformOutputAdd)(SB)/8, $transformOutputAddAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradInput+8*(6*const_shapeSide+3))(SB)/8, $winogradInput3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradInput+8*(6*const_shapeSide+4))(SB)/8, $winogradInput4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradInput+8*(6*const_shapeSide+5))(SB)/8, $winogradInput5AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradInput+8*(6*const_shapeSide+6))(SB)/8, $winogradInput6AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+1))(SB)/8, $winogradOutput1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+2))(SB)/8, $winogradOutput2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+3))(SB)/8, $winogradOutput3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+4))(SB)/8, $winogradOutput4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+1))(SB)/8, $winogradOutputAdd1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+2))(SB)/8, $winogradOutputAdd2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+3))(SB)/8, $winogradOutputAdd3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+4))(SB)/8, $winogradOutputAdd4AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradProduct+8*(1*const_shapeSide+1))(SB)/8, $winogradProduct1x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradProduct+8*(1*const_shapeSide+2))(SB)/8, $winogradProduct1x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradProduct+8*(2*const_shapeSide+1))(SB)/8, $winogradProduct2x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradProduct+8*(2*const_shapeSide+2))(SB)/8, $winogradProduct2x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradProduct+8*(3*const_shapeSide+1))(SB)/8, $winogradProduct3x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradProduct+8*(3*const_shapeSide+2))(SB)/8, $winogradProduct3x2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradWeights+8*(0*const_shapeSide+0))(SB)/8, $winogradWeightsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_winogradGradient+8*(0*const_shapeSide+0))(SB)/8, $winogradGradientAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_summed+8*(1*const_shapeSide+1))(SB)/8, $summed1x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_summed+8*(2*const_shapeSide+1))(SB)/8, $summed2x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_summed+8*(3*const_shapeSide+1))(SB)/8, $summed3x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_summed+8*(4*const_shapeSide+1))(SB)/8, $summed4x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_summed+8*(5*const_shapeSide+1))(SB)/8, $summed5x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_summed+8*(6*const_shapeSide+1))(SB)/8, $summed6x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int16Product+8*(1*const_shapeSide+1))(SB)/8, $int16Product1x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int16Product+8*(2*const_shapeSide+1))(SB)/8, $int16Product2x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int16Product+8*(3*const_shapeSide+1))(SB)/8, $int16Product3x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int16Product+8*(4*const_shapeSide+1))(SB)/8, $int16Product4x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int16Product+8*(5*const_shapeSide+1))(SB)/8, $int16Product5x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int16Product+8*(6*const_shapeSide+1))(SB)/8, $int16Product6x1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int8Pairs+8*(8*const_shapeSide+1))(SB)/8, $int8Pairs1AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int8Pairs+8*(8*const_shapeSide+2))(SB)/8, $int8Pairs2AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_int8Pairs+8*(8*const_shapeSide+3))(SB)/8, $int8Pairs3AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_toInt16+8*(0*const_shapeSide+0))(SB)/8, $toInt16AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_toInt8+8*(0*const_shapeSide+0))(SB)/8, $toInt8AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_transpose+8*(0*const_shapeSide+0))(SB)/8, $transposeAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_addRows+8*(0*const_shapeSide+0))(SB)/8, $addRowsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_sumLanes+8*(0*const_shapeSide+0))(SB)/8, $sumLanesAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_squaredNorms+8*(0*const_shapeSide+0))(SB)/8, $squaredNormsAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_quantize+8*(0*const_shapeSide+0))(SB)/8, $quantizeAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_accumulate+8*(0*const_shapeSide+0))(SB)/8, $accumulateAVX2<>(SB)
+DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+8))(SB)/8, $peak8AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+10))(SB)/8, $peak10AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+12))(SB)/8, $peak12AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_peak+8*(0*const_shapeSide+14))(SB)/8, $peak14AVX2<>(SB)
+DATA ·avx2Kernels+(kernels_chain+8*(0*const_shapeSide+0))(SB)/8, $chainAVX2<>(SB)
+GLOBL ·avx2Kernels(SB), RODATA|NOPTR, $kernels__size

@@ -833,9 +833,7 @@ DATA twoAVX512<>+48(SB)/8, $0x4000000040000000
 DATA twoAVX512<>+56(SB)/8, $0x4000000040000000
 GLOBL twoAVX512<>(SB), RODATA|NOPTR, $64
 
-// func conv8x3AVX512(a *convArgs)
-TEXT ·conv8x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv8x3AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1198,9 +1196,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv8x2AVX512(a *convArgs)
-TEXT ·conv8x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv8x2AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1473,9 +1469,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv8x1AVX512(a *convArgs)
-TEXT ·conv8x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv8x1AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -1658,9 +1652,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv4x6AVX512(a *convArgs)
-TEXT ·conv4x6AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x6AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -2041,9 +2033,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv4x3AVX512(a *convArgs)
-TEXT ·conv4x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x3AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -2274,9 +2264,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv4x2AVX512(a *convArgs)
-TEXT ·conv4x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x2AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -2457,9 +2445,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv4x1AVX512(a *convArgs)
-TEXT ·conv4x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv4x1AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -2590,9 +2576,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x8AVX512(a *convArgs)
-TEXT ·conv2x8AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x8AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -2907,9 +2891,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x4AVX512(a *convArgs)
-TEXT ·conv2x4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x4AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3104,9 +3086,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x2AVX512(a *convArgs)
-TEXT ·conv2x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x2AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3241,9 +3221,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv2x1AVX512(a *convArgs)
-TEXT ·conv2x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv2x1AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3348,9 +3326,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x8AVX512(a *convArgs)
-TEXT ·conv1x8AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x8AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3534,9 +3510,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x4AVX512(a *convArgs)
-TEXT ·conv1x4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x4AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3664,9 +3638,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x2AVX512(a *convArgs)
-TEXT ·conv1x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x2AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3766,9 +3738,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func conv1x1AVX512(a *convArgs)
-TEXT ·conv1x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT conv1x1AVX512<>(SB), NOSPLIT, $0-0
 
 group:
 	MOVQ convArgs_xPlace(DI), BX
@@ -3854,9 +3824,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func product1x1AVX512(a *productArgs)
-TEXT ·product1x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x1AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -3916,9 +3884,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x2AVX512(a *productArgs)
-TEXT ·product1x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x2AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -3986,9 +3952,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x3AVX512(a *productArgs)
-TEXT ·product1x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x3AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4064,9 +4028,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x4AVX512(a *productArgs)
-TEXT ·product1x4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x4AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4150,9 +4112,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x5AVX512(a *productArgs)
-TEXT ·product1x5AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x5AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4244,9 +4204,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product1x6AVX512(a *productArgs)
-TEXT ·product1x6AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product1x6AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4347,9 +4305,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x1AVX512(a *productArgs)
-TEXT ·product2x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x1AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4422,9 +4378,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x2AVX512(a *productArgs)
-TEXT ·product2x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x2AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4510,9 +4464,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x3AVX512(a *productArgs)
-TEXT ·product2x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x3AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4611,9 +4563,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x4AVX512(a *productArgs)
-TEXT ·product2x4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x4AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4725,9 +4675,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x5AVX512(a *productArgs)
-TEXT ·product2x5AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x5AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4852,9 +4800,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product2x6AVX512(a *productArgs)
-TEXT ·product2x6AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product2x6AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -4993,9 +4939,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x1AVX512(a *productArgs)
-TEXT ·product3x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x1AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5080,9 +5024,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x2AVX512(a *productArgs)
-TEXT ·product3x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x2AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5184,9 +5126,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x3AVX512(a *productArgs)
-TEXT ·product3x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x3AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5305,9 +5245,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x4AVX512(a *productArgs)
-TEXT ·product3x4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x4AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5443,9 +5381,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x5AVX512(a *productArgs)
-TEXT ·product3x5AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x5AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5598,9 +5534,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product3x6AVX512(a *productArgs)
-TEXT ·product3x6AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product3x6AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5771,9 +5705,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product4x1AVX512(a *productArgs)
-TEXT ·product4x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product4x1AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5870,9 +5802,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product4x2AVX512(a *productArgs)
-TEXT ·product4x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product4x2AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -5990,9 +5920,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product4x3AVX512(a *productArgs)
-TEXT ·product4x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product4x3AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -6131,9 +6059,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product4x4AVX512(a *productArgs)
-TEXT ·product4x4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product4x4AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -6293,9 +6219,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product4x5AVX512(a *productArgs)
-TEXT ·product4x5AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product4x5AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -6476,9 +6400,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func product4x6AVX512(a *productArgs)
-TEXT ·product4x6AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT product4x6AVX512<>(SB), NOSPLIT, $0-0
 
 tile:
 	CMPQ productArgs_accumulate(DI), $0
@@ -6681,9 +6603,7 @@ col:
 	VZEROUPPER
 	RET
 
-// func copyAVX512(a *planeArgs)
-TEXT ·copyAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT copyAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6739,9 +6659,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func copyAroundAVX512(a *planeArgs)
-TEXT ·copyAroundAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT copyAroundAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6798,9 +6716,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func addAroundAVX512(a *planeArgs)
-TEXT ·addAroundAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addAroundAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6864,9 +6780,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func fillAVX512(a *planeArgs)
-TEXT ·fillAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT fillAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6916,9 +6830,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func addAVX512(a *planeArgs)
-TEXT ·addAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -6981,9 +6893,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func axpyAVX512(a *planeArgs)
-TEXT ·axpyAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT axpyAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7047,9 +6957,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func scaleAVX512(a *planeArgs)
-TEXT ·scaleAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT scaleAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7106,9 +7014,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func addVectorAVX512(a *planeArgs)
-TEXT ·addVectorAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addVectorAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7165,9 +7071,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func reluAVX512(a *planeArgs)
-TEXT ·reluAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT reluAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7224,9 +7128,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func reluBackwardAVX512(a *planeArgs)
-TEXT ·reluBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT reluBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7297,9 +7199,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func reluBackwardAddAVX512(a *planeArgs)
-TEXT ·reluBackwardAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT reluBackwardAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7377,9 +7277,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func scaledDifferenceAVX512(a *planeArgs)
-TEXT ·scaledDifferenceAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT scaledDifferenceAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7450,9 +7348,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func scaledDifferenceAddAVX512(a *planeArgs)
-TEXT ·scaledDifferenceAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT scaledDifferenceAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7523,9 +7419,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluAVX512(a *planeArgs)
-TEXT ·siluAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7709,9 +7603,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBackwardAVX512(a *planeArgs)
-TEXT ·siluBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -7925,9 +7817,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBackwardAddAVX512(a *planeArgs)
-TEXT ·siluBackwardAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBackwardAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -8146,9 +8036,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBase2AVX512(a *planeArgs)
-TEXT ·siluBase2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBase2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -8290,9 +8178,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func siluBase2BackwardAVX512(a *planeArgs)
-TEXT ·siluBase2BackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT siluBase2BackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -8488,9 +8374,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func tanhAVX512(a *planeArgs)
-TEXT ·tanhAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tanhAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -8679,9 +8563,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func tanhBackwardAVX512(a *planeArgs)
-TEXT ·tanhBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tanhBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -8759,9 +8641,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func tanhBackwardAddAVX512(a *planeArgs)
-TEXT ·tanhBackwardAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tanhBackwardAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -8846,9 +8726,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func geluAVX512(a *planeArgs)
-TEXT ·geluAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT geluAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -9065,9 +8943,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func geluBackwardAVX512(a *planeArgs)
-TEXT ·geluBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT geluBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -9304,9 +9180,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func affineAVX512(a *planeArgs)
-TEXT ·affineAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT affineAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -9393,9 +9267,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func affineSiLUAVX512(a *planeArgs)
-TEXT ·affineSiLUAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT affineSiLUAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -9602,9 +9474,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func affineSiLUBackwardAVX512(a *planeArgs)
-TEXT ·affineSiLUBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT affineSiLUBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -9841,9 +9711,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func normBackwardAVX512(a *planeArgs)
-TEXT ·normBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT normBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -9931,9 +9799,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func normBackwardAddAVX512(a *planeArgs)
-TEXT ·normBackwardAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT normBackwardAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10028,9 +9894,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func sumAVX512(a *planeArgs)
-TEXT ·sumAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT sumAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10088,9 +9952,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func squaresAVX512(a *planeArgs)
-TEXT ·squaresAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT squaresAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10163,9 +10025,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func squaredDifferenceAVX512(a *planeArgs)
-TEXT ·squaredDifferenceAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT squaredDifferenceAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10237,9 +10097,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func normSumsAVX512(a *planeArgs)
-TEXT ·normSumsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT normSumsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10343,9 +10201,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func upsampleAVX512(a *planeArgs)
-TEXT ·upsampleAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT upsampleAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10383,9 +10239,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func upsampleBackwardAVX512(a *planeArgs)
-TEXT ·upsampleBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT upsampleBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10424,9 +10278,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func upsampleBackwardAddAVX512(a *planeArgs)
-TEXT ·upsampleBackwardAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT upsampleBackwardAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10466,9 +10318,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolAVX512(a *planeArgs)
-TEXT ·maxPoolAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10509,9 +10359,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolWideAVX512(a *planeArgs)
-TEXT ·maxPoolWideAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolWideAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10556,9 +10404,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolWideBackwardAVX512(a *planeArgs)
-TEXT ·maxPoolWideBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolWideBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10665,9 +10511,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func maxPoolBackwardAVX512(a *planeArgs)
-TEXT ·maxPoolBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT maxPoolBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_y(DI), R10
@@ -10731,9 +10575,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func softmaxAVX512(a *planeArgs)
-TEXT ·softmaxAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT softmaxAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_v(DI), DX
@@ -10955,9 +10797,7 @@ quotientDone:
 	VZEROUPPER
 	RET
 
-// func softmaxBase2AVX512(a *planeArgs)
-TEXT ·softmaxBase2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT softmaxBase2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_v(DI), DX
@@ -11127,9 +10967,7 @@ quotientDone:
 	VZEROUPPER
 	RET
 
-// func softmaxBackwardAVX512(a *planeArgs)
-TEXT ·softmaxBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT softmaxBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ planeArgs_dst(DI), R8
 	MOVQ planeArgs_x(DI), R9
 	MOVQ planeArgs_v(DI), DX
@@ -11207,9 +11045,7 @@ gradientDone:
 	VZEROUPPER
 	RET
 
-// func winogradInput3AVX512(a *winogradInArgs)
-TEXT ·winogradInput3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -11453,9 +11289,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradInput4AVX512(a *winogradInArgs)
-TEXT ·winogradInput4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput4AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -11712,9 +11546,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradInput5AVX512(a *winogradInArgs)
-TEXT ·winogradInput5AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput5AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -11984,9 +11816,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradInput6AVX512(a *winogradInArgs)
-TEXT ·winogradInput6AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradInput6AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ (winogradInArgs_row+0)(DI), R8
 	MOVQ (winogradInArgs_row+8)(DI), R9
 	MOVQ (winogradInArgs_row+16)(DI), R10
@@ -12269,9 +12099,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput1AVX512(a *winogradOutArgs)
-TEXT ·winogradOutput1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -12431,9 +12259,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd1AVX512(a *winogradOutArgs)
-TEXT ·winogradOutputAdd1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -12589,9 +12415,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput2AVX512(a *winogradOutArgs)
-TEXT ·winogradOutput2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -12775,9 +12599,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd2AVX512(a *winogradOutArgs)
-TEXT ·winogradOutputAdd2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -12957,9 +12779,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput3AVX512(a *winogradOutArgs)
-TEXT ·winogradOutput3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -13155,9 +12975,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd3AVX512(a *winogradOutArgs)
-TEXT ·winogradOutputAdd3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -13349,9 +13167,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutput4AVX512(a *winogradOutArgs)
-TEXT ·winogradOutput4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutput4AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -13563,9 +13379,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradOutputAdd4AVX512(a *winogradOutArgs)
-TEXT ·winogradOutputAdd4AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradOutputAdd4AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradOutArgs_src(DI), R8
 	MOVQ winogradOutArgs_position(DI), BX
 	LEAQ (BX)(BX*2), SI
@@ -13773,9 +13587,7 @@ channel:
 	VZEROUPPER
 	RET
 
-// func winogradProduct8x2AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct8x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct8x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13875,9 +13687,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct8x1AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct8x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct8x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -13952,9 +13762,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct4x2AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct4x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct4x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -14022,9 +13830,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct4x1AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct4x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct4x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -14079,9 +13885,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct2x2AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct2x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct2x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -14133,9 +13937,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct2x1AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct2x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct2x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -14180,9 +13982,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct1x2AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct1x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct1x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -14226,9 +14026,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradProduct1x1AVX512(a *winogradProductArgs)
-TEXT ·winogradProduct1x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradProduct1x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradProductArgs_dst(DI), R15
 	MOVQ winogradProductArgs_x(DI), R9
 	MOVQ winogradProductArgs_w(DI), R10
@@ -14268,9 +14066,7 @@ k:
 	VZEROUPPER
 	RET
 
-// func winogradWeightsAVX512(a *winogradWeightArgs)
-TEXT ·winogradWeightsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradWeightsAVX512<>(SB), NOSPLIT, $0-0
 	VBROADCASTSD winogradWeightArgs_quarter(DI), Z11
 	VBROADCASTSD winogradWeightArgs_sixth(DI), Z12
 	VBROADCASTSD winogradWeightArgs_minusSixth(DI), Z13
@@ -14542,9 +14338,7 @@ TEXT ·winogradWeightsAVX512(SB), NOSPLIT, $0-8
 	VZEROUPPER
 	RET
 
-// func transformInputAVX512(a *transformArgs)
-TEXT ·transformInputAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformInputAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -15198,9 +14992,7 @@ columnsDone:
 	VZEROUPPER
 	RET
 
-// func transformOutputGradientAVX512(a *transformArgs)
-TEXT ·transformOutputGradientAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformOutputGradientAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -15681,9 +15473,7 @@ columnsDone:
 	VZEROUPPER
 	RET
 
-// func transformWeightsAVX512(a *transformArgs)
-TEXT ·transformWeightsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformWeightsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -16174,9 +15964,7 @@ columnsDone:
 	VZEROUPPER
 	RET
 
-// func transformOutputAVX512(a *transformArgs)
-TEXT ·transformOutputAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformOutputAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -16698,9 +16486,7 @@ rowsDone:
 	VZEROUPPER
 	RET
 
-// func transformOutputAddAVX512(a *transformArgs)
-TEXT ·transformOutputAddAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformOutputAddAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -17276,9 +17062,7 @@ rowsDone:
 	VZEROUPPER
 	RET
 
-// func transformWeightGradientAVX512(a *transformArgs)
-TEXT ·transformWeightGradientAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT transformWeightGradientAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ transformArgs_plane(DI), R8
 	MOVQ transformArgs_positions(DI), R9
 	MOVQ transformArgs_addend(DI), R10
@@ -17745,9 +17529,7 @@ rowsDone:
 	VZEROUPPER
 	RET
 
-// func summed1x1AVX512(a *summedArgs)
-TEXT ·summed1x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed1x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -17895,9 +17677,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed1x2AVX512(a *summedArgs)
-TEXT ·summed1x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed1x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -18082,9 +17862,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed2x1AVX512(a *summedArgs)
-TEXT ·summed2x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed2x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -18274,9 +18052,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed2x2AVX512(a *summedArgs)
-TEXT ·summed2x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed2x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -18523,9 +18299,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed3x1AVX512(a *summedArgs)
-TEXT ·summed3x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed3x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -18757,9 +18531,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed3x2AVX512(a *summedArgs)
-TEXT ·summed3x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed3x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -19068,9 +18840,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed4x1AVX512(a *summedArgs)
-TEXT ·summed4x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed4x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -19344,9 +19114,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed4x2AVX512(a *summedArgs)
-TEXT ·summed4x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed4x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -19717,9 +19485,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed5x1AVX512(a *summedArgs)
-TEXT ·summed5x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed5x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -20035,9 +19801,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed5x2AVX512(a *summedArgs)
-TEXT ·summed5x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed5x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -20470,9 +20234,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed6x1AVX512(a *summedArgs)
-TEXT ·summed6x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed6x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -20830,9 +20592,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed6x2AVX512(a *summedArgs)
-TEXT ·summed6x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed6x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -21327,9 +21087,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed8x1AVX512(a *summedArgs)
-TEXT ·summed8x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed8x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -21773,9 +21531,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed8x2AVX512(a *summedArgs)
-TEXT ·summed8x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed8x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -22404,9 +22160,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func summed8x3AVX512(a *summedArgs)
-TEXT ·summed8x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT summed8x3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -23220,9 +22974,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func winogradGradientAVX512(a *winogradGradientArgs)
-TEXT ·winogradGradientAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT winogradGradientAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ winogradGradientArgs_src(DI), DX
 	MOVQ winogradGradientArgs_dst(DI), AX
 	MOVQ winogradGradientArgs_position(DI), BX
@@ -23421,9 +23173,7 @@ next:
 	VZEROUPPER
 	RET
 
-// func int16Product1x1AVX512(a *summedArgs)
-TEXT ·int16Product1x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product1x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -23575,9 +23325,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product1x2AVX512(a *summedArgs)
-TEXT ·int16Product1x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product1x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -23769,9 +23517,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product2x1AVX512(a *summedArgs)
-TEXT ·int16Product2x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product2x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -23969,9 +23715,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product2x2AVX512(a *summedArgs)
-TEXT ·int16Product2x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product2x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -24232,9 +23976,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product3x1AVX512(a *summedArgs)
-TEXT ·int16Product3x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product3x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -24478,9 +24220,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product3x2AVX512(a *summedArgs)
-TEXT ·int16Product3x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product3x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -24810,9 +24550,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product4x1AVX512(a *summedArgs)
-TEXT ·int16Product4x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product4x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -25102,9 +24840,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product4x2AVX512(a *summedArgs)
-TEXT ·int16Product4x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product4x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -25503,9 +25239,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product5x1AVX512(a *summedArgs)
-TEXT ·int16Product5x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product5x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -25841,9 +25575,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product5x2AVX512(a *summedArgs)
-TEXT ·int16Product5x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product5x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -26311,9 +26043,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product6x1AVX512(a *summedArgs)
-TEXT ·int16Product6x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product6x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -26695,9 +26425,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product6x2AVX512(a *summedArgs)
-TEXT ·int16Product6x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product6x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -27234,9 +26962,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product8x1AVX512(a *summedArgs)
-TEXT ·int16Product8x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product8x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -27712,9 +27438,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product8x2AVX512(a *summedArgs)
-TEXT ·int16Product8x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product8x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -28399,9 +28123,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Product8x3AVX512(a *summedArgs)
-TEXT ·int16Product8x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Product8x3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -29295,9 +29017,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Added8x1AVX512(a *summedArgs)
-TEXT ·int16Added8x1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Added8x1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -29909,9 +29629,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Added8x2AVX512(a *summedArgs)
-TEXT ·int16Added8x2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Added8x2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -30868,9 +30586,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func int16Added8x3AVX512(a *summedArgs)
-TEXT ·int16Added8x3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int16Added8x3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ summedArgs_x(DI), R8
 	MOVQ summedArgs_dst(DI), R9
 	MOVQ summedArgs_xRow(DI), BX
@@ -32172,9 +31888,7 @@ store:
 	VZEROUPPER
 	RET
 
-// func toInt16AVX512(a *toInt16Args)
-TEXT ·toInt16AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT toInt16AVX512<>(SB), NOSPLIT, $0-0
 	VBROADCASTSS toInt16Args_rounder(DI), Z6
 	VBROADCASTSS toInt16Args_floor(DI), Z0
 	VBROADCASTSS toInt16Args_floor(DI), Z1
@@ -32230,9 +31944,7 @@ round0:
 	VZEROUPPER
 	RET
 
-// func int8Pairs1AVX512(a *int8Args)
-TEXT ·int8Pairs1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Pairs1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -32504,9 +32216,7 @@ run:
 	VZEROUPPER
 	RET
 
-// func int8Dots1AVX512(a *int8Args)
-TEXT ·int8Dots1AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Dots1AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -32737,9 +32447,7 @@ run:
 	VZEROUPPER
 	RET
 
-// func int8Pairs2AVX512(a *int8Args)
-TEXT ·int8Pairs2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Pairs2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -33176,9 +32884,7 @@ run:
 	VZEROUPPER
 	RET
 
-// func int8Dots2AVX512(a *int8Args)
-TEXT ·int8Dots2AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Dots2AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -33534,9 +33240,7 @@ run:
 	VZEROUPPER
 	RET
 
-// func int8Pairs3AVX512(a *int8Args)
-TEXT ·int8Pairs3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Pairs3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -34138,9 +33842,7 @@ run:
 	VZEROUPPER
 	RET
 
-// func int8Dots3AVX512(a *int8Args)
-TEXT ·int8Dots3AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT int8Dots3AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ int8Args_w(DI), R8
 	MOVQ int8Args_y(DI), R9
 	MOVQ int8Args_addend(DI), R10
@@ -34621,9 +34323,7 @@ run:
 	VZEROUPPER
 	RET
 
-// func toInt8AVX512(a *toInt8Args)
-TEXT ·toInt8AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT toInt8AVX512<>(SB), NOSPLIT, $0-0
 	MOVQ toInt8Args_x(DI), R8
 	MOVQ toInt8Args_gains(DI), R9
 	MOVQ toInt8Args_dst(DI), R10
@@ -34706,9 +34406,7 @@ round0:
 	VZEROUPPER
 	RET
 
-// func combineAVX512(a *flatArgs)
-TEXT ·combineAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT combineAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34729,9 +34427,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addScaledAVX512(a *flatArgs)
-TEXT ·addScaledAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addScaledAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34750,9 +34446,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func divideDifferenceAVX512(a *flatArgs)
-TEXT ·divideDifferenceAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT divideDifferenceAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34774,9 +34468,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func multiplyAVX512(a *flatArgs)
-TEXT ·multiplyAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT multiplyAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34794,9 +34486,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addMultipliedAVX512(a *flatArgs)
-TEXT ·addMultipliedAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addMultipliedAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34815,9 +34505,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func multiplySignAVX512(a *flatArgs)
-TEXT ·multiplySignAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT multiplySignAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34836,9 +34524,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func inverseSqrtAVX512(a *flatArgs)
-TEXT ·inverseSqrtAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT inverseSqrtAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34859,9 +34545,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func multiplyAbsAVX512(a *flatArgs)
-TEXT ·multiplyAbsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT multiplyAbsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34882,9 +34566,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func absBackwardAVX512(a *flatArgs)
-TEXT ·absBackwardAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT absBackwardAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34910,9 +34592,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addProductsAVX512(a *flatArgs)
-TEXT ·addProductsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addProductsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34933,9 +34613,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func clampAVX512(a *flatArgs)
-TEXT ·clampAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT clampAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34961,9 +34639,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func minMaxAVX512(a *flatArgs)
-TEXT ·minMaxAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT minMaxAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -34984,9 +34660,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addRoundedAVX512(a *flatArgs)
-TEXT ·addRoundedAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addRoundedAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -35014,9 +34688,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func adamAVX512(a *flatArgs)
-TEXT ·adamAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT adamAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -35059,9 +34731,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func adamNoiseAVX512(a *flatArgs)
-TEXT ·adamNoiseAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT adamNoiseAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ flatArgs_dst(DI), R8
 	MOVQ flatArgs_x(DI), R9
 	MOVQ flatArgs_y(DI), R10
@@ -35105,9 +34775,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func addRowsAVX512(a *rowsArgs)
-TEXT ·addRowsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT addRowsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ rowsArgs_dst(DI), R8
 	MOVQ rowsArgs_matrix(DI), R9
 	MOVQ rowsArgs_n(DI), R10
@@ -35135,9 +34803,7 @@ row:
 	VZEROUPPER
 	RET
 
-// func sumLanesAVX512(a *gradientArgs)
-TEXT ·sumLanesAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT sumLanesAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -35163,9 +34829,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func squaredNormsAVX512(a *gradientArgs)
-TEXT ·squaredNormsAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT squaredNormsAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -35187,9 +34851,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func quantizeAVX512(a *gradientArgs)
-TEXT ·quantizeAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT quantizeAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -35246,9 +34908,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func accumulateAVX512(a *gradientArgs)
-TEXT ·accumulateAVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT accumulateAVX512<>(SB), NOSPLIT, $0-0
 	MOVQ gradientArgs_dst(DI), R8
 	MOVQ gradientArgs_g(DI), SI
 	MOVQ gradientArgs_n(DI), CX
@@ -35284,9 +34944,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak8AVX512(a *peakArgs)
-TEXT ·peak8AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak8AVX512<>(SB), NOSPLIT, $0-0
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
@@ -35321,9 +34979,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak12AVX512(a *peakArgs)
-TEXT ·peak12AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak12AVX512<>(SB), NOSPLIT, $0-0
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
@@ -35370,9 +35026,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak16AVX512(a *peakArgs)
-TEXT ·peak16AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak16AVX512<>(SB), NOSPLIT, $0-0
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
@@ -35431,9 +35085,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func peak24AVX512(a *peakArgs)
-TEXT ·peak24AVX512(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT peak24AVX512<>(SB), NOSPLIT, $0-0
 	VXORPS Z0, Z0, Z0
 	VXORPS Z1, Z1, Z1
 	VXORPS Z2, Z2, Z2
@@ -35515,3 +35167,179 @@ loop:
 	JNZ loop
 	VZEROUPPER
 	RET
+
+DATA ·avx512Kernels+(kernels_conv+8*(1*const_shapeSide+1))(SB)/8, $conv1x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(1*const_shapeSide+2))(SB)/8, $conv1x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(1*const_shapeSide+4))(SB)/8, $conv1x4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(1*const_shapeSide+8))(SB)/8, $conv1x8AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(2*const_shapeSide+1))(SB)/8, $conv2x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(2*const_shapeSide+2))(SB)/8, $conv2x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(2*const_shapeSide+4))(SB)/8, $conv2x4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(2*const_shapeSide+8))(SB)/8, $conv2x8AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(4*const_shapeSide+1))(SB)/8, $conv4x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(4*const_shapeSide+2))(SB)/8, $conv4x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(4*const_shapeSide+3))(SB)/8, $conv4x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(4*const_shapeSide+6))(SB)/8, $conv4x6AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(8*const_shapeSide+1))(SB)/8, $conv8x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(8*const_shapeSide+2))(SB)/8, $conv8x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_conv+8*(8*const_shapeSide+3))(SB)/8, $conv8x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(1*const_shapeSide+1))(SB)/8, $product1x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(1*const_shapeSide+2))(SB)/8, $product1x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(1*const_shapeSide+3))(SB)/8, $product1x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(1*const_shapeSide+4))(SB)/8, $product1x4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(1*const_shapeSide+5))(SB)/8, $product1x5AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(1*const_shapeSide+6))(SB)/8, $product1x6AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(2*const_shapeSide+1))(SB)/8, $product2x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(2*const_shapeSide+2))(SB)/8, $product2x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(2*const_shapeSide+3))(SB)/8, $product2x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(2*const_shapeSide+4))(SB)/8, $product2x4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(2*const_shapeSide+5))(SB)/8, $product2x5AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(2*const_shapeSide+6))(SB)/8, $product2x6AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(3*const_shapeSide+1))(SB)/8, $product3x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(3*const_shapeSide+2))(SB)/8, $product3x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(3*const_shapeSide+3))(SB)/8, $product3x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(3*const_shapeSide+4))(SB)/8, $product3x4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(3*const_shapeSide+5))(SB)/8, $product3x5AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(3*const_shapeSide+6))(SB)/8, $product3x6AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(4*const_shapeSide+1))(SB)/8, $product4x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(4*const_shapeSide+2))(SB)/8, $product4x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(4*const_shapeSide+3))(SB)/8, $product4x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(4*const_shapeSide+4))(SB)/8, $product4x4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(4*const_shapeSide+5))(SB)/8, $product4x5AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_product+8*(4*const_shapeSide+6))(SB)/8, $product4x6AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opCopy)(SB)/8, $copyAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opCopyAround)(SB)/8, $copyAroundAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAddAround)(SB)/8, $addAroundAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opFill)(SB)/8, $fillAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAdd)(SB)/8, $addAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAxpy)(SB)/8, $axpyAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opScale)(SB)/8, $scaleAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAddVector)(SB)/8, $addVectorAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSiLU)(SB)/8, $siluAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSiLUBackward)(SB)/8, $siluBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSiLUBackwardAdd)(SB)/8, $siluBackwardAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opReLU)(SB)/8, $reluAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opReLUBackward)(SB)/8, $reluBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opReLUBackwardAdd)(SB)/8, $reluBackwardAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opTanh)(SB)/8, $tanhAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opTanhBackward)(SB)/8, $tanhBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opTanhBackwardAdd)(SB)/8, $tanhBackwardAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opGELU)(SB)/8, $geluAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opGELUBackward)(SB)/8, $geluBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opScaledDifference)(SB)/8, $scaledDifferenceAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opScaledDifferenceAdd)(SB)/8, $scaledDifferenceAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAffine)(SB)/8, $affineAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAffineSiLU)(SB)/8, $affineSiLUAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opAffineSiLUBackward)(SB)/8, $affineSiLUBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSiLUBase2)(SB)/8, $siluBase2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSiLUBase2Backward)(SB)/8, $siluBase2BackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opNormBackward)(SB)/8, $normBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opNormBackwardAdd)(SB)/8, $normBackwardAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSum)(SB)/8, $sumAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSquares)(SB)/8, $squaresAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSquaredDifference)(SB)/8, $squaredDifferenceAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opNormSums)(SB)/8, $normSumsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opUpsample)(SB)/8, $upsampleAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opUpsampleBackward)(SB)/8, $upsampleBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opUpsampleBackwardAdd)(SB)/8, $upsampleBackwardAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opMaxPool)(SB)/8, $maxPoolAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opMaxPoolWide)(SB)/8, $maxPoolWideAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opMaxPoolBackward)(SB)/8, $maxPoolBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opMaxPoolWideBackward)(SB)/8, $maxPoolWideBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSoftmax)(SB)/8, $softmaxAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSoftmaxBase2)(SB)/8, $softmaxBase2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_plane+8*const_opSoftmaxBackward)(SB)/8, $softmaxBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opCombine)(SB)/8, $combineAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAddScaled)(SB)/8, $addScaledAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opDivideDifference)(SB)/8, $divideDifferenceAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opMultiply)(SB)/8, $multiplyAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAddMultiplied)(SB)/8, $addMultipliedAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opMultiplySign)(SB)/8, $multiplySignAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opInverseSqrt)(SB)/8, $inverseSqrtAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opMultiplyAbs)(SB)/8, $multiplyAbsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAbsBackward)(SB)/8, $absBackwardAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAddProducts)(SB)/8, $addProductsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opClamp)(SB)/8, $clampAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opMinMax)(SB)/8, $minMaxAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAddRounded)(SB)/8, $addRoundedAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAdam)(SB)/8, $adamAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_flat+8*const_opAdamNoise)(SB)/8, $adamNoiseAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_transform+8*const_transformInput)(SB)/8, $transformInputAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_transform+8*const_transformOutputGradient)(SB)/8, $transformOutputGradientAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_transform+8*const_transformWeights)(SB)/8, $transformWeightsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_transform+8*const_transformOutput)(SB)/8, $transformOutputAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_transform+8*const_transformWeightGradient)(SB)/8, $transformWeightGradientAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_transform+8*const_transformOutputAdd)(SB)/8, $transformOutputAddAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradInput+8*(6*const_shapeSide+3))(SB)/8, $winogradInput3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradInput+8*(6*const_shapeSide+4))(SB)/8, $winogradInput4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradInput+8*(6*const_shapeSide+5))(SB)/8, $winogradInput5AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradInput+8*(6*const_shapeSide+6))(SB)/8, $winogradInput6AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+1))(SB)/8, $winogradOutput1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+2))(SB)/8, $winogradOutput2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+3))(SB)/8, $winogradOutput3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(0*const_shapeSide+4))(SB)/8, $winogradOutput4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+1))(SB)/8, $winogradOutputAdd1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+2))(SB)/8, $winogradOutputAdd2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+3))(SB)/8, $winogradOutputAdd3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradOutput+8*(1*const_shapeSide+4))(SB)/8, $winogradOutputAdd4AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(1*const_shapeSide+1))(SB)/8, $winogradProduct1x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(1*const_shapeSide+2))(SB)/8, $winogradProduct1x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(2*const_shapeSide+1))(SB)/8, $winogradProduct2x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(2*const_shapeSide+2))(SB)/8, $winogradProduct2x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(4*const_shapeSide+1))(SB)/8, $winogradProduct4x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(4*const_shapeSide+2))(SB)/8, $winogradProduct4x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(8*const_shapeSide+1))(SB)/8, $winogradProduct8x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradProduct+8*(8*const_shapeSide+2))(SB)/8, $winogradProduct8x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradWeights+8*(0*const_shapeSide+0))(SB)/8, $winogradWeightsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_winogradGradient+8*(0*const_shapeSide+0))(SB)/8, $winogradGradientAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(1*const_shapeSide+1))(SB)/8, $summed1x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(1*const_shapeSide+2))(SB)/8, $summed1x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(2*const_shapeSide+1))(SB)/8, $summed2x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(2*const_shapeSide+2))(SB)/8, $summed2x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(3*const_shapeSide+1))(SB)/8, $summed3x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(3*const_shapeSide+2))(SB)/8, $summed3x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(4*const_shapeSide+1))(SB)/8, $summed4x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(4*const_shapeSide+2))(SB)/8, $summed4x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(5*const_shapeSide+1))(SB)/8, $summed5x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(5*const_shapeSide+2))(SB)/8, $summed5x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(6*const_shapeSide+1))(SB)/8, $summed6x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(6*const_shapeSide+2))(SB)/8, $summed6x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(8*const_shapeSide+1))(SB)/8, $summed8x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(8*const_shapeSide+2))(SB)/8, $summed8x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_summed+8*(8*const_shapeSide+3))(SB)/8, $summed8x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(1*const_shapeSide+1))(SB)/8, $int16Product1x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(1*const_shapeSide+2))(SB)/8, $int16Product1x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(2*const_shapeSide+1))(SB)/8, $int16Product2x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(2*const_shapeSide+2))(SB)/8, $int16Product2x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(3*const_shapeSide+1))(SB)/8, $int16Product3x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(3*const_shapeSide+2))(SB)/8, $int16Product3x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(4*const_shapeSide+1))(SB)/8, $int16Product4x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(4*const_shapeSide+2))(SB)/8, $int16Product4x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(5*const_shapeSide+1))(SB)/8, $int16Product5x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(5*const_shapeSide+2))(SB)/8, $int16Product5x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(6*const_shapeSide+1))(SB)/8, $int16Product6x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(6*const_shapeSide+2))(SB)/8, $int16Product6x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(8*const_shapeSide+1))(SB)/8, $int16Product8x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(8*const_shapeSide+2))(SB)/8, $int16Product8x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Product+8*(8*const_shapeSide+3))(SB)/8, $int16Product8x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Added+8*(8*const_shapeSide+1))(SB)/8, $int16Added8x1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Added+8*(8*const_shapeSide+2))(SB)/8, $int16Added8x2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int16Added+8*(8*const_shapeSide+3))(SB)/8, $int16Added8x3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int8Dots+8*(8*const_shapeSide+1))(SB)/8, $int8Dots1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int8Dots+8*(8*const_shapeSide+2))(SB)/8, $int8Dots2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int8Dots+8*(8*const_shapeSide+3))(SB)/8, $int8Dots3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int8Pairs+8*(8*const_shapeSide+1))(SB)/8, $int8Pairs1AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int8Pairs+8*(8*const_shapeSide+2))(SB)/8, $int8Pairs2AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_int8Pairs+8*(8*const_shapeSide+3))(SB)/8, $int8Pairs3AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_toInt16+8*(0*const_shapeSide+0))(SB)/8, $toInt16AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_toInt8+8*(0*const_shapeSide+0))(SB)/8, $toInt8AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_addRows+8*(0*const_shapeSide+0))(SB)/8, $addRowsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_sumLanes+8*(0*const_shapeSide+0))(SB)/8, $sumLanesAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_squaredNorms+8*(0*const_shapeSide+0))(SB)/8, $squaredNormsAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_quantize+8*(0*const_shapeSide+0))(SB)/8, $quantizeAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_accumulate+8*(0*const_shapeSide+0))(SB)/8, $accumulateAVX512<>(SB)
+DATA ·avx512Kernels+(kernels_peak+8*(0*const_shapeSide+8))(SB)/8, $peak8AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_peak+8*(0*const_shapeSide+12))(SB)/8, $peak12AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_peak+8*(0*const_shapeSide+16))(SB)/8, $peak16AVX512<>(SB)
+DATA ·avx512Kernels+(kernels_peak+8*(0*const_shapeSide+24))(SB)/8, $peak24AVX512<>(SB)
+GLOBL ·avx512Kernels(SB), RODATA|NOPTR, $kernels__size

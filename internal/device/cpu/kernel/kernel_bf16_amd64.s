@@ -21,9 +21,7 @@ DATA interleaving<>+56(SB)/4, $0x000e002e
 DATA interleaving<>+60(SB)/4, $0x000f002f
 GLOBL interleaving<>(SB), RODATA|NOPTR, $64
 
-// func pairBF16(a *pairArgs)
-TEXT ·pairBF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT pairBF16<>(SB), NOSPLIT, $0-0
 	MOVQ pairArgs_dst(DI), R8
 	MOVQ pairArgs_first(DI), R9
 	MOVQ pairArgs_second(DI), R10
@@ -44,9 +42,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func weightDots4x1BF16(a *dotArgs)
-TEXT ·weightDots4x1BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x1BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -138,9 +134,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x1BF16(a *dotArgs)
-TEXT ·laneDots4x1BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x1BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -235,9 +229,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x2BF16(a *dotArgs)
-TEXT ·weightDots4x2BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x2BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -352,9 +344,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x2BF16(a *dotArgs)
-TEXT ·laneDots4x2BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x2BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -472,9 +462,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x3BF16(a *dotArgs)
-TEXT ·weightDots4x3BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x3BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -612,9 +600,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x3BF16(a *dotArgs)
-TEXT ·laneDots4x3BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x3BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -755,9 +741,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x4BF16(a *dotArgs)
-TEXT ·weightDots4x4BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x4BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -918,9 +902,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x4BF16(a *dotArgs)
-TEXT ·laneDots4x4BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x4BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -1084,9 +1066,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x5BF16(a *dotArgs)
-TEXT ·weightDots4x5BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x5BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -1270,9 +1250,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x5BF16(a *dotArgs)
-TEXT ·laneDots4x5BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x5BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -1459,9 +1437,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x6BF16(a *dotArgs)
-TEXT ·weightDots4x6BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x6BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -1668,9 +1644,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x6BF16(a *dotArgs)
-TEXT ·laneDots4x6BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x6BF16<>(SB), NOSPLIT, $0-0
 	MOVQ $0, dotArgs_done(DI)
 	MOVQ dotArgs_terms(DI), AX
 	MOVQ dotArgs_depth(DI), CX
@@ -1880,9 +1854,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func tiles2x2BF16(a *tileArgs)
-TEXT ·tiles2x2BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tiles2x2BF16<>(SB), NOSPLIT, $0-0
 	LEAQ tileArgs_config(DI), AX
 	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0x00 // ldtilecfg [rax]
 	MOVQ tileArgs_aRow(DI), SI
@@ -1970,9 +1942,7 @@ terms:
 	VZEROUPPER
 	RET
 
-// func tiles1x4BF16(a *tileArgs)
-TEXT ·tiles1x4BF16(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT tiles1x4BF16<>(SB), NOSPLIT, $0-0
 	LEAQ tileArgs_config(DI), AX
 	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0x00 // ldtilecfg [rax]
 	MOVQ tileArgs_aRow(DI), SI
@@ -2069,3 +2039,20 @@ terms:
 	BYTE $0xc4; BYTE $0xe2; BYTE $0x78; BYTE $0x49; BYTE $0xc0 // tilerelease
 	VZEROUPPER
 	RET
+
+DATA ·bf16Kernels+(pairKernels_pair+8*(0*const_shapeSide+0))(SB)/8, $pairBF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_weightDots+8*(4*const_shapeSide+1))(SB)/8, $weightDots4x1BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_weightDots+8*(4*const_shapeSide+2))(SB)/8, $weightDots4x2BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_weightDots+8*(4*const_shapeSide+3))(SB)/8, $weightDots4x3BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_weightDots+8*(4*const_shapeSide+4))(SB)/8, $weightDots4x4BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_weightDots+8*(4*const_shapeSide+5))(SB)/8, $weightDots4x5BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_weightDots+8*(4*const_shapeSide+6))(SB)/8, $weightDots4x6BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_laneDots+8*(4*const_shapeSide+1))(SB)/8, $laneDots4x1BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_laneDots+8*(4*const_shapeSide+2))(SB)/8, $laneDots4x2BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_laneDots+8*(4*const_shapeSide+3))(SB)/8, $laneDots4x3BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_laneDots+8*(4*const_shapeSide+4))(SB)/8, $laneDots4x4BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_laneDots+8*(4*const_shapeSide+5))(SB)/8, $laneDots4x5BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_laneDots+8*(4*const_shapeSide+6))(SB)/8, $laneDots4x6BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_tiles+8*(1*const_shapeSide+4))(SB)/8, $tiles1x4BF16<>(SB)
+DATA ·bf16Kernels+(pairKernels_tiles+8*(2*const_shapeSide+2))(SB)/8, $tiles2x2BF16<>(SB)
+GLOBL ·bf16Kernels(SB), RODATA|NOPTR, $pairKernels__size

@@ -33,9 +33,7 @@ DATA upperEmulated<>+16(SB)/8, $0xffff0000ffff0000
 DATA upperEmulated<>+24(SB)/8, $0xffff0000ffff0000
 GLOBL upperEmulated<>(SB), RODATA|NOPTR, $32
 
-// func pairEmulated(a *pairArgs)
-TEXT ·pairEmulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT pairEmulated<>(SB), NOSPLIT, $0-0
 	STMXCSR pairArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ pairArgs_dst(DI), R8
@@ -71,9 +69,7 @@ loop:
 	VZEROUPPER
 	RET
 
-// func weightDots4x1Emulated(a *dotArgs)
-TEXT ·weightDots4x1Emulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x1Emulated<>(SB), NOSPLIT, $0-0
 	STMXCSR dotArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ $0, dotArgs_done(DI)
@@ -187,9 +183,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x1Emulated(a *dotArgs)
-TEXT ·laneDots4x1Emulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x1Emulated<>(SB), NOSPLIT, $0-0
 	STMXCSR dotArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ $0, dotArgs_done(DI)
@@ -301,9 +295,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x2Emulated(a *dotArgs)
-TEXT ·weightDots4x2Emulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x2Emulated<>(SB), NOSPLIT, $0-0
 	STMXCSR dotArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ $0, dotArgs_done(DI)
@@ -447,9 +439,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x2Emulated(a *dotArgs)
-TEXT ·laneDots4x2Emulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x2Emulated<>(SB), NOSPLIT, $0-0
 	STMXCSR dotArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ $0, dotArgs_done(DI)
@@ -591,9 +581,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func weightDots4x3Emulated(a *dotArgs)
-TEXT ·weightDots4x3Emulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT weightDots4x3Emulated<>(SB), NOSPLIT, $0-0
 	STMXCSR dotArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ $0, dotArgs_done(DI)
@@ -767,9 +755,7 @@ term:
 	VZEROUPPER
 	RET
 
-// func laneDots4x3Emulated(a *dotArgs)
-TEXT ·laneDots4x3Emulated(SB), NOSPLIT, $0-8
-	MOVQ a+0(FP), DI
+TEXT laneDots4x3Emulated<>(SB), NOSPLIT, $0-0
 	STMXCSR dotArgs_mxcsr(DI)
 	LDMXCSR flushEmulated<>(SB)
 	MOVQ $0, dotArgs_done(DI)
@@ -940,3 +926,12 @@ term:
 	LDMXCSR dotArgs_mxcsr(DI)
 	VZEROUPPER
 	RET
+
+DATA ·bf16emulatedKernels+(pairKernels_pair+8*(0*const_shapeSide+0))(SB)/8, $pairEmulated<>(SB)
+DATA ·bf16emulatedKernels+(pairKernels_weightDots+8*(4*const_shapeSide+1))(SB)/8, $weightDots4x1Emulated<>(SB)
+DATA ·bf16emulatedKernels+(pairKernels_weightDots+8*(4*const_shapeSide+2))(SB)/8, $weightDots4x2Emulated<>(SB)
+DATA ·bf16emulatedKernels+(pairKernels_weightDots+8*(4*const_shapeSide+3))(SB)/8, $weightDots4x3Emulated<>(SB)
+DATA ·bf16emulatedKernels+(pairKernels_laneDots+8*(4*const_shapeSide+1))(SB)/8, $laneDots4x1Emulated<>(SB)
+DATA ·bf16emulatedKernels+(pairKernels_laneDots+8*(4*const_shapeSide+2))(SB)/8, $laneDots4x2Emulated<>(SB)
+DATA ·bf16emulatedKernels+(pairKernels_laneDots+8*(4*const_shapeSide+3))(SB)/8, $laneDots4x3Emulated<>(SB)
+GLOBL ·bf16emulatedKernels(SB), RODATA|NOPTR, $pairKernels__size

@@ -3,9 +3,7 @@
 #include "go_asm.h"
 #include "textflag.h"
 
-// func conv8x3NEON(a *convArgs)
-TEXT ·conv8x3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv8x3NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -244,9 +242,7 @@ store:
 	BNE group
 	RET
 
-// func conv8x2NEON(a *convArgs)
-TEXT ·conv8x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv8x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -424,9 +420,7 @@ store:
 	BNE group
 	RET
 
-// func conv4x6NEON(a *convArgs)
-TEXT ·conv4x6NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv4x6NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -680,9 +674,7 @@ store:
 	BNE group
 	RET
 
-// func conv4x4NEON(a *convArgs)
-TEXT ·conv4x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv4x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -870,9 +862,7 @@ store:
 	BNE group
 	RET
 
-// func conv4x2NEON(a *convArgs)
-TEXT ·conv4x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv4x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -994,9 +984,7 @@ store:
 	BNE group
 	RET
 
-// func conv2x8NEON(a *convArgs)
-TEXT ·conv2x8NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv2x8NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -1204,9 +1192,7 @@ store:
 	BNE group
 	RET
 
-// func conv2x4NEON(a *convArgs)
-TEXT ·conv2x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv2x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -1338,9 +1324,7 @@ store:
 	BNE group
 	RET
 
-// func conv1x8NEON(a *convArgs)
-TEXT ·conv1x8NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv1x8NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -1492,9 +1476,7 @@ store:
 	BNE group
 	RET
 
-// func conv1x4NEON(a *convArgs)
-TEXT ·conv1x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT conv1x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD convArgs_x(R0), R1
 	MOVD convArgs_dst(R0), R2
 	MOVD convArgs_w(R0), R3
@@ -1598,9 +1580,7 @@ store:
 	BNE group
 	RET
 
-// func product1x1NEON(a *productArgs)
-TEXT ·product1x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product1x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -1668,9 +1648,7 @@ col:
 	BNE quarter
 	RET
 
-// func product1x2NEON(a *productArgs)
-TEXT ·product1x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product1x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -1749,9 +1727,7 @@ col:
 	BNE quarter
 	RET
 
-// func product1x3NEON(a *productArgs)
-TEXT ·product1x3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product1x3NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -1841,9 +1817,7 @@ col:
 	BNE quarter
 	RET
 
-// func product1x4NEON(a *productArgs)
-TEXT ·product1x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product1x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -1944,9 +1918,7 @@ col:
 	BNE quarter
 	RET
 
-// func product1x5NEON(a *productArgs)
-TEXT ·product1x5NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product1x5NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2058,9 +2030,7 @@ col:
 	BNE quarter
 	RET
 
-// func product1x6NEON(a *productArgs)
-TEXT ·product1x6NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product1x6NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2183,9 +2153,7 @@ col:
 	BNE quarter
 	RET
 
-// func product2x1NEON(a *productArgs)
-TEXT ·product2x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product2x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2264,9 +2232,7 @@ col:
 	BNE quarter
 	RET
 
-// func product2x2NEON(a *productArgs)
-TEXT ·product2x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product2x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2360,9 +2326,7 @@ col:
 	BNE quarter
 	RET
 
-// func product2x3NEON(a *productArgs)
-TEXT ·product2x3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product2x3NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2471,9 +2435,7 @@ col:
 	BNE quarter
 	RET
 
-// func product2x4NEON(a *productArgs)
-TEXT ·product2x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product2x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2597,9 +2559,7 @@ col:
 	BNE quarter
 	RET
 
-// func product2x5NEON(a *productArgs)
-TEXT ·product2x5NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product2x5NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2738,9 +2698,7 @@ col:
 	BNE quarter
 	RET
 
-// func product2x6NEON(a *productArgs)
-TEXT ·product2x6NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product2x6NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2894,9 +2852,7 @@ col:
 	BNE quarter
 	RET
 
-// func product3x1NEON(a *productArgs)
-TEXT ·product3x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product3x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -2986,9 +2942,7 @@ col:
 	BNE quarter
 	RET
 
-// func product3x2NEON(a *productArgs)
-TEXT ·product3x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product3x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3097,9 +3051,7 @@ col:
 	BNE quarter
 	RET
 
-// func product3x3NEON(a *productArgs)
-TEXT ·product3x3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product3x3NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3227,9 +3179,7 @@ col:
 	BNE quarter
 	RET
 
-// func product3x4NEON(a *productArgs)
-TEXT ·product3x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product3x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3376,9 +3326,7 @@ col:
 	BNE quarter
 	RET
 
-// func product3x5NEON(a *productArgs)
-TEXT ·product3x5NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product3x5NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3544,9 +3492,7 @@ col:
 	BNE quarter
 	RET
 
-// func product3x6NEON(a *productArgs)
-TEXT ·product3x6NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product3x6NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3731,9 +3677,7 @@ col:
 	BNE quarter
 	RET
 
-// func product4x1NEON(a *productArgs)
-TEXT ·product4x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product4x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3834,9 +3778,7 @@ col:
 	BNE quarter
 	RET
 
-// func product4x2NEON(a *productArgs)
-TEXT ·product4x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product4x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -3960,9 +3902,7 @@ col:
 	BNE quarter
 	RET
 
-// func product4x3NEON(a *productArgs)
-TEXT ·product4x3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product4x3NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -4109,9 +4049,7 @@ col:
 	BNE quarter
 	RET
 
-// func product4x4NEON(a *productArgs)
-TEXT ·product4x4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product4x4NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -4281,9 +4219,7 @@ col:
 	BNE quarter
 	RET
 
-// func product4x5NEON(a *productArgs)
-TEXT ·product4x5NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product4x5NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -4476,9 +4412,7 @@ col:
 	BNE quarter
 	RET
 
-// func product4x6NEON(a *productArgs)
-TEXT ·product4x6NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT product4x6NEON<>(SB), NOSPLIT, $0-0
 	MOVD productArgs_aPix(R0), R16
 	MOVD productArgs_bPix(R0), R17
 	MOVD productArgs_aSkip(R0), R19
@@ -4694,9 +4628,7 @@ col:
 	BNE quarter
 	RET
 
-// func copyNEON(a *planeArgs)
-TEXT ·copyNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT copyNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4732,9 +4664,7 @@ main:
 	BNE row
 	RET
 
-// func fillNEON(a *planeArgs)
-TEXT ·fillNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT fillNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4774,9 +4704,7 @@ main:
 	BNE row
 	RET
 
-// func addNEON(a *planeArgs)
-TEXT ·addNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT addNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4818,9 +4746,7 @@ main:
 	BNE row
 	RET
 
-// func axpyNEON(a *planeArgs)
-TEXT ·axpyNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT axpyNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4864,9 +4790,7 @@ main:
 	BNE row
 	RET
 
-// func scaleNEON(a *planeArgs)
-TEXT ·scaleNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT scaleNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4908,9 +4832,7 @@ main:
 	BNE row
 	RET
 
-// func addVectorNEON(a *planeArgs)
-TEXT ·addVectorNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT addVectorNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4952,9 +4874,7 @@ main:
 	BNE row
 	RET
 
-// func reluNEON(a *planeArgs)
-TEXT ·reluNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT reluNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -4998,9 +4918,7 @@ main:
 	BNE row
 	RET
 
-// func reluBackwardNEON(a *planeArgs)
-TEXT ·reluBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT reluBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5046,9 +4964,7 @@ main:
 	BNE row
 	RET
 
-// func reluBackwardAddNEON(a *planeArgs)
-TEXT ·reluBackwardAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT reluBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5100,9 +5016,7 @@ main:
 	BNE row
 	RET
 
-// func scaledDifferenceNEON(a *planeArgs)
-TEXT ·scaledDifferenceNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT scaledDifferenceNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5150,9 +5064,7 @@ main:
 	BNE row
 	RET
 
-// func scaledDifferenceAddNEON(a *planeArgs)
-TEXT ·scaledDifferenceAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT scaledDifferenceAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5202,9 +5114,7 @@ main:
 	BNE row
 	RET
 
-// func siluNEON(a *planeArgs)
-TEXT ·siluNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT siluNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5374,9 +5284,7 @@ main:
 	BNE row
 	RET
 
-// func siluBackwardNEON(a *planeArgs)
-TEXT ·siluBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT siluBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5568,9 +5476,7 @@ main:
 	BNE row
 	RET
 
-// func siluBackwardAddNEON(a *planeArgs)
-TEXT ·siluBackwardAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT siluBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5768,9 +5674,7 @@ main:
 	BNE row
 	RET
 
-// func affineSiLUNEON(a *planeArgs)
-TEXT ·affineSiLUNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT affineSiLUNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -5954,9 +5858,7 @@ main:
 	BNE row
 	RET
 
-// func affineSiLUBackwardNEON(a *planeArgs)
-TEXT ·affineSiLUBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT affineSiLUBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6162,9 +6064,7 @@ main:
 	BNE row
 	RET
 
-// func siluBase2NEON(a *planeArgs)
-TEXT ·siluBase2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT siluBase2NEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6271,9 +6171,7 @@ main:
 	BNE pass
 	RET
 
-// func siluBase2BackwardNEON(a *planeArgs)
-TEXT ·siluBase2BackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT siluBase2BackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6406,9 +6304,7 @@ main:
 	BNE pass
 	RET
 
-// func tanhNEON(a *planeArgs)
-TEXT ·tanhNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT tanhNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6582,9 +6478,7 @@ main:
 	BNE row
 	RET
 
-// func tanhBackwardNEON(a *planeArgs)
-TEXT ·tanhBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT tanhBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6636,9 +6530,7 @@ main:
 	BNE row
 	RET
 
-// func tanhBackwardAddNEON(a *planeArgs)
-TEXT ·tanhBackwardAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT tanhBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6696,9 +6588,7 @@ main:
 	BNE row
 	RET
 
-// func geluNEON(a *planeArgs)
-TEXT ·geluNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT geluNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -6936,9 +6826,7 @@ main:
 	BNE row
 	RET
 
-// func geluBackwardNEON(a *planeArgs)
-TEXT ·geluBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT geluBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7192,9 +7080,7 @@ main:
 	BNE row
 	RET
 
-// func affineNEON(a *planeArgs)
-TEXT ·affineNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT affineNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7248,9 +7134,7 @@ main:
 	BNE row
 	RET
 
-// func normBackwardNEON(a *planeArgs)
-TEXT ·normBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT normBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7312,9 +7196,7 @@ main:
 	BNE row
 	RET
 
-// func normBackwardAddNEON(a *planeArgs)
-TEXT ·normBackwardAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT normBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7382,9 +7264,7 @@ main:
 	BNE row
 	RET
 
-// func sumNEON(a *planeArgs)
-TEXT ·sumNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT sumNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7516,9 +7396,7 @@ next:
 	BNE pass
 	RET
 
-// func squaresNEON(a *planeArgs)
-TEXT ·squaresNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT squaresNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7680,9 +7558,7 @@ next:
 	BNE pass
 	RET
 
-// func squaredDifferenceNEON(a *planeArgs)
-TEXT ·squaredDifferenceNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT squaredDifferenceNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -7856,9 +7732,7 @@ next:
 	BNE pass
 	RET
 
-// func normSumsNEON(a *planeArgs)
-TEXT ·normSumsNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT normSumsNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8020,9 +7894,7 @@ next:
 	BNE pass
 	RET
 
-// func upsampleNEON(a *planeArgs)
-TEXT ·upsampleNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT upsampleNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8066,9 +7938,7 @@ main:
 	BNE row
 	RET
 
-// func upsampleBackwardNEON(a *planeArgs)
-TEXT ·upsampleBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT upsampleBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8124,9 +7994,7 @@ main:
 	BNE row
 	RET
 
-// func upsampleBackwardAddNEON(a *planeArgs)
-TEXT ·upsampleBackwardAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT upsampleBackwardAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8188,9 +8056,7 @@ main:
 	BNE row
 	RET
 
-// func maxPoolNEON(a *planeArgs)
-TEXT ·maxPoolNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT maxPoolNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8262,9 +8128,7 @@ main:
 	BNE row
 	RET
 
-// func maxPoolWideNEON(a *planeArgs)
-TEXT ·maxPoolWideNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT maxPoolWideNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8384,9 +8248,7 @@ main:
 	BNE row
 	RET
 
-// func maxPoolWideBackwardNEON(a *planeArgs)
-TEXT ·maxPoolWideBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT maxPoolWideBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8760,9 +8622,7 @@ main:
 	BNE row
 	RET
 
-// func maxPoolBackwardNEON(a *planeArgs)
-TEXT ·maxPoolBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT maxPoolBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dRow(R0), R9
 	LSL $2, R9
 	MOVD planeArgs_xRow(R0), R10
@@ -8938,9 +8798,7 @@ main:
 	BNE row
 	RET
 
-// func softmaxNEON(a *planeArgs)
-TEXT ·softmaxNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT softmaxNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dst(R0), R1
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_v(R0), R13
@@ -9080,9 +8938,7 @@ quotient:
 	BNE half
 	RET
 
-// func softmaxBase2NEON(a *planeArgs)
-TEXT ·softmaxBase2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT softmaxBase2NEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dst(R0), R1
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_v(R0), R13
@@ -9196,9 +9052,7 @@ quotient:
 	BNE half
 	RET
 
-// func softmaxBackwardNEON(a *planeArgs)
-TEXT ·softmaxBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT softmaxBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD planeArgs_dst(R0), R1
 	MOVD planeArgs_x(R0), R2
 	MOVD planeArgs_v(R0), R13
@@ -9246,9 +9100,7 @@ gradient:
 	BNE half
 	RET
 
-// func winogradInput3NEON(a *winogradInArgs)
-TEXT ·winogradInput3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradInput3NEON<>(SB), NOSPLIT, $0-0
 	MOVD (winogradInArgs_row+0)(R0), R1
 	MOVD (winogradInArgs_row+8)(R0), R2
 	MOVD (winogradInArgs_row+16)(R0), R3
@@ -9547,9 +9399,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradInput4NEON(a *winogradInArgs)
-TEXT ·winogradInput4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradInput4NEON<>(SB), NOSPLIT, $0-0
 	MOVD (winogradInArgs_row+0)(R0), R1
 	MOVD (winogradInArgs_row+8)(R0), R2
 	MOVD (winogradInArgs_row+16)(R0), R3
@@ -9870,9 +9720,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradInput5NEON(a *winogradInArgs)
-TEXT ·winogradInput5NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradInput5NEON<>(SB), NOSPLIT, $0-0
 	MOVD (winogradInArgs_row+0)(R0), R1
 	MOVD (winogradInArgs_row+8)(R0), R2
 	MOVD (winogradInArgs_row+16)(R0), R3
@@ -10215,9 +10063,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradInput6NEON(a *winogradInArgs)
-TEXT ·winogradInput6NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradInput6NEON<>(SB), NOSPLIT, $0-0
 	MOVD (winogradInArgs_row+0)(R0), R1
 	MOVD (winogradInArgs_row+8)(R0), R2
 	MOVD (winogradInArgs_row+16)(R0), R3
@@ -10582,9 +10428,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutput1NEON(a *winogradOutArgs)
-TEXT ·winogradOutput1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutput1NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -10782,9 +10626,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutputAdd1NEON(a *winogradOutArgs)
-TEXT ·winogradOutputAdd1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutputAdd1NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -10985,9 +10827,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutput2NEON(a *winogradOutArgs)
-TEXT ·winogradOutput2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutput2NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -11209,9 +11049,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutputAdd2NEON(a *winogradOutArgs)
-TEXT ·winogradOutputAdd2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutputAdd2NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -11440,9 +11278,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutput3NEON(a *winogradOutArgs)
-TEXT ·winogradOutput3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutput3NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -11676,9 +11512,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutputAdd3NEON(a *winogradOutArgs)
-TEXT ·winogradOutputAdd3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutputAdd3NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -11923,9 +11757,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutput4NEON(a *winogradOutArgs)
-TEXT ·winogradOutput4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutput4NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -12175,9 +12007,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradOutputAdd4NEON(a *winogradOutArgs)
-TEXT ·winogradOutputAdd4NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradOutputAdd4NEON<>(SB), NOSPLIT, $0-0
 	MOVD $0x4080000040000000, R26 // 2, 4
 	VMOV R26, V31.D[0]
 	MOVD $0x4100000040a00000, R26 // 5, 8
@@ -12442,9 +12272,7 @@ quarter:
 	BNE channel
 	RET
 
-// func winogradProduct8x2NEON(a *winogradProductArgs)
-TEXT ·winogradProduct8x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct8x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12539,9 +12367,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct8x1NEON(a *winogradProductArgs)
-TEXT ·winogradProduct8x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct8x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12636,9 +12462,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct4x2NEON(a *winogradProductArgs)
-TEXT ·winogradProduct4x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct4x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12709,9 +12533,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct4x1NEON(a *winogradProductArgs)
-TEXT ·winogradProduct4x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct4x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12782,9 +12604,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct2x2NEON(a *winogradProductArgs)
-TEXT ·winogradProduct2x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct2x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12843,9 +12663,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct2x1NEON(a *winogradProductArgs)
-TEXT ·winogradProduct2x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct2x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12904,9 +12722,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct1x2NEON(a *winogradProductArgs)
-TEXT ·winogradProduct1x2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct1x2NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -12959,9 +12775,7 @@ k:
 	BNE position
 	RET
 
-// func winogradProduct1x1NEON(a *winogradProductArgs)
-TEXT ·winogradProduct1x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradProduct1x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradProductArgs_dst(R0), R1
 	MOVD winogradProductArgs_x(R0), R2
 	MOVD winogradProductArgs_w(R0), R3
@@ -13014,9 +12828,7 @@ k:
 	BNE position
 	RET
 
-// func winogradWeightsNEON(a *winogradWeightArgs)
-TEXT ·winogradWeightsNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradWeightsNEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradWeightArgs_dst(R0), R1
 	MOVD winogradWeightArgs_position(R0), R3
 	MOVD winogradWeightArgs_quarter(R0), R26
@@ -13282,9 +13094,7 @@ pair:
 	BNE pair
 	RET
 
-// func transformInputNEON(a *transformArgs)
-TEXT ·transformInputNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transformInputNEON<>(SB), NOSPLIT, $0-0
 	MOVD transformArgs_plane(R0), R1
 	MOVD transformArgs_positions(R0), R2
 	MOVD transformArgs_addend(R0), R3
@@ -15051,9 +14861,7 @@ columnsDone:
 	BNE tile
 	RET
 
-// func transformOutputGradientNEON(a *transformArgs)
-TEXT ·transformOutputGradientNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transformOutputGradientNEON<>(SB), NOSPLIT, $0-0
 	MOVD transformArgs_plane(R0), R1
 	MOVD transformArgs_positions(R0), R2
 	MOVD transformArgs_addend(R0), R3
@@ -16390,9 +16198,7 @@ columnsDone:
 	BNE tile
 	RET
 
-// func transformWeightsNEON(a *transformArgs)
-TEXT ·transformWeightsNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transformWeightsNEON<>(SB), NOSPLIT, $0-0
 	MOVD transformArgs_plane(R0), R1
 	MOVD transformArgs_positions(R0), R2
 	MOVD transformArgs_addend(R0), R3
@@ -17713,9 +17519,7 @@ columnsDone:
 	BNE tile
 	RET
 
-// func transformOutputNEON(a *transformArgs)
-TEXT ·transformOutputNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transformOutputNEON<>(SB), NOSPLIT, $0-0
 	MOVD transformArgs_plane(R0), R1
 	MOVD transformArgs_positions(R0), R2
 	MOVD transformArgs_addend(R0), R3
@@ -19072,9 +18876,7 @@ rowsDone:
 	BNE tile
 	RET
 
-// func transformOutputAddNEON(a *transformArgs)
-TEXT ·transformOutputAddNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transformOutputAddNEON<>(SB), NOSPLIT, $0-0
 	MOVD transformArgs_plane(R0), R1
 	MOVD transformArgs_positions(R0), R2
 	MOVD transformArgs_addend(R0), R3
@@ -20607,9 +20409,7 @@ rowsDone:
 	BNE tile
 	RET
 
-// func transformWeightGradientNEON(a *transformArgs)
-TEXT ·transformWeightGradientNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transformWeightGradientNEON<>(SB), NOSPLIT, $0-0
 	MOVD transformArgs_plane(R0), R1
 	MOVD transformArgs_positions(R0), R2
 	MOVD transformArgs_addend(R0), R3
@@ -21850,9 +21650,7 @@ rowsDone:
 	BNE tile
 	RET
 
-// func summed1x1NEON(a *summedArgs)
-TEXT ·summed1x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT summed1x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD summedArgs_x(R0), R1
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
@@ -22028,9 +21826,7 @@ store0:
 	BNE tile
 	RET
 
-// func summed2x1NEON(a *summedArgs)
-TEXT ·summed2x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT summed2x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD summedArgs_x(R0), R1
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
@@ -22299,9 +22095,7 @@ store1:
 	BNE tile
 	RET
 
-// func summed3x1NEON(a *summedArgs)
-TEXT ·summed3x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT summed3x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD summedArgs_x(R0), R1
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
@@ -22663,9 +22457,7 @@ store2:
 	BNE tile
 	RET
 
-// func summed4x1NEON(a *summedArgs)
-TEXT ·summed4x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT summed4x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD summedArgs_x(R0), R1
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
@@ -23120,9 +22912,7 @@ store3:
 	BNE tile
 	RET
 
-// func summed5x1NEON(a *summedArgs)
-TEXT ·summed5x1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT summed5x1NEON<>(SB), NOSPLIT, $0-0
 	MOVD summedArgs_x(R0), R1
 	MOVD summedArgs_dst(R0), R2
 	MOVD summedArgs_xRow(R0), R4
@@ -23670,9 +23460,7 @@ store4:
 	BNE tile
 	RET
 
-// func transposeNEON(a *transposeArgs)
-TEXT ·transposeNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT transposeNEON<>(SB), NOSPLIT, $0-0
 	MOVD transposeArgs_src(R0), R1
 	MOVD transposeArgs_dst(R0), R2
 	MOVD transposeArgs_srcRow(R0), R3
@@ -23997,9 +23785,7 @@ square:
 	BNE square
 	RET
 
-// func winogradGradientNEON(a *winogradGradientArgs)
-TEXT ·winogradGradientNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT winogradGradientNEON<>(SB), NOSPLIT, $0-0
 	MOVD winogradGradientArgs_src(R0), R1
 	MOVD winogradGradientArgs_dst(R0), R2
 	MOVD $0x4080000040000000, R26 // 2, 4
@@ -24190,9 +23976,7 @@ next:
 	BNE next
 	RET
 
-// func int8Dots1NEON(a *int8Args)
-TEXT ·int8Dots1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT int8Dots1NEON<>(SB), NOSPLIT, $0-0
 	MOVD int8Args_w(R0), R1
 	MOVD int8Args_y(R0), R2
 	MOVD int8Args_addend(R0), R3
@@ -24698,9 +24482,7 @@ added:
 	BNE tile
 	RET
 
-// func int8Pairs1NEON(a *int8Args)
-TEXT ·int8Pairs1NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT int8Pairs1NEON<>(SB), NOSPLIT, $0-0
 	MOVD int8Args_w(R0), R1
 	MOVD int8Args_y(R0), R2
 	MOVD int8Args_addend(R0), R3
@@ -25622,9 +25404,7 @@ added:
 	BNE tile
 	RET
 
-// func int8Dots2NEON(a *int8Args)
-TEXT ·int8Dots2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT int8Dots2NEON<>(SB), NOSPLIT, $0-0
 	MOVD int8Args_w(R0), R1
 	MOVD int8Args_y(R0), R2
 	MOVD int8Args_addend(R0), R3
@@ -26130,9 +25910,7 @@ added:
 	BNE tile
 	RET
 
-// func int8Pairs2NEON(a *int8Args)
-TEXT ·int8Pairs2NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT int8Pairs2NEON<>(SB), NOSPLIT, $0-0
 	MOVD int8Args_w(R0), R1
 	MOVD int8Args_y(R0), R2
 	MOVD int8Args_addend(R0), R3
@@ -27054,9 +26832,7 @@ added:
 	BNE tile
 	RET
 
-// func int8Dots3NEON(a *int8Args)
-TEXT ·int8Dots3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT int8Dots3NEON<>(SB), NOSPLIT, $0-0
 	MOVD int8Args_w(R0), R1
 	MOVD int8Args_y(R0), R2
 	MOVD int8Args_addend(R0), R3
@@ -27562,9 +27338,7 @@ added:
 	BNE tile
 	RET
 
-// func int8Pairs3NEON(a *int8Args)
-TEXT ·int8Pairs3NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT int8Pairs3NEON<>(SB), NOSPLIT, $0-0
 	MOVD int8Args_w(R0), R1
 	MOVD int8Args_y(R0), R2
 	MOVD int8Args_addend(R0), R3
@@ -28486,9 +28260,7 @@ added:
 	BNE tile
 	RET
 
-// func toInt8NEON(a *toInt8Args)
-TEXT ·toInt8NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT toInt8NEON<>(SB), NOSPLIT, $0-0
 	MOVD toInt8Args_x(R0), R1
 	MOVD toInt8Args_gains(R0), R2
 	MOVD toInt8Args_dst(R0), R3
@@ -28695,9 +28467,7 @@ round:
 	BNE chain
 	RET
 
-// func combineNEON(a *flatArgs)
-TEXT ·combineNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT combineNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28734,9 +28504,7 @@ loop:
 	BNE loop
 	RET
 
-// func addScaledNEON(a *flatArgs)
-TEXT ·addScaledNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT addScaledNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28768,9 +28536,7 @@ loop:
 	BNE loop
 	RET
 
-// func divideDifferenceNEON(a *flatArgs)
-TEXT ·divideDifferenceNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT divideDifferenceNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28807,9 +28573,7 @@ loop:
 	BNE loop
 	RET
 
-// func multiplyNEON(a *flatArgs)
-TEXT ·multiplyNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT multiplyNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28836,9 +28600,7 @@ loop:
 	BNE loop
 	RET
 
-// func addMultipliedNEON(a *flatArgs)
-TEXT ·addMultipliedNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT addMultipliedNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28871,9 +28633,7 @@ loop:
 	BNE loop
 	RET
 
-// func multiplySignNEON(a *flatArgs)
-TEXT ·multiplySignNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT multiplySignNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28905,9 +28665,7 @@ loop:
 	BNE loop
 	RET
 
-// func multiplyAbsNEON(a *flatArgs)
-TEXT ·multiplyAbsNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT multiplyAbsNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -28945,9 +28703,7 @@ loop:
 	BNE loop
 	RET
 
-// func absBackwardNEON(a *flatArgs)
-TEXT ·absBackwardNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT absBackwardNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29002,9 +28758,7 @@ loop:
 	BNE loop
 	RET
 
-// func addProductsNEON(a *flatArgs)
-TEXT ·addProductsNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT addProductsNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29043,9 +28797,7 @@ loop:
 	BNE loop
 	RET
 
-// func inverseSqrtNEON(a *flatArgs)
-TEXT ·inverseSqrtNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT inverseSqrtNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29080,9 +28832,7 @@ loop:
 	BNE loop
 	RET
 
-// func clampNEON(a *flatArgs)
-TEXT ·clampNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT clampNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29133,9 +28883,7 @@ loop:
 	MOVD R7, flatArgs_found(R0)
 	RET
 
-// func minMaxNEON(a *flatArgs)
-TEXT ·minMaxNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT minMaxNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29172,9 +28920,7 @@ loop:
 	FSTPQ (F10, F11), 32(R3)
 	RET
 
-// func addRoundedNEON(a *flatArgs)
-TEXT ·addRoundedNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT addRoundedNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29235,9 +28981,7 @@ loop:
 	MOVD R7, flatArgs_found(R0)
 	RET
 
-// func adamNEON(a *flatArgs)
-TEXT ·adamNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT adamNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29334,9 +29078,7 @@ loop:
 	BNE loop
 	RET
 
-// func adamNoiseNEON(a *flatArgs)
-TEXT ·adamNoiseNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT adamNoiseNEON<>(SB), NOSPLIT, $0-0
 	MOVD flatArgs_dst(R0), R1
 	MOVD flatArgs_x(R0), R2
 	MOVD flatArgs_y(R0), R3
@@ -29437,9 +29179,7 @@ loop:
 	BNE loop
 	RET
 
-// func sumLanesNEON(a *gradientArgs)
-TEXT ·sumLanesNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT sumLanesNEON<>(SB), NOSPLIT, $0-0
 	MOVD gradientArgs_dst(R0), R1
 	MOVD gradientArgs_g(R0), R2
 	MOVD gradientArgs_n(R0), R3
@@ -29464,9 +29204,7 @@ loop:
 	BNE loop
 	RET
 
-// func squaredNormsNEON(a *gradientArgs)
-TEXT ·squaredNormsNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT squaredNormsNEON<>(SB), NOSPLIT, $0-0
 	MOVD gradientArgs_dst(R0), R1
 	MOVD gradientArgs_g(R0), R2
 	MOVD gradientArgs_n(R0), R3
@@ -29505,9 +29243,7 @@ loop:
 	FSTPQ (F6, F7), 96(R1)
 	RET
 
-// func quantizeNEON(a *gradientArgs)
-TEXT ·quantizeNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT quantizeNEON<>(SB), NOSPLIT, $0-0
 	MOVD gradientArgs_dst(R0), R1
 	MOVD gradientArgs_g(R0), R2
 	MOVD gradientArgs_n(R0), R3
@@ -29610,9 +29346,7 @@ loop:
 	BNE pass
 	RET
 
-// func accumulateNEON(a *gradientArgs)
-TEXT ·accumulateNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT accumulateNEON<>(SB), NOSPLIT, $0-0
 	MOVD gradientArgs_dst(R0), R1
 	MOVD gradientArgs_g(R0), R2
 	MOVD gradientArgs_n(R0), R3
@@ -29678,9 +29412,7 @@ loop:
 	BNE loop
 	RET
 
-// func peak8NEON(a *peakArgs)
-TEXT ·peak8NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT peak8NEON<>(SB), NOSPLIT, $0-0
 	VEOR V0.B16, V0.B16, V0.B16
 	VEOR V1.B16, V1.B16, V1.B16
 	VEOR V2.B16, V2.B16, V2.B16
@@ -29714,9 +29446,7 @@ loop:
 	BNE loop
 	RET
 
-// func peak12NEON(a *peakArgs)
-TEXT ·peak12NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT peak12NEON<>(SB), NOSPLIT, $0-0
 	VEOR V0.B16, V0.B16, V0.B16
 	VEOR V1.B16, V1.B16, V1.B16
 	VEOR V2.B16, V2.B16, V2.B16
@@ -29762,9 +29492,7 @@ loop:
 	BNE loop
 	RET
 
-// func peak16NEON(a *peakArgs)
-TEXT ·peak16NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT peak16NEON<>(SB), NOSPLIT, $0-0
 	VEOR V0.B16, V0.B16, V0.B16
 	VEOR V1.B16, V1.B16, V1.B16
 	VEOR V2.B16, V2.B16, V2.B16
@@ -29822,9 +29550,7 @@ loop:
 	BNE loop
 	RET
 
-// func peak24NEON(a *peakArgs)
-TEXT ·peak24NEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT peak24NEON<>(SB), NOSPLIT, $0-0
 	VEOR V0.B16, V0.B16, V0.B16
 	VEOR V1.B16, V1.B16, V1.B16
 	VEOR V2.B16, V2.B16, V2.B16
@@ -29906,9 +29632,7 @@ loop:
 	BNE loop
 	RET
 
-// func chainNEON(a *peakArgs)
-TEXT ·chainNEON(SB), NOSPLIT, $0-8
-	MOVD a+0(FP), R0
+TEXT chainNEON<>(SB), NOSPLIT, $0-0
 	MOVD $0, R2
 	MOVD $1, R3
 	MOVD peakArgs_iterations(R0), R1
@@ -29981,3 +29705,143 @@ loop:
 	SUBS $1, R1, R1
 	BNE loop
 	RET
+
+DATA ·neonKernels+(kernels_conv+8*(1*const_shapeSide+4))(SB)/8, $conv1x4NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(1*const_shapeSide+8))(SB)/8, $conv1x8NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(2*const_shapeSide+4))(SB)/8, $conv2x4NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(2*const_shapeSide+8))(SB)/8, $conv2x8NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(4*const_shapeSide+2))(SB)/8, $conv4x2NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(4*const_shapeSide+4))(SB)/8, $conv4x4NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(4*const_shapeSide+6))(SB)/8, $conv4x6NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(8*const_shapeSide+2))(SB)/8, $conv8x2NEON<>(SB)
+DATA ·neonKernels+(kernels_conv+8*(8*const_shapeSide+3))(SB)/8, $conv8x3NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(1*const_shapeSide+1))(SB)/8, $product1x1NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(1*const_shapeSide+2))(SB)/8, $product1x2NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(1*const_shapeSide+3))(SB)/8, $product1x3NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(1*const_shapeSide+4))(SB)/8, $product1x4NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(1*const_shapeSide+5))(SB)/8, $product1x5NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(1*const_shapeSide+6))(SB)/8, $product1x6NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(2*const_shapeSide+1))(SB)/8, $product2x1NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(2*const_shapeSide+2))(SB)/8, $product2x2NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(2*const_shapeSide+3))(SB)/8, $product2x3NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(2*const_shapeSide+4))(SB)/8, $product2x4NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(2*const_shapeSide+5))(SB)/8, $product2x5NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(2*const_shapeSide+6))(SB)/8, $product2x6NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(3*const_shapeSide+1))(SB)/8, $product3x1NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(3*const_shapeSide+2))(SB)/8, $product3x2NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(3*const_shapeSide+3))(SB)/8, $product3x3NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(3*const_shapeSide+4))(SB)/8, $product3x4NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(3*const_shapeSide+5))(SB)/8, $product3x5NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(3*const_shapeSide+6))(SB)/8, $product3x6NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(4*const_shapeSide+1))(SB)/8, $product4x1NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(4*const_shapeSide+2))(SB)/8, $product4x2NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(4*const_shapeSide+3))(SB)/8, $product4x3NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(4*const_shapeSide+4))(SB)/8, $product4x4NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(4*const_shapeSide+5))(SB)/8, $product4x5NEON<>(SB)
+DATA ·neonKernels+(kernels_product+8*(4*const_shapeSide+6))(SB)/8, $product4x6NEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opCopy)(SB)/8, $copyNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opFill)(SB)/8, $fillNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opAdd)(SB)/8, $addNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opAxpy)(SB)/8, $axpyNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opScale)(SB)/8, $scaleNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opAddVector)(SB)/8, $addVectorNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSiLU)(SB)/8, $siluNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSiLUBackward)(SB)/8, $siluBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSiLUBackwardAdd)(SB)/8, $siluBackwardAddNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opReLU)(SB)/8, $reluNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opReLUBackward)(SB)/8, $reluBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opReLUBackwardAdd)(SB)/8, $reluBackwardAddNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opTanh)(SB)/8, $tanhNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opTanhBackward)(SB)/8, $tanhBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opTanhBackwardAdd)(SB)/8, $tanhBackwardAddNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opGELU)(SB)/8, $geluNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opGELUBackward)(SB)/8, $geluBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opScaledDifference)(SB)/8, $scaledDifferenceNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opScaledDifferenceAdd)(SB)/8, $scaledDifferenceAddNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opAffine)(SB)/8, $affineNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opAffineSiLU)(SB)/8, $affineSiLUNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opAffineSiLUBackward)(SB)/8, $affineSiLUBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSiLUBase2)(SB)/8, $siluBase2NEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSiLUBase2Backward)(SB)/8, $siluBase2BackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opNormBackward)(SB)/8, $normBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opNormBackwardAdd)(SB)/8, $normBackwardAddNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSum)(SB)/8, $sumNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSquares)(SB)/8, $squaresNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSquaredDifference)(SB)/8, $squaredDifferenceNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opNormSums)(SB)/8, $normSumsNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opUpsample)(SB)/8, $upsampleNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opUpsampleBackward)(SB)/8, $upsampleBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opUpsampleBackwardAdd)(SB)/8, $upsampleBackwardAddNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opMaxPool)(SB)/8, $maxPoolNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opMaxPoolWide)(SB)/8, $maxPoolWideNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opMaxPoolBackward)(SB)/8, $maxPoolBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opMaxPoolWideBackward)(SB)/8, $maxPoolWideBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSoftmax)(SB)/8, $softmaxNEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSoftmaxBase2)(SB)/8, $softmaxBase2NEON<>(SB)
+DATA ·neonKernels+(kernels_plane+8*const_opSoftmaxBackward)(SB)/8, $softmaxBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opCombine)(SB)/8, $combineNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAddScaled)(SB)/8, $addScaledNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opDivideDifference)(SB)/8, $divideDifferenceNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opMultiply)(SB)/8, $multiplyNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAddMultiplied)(SB)/8, $addMultipliedNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opMultiplySign)(SB)/8, $multiplySignNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opInverseSqrt)(SB)/8, $inverseSqrtNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opMultiplyAbs)(SB)/8, $multiplyAbsNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAbsBackward)(SB)/8, $absBackwardNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAddProducts)(SB)/8, $addProductsNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opClamp)(SB)/8, $clampNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opMinMax)(SB)/8, $minMaxNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAddRounded)(SB)/8, $addRoundedNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAdam)(SB)/8, $adamNEON<>(SB)
+DATA ·neonKernels+(kernels_flat+8*const_opAdamNoise)(SB)/8, $adamNoiseNEON<>(SB)
+DATA ·neonKernels+(kernels_transform+8*const_transformInput)(SB)/8, $transformInputNEON<>(SB)
+DATA ·neonKernels+(kernels_transform+8*const_transformOutputGradient)(SB)/8, $transformOutputGradientNEON<>(SB)
+DATA ·neonKernels+(kernels_transform+8*const_transformWeights)(SB)/8, $transformWeightsNEON<>(SB)
+DATA ·neonKernels+(kernels_transform+8*const_transformOutput)(SB)/8, $transformOutputNEON<>(SB)
+DATA ·neonKernels+(kernels_transform+8*const_transformWeightGradient)(SB)/8, $transformWeightGradientNEON<>(SB)
+DATA ·neonKernels+(kernels_transform+8*const_transformOutputAdd)(SB)/8, $transformOutputAddNEON<>(SB)
+DATA ·neonKernels+(kernels_winogradInput+8*(6*const_shapeSide+3))(SB)/8, $winogradInput3NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradInput+8*(6*const_shapeSide+4))(SB)/8, $winogradInput4NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradInput+8*(6*const_shapeSide+5))(SB)/8, $winogradInput5NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradInput+8*(6*const_shapeSide+6))(SB)/8, $winogradInput6NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(0*const_shapeSide+1))(SB)/8, $winogradOutput1NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(0*const_shapeSide+2))(SB)/8, $winogradOutput2NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(0*const_shapeSide+3))(SB)/8, $winogradOutput3NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(0*const_shapeSide+4))(SB)/8, $winogradOutput4NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(1*const_shapeSide+1))(SB)/8, $winogradOutputAdd1NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(1*const_shapeSide+2))(SB)/8, $winogradOutputAdd2NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(1*const_shapeSide+3))(SB)/8, $winogradOutputAdd3NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradOutput+8*(1*const_shapeSide+4))(SB)/8, $winogradOutputAdd4NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(1*const_shapeSide+1))(SB)/8, $winogradProduct1x1NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(1*const_shapeSide+2))(SB)/8, $winogradProduct1x2NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(2*const_shapeSide+1))(SB)/8, $winogradProduct2x1NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(2*const_shapeSide+2))(SB)/8, $winogradProduct2x2NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(4*const_shapeSide+1))(SB)/8, $winogradProduct4x1NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(4*const_shapeSide+2))(SB)/8, $winogradProduct4x2NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(8*const_shapeSide+1))(SB)/8, $winogradProduct8x1NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradProduct+8*(8*const_shapeSide+2))(SB)/8, $winogradProduct8x2NEON<>(SB)
+DATA ·neonKernels+(kernels_winogradWeights+8*(0*const_shapeSide+0))(SB)/8, $winogradWeightsNEON<>(SB)
+DATA ·neonKernels+(kernels_winogradGradient+8*(0*const_shapeSide+0))(SB)/8, $winogradGradientNEON<>(SB)
+DATA ·neonKernels+(kernels_summed+8*(1*const_shapeSide+1))(SB)/8, $summed1x1NEON<>(SB)
+DATA ·neonKernels+(kernels_summed+8*(2*const_shapeSide+1))(SB)/8, $summed2x1NEON<>(SB)
+DATA ·neonKernels+(kernels_summed+8*(3*const_shapeSide+1))(SB)/8, $summed3x1NEON<>(SB)
+DATA ·neonKernels+(kernels_summed+8*(4*const_shapeSide+1))(SB)/8, $summed4x1NEON<>(SB)
+DATA ·neonKernels+(kernels_summed+8*(5*const_shapeSide+1))(SB)/8, $summed5x1NEON<>(SB)
+DATA ·neonKernels+(kernels_int8Dots+8*(8*const_shapeSide+1))(SB)/8, $int8Dots1NEON<>(SB)
+DATA ·neonKernels+(kernels_int8Dots+8*(8*const_shapeSide+2))(SB)/8, $int8Dots2NEON<>(SB)
+DATA ·neonKernels+(kernels_int8Dots+8*(8*const_shapeSide+3))(SB)/8, $int8Dots3NEON<>(SB)
+DATA ·neonKernels+(kernels_int8Pairs+8*(8*const_shapeSide+1))(SB)/8, $int8Pairs1NEON<>(SB)
+DATA ·neonKernels+(kernels_int8Pairs+8*(8*const_shapeSide+2))(SB)/8, $int8Pairs2NEON<>(SB)
+DATA ·neonKernels+(kernels_int8Pairs+8*(8*const_shapeSide+3))(SB)/8, $int8Pairs3NEON<>(SB)
+DATA ·neonKernels+(kernels_toInt8+8*(0*const_shapeSide+0))(SB)/8, $toInt8NEON<>(SB)
+DATA ·neonKernels+(kernels_transpose+8*(0*const_shapeSide+0))(SB)/8, $transposeNEON<>(SB)
+DATA ·neonKernels+(kernels_sumLanes+8*(0*const_shapeSide+0))(SB)/8, $sumLanesNEON<>(SB)
+DATA ·neonKernels+(kernels_squaredNorms+8*(0*const_shapeSide+0))(SB)/8, $squaredNormsNEON<>(SB)
+DATA ·neonKernels+(kernels_quantize+8*(0*const_shapeSide+0))(SB)/8, $quantizeNEON<>(SB)
+DATA ·neonKernels+(kernels_accumulate+8*(0*const_shapeSide+0))(SB)/8, $accumulateNEON<>(SB)
+DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+8))(SB)/8, $peak8NEON<>(SB)
+DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+12))(SB)/8, $peak12NEON<>(SB)
+DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+16))(SB)/8, $peak16NEON<>(SB)
+DATA ·neonKernels+(kernels_peak+8*(0*const_shapeSide+24))(SB)/8, $peak24NEON<>(SB)
+DATA ·neonKernels+(kernels_chain+8*(0*const_shapeSide+0))(SB)/8, $chainNEON<>(SB)
+GLOBL ·neonKernels(SB), RODATA|NOPTR, $kernels__size

@@ -13,6 +13,9 @@ import (
 // others and levelNames are a processor's.
 const portable = 0
 
+// baseline and widest are the first and the last of a processor's levels in assembly.
+const baseline, widest = min(portable+1, len(levelNames)-1), len(levelNames) - 1
+
 // levelVariable chooses the processor's instruction set: portable, avx2, avx512 or neon. By default
 // it is the best that the processor has; all give the same bits.
 const levelVariable = "DPLODA_CPU"

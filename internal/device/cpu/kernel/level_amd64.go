@@ -13,6 +13,10 @@ const (
 
 var levelNames = [...]string{portable: "portable", avx2: "avx2", avx512: "avx512"}
 
+var avx2Kernels, avx512Kernels kernels
+
+var levelKernels = [...]*kernels{avx2: &avx2Kernels, avx512: &avx512Kernels}
+
 func bestLevel() int {
 	switch {
 	case cpu.X86.HasAVX512F && cpu.X86.HasAVX512DQ && cpu.X86.HasAVX512BW && cpu.X86.HasAVX512VL && cpu.X86.HasFMA:
@@ -31,23 +35,6 @@ func vectorLanes() int {
 		return Lanes / 2
 	}
 	return Lanes
-}
-
-// convArgs are the arguments of a convolution kernel: blocks of places for
-// groups of output channels. The assembly advances w, dst and bias, counts
-// groups down, and keeps its position in the last three.
-type convArgs struct {
-	dst, x, w, bias             *float32
-	k                           *int32
-	kLen                        int
-	xPlace, dstPlace            *int32
-	blocks, groups              int
-	dstChan, wStep              int    // bytes
-	dstGroup, wGroup, biasGroup int    // bytes
-	start                       int    // of the sums: 0 zero, 1 bias, 2 dst
-	fetch, fetchLen             int    // a group's share of k, whose inputs AVX2 fetches ahead
-	xNext, dstNext              *int32 //lint:ignore U1000 the assembly's own
-	left                        int    //lint:ignore U1000 the assembly's own
 }
 
 // blockPlaces lists the blocks of places that the kernels of a tile of output
@@ -100,11 +87,7 @@ func (t *convTile) assembly(size, tiles, part, o int) {
 		if t.accumulate {
 			a.start = 2
 		}
-		if active == avx512 {
-			convAVX512(part, n, &a)
-		} else {
-			convAVX2(part, n, &a)
-		}
+		assembly().conv[part][n].run(&a)
 		done += blocks * n
 	}
 }
@@ -145,11 +128,7 @@ func (s *ProductSpec) tiles(args productArgs) {
 				args := args // the assembly changes them
 				args.at(s, first+o, t)
 				args.tiles = tiles
-				if active == avx512 {
-					productAVX512(nO, nT, &args)
-				} else {
-					productAVX2(nO, nT, &args)
-				}
+				assembly().product[nO][nT].run(&args)
 			})
 		})
 	})
@@ -172,16 +151,16 @@ func (a *productArgs) at(s *ProductSpec, o, t int) {
 func runPlane(op planeOp, a *planeArgs) {
 	switch active {
 	case avx512:
-		planeAVX512(op, a)
+		avx512Kernels.plane[op].run(a)
 	case avx2:
-		planeAVX2(op, a)
+		avx2Kernels.plane[op].run(a)
 		switch op {
 		case opCopy, opAdd, opCopyAround, opAddAround, opSiLUBase2, opSiLUBase2Backward, opGELU, opGELUBackward,
 			opReLU, opReLUBackward, opMaxPool, opMaxPoolBackward: // these take all lanes at once
 		default:
 			second := *a
 			second.dst, second.x, second.y, second.v = upperHalf(a.dst), upperHalf(a.x), upperHalf(a.y), upperHalf(a.v)
-			planeAVX2(op, &second)
+			avx2Kernels.plane[op].run(&second)
 		}
 	default:
 		runPlanePortable(op, a)
@@ -192,43 +171,17 @@ func runPlane(op planeOp, a *planeArgs) {
 func runWinogradWeights(a *winogradWeightArgs) {
 	switch active {
 	case avx512:
-		winogradWeightsAVX512(a)
+		avx512Kernels.winogradWeights.run(a)
 	case avx2:
 		second := *a
 		for t := range a.g {
 			copy(second.g[t][:], a.g[t][winogradWeightTile/2:])
 		}
 		second.dst = offset(a.dst, winogradWeightTile/2)
-		winogradWeightsAVX2(a)
-		winogradWeightsAVX2(&second)
+		avx2Kernels.winogradWeights.run(a)
+		avx2Kernels.winogradWeights.run(&second)
 	default:
 		winogradWeightsPortable(unsafe.Slice(a.dst, (winogradPositions-1)*a.position/4+winogradWeightTile), winogradWeightTile, a)
-	}
-}
-
-func runWinogradInput(cols int, a *winogradInArgs) {
-	switch active {
-	case avx512:
-		winogradInputAVX512(winogradIn, cols, a)
-	case avx2:
-		winogradInputAVX2(winogradIn, cols, a)
-	default:
-		winogradInputPortable(cols, a)
-	}
-}
-
-func runWinogradOutput(cols int, accumulate bool, a *winogradOutArgs) {
-	add := 0
-	if accumulate {
-		add = 1
-	}
-	switch active {
-	case avx512:
-		winogradOutputAVX512(add, cols, a)
-	case avx2:
-		winogradOutputAVX2(add, cols, a)
-	default:
-		winogradOutputPortable(cols, accumulate, a)
 	}
 }
 
@@ -236,12 +189,12 @@ func runWinogradOutput(cols int, accumulate bool, a *winogradOutArgs) {
 func (a winogradProductArgs) run(size, tiles int) {
 	switch active {
 	case avx512:
-		winogradProductAVX512(size, tiles, &a)
+		avx512Kernels.winogradProduct[size][tiles].run(&a)
 	case avx2:
 		eachPart(size, 3, func(o, part int) {
 			b := a
 			b.w, b.dst = offset(a.w, o), offset(a.dst, o*a.dstChan/4)
-			winogradProductAVX2(part, tiles, &b)
+			avx2Kernels.winogradProduct[part][tiles].run(&b)
 		})
 	default:
 		a.portable(size, tiles)
@@ -256,69 +209,5 @@ func upperHalf(p *float32) *float32 {
 	return (*float32)(unsafe.Add(unsafe.Pointer(p), 4*Lanes/2))
 }
 
-func runFlat(op flatOp, a *flatArgs) {
-	if active == avx512 {
-		flatAVX512(op, a)
-		return
-	}
-	flatAVX2(op, a)
-}
-
-func sumLanes(dst, g []float32) {
-	a := gradientArgs{dst: unsafe.Pointer(&dst[0]), g: &g[0], n: len(dst)}
-	switch active {
-	case avx512:
-		sumLanesAVX512(&a)
-	case avx2:
-		sumLanesAVX2(&a)
-	default:
-		sumLanesPortable(dst, g)
-	}
-}
-
-func squaredNorms(acc *[Lanes]float64, g []float32) {
-	a := gradientArgs{dst: unsafe.Pointer(acc), g: &g[0], n: len(g) / Lanes}
-	switch active {
-	case avx512:
-		squaredNormsAVX512(&a)
-	case avx2:
-		squaredNormsAVX2(&a)
-	default:
-		squaredNormsPortable(acc, g)
-	}
-}
-
-func quantize(q *quantizeState, g []float32, scale *[Lanes]float64) {
-	a := gradientArgs{dst: unsafe.Pointer(q), g: &g[0], n: len(g) / Lanes, scale: scale}
-	switch active {
-	case avx512:
-		quantizeAVX512(&a)
-	case avx2:
-		quantizeAVX2(&a)
-	default:
-		quantizePortable(q, g, scale)
-	}
-}
-
-func accumulate(sum []int32, g []float32, scale *[Lanes]float64, mask *[Lanes]int32) {
-	a := gradientArgs{dst: unsafe.Pointer(&sum[0]), g: &g[0], n: len(sum), scale: scale, mask: mask}
-	switch active {
-	case avx512:
-		accumulateAVX512(&a)
-	case avx2:
-		accumulateAVX2(&a)
-	default:
-		accumulatePortable(sum, g, scale, mask)
-	}
-}
-
-func runTransform(op transformOp, a *transformArgs) {
-	switch active {
-	case avx512:
-		transformAVX512(op, a)
-	case avx2:
-		transformAVX2(op, a)
-	default:
-		transformPortable(op, a)
-	}
-}
+// summedTile is the most rows and groups whose sums the registers hold.
+func summedTile() (rows, groups int) { return 6, choose(active == avx2, 1, 2) }

@@ -6,6 +6,10 @@ const neon = portable + 1
 
 var levelNames = [...]string{portable: "portable", neon: "neon"}
 
+var neonKernels kernels
+
+var levelKernels = [...]*kernels{neon: &neonKernels}
+
 // bestLevel: every arm64 processor has Advanced SIMD.
 func bestLevel() int { return neon }
 
@@ -20,19 +24,6 @@ func vectorLanes() int {
 		return neonLanes
 	}
 	return Lanes
-}
-
-// convArgs are the arguments of a convolution kernel: blocks of places for
-// groups of output channels.
-type convArgs struct {
-	dst, x, w, bias             *float32
-	k                           *int32
-	kLen                        int
-	xPlace, dstPlace            *int32
-	blocks, groups              int
-	dstChan, wStep              int // bytes
-	dstGroup, wGroup, biasGroup int // bytes
-	start                       int // of the sums: 0 zero, 1 bias, 2 dst
 }
 
 // blockPlaces lists the blocks of places that the kernels of a tile of output
@@ -67,7 +58,7 @@ func (t *convTile) run(size, tiles int) {
 			continue
 		}
 		a.xPlace, a.dstPlace = &t.xPlace[done], &t.dstPlace[done]
-		convNEON(size, n, &a)
+		neonKernels.conv[size][n].run(&a)
 		done += a.blocks * n
 	}
 }
@@ -89,7 +80,7 @@ func (s *ProductSpec) run(dst, a, b []float32, accumulate bool) {
 		eachPart(len(s.A), 4, func(o, nO int) {
 			eachPart(len(s.B), 6, func(t, nT int) {
 				args.aOffset, args.bOffset, args.dstO, args.dstT = &s.A[o], &s.B[t], &s.DstO[o], &s.DstT[t]
-				productNEON(nO, nT, &args)
+				neonKernels.product[nO][nT].run(&args)
 			})
 		})
 	})
@@ -102,32 +93,12 @@ func runPlane(op planeOp, a *planeArgs) {
 	case active == portable:
 		runPlanePortable(op, a)
 	case op == opCopyAround:
-		planeNEON(opCopy, a)
+		neonKernels.plane[opCopy].run(a)
 	case op == opAddAround:
-		planeNEON(opAdd, a)
+		neonKernels.plane[opAdd].run(a)
 	default:
-		planeNEON(op, a)
+		neonKernels.plane[op].run(a)
 	}
-}
-
-func runWinogradInput(cols int, a *winogradInArgs) {
-	if active == portable {
-		winogradInputPortable(cols, a)
-		return
-	}
-	winogradInputNEON(winogradIn, cols, a)
-}
-
-func runWinogradOutput(cols int, accumulate bool, a *winogradOutArgs) {
-	if active == portable {
-		winogradOutputPortable(cols, accumulate, a)
-		return
-	}
-	add := 0
-	if accumulate {
-		add = 1
-	}
-	winogradOutputNEON(add, cols, a)
 }
 
 // run multiplies groups of size output channels.
@@ -136,7 +107,7 @@ func (a winogradProductArgs) run(size, tiles int) {
 		a.portable(size, tiles)
 		return
 	}
-	winogradProductNEON(size, tiles, &a)
+	neonKernels.winogradProduct[size][tiles].run(&a)
 }
 
 // runWinogradWeights transforms a tile of weights.
@@ -145,47 +116,8 @@ func runWinogradWeights(a *winogradWeightArgs) {
 		winogradWeightsPortable(unsafe.Slice(a.dst, (winogradPositions-1)*a.position/4+winogradWeightTile), winogradWeightTile, a)
 		return
 	}
-	winogradWeightsNEON(a)
+	neonKernels.winogradWeights.run(a)
 }
 
-func runFlat(op flatOp, a *flatArgs) { flatNEON(op, a) }
-
-func sumLanes(dst, g []float32) {
-	if active == portable {
-		sumLanesPortable(dst, g)
-		return
-	}
-	sumLanesNEON(&gradientArgs{dst: unsafe.Pointer(&dst[0]), g: &g[0], n: len(dst)})
-}
-
-func squaredNorms(acc *[Lanes]float64, g []float32) {
-	if active == portable {
-		squaredNormsPortable(acc, g)
-		return
-	}
-	squaredNormsNEON(&gradientArgs{dst: unsafe.Pointer(acc), g: &g[0], n: len(g) / Lanes})
-}
-
-func quantize(q *quantizeState, g []float32, scale *[Lanes]float64) {
-	if active == portable {
-		quantizePortable(q, g, scale)
-		return
-	}
-	quantizeNEON(&gradientArgs{dst: unsafe.Pointer(q), g: &g[0], n: len(g) / Lanes, scale: scale})
-}
-
-func accumulate(sum []int32, g []float32, scale *[Lanes]float64, mask *[Lanes]int32) {
-	if active == portable {
-		accumulatePortable(sum, g, scale, mask)
-		return
-	}
-	accumulateNEON(&gradientArgs{dst: unsafe.Pointer(&sum[0]), g: &g[0], n: len(sum), scale: scale, mask: mask})
-}
-
-func runTransform(op transformOp, a *transformArgs) {
-	if active == portable {
-		transformPortable(op, a)
-		return
-	}
-	transformNEON(op, a)
-}
+// summedTile is the most rows and groups whose sums the registers hold.
+func summedTile() (rows, groups int) { return 5, 1 }

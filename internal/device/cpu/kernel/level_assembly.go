@@ -4,23 +4,6 @@ package kernel
 
 import "unsafe"
 
-// productArgs are the arguments of a lane product kernel, strides in bytes.
-// aSkip and bSkip lead from the end of a row to the next. The assembly of amd64
-// computes adjacent tiles of left factors, advances aOffset and dstO and counts tiles
-// down.
-type productArgs struct {
-	dst, a, b        *float32
-	aOffset, bOffset *int32
-	dstO, dstT       *int32
-	rows, cols       int
-	aPix, bPix       int
-	aSkip, bSkip     int
-	accumulate       int
-	tiles            int //lint:ignore U1000 amd64's
-	left             int //lint:ignore U1000 rows, the assembly's own
-	half             int //lint:ignore U1000 bytes to the lanes in turn, AVX2's own
-}
-
 // joined returns the plane of s as one row where its rows allow it.
 func (s *ProductSpec) joined() ProductSpec {
 	p := *s
@@ -71,12 +54,7 @@ func (p *ProductSpec) overlapping() bool {
 	return false
 }
 
-// gradientArgs are the arguments of the kernels on n coordinates of per-example
-// gradients g.
-type gradientArgs struct {
-	dst   unsafe.Pointer
-	g     *float32
-	n     int
-	scale *[Lanes]float64
-	mask  *[Lanes]int32
-}
+// jump goes on at a kernel's address, with the pointer to its arguments in DI or R0.
+//
+//go:noescape
+func jump(address uintptr, arguments unsafe.Pointer)

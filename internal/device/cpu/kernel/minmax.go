@@ -8,7 +8,7 @@ func ArgMinMax(x []float32) (low, high int) {
 	}
 	if whole > 0 {
 		var lows, highs [Lanes]float32
-		runFlat(opMinMax, &flatArgs{dst: &lows[0], x: &x[0], y: &highs[0], n: whole / Lanes})
+		assembly().flat[opMinMax].run(&flatArgs{dst: &lows[0], x: &x[0], y: &highs[0], n: whole / Lanes})
 		least, greatest := lows[0], highs[0]
 		for lane := range lows { // min and max are slower, for they must handle NaN
 			least, greatest = choose(lows[lane] < least, lows[lane], least), choose(highs[lane] > greatest, highs[lane], greatest)

@@ -19,4 +19,34 @@ func portablePeak(iterations int) {
 	}
 }
 
-var portablePeaks = []PeakLoop{{FLOPs: 2 * 4 * Lanes, Run: portablePeak}}
+// peakArgs are the arguments of the benchmarks' loops.
+type peakArgs struct{ iterations int }
+
+// PeakLoops returns loops of the level in use, which differ in how many sums
+// they keep: the peak is that of the fastest.
+func PeakLoops() (loops []PeakLoop) {
+	if active == portable {
+		return []PeakLoop{{FLOPs: 2 * 4 * Lanes, Run: portablePeak}}
+	}
+	for registers, loop := range assembly().peak {
+		if loop != 0 { // an iteration adds twice to each
+			loops = append(loops, PeakLoop{FLOPs: 2 * 2 * registers * vectorLanes(), Run: func(iterations int) { loop.run(&peakArgs{iterations}) }})
+		}
+	}
+	return loops
+}
+
+// RegisterLanes is how many float32 a register of the level in use holds, 0
+// where that is no one's limit: in portable Go.
+func RegisterLanes() int { return choose(active == portable, 0, vectorLanes()) }
+
+// Chain runs a chain of additions of 64 cycles an iteration, to measure the
+// clock by. It returns false where the processor's instructions are not
+// known.
+func Chain(iterations int) bool {
+	if bestLevel() == portable {
+		return false
+	}
+	levelKernels[baseline].chain.run(&peakArgs{iterations})
+	return true
+}

@@ -90,3 +90,20 @@ func (s *ProductSpec) portable(dst, a, b []float32, accumulate bool) {
 		}
 	}
 }
+
+// productArgs are the arguments of a lane product kernel, strides in bytes.
+// aSkip and bSkip lead from the end of a row to the next. The assembly of amd64
+// computes adjacent tiles of left factors, advances aOffset and dstO and counts tiles
+// down.
+type productArgs struct {
+	dst, a, b        *float32
+	aOffset, bOffset *int32
+	dstO, dstT       *int32
+	rows, cols       int
+	aPix, bPix       int
+	aSkip, bSkip     int
+	accumulate       int
+	tiles            int //lint:ignore U1000 amd64's
+	left             int //lint:ignore U1000 rows, the assembly's own
+	half             int //lint:ignore U1000 bytes to the lanes in turn, AVX2's own
+}

@@ -11,3 +11,9 @@ func AddRows(dst, weights, matrix []float32) {
 		AddScaled(dst, w, matrix[i*len(dst):][:len(dst)])
 	}
 }
+
+// rowsArgs are the arguments of [AddRows] on n times 16 columns. row is in bytes.
+type rowsArgs struct {
+	dst, weights, matrix *float32
+	n, rows, row         int
+}

@@ -142,7 +142,15 @@ type transposeArgs struct {
 	n                int
 }
 
-func (a transposeArgs) run() { runTranspose(&a) }
+// run has one kernel for all levels of a processor: shuffles within halves of a register are as
+// fast as the loads and stores around them.
+func (a transposeArgs) run() {
+	if active == portable {
+		transposePortable(&a)
+		return
+	}
+	levelKernels[baseline].transpose.run(&a)
+}
 
 // reversed undoes a.
 func (a transposeArgs) reversed() transposeArgs {
@@ -212,4 +220,12 @@ func (a *summedArgs) multiplyCut(rows rowTiles, groups int, lines *ahead) {
 			}
 		}
 	}
+}
+
+func runSummed(rows, groups int, a *summedArgs) {
+	if active == portable {
+		summedPortable(rows, groups, a)
+		return
+	}
+	assembly().summed[rows][groups].run(a)
 }

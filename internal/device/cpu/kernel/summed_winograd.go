@@ -108,3 +108,11 @@ var winogradBack = func() []float32 {
 	PackConv(packed, w, 9, winogradPositions, []int32{0}, 1, false)
 	return packed
 }()
+
+func runWinogradGradient(a *winogradGradientArgs) {
+	if active == portable {
+		winogradGradientPortable(a)
+		return
+	}
+	assembly().winogradGradient.run(a)
+}

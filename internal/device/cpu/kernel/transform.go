@@ -78,3 +78,11 @@ func (a transformArgs) input(b Border) {
 	a.top, a.left, a.right, a.zeros = b.Top, b.Left, b.Right, &zeroRow[0]
 	runTransform(transformInput, &a)
 }
+
+func runTransform(op transformOp, a *transformArgs) {
+	if active == portable {
+		transformPortable(op, a)
+		return
+	}
+	assembly().transform[op].run(a)
+}

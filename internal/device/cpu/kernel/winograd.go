@@ -271,3 +271,19 @@ func (s *WinogradSpec) output(dst, src, bias, spare []float32, t tile, accumulat
 	}
 	runWinogradOutput(t.cols, accumulate, &a)
 }
+
+func runWinogradInput(cols int, a *winogradInArgs) {
+	if active == portable {
+		winogradInputPortable(cols, a)
+		return
+	}
+	assembly().winogradInput[winogradIn][cols].run(a)
+}
+
+func runWinogradOutput(cols int, accumulate bool, a *winogradOutArgs) {
+	if active == portable {
+		winogradOutputPortable(cols, accumulate, a)
+		return
+	}
+	assembly().winogradOutput[choose(accumulate, 1, 0)][cols].run(a)
+}
