@@ -149,8 +149,8 @@ func (o oneRun) attack(ctx context.Context, training Training, multiplier float6
 	if err != nil {
 		return 0, err
 	}
-	if out.charges != o.steps || len(out.releases) != o.steps {
-		return 0, fmt.Errorf("%d steps were charged and %d released, of %d", out.charges, len(out.releases), o.steps)
+	if err := out.chargedFor(o.steps); err != nil {
+		return 0, err
 	}
 	scores := make([]float64, o.images)
 	a := attacker{m: m, images: o.images}

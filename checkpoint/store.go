@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -184,12 +183,7 @@ func ReadFile(path string) ([]Section, error) {
 	if !ok {
 		return nil, fmt.Errorf("%s: the name of a dploda section file ends in its hash and %s", path, suffix)
 	}
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(f)
+	b, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ package chaos
 import (
 	_ "embed"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -99,12 +100,7 @@ func (r *Report) Text() string {
 		fmt.Fprintf(&b, "coordinators: %d MiB and %d files after the first job, %d MiB and %d files after the last\n",
 			r.Memory[0].MiB, r.Memory[0].Files, r.Memory[n-1].MiB, r.Memory[n-1].Files)
 	}
-	kinds := make([]string, 0, len(r.Faults))
-	for k := range r.Faults {
-		kinds = append(kinds, k)
-	}
-	slices.Sort(kinds)
-	for _, k := range kinds {
+	for _, k := range slices.Sorted(maps.Keys(r.Faults)) {
 		fmt.Fprintf(&b, "  %-22s %4d", k, r.Faults[k])
 		if t, ok := r.Times[k]; ok {
 			fmt.Fprintf(&b, "   next step after %.2f s (median of %d), %.2f s at most", t.Median, t.Count, t.Max)

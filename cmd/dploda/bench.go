@@ -31,14 +31,8 @@ type benchFlags struct {
 }
 
 func newBench() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "bench",
-		Short: "Benchmark kernels, training steps and the all-reduce ring",
-		Args:  noArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
-	}
-	cmd.AddCommand(newBenchKernels(), computing(newBenchStep()), newBenchMemory(), newBenchRing(), newBenchRank())
-	return cmd
+	return parent("bench", "Benchmark kernels, training steps and the all-reduce ring",
+		newBenchKernels(), computing(newBenchStep()), newBenchMemory(), newBenchRing(), newBenchRank())
 }
 
 func (f *benchFlags) register(cmd *cobra.Command, threads int, seconds float64, matched string) {

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"fmt"
+	"slices"
 	"unsafe"
 
 	"github.com/dploda/dploda/internal/device"
@@ -79,7 +80,7 @@ func classifierCases() []kernelCase {
 }
 
 func memoryCases() []kernelCase {
-	return concat(plane{64, 32}.cases(), plane{32, 28}.cases(), plane{128, 16}.cases(), classifierCases(), embeddingCases())
+	return slices.Concat(plane{64, 32}.cases(), plane{32, 28}.cases(), plane{128, 16}.cases(), classifierCases(), embeddingCases())
 }
 
 func embeddingCases() []kernelCase {
@@ -199,5 +200,5 @@ func optimizerCases() []kernelCase {
 
 // kernelCases lists all rows.
 func kernelCases() []kernelCase {
-	return concat(convolutionCases(), adapterCases(), attentionCases(), memoryCases(), gradientCases(), optimizerCases())
+	return slices.Concat(convolutionCases(), adapterCases(), attentionCases(), memoryCases(), gradientCases(), optimizerCases())
 }

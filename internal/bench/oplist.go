@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
@@ -212,6 +211,3 @@ func trained(b *device.Builder, x device.Value) device.Value {
 	c := b.Shape(x).C
 	return b.AddChannels(x, b.Embedding(b.Param("upstream", true, 1, c), b.Index("row", 1)))
 }
-
-// concat joins lists of cases.
-func concat(lists ...[]kernelCase) []kernelCase { return slices.Concat(lists...) }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"reflect"
 	"runtime"
 	"slices"
@@ -261,14 +262,7 @@ func (r *recorder) breakdown(total time.Duration) []OpTime {
 		list = append(list, k)
 	}
 	slices.SortFunc(list, func(a, b OpTime) int {
-		switch {
-		case a.Share != b.Share:
-			if a.Share > b.Share {
-				return -1
-			}
-			return 1
-		}
-		return strings.Compare(a.Op+a.Dir+a.Algorithm, b.Op+b.Dir+b.Algorithm)
+		return cmp.Or(cmp.Compare(b.Share, a.Share), strings.Compare(a.Op+a.Dir+a.Algorithm, b.Op+b.Dir+b.Algorithm))
 	})
 	return list
 }

@@ -3,13 +3,14 @@ package safetensors
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"sort"
+	"slices"
 )
 
 // Read returns the tensors of the file at path, in the order of their bytes,
@@ -192,9 +193,8 @@ func parseEntry(dec *json.Decoder, name string) (entry, error) {
 // checkLayout sorts the entries by offset and checks that each has the bytes
 // of its shape and that together they cover the data without gap or overlap.
 func checkLayout(entries []entry, dataSize uint64) error {
-	sort.SliceStable(entries, func(i, j int) bool {
-		a, b := entries[i], entries[j]
-		return a.begin < b.begin || a.begin == b.begin && a.end < b.end
+	slices.SortStableFunc(entries, func(a, b entry) int {
+		return cmp.Or(cmp.Compare(a.begin, b.begin), cmp.Compare(a.end, b.end))
 	})
 	var at uint64
 	for _, e := range entries {

@@ -92,7 +92,7 @@ func encodeHeader(sorted []Tensor, metadata map[string]string) ([]byte, error) {
 	b.Write(make([]byte, 8))
 	b.WriteByte('{')
 	if len(metadata) > 0 {
-		b.WriteString(quote(metadataKey) + ":" + quoteMap(metadata))
+		b.WriteString(quote(metadataKey) + ":" + quote(metadata))
 	}
 	var at uint64
 	for i, t := range sorted {
@@ -150,30 +150,13 @@ func check(t Tensor, duplicate bool) error {
 	return nil
 }
 
-// quoteMap is a JSON object with its keys sorted.
-func quoteMap(m map[string]string) string {
-	keys := make([]string, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	sort.Strings(keys)
-	var b bytes.Buffer
-	for i, k := range keys {
-		if i > 0 {
-			b.WriteByte(',')
-		}
-		b.WriteString(quote(k) + ":" + quote(m[k]))
-	}
-	return "{" + b.String() + "}"
-}
-
-// quote is a JSON string, without the escapes that are for HTML only.
-func quote(s string) string {
+// quote is a JSON string, or an object with its keys sorted, without the escapes that are for HTML only.
+func quote[T string | map[string]string](s T) string {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	if err := enc.Encode(s); err != nil {
-		panic(err) // a string always encodes
+		panic(err) // strings always encode
 	}
 	return string(bytes.TrimSuffix(b.Bytes(), []byte("\n")))
 }

@@ -2,6 +2,7 @@ package ring
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 )
@@ -17,11 +18,7 @@ func (d *Document) Text() string {
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ranks\tMB\tway\tlink\tms\tfastest\tslowest\tCPU ms\tover raw TCP's ring")
 	for _, r := range d.Rows {
-		low, high := r.Rounds[0], r.Rounds[0]
-		for _, s := range r.Rounds {
-			low, high = min(low, s), max(high, s)
-		}
-		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%.1f\t%.1f\t%.1f\t%s\t%.2f\n", r.Ranks, r.Bytes/1_000_000, r.Way, r.Link, 1e3*r.Seconds, 1e3*low, 1e3*high, some("%.1f", 1e3*r.CPU), r.OverTCP)
+		fmt.Fprintf(w, "%d\t%d\t%s\t%s\t%.1f\t%.1f\t%.1f\t%s\t%.2f\n", r.Ranks, r.Bytes/1_000_000, r.Way, r.Link, 1e3*r.Seconds, 1e3*slices.Min(r.Rounds), 1e3*slices.Max(r.Rounds), some("%.1f", 1e3*r.CPU), r.OverTCP)
 	}
 	_ = w.Flush()
 	b.WriteString("\n")

@@ -4,10 +4,8 @@ import "fmt"
 
 // The weights of a TiledConv are a matrix [Cout][Cin] for each position. A row's quantized columns
 // come first; the others fill whole lines.
-func (c TiledConv) rowLen() int    { return c.column(c.Quantized) + wholeLines(c.Cin-c.Quantized) }
+func (c TiledConv) rowLen() int    { return c.column(c.Quantized) + wholeLanes(c.Cin-c.Quantized) }
 func (c TiledConv) matrixLen() int { return c.Cout*c.rowLen() | Lanes }
-
-func wholeLines(floats int) int { return (floats + Lanes - 1) / Lanes * Lanes }
 
 // column is where an input channel's weight lies in a row. Of quantized ones, only the first has a place.
 func (c TiledConv) column(k int) int {
@@ -47,13 +45,13 @@ func (c TiledConv) Pack(dst, w []float32, p TiledPart) {
 	plane := View{Data: kernels[min(first, square-taps*Lanes):], Row: 3 * Lanes}
 	var exact []float32 // a row at all positions, before it is quantized
 	if p.Column < c.Quantized {
-		exact = make([]float32, c.positions()*wholeLines(p.Cin))
+		exact = make([]float32, c.positions()*wholeLanes(p.Cin))
 	}
 	for o := range p.Cout {
 		row := dst[(p.Row+o)*c.rowLen()+c.column(p.Column):]
 		to, step := row, c.matrixLen()
 		if exact != nil {
-			to, step = exact, wholeLines(p.Cin)
+			to, step = exact, wholeLanes(p.Cin)
 		}
 		for i := 0; i < p.Cin; i += Lanes {
 			from := w[o*outStep+i*inStep:]
