@@ -145,7 +145,7 @@ type Table struct {
 	// above it, and so on.
 	Folder int `yaml:"folder,omitempty"`
 	// Version says how cells are read. 2, which init writes, has all that docs/labels.md describes. Without it they are read
-	// as by release 264224c.
+	// as by release 0.6.0.
 	Version int `yaml:"version,omitempty"`
 }
 
