@@ -31,7 +31,7 @@ func TestEarlier(t *testing.T) {
 		if now.Len() != len(files) || then == nil || then.Earlier() != nil {
 			t.Fatalf("%d of %d files are read; earlier: %v", now.Len(), len(files), then)
 		}
-		// Sequence of this folder as commit cb31c6a opens it.
+		// Sequence of this folder as 0.2.0 opens it.
 		if got := Sequence(key, then, EachImage(then.Len())); hex.EncodeToString(got[:]) != "0302dab164dfbeac6311b4fdcd21dffe926ff75acba15963f4f73833bc64c8f5" {
 			t.Errorf("%d images with the hash %x", then.Len(), got)
 		}

@@ -143,7 +143,7 @@ func TestASeriesIsKnownByOtherSlices(t *testing.T) {
 	}
 }
 
-// A stopped run goes on with the scouts that release 264224c kept.
+// A stopped run goes on with the scouts that release 0.6.0 kept.
 func TestScoutsByTheirDescriptions(t *testing.T) {
 	files := map[string][]byte{}
 	for i, description := range []string{"T2 ax", "Skeletal Survey", "Bloc", "SURVEY", "WIP Survey", "WIP_SURVEY_MST", "WIP loc"} {
