@@ -81,7 +81,7 @@ func (f *Found) surveyArrayAnnotations(l *labelled, known Known) error {
 		census.Sightings = append(census.Sightings, one)
 		return one.Err
 	})
-	a.ask(cmp.Or(err, a.complete(census, names, a.Numbered(categories), given)))
+	a.ask(cmp.Or(err, a.complete(census, names, annotation.Numbered(&a.Annotations, categories), given)))
 	f.Annotations = a
 	return nil
 }

@@ -47,7 +47,7 @@ type Names struct {
 }
 
 // Numbered are Names of a list of categories, which count from 1 in masks and else from 0.
-func (s *Spec) Numbered(list []string) (n Names) {
+func Numbered(s *Spec, list []string) (n Names) {
 	first := 0
 	if s.pixels() {
 		first = 1
@@ -62,7 +62,7 @@ func (s *Spec) Numbered(list []string) (n Names) {
 // Names reads the likeliest of some files, and of these the topmost.
 func (r *Reader) Names(files []string) (n Names, _ error) {
 	if mounted, ok := r.dir.FS.(archive.FS); ok && mounted.ClassNames[readers.Categories] != nil {
-		return r.spec.Numbered(mounted.ClassNames[readers.Categories]), nil
+		return Numbered(&r.spec, mounted.ClassNames[readers.Categories]), nil
 	}
 	if !r.spec.pixels() && r.spec.Format != YOLO {
 		return n, nil
@@ -125,7 +125,7 @@ func (s *Spec) parseNames(file string, text []byte) map[string]string {
 			Regions regions.Schema // of `dploda sample`
 		}
 		_ = json.Unmarshal(text, &d) // then it names nothing
-		names = s.Numbered(d.Regions.Kinds).Values
+		names = Numbered(s, d.Regions.Kinds).Values
 		for key, v := range d.Labels {
 			if _, err := strconv.Atoi(key); err == nil {
 				names[key] = tidy(fmt.Sprint(v))
