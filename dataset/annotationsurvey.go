@@ -209,10 +209,10 @@ func (a *FoundAnnotations) complete(census *annotation.Census, names []string, v
 	}
 	a.Remarks = slices.Concat(a.Remarks, census.Doubts(), survey.AlikeKinds(a.Kinds))
 	if slices.ContainsFunc(a.Kinds, func(kind string) bool { return strings.HasPrefix(kind, UnnamedKind+"_") }) && given.Kinds == nil {
-		a.Remarks = append(a.Remarks, "no file names the kinds of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
+		a.Remarks = append(a.Remarks, "no file names the categories of these masks or boxes, so they are called after their values: --kind NAME=VALUES names or joins them")
 	}
 	if omitted != nil {
-		a.Remarks = append(a.Remarks, fmt.Sprintf("no kind of region has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))
+		a.Remarks = append(a.Remarks, fmt.Sprintf("no category has the values %s, which count as background", layout.Joined(layout.Quoted(omitted))))
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ func annotationFlags(flags *pflag.FlagSet, a *dataset.KnownAnnotations) {
 		}
 		return nil
 	})
-	flags.StringArrayVar(&a.Kinds, "kind", nil, "a kind of region, as `NAME` or NAME=VALUES, such as tumour=1,2; may be repeated (data.annotations.kinds; default: all that are found)")
+	flags.StringArrayVar(&a.Kinds, "kind", nil, "a category, as `NAME` or NAME=VALUES, such as tumour=1,2; may be repeated (data.annotations.kinds; default: all that are found)")
 	eitherWay("boxes", "read boxes where there are outlines or keypoints too; =false reads outlines (data.annotations.boxes)", &a.Boxes, &a.Outlines)
 	flags.StringSliceVar(&a.Columns, "box-columns", nil, "the `COLUMNS` of a table with a row for each box, such as image=file,kind=type,xmin=a,ymin=b,xmax=c,ymax=d (data.annotations.columns)")
 	flags.Func("unannotated", "with the `WORD` empty, an image without an annotation shows no region (data.annotations.missing)", func(word string) error {

@@ -98,9 +98,9 @@ func (d *Data) checkAnnotations(c *checker) {
 		c.require(key+".places", len(to) <= len(from) && slices.Equal(to, from[:len(to)]) && strings.Count(p.Images, "NAME") <= 1 && (strings.Contains(p.Images, "NAME") || !strings.Contains(p.At, "NAME")),
 			"holds %q, whose NAME and wildcards are not those that %q begins with", p.At, p.Images)
 	}
-	c.require(key+".values", len(a.Values) == len(a.Kinds) || a.Values == nil && !masks, "must have an entry for each of the %d kinds", len(a.Kinds))
+	c.require(key+".values", len(a.Values) == len(a.Kinds) || a.Values == nil && !masks, "must have an entry for each of the %d categories", len(a.Kinds))
 	for i, list := range a.Values {
-		c.require(key+".values", !slices.Contains(a.Values[:i], list), "gives %q to two kinds", list)
+		c.require(key+".values", !slices.Contains(a.Values[:i], list), "gives %q to two categories", list)
 		for value := range strings.SplitSeq(list, ",") {
 			c.require(key+".values", !masks || maskValue.MatchString(value), `holds %q, and those of masks are like "1", "128..255" or "#ff0000"`, value)
 		}
@@ -121,6 +121,6 @@ func (d *Data) checkAnnotations(c *checker) {
 	}
 	c.require(key+".columns", b.Image != "" && (len(b.Box) == 1 || len(b.Box) == 4), "must name the column image, and as box four columns or one")
 	c.require(key+".columns.size", b.Size == nil || len(b.Size) == 2, "must name two columns")
-	c.require(key+".columns.kind", b.Kind != "" || len(a.Kinds) == 1 && a.Values == nil, "is needed for several kinds, and for values")
+	c.require(key+".columns.kind", b.Kind != "" || len(a.Kinds) == 1 && a.Values == nil, "is needed for several categories, and for values")
 	c.oneOf(key+".columns.form", b.Form, "corners", "size", "centre")
 }

@@ -31,7 +31,7 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 		case noRegion.MatchString(kind) && (!valued || value == "0") && len(declared) > 1:
 			continue
 		case valued && s.Format == Table && s.Columns.Kind == "":
-			return fmt.Errorf("--kind %s has values, and the table has no column of kinds: name one with --box-columns kind=COLUMN", kind)
+			return fmt.Errorf("--kind %s has values, and the table has no column of categories: name one with --box-columns kind=COLUMN", kind)
 		case valued && !s.pixels() && names != nil: // they may be given by their names
 			parts := strings.Split(value, ",")
 			for j, part := range parts {
@@ -46,7 +46,7 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 		case len(kinds) == 1 && len(declared) == 1:
 			value = values[0]
 		default:
-			return fmt.Errorf("--kind %s names none of the kinds found, which are %s: correct it, or say which values it has, as in --kind NAME=1,2", kind, layout.Joined(layout.Quoted(kinds)))
+			return fmt.Errorf("--kind %s names none of the categories found, which are %s: correct it, or say which values it has, as in --kind NAME=1,2", kind, layout.Joined(layout.Quoted(kinds)))
 		}
 		s.Kinds, s.Values = append(s.Kinds, tidy(kind)), append(s.Values, value)
 	}
@@ -57,7 +57,7 @@ func (c *Census) completeKinds(s *Spec, names map[string]string, declared []stri
 	case len(s.Kinds) == 0:
 		return errors.New("no image has a region")
 	case len(s.Kinds) > regions.MaxKinds:
-		return fmt.Errorf("there are more than %d kinds of region (%s): select some with --kind NAME, or join several with --kind NAME=A,B or, in masks, --kind NAME=1..255", regions.MaxKinds, layout.Joined(layout.Quoted(s.Kinds)))
+		return fmt.Errorf("there are more than %d categories (%s): select some with --kind NAME, or join several with --kind NAME=A,B or, in masks, --kind NAME=1..255", regions.MaxKinds, layout.Joined(layout.Quoted(s.Kinds)))
 	}
 	_, err := newKindMap(*s)
 	return err

@@ -28,7 +28,7 @@ func newKindMap(s Spec) (kindMap, error) {
 		values = s.Kinds
 	}
 	if len(values) != len(s.Kinds) || len(values) > regions.MaxKinds {
-		return k, fmt.Errorf("data.annotations takes at most %d kinds, and as many values", regions.MaxKinds)
+		return k, fmt.Errorf("data.annotations takes at most %d categories, and as many values", regions.MaxKinds)
 	}
 	if s.Format == Table && s.Columns.Kind == "" && len(values) > 0 {
 		values = []string{""}
@@ -48,7 +48,7 @@ func newKindMap(s Spec) (kindMap, error) {
 			to, bounded := parseShade(last)
 			switch {
 			case !ok || isRange && (!bounded || from > to || to >= colour):
-				return k, fmt.Errorf("the kind %q has the value %q, and those of masks are like 1, 128..255 or #ff0000", s.Kinds[kind], value)
+				return k, fmt.Errorf("the category %q has the value %q, and those of masks are like 1, 128..255 or #ff0000", s.Kinds[kind], value)
 			case isRange:
 				k.ranges = append(k.ranges, span{from, to, label})
 			default:

@@ -14,7 +14,7 @@ import (
 
 // Choice is what --device says. The zero value is "auto".
 type Choice struct {
-	name      string // "", cpu, cpu-bf16, cpu-i16, a kind of a processor, or cuda
+	name      string // "", cpu, cpu-bf16, cpu-i16, a device type, or cuda
 	gpu       int
 	batch     int    // examples of a micro-batch
 	precision string // of products; "": the fastest that passes the self-check

@@ -79,6 +79,6 @@ func (d *draft) askOfKinds() string {
 	if odd == nil {
 		return ""
 	}
-	return fmt.Sprintf("the kinds of region are published, and these are rare or long, so they may tell of one person: %s. Name each kind that anybody may know with --kind NAME, or join some with --kind NAME=A,B; the others count as background. All are: %s",
+	return fmt.Sprintf("the categories are published, and these are rare or long, so they may tell of one person: %s. Name each category that anybody may know with --kind NAME, or join some with --kind NAME=A,B; the others count as background. All are: %s",
 		strings.Join(odd, ", "), strings.Join(a.Kinds, ", "))
 }

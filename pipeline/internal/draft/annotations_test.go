@@ -66,8 +66,8 @@ func TestInitPublishesOnlyCommonKindsOfRegion(t *testing.T) {
 	}{
 		{want: `"tattoo" (1 image). Name each kind`},
 		{known: dataset.KnownAnnotations{Kinds: []string{"scratch"}}, drawn: true, want: "scratch (0) in 15 files, none in 1"},
-		{known: dataset.KnownAnnotations{Kinds: []string{"scratch", "dent=7"}}, want: "a kind of region is in no image"},
-		{known: dataset.KnownAnnotations{Kinds: []string{"scrach"}}, want: "names none of the kinds found"},
+		{known: dataset.KnownAnnotations{Kinds: []string{"scratch", "dent=7"}}, want: "a category is in no image"},
+		{known: dataset.KnownAnnotations{Kinds: []string{"scrach"}}, want: "names none of the categories found"},
 		{known: dataset.KnownAnnotations{Places: []string{"masks"}}, want: "no masks or boxes of the images were found"},
 		{known: dataset.KnownAnnotations{None: true}, want: "are set aside"},
 		{method: methodLoDA, want: "are set aside, since --method loda"},

@@ -221,7 +221,7 @@ func (d *Draft) Owner() string {
 		fmt.Fprintf(&b, "  the names of the classes, which the config makes public: %s\n", strings.Join(f.Classes, ", "))
 	}
 	if a := f.Annotations; a != nil {
-		fmt.Fprintf(&b, "  the kinds of region%s: %s\n", map[bool]string{false: ", whose names the config makes public"}[d.Spec.Data.Public], a.Tally())
+		fmt.Fprintf(&b, "  the categories%s: %s\n", map[bool]string{false: ", whose names the config makes public"}[d.Spec.Data.Public], a.Tally())
 	}
 	for i, s := range f.Sizes {
 		if i == maxListed {

@@ -50,7 +50,7 @@ var checks = []struct {
 
 // refusal is the same for every check, so that logs do not tell which one failed.
 const refusal = "the private images failed the check before the first charge, and nothing was spent: " +
-	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class or a kind of region has no image, the classes are the units, the units group nothing, the regions are implausible, or masks or scouts lie among them"
+	"data.transform (its window or background) makes them blank, they are far fewer than data.nominal_size declares, a class or a category has no image, the classes are the units, the units group nothing, the regions are implausible, or masks or scouts lie among them"
 
 // Check returns an *owner.Error if a run would waste its budget or publish the names of units. For
 // public images, and for the checks in data.skip_checks, it returns warnings instead.

@@ -127,8 +127,8 @@ func (d Data) emptyKind() *problem {
 	if names == nil {
 		return nil
 	}
-	return &problem{cause: "a kind of region is in no image", evidence: strings.Join(names, ", "),
-		remedy: "correct data.annotations.values (--kind NAME=VALUES) or places, or take the kind out"}
+	return &problem{cause: "a category is in no image", evidence: strings.Join(names, ", "),
+		remedy: "correct data.annotations.values (--kind NAME=VALUES) or places, or take the category out"}
 }
 
 // aboutShapes warns where over a tenth of the images with regions have some that will not come out.

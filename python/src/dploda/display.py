@@ -26,7 +26,7 @@ def preview_html(preview: Preview) -> str:
     rows = [("would spend", f"ε {plan.epsilon:g} at δ {plan.delta:g}, of the data domain {preview.domain}"), ("protects", UNITS[preview.unit]),
             *([("classes", ", ".join(preview.class_names))] if preview.class_names else []),
             *(("label", f"{a['column']} ({a['kind']}): {', '.join(map(str, a.get('values') or a['bins']))}") for a in preview.attributes),
-            *([("kinds of region", ", ".join(preview.kinds))] if preview.kinds else []),
+            *([("categories", ", ".join(preview.kinds))] if preview.kinds else []),
             ("forecast", plan.problem or plan.advice), *(("warning", text) for text in preview.warnings)]
     if preview.contact_sheet is None:
         return table([*rows, ("real images", "contact_sheet=True shows some of each class")])

@@ -87,15 +87,15 @@ OF_REGIONS = {
     "objects lie outside their images": "many boxes lie outside their images: boxes are xmin, ymin, xmax and ymax in pixels",
     "only one or two pixels|covers most images entirely|top left quarter": "the regions are specks, cover the images or lie in one corner: check their coordinates and values. "
                                                                            "If they are right, pass skip_checks=\"masks\"",
-    "lies elsewhere in space|has a fourth dimension": "a NIfTI mask has another origin or spacing than its image, or several channels: resample it, with one value for each kind",
+    "lies elsewhere in space|has a fourth dimension": "a NIfTI mask has another origin or spacing than its image, or several channels: resample it, with one value for each category",
     "not in UTF-8: save|not valid JSON|no XML in the form|entry \\d+ of|inside a cell of another row": "a file of annotations or labels is damaged, or not in UTF-8: export it again",
-    "categories different names": "two files give the kinds different names: pass kinds={NAME: NUMBER}",
+    "categories different names": "two files give the categories different names: pass kinds={NAME: NUMBER}",
     "may rotate the boxes|centres of the boxes": "it is unclear what the columns of the boxes mean: pass box_columns=",
     "gives it more than": "an image has too many objects or vertices: cut it into tiles, or simplify its outlines",
-    "kinds of region are published": "some kinds of region are rare or have long names, and names are published: declare those that anybody may know with kinds=",
-    "more than 16 kinds": "there are more than 16 kinds of region: select or join some with kinds={NAME: [VALUES]}",
-    "names none of the kinds found": "a name in kinds= is none of the kinds that were found: correct it, or give its values, as in kinds={NAME: [1, 2]}",
-    "no kind of region has the values": "the masks or boxes have values that kinds= does not name, which count as background",
+    "categories are published": "some categories are rare or have long names, and names are published: declare those that anybody may know with kinds=",
+    "more than 16 categories": "there are more than 16 categories: select or join some with kinds={NAME: [VALUES]}",
+    "names none of the categories found": "a name in kinds= is none of the categories that were found: correct it, or give its values, as in kinds={NAME: [1, 2]}",
+    "no category has the values": "the masks or boxes have values that kinds= does not name, which count as background",
     "no image has a region": "no image has a region: check the masks' values",
     "no masks or boxes of the images were found": "no masks or boxes were found: say with annotations= where they lie",
     "the regions fill most images": "the regions fill most images, so one value may be the background: name the others with kinds={NAME: [VALUES]}",
@@ -211,4 +211,4 @@ def without_given(sentence: str, given: set[str]) -> str:
 def of_init(output: str, has_units: bool, words: Sequence[str] = ()) -> list[str]:
     """Retells the remarks of `dploda init`: the indented lines of its first paragraph."""
     lines = output.replace("\r\n", "\n").split("\n\n")[0].splitlines()[1:]
-    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|the kinds of region, whose|Look at the )", line)], has_units, words)
+    return retell([line for line in lines if not re.match(r" *(kind |read as: |the names of the classes|the categories, whose|Look at the )", line)], has_units, words)

@@ -20,7 +20,7 @@ BACKGROUND = re.compile(r"(?i)_*(background|bg)_*")
 
 NO_MASK = ("a mask must be a path, a PIL image, or an array [height, width] of whole numbers from 0 to 65535, of colours, "
            "or with a channel of 0 and 1 for each of kinds=: round or threshold other values")
-NO_BOXES = ("each image's boxes must be rows of xmin, ymin, xmax and ymax in pixels, optionally followed by a kind, and an empty list if it has none: "
+NO_BOXES = ("each image's boxes must be rows of xmin, ymin, xmax and ymax in pixels, optionally followed by a category, and an empty list if it has none: "
             "convert dicts, and widths and heights")
 
 
@@ -55,7 +55,7 @@ class Regions(NamedTuple):
         if staged and self.masks is not None and self.boxes is not None:
             raise TypeError("pass either masks= or boxes=: the boxes of synthetic masks come with them")
         if staged and self.given is None and self.kinds is not None:
-            raise TypeError("kinds= names the kinds of region in masks= or boxes=: pass one of them")
+            raise TypeError("kinds= names the categories in masks= or boxes=: pass one of them")
         kinds = list(self.kinds or ())
         if isinstance(self.kinds, Mapping):
             kinds = [f"{name}={','.join(str(value) for value in np.ravel(values))}" for name, values in self.kinds.items()]
@@ -120,13 +120,13 @@ class Regions(NamedTuple):
         names = list(self.kinds or [UNNAMED])
         if not cell:
             if len(names) > 1 + self.skipped or isinstance(self.kinds, Mapping):
-                raise ValueError("a box has no kind: give it one in a fifth column")
+                raise ValueError("a box has no category: give it one in a fifth column")
             return names[-1]
         kind = int(cell[0]) if isinstance(cell[0], float) and cell[0].is_integer() else cell[0]
         if self.kinds is None or isinstance(self.kinds, Mapping) or kind in names:
             return str(kind)
         if not isinstance(kind, int) or not 0 <= kind < len(names):
-            raise ValueError("a box's kind is neither one of kinds= nor an index into them, counted from 0: declare it, or pass kinds={NAME: NUMBER}")
+            raise ValueError("a box's category is neither one of kinds= nor an index into them, counted from 0: declare it, or pass kinds={NAME: NUMBER}")
         return names[kind]
 
 

@@ -162,7 +162,7 @@ class Synthesizer:
         Classes are balanced unless proportions or counts say otherwise. options are flags of `dploda sample`.
 
         Several labels come as a DataFrame, in their noised frequencies. where={"sex": "female"} fixes some of them.
-        A run without labels gives its masks or boxes in their place, and where={"tumour": 1} asks for a kind of region.
+        A run without labels gives its masks or boxes in their place, and where={"tumour": 1} asks for a category.
         """
         samples = self.draw(n, fresh=fresh, seed=seed, proportions=proportions, counts=counts, where=where, **options)
         if (targets := samples.beyond_classes()) is not None:
