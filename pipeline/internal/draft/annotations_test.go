@@ -64,7 +64,7 @@ func TestInitPublishesOnlyCommonKindsOfRegion(t *testing.T) {
 		drawn  bool
 		want   string // in the refusal, or else in what the owner reads
 	}{
-		{want: `"tattoo" (1 image). Name each kind`},
+		{want: `"tattoo" (1 image). Name each category`},
 		{known: dataset.KnownAnnotations{Kinds: []string{"scratch"}}, drawn: true, want: "scratch (0) in 15 files, none in 1"},
 		{known: dataset.KnownAnnotations{Kinds: []string{"scratch", "dent=7"}}, want: "a category is in no image"},
 		{known: dataset.KnownAnnotations{Kinds: []string{"scrach"}}, want: "names none of the categories found"},
