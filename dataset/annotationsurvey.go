@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,7 +15,6 @@ import (
 	"github.com/dploda/dploda/dataset/internal/layout"
 	"github.com/dploda/dploda/dataset/internal/survey"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/storage/disk"
 )
 
 // KnownAnnotations are what the owner says of masks or boxes before they are surveyed.
@@ -72,24 +70,6 @@ func (f *Found) setAside(a *FoundAnnotations, given KnownAnnotations) bool {
 	return given.None
 }
 
-// unitsOf numbers the unit of each of some images, and tells a census how many there are. Whoever
-// groups them for a run reports what is wrong with g.
-func (f *Found) unitsOf(names []string, g Grouping, census *annotation.Census) []int {
-	if file := filepath.Join(f.Folder, cmp.Or(g.File, f.Table.File)); g.File == "" && g.Column != "" || g.File != "" && (disk.Exists(file) || !disk.Exists(g.File)) {
-		g.File = file
-	}
-	images := make([]Traits, len(names))
-	for i, name := range names {
-		images[i].Name = name
-	}
-	units, err := f.units(images, g)
-	if err != nil {
-		units = EachImage(len(names))
-	}
-	census.Units = units.Len()
-	return units.ofImages()
-}
-
 // surveyAnnotations completes the proposal's annotations.
 func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, files []surveyedFile) error {
 	a, given := &FoundAnnotations{Annotations: *p.Annotations}, known.Annotations
@@ -137,13 +117,21 @@ func (f *Found) surveyAnnotations(p *survey.Proposal, known Known, root string, 
 		return nil
 	}
 	a.accountFor(r, p, given, a.countPlaces(r, root, names, units))
+	byPath := unitsByPath{}
+	byPath.add(Train, root, names, units)
 	if test, err := layout.List(p.Layout, f.Folder, layout.Test, nil); err == nil {
 		defer test.Close()
+		heldOut := layout.Paths(test.Images)
+		byPath.add(Test, test.Root, heldOut, f.testUnitsOf(test.Root, heldOut, known.Units))
 		a.Unscored = !slices.ContainsFunc(test.Images, func(f datadir.File) bool {
 			l, _ := r.Locate(path.Join(test.Root, f.Path))
 			return l.Files != nil
 		})
 	}
+	for _, g := range p.Grounds {
+		census.Decisive(byPath.count(g.Images), g.Question)
+	}
+	a.Undecided = census.Undecided
 	return nil
 }
 

@@ -34,15 +34,19 @@ func (f *Found) ByUnit(images []Traits, g Grouping) ([][]Traits, error) {
 	return all, nil
 }
 
+func (f *Found) source() *Source {
+	return &Source{Kind: f.Kind, Folder: f.Folder, Layout: f.Layout, Attributes: f.Attributes, Classes: f.Classes}
+}
+
 func (f *Found) units(images []Traits, g Grouping) (*Units, error) {
-	s := Source{Kind: f.Kind, Folder: f.Folder, Layout: f.Layout, Attributes: f.Attributes, Classes: f.Classes}
+	s := f.source()
 	switch {
 	case g == Grouping{} && f.Slices.Count == 0:
 		return EachImage(len(images)), nil
 	case f.Kind != KindFolder:
-		return g.Foresee(s)
+		return g.Foresee(*s)
 	}
-	r := roster{n: len(images), names: make([]string, len(images)), source: &s}
+	r := roster{n: len(images), names: make([]string, len(images)), source: s}
 	if f.Slices.Count > 0 || f.SkipDICOM != nil {
 		l, err := s.list(Train)
 		if err != nil {

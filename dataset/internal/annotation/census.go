@@ -35,6 +35,13 @@ func (d Declared) column(role string) bool {
 // few is how many units decide nothing: up to 4, less than a tenth of all, and at least one.
 func (c *Census) few() int { return min(max((c.Units-1)/10, 1), 4) }
 
+// Decisive notes a question if those who decide it are a few units.
+func (c *Census) Decisive(units int, question string) {
+	if units > 0 && units <= c.few() {
+		c.Undecided = append(c.Undecided, question)
+	}
+}
+
 // count is how many units have such an image.
 func (c *Census) count(has func(Sighting) bool) int {
 	units := map[int]bool{}

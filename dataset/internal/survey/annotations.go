@@ -96,8 +96,10 @@ func (p *Proposal) findAnnotations(t datadir.Dir, all []datadir.File, masks, dou
 			return fmt.Errorf("--annotations %s names nothing that is read beside %s: a run reads one format, and one place for an image", terminal.Quote(place), best.spec.Line())
 		}
 	}
-	best.declareFlawless()
-	if p.Annotations, p.annotated = &best.spec, best; !given.None {
+	if p.Annotations, p.annotated = &best.spec, best; given.Missing == "" {
+		p.declareFlawless()
+	}
+	if !given.None {
 		p.accountFor(t, found, others)
 	}
 	return p.ignoreMasks()
@@ -265,16 +267,13 @@ func (a Annotations) CheckColumns() error {
 }
 
 // declareFlawless says that the images in a folder such as good have no regions, if none has an annotation.
-func (p *pairing) declareFlawless() {
-	annotated := map[string]bool{}
-	for _, image := range p.images {
-		if folder := path.Base(path.Dir(image)); flawless.MatchString(folder) {
-			annotated[folder] = annotated[folder] || p.covered[image] != nil
-		}
-	}
-	for _, folder := range slices.Sorted(maps.Keys(annotated)) {
-		if !annotated[folder] {
-			p.spec.Places = append(p.spec.Places, annotation.Place{Images: "**/" + folder + "/*"})
+func (p *Proposal) declareFlawless() {
+	folders, images := groupImages(p.annotated.images, func(image string) string { return flawless.FindString(path.Base(path.Dir(image))) })
+	for _, folder := range folders {
+		question := fmt.Sprintf("whether the images in %q show no region: say --unannotated empty, or give each an annotation", folder)
+		if !p.anyAnnotated(images[folder], question) {
+			p.Annotations.Places = append(p.Annotations.Places, annotation.Place{Images: "**/" + folder + "/*"})
+			p.Grounds = append(p.Grounds, Grounds{images[folder], question})
 		}
 	}
 }
@@ -334,16 +333,24 @@ func (p *Proposal) proposeAnnotated(t datadir.Dir, all []datadir.File) bool {
 	if len(images) == 0 {
 		return false
 	}
-	root, parts, generic := commonFolder(images), map[string]bool{}, true // whether a part has annotations
-	for _, image := range images {
-		folders := foldersOf(strings.TrimPrefix(image, root+"/"))
-		generic = generic && !slices.ContainsFunc(folders, func(folder string) bool { return !isGeneric(folder) })
-		if i := slices.IndexFunc(folders, layout.IsPart); i >= 0 {
-			part := path.Join(root, path.Join(folders[:i+1]...))
-			parts[part] = parts[part] || p.annotated.covered[image] != nil
+	root := commonFolder(images)
+	below := func(image string) []string { return foldersOf(strings.TrimPrefix(image, root+"/")) }
+	generic := !slices.ContainsFunc(images, func(image string) bool {
+		return slices.ContainsFunc(below(image), func(folder string) bool { return !isGeneric(folder) })
+	})
+	parts := map[string]bool{} // whether each has annotations
+	if s.Train == "" {
+		names, members := groupImages(images, func(image string) string {
+			if i := slices.IndexFunc(below(image), layout.IsPart); i >= 0 {
+				return path.Join(root, path.Join(below(image)[:i+1]...))
+			}
+			return ""
+		})
+		for _, part := range names {
+			parts[part] = p.anyAnnotated(members[part], fmt.Sprintf("whether %q counts as annotated, and so which images are trained on or held out: say --train and --test", part))
 		}
 	}
-	if annotated, ok := parts[path.Join(root, "train")]; ok && !annotated && parts[path.Join(root, "test")] && !generic && s.Train == "" && s.Test == nil {
+	if annotated, ok := parts[path.Join(root, "train")]; ok && !annotated && parts[path.Join(root, "test")] && !generic && s.Test == nil {
 		s.Train, p.Layout.Paths = root, "*/CLASS/*"
 		p.Remarks = append(p.Remarks, `only "test" has regions, as in sets for anomaly detection, so it is trained on too: evaluate nothing on it afterwards, or say --train train`)
 		return true

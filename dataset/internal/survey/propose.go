@@ -37,6 +37,7 @@ type Proposal struct {
 	NameFiles   []string         // that may name the kinds
 	Images      []string         // of all splits
 	Unread      []Unread         // beside those
+	Grounds     []Grounds
 
 	annotated    *pairing
 	byStem       map[string]string // of Images
