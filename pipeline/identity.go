@@ -99,7 +99,7 @@ func (r *run) sameBase() error {
 		return nil // what was added since, the run does without
 	}
 	if then.Traits = then.Traits.WithoutScheduler(); began == wholeBase(&then) {
-		return fmt.Errorf("this run overlooked the scheduler of base %s, and trained it as a network of another kind than it is: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'", r.Base.Source, ledger.RunID(r.identity.RunID))
+		return fmt.Errorf("this run overlooked the scheduler of base %s, and trained it as another type of network than it is: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'", r.Base.Source, ledger.RunID(r.identity.RunID))
 	}
 	return fmt.Errorf("base %s is not what it was when this run began; restore it, or begin a new run with another --out", r.Base.Source)
 }

@@ -46,7 +46,7 @@ func (r *run) keepKind() {
 		return
 	}
 	r.dev = choice.Resume(home[0], r.obs)
-	r.log.Info("the run keeps its kind of device", "kind", r.dev.Kind())
+	r.log.Info("the run keeps its device type", "kind", r.dev.Kind())
 }
 
 // kinds is what the run is computed on from here on, as far as this process can tell: a

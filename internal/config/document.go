@@ -341,7 +341,7 @@ func (d *document) plainly(err yaml.Error) string {
 	case says("mapping value is not allowed") && at.Line < len(d.lines) && len(indentation(d.lines[at.Line])) > len(indentation(line)):
 		return "the next line is indented further than this one, which has a value and is no section"
 	case says("mapping value is not allowed"), says("value is not allowed in this context"), strings.HasSuffix(message, "is a reserved character"):
-		return "YAML cannot read this as text: put the whole value between quotation marks of a kind that it does not hold"
+		return "YAML cannot read this as text: put the whole value between single or double quotation marks, whichever it does not hold"
 	}
 	return message
 }

@@ -167,7 +167,7 @@ func TestConfigsThatAreRefused(t *testing.T) {
 		{"kl", "in_channels", 4, "in_channels is 4"},
 		{"kl", "scaling_factor", 0, "scaling_factor is 0"},
 		{"kl", "norm_num_groups", 4, "does not divide"},
-		{"kl", "layers_per_block", "two", "not of its kind"},
+		{"kl", "layers_per_block", "two", "not of its type"},
 		{"kl", "block_out_channels", []int{}, "the length of block_out_channels has 0"},
 		{"kl", "patch_size", 2, `"patch_size" is not one that dploda knows`},
 		{"vq", "norm_type", "spatial", `norm_type is "spatial"`},

@@ -119,7 +119,7 @@ func ParseConfig(content []byte) (Config, error) {
 	fields := c.fields()
 	for _, key := range slices.Sorted(maps.Keys(fields)) {
 		if value, ok := keys[key]; ok && string(value) != "null" && json.Unmarshal(value, fields[key]) != nil {
-			return Config{}, fmt.Errorf("%s is %.80s, which is not of its kind", key, value)
+			return Config{}, fmt.Errorf("%s is %.80s, which is not of its type", key, value)
 		}
 		delete(keys, key)
 	}

@@ -142,7 +142,7 @@ func whiten(n *Network, rows *mat.Dense) (*Encoder, error) {
 		}
 	}
 	if e.Dimensions() < 2 {
-		return nil, fmt.Errorf("the public images all look alike to %s: give images of many kinds", n.Name)
+		return nil, fmt.Errorf("the public images all look alike to %s: give more varied images", n.Name)
 	}
 	return e, nil
 }

@@ -216,7 +216,7 @@ func TestFoldersRefused(t *testing.T) {
 		"{":                            "not a model's config",
 		`{"model_type": "resnet"}`:     "a model of transformers (\"resnet\"), whose layers have other names; take the same network from timm",
 		`{"num_classes": 10}`:          "it names no architecture",
-		`{"architecture": "vit_tiny"}`: "dploda computes no vit_tiny; take a ResNet of one of the kinds resnet101, ",
+		`{"architecture": "vit_tiny"}`: "dploda computes no vit_tiny; take one of the ResNets resnet101, ",
 		`{"architecture": "cnn"}`:      "dploda computes no cnn",
 		`{"architecture": "resnet18"}`: "weights are read as safetensors only",
 		`{"architecture": "resnet18", "model_args": {"act_layer": "silu"}}`: "model_args is",

@@ -52,7 +52,7 @@ func layersOf(architecture string, stages int) (func(*graph, device.Value) devic
 }
 
 func errOtherArchitecture(name string) error {
-	return fmt.Errorf("dploda computes no %.60s; take a ResNet of one of the kinds %s", name, strings.Join(slices.Sorted(maps.Keys(resNets)), ", "))
+	return fmt.Errorf("dploda computes no %.60s; take one of the ResNets %s", name, strings.Join(slices.Sorted(maps.Keys(resNets)), ", "))
 }
 
 func (r resNet) layers(g *graph, x device.Value) device.Value {

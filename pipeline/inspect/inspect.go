@@ -163,7 +163,7 @@ func inspectFile(path string, size int64) (facts, error) {
 	if size == 0 {
 		return nil, fmt.Errorf("%s is empty: %w", path, errUnknown)
 	}
-	return nil, fmt.Errorf("%s is of no known kind: %w", path, errUnknown)
+	return nil, fmt.Errorf("%s is in no known format: %w", path, errUnknown)
 }
 
 func readHead(path string) ([]byte, error) {

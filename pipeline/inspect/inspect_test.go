@@ -78,7 +78,7 @@ func TestRefuses(t *testing.T) {
 		content []byte
 		want    string
 	}{
-		{"notes.txt", []byte("hello"), "is of no known kind"},
+		{"notes.txt", []byte("hello"), "is in no known format"},
 		{"empty", nil, "is empty"},
 		{"samples.npz", []byte("not a zip"), "not a whole npz archive"},
 		{"samples.npz", zipped(t, "arr_0.npy", npy("{'descr': '|u1', 'fortran_order': False, 'shape': (9999999999, 9999999999), }")), "announces more than"},
@@ -94,7 +94,7 @@ func TestRefuses(t *testing.T) {
 		{"run.log", []byte("time=2026-01-02T03:04:05Z level=INFO msg=x\npanic: y\n"), "run.log:2: the line is not one"},
 		{"privacy.json", []byte(`{"format":1,"epsilon_granted":1,"mechanisms":[]}`), "has format 1"},
 		{"run.json", []byte(`{"format":7,"config_hash":"x"}`), "made by another version"},
-		{"other.json", []byte(`{"a":1}`), "JSON of no known kind"},
+		{"other.json", []byte(`{"a":1}`), "JSON in no known format"},
 		{"PRIVACY.md", []byte("# Something"), "does not begin as one"},
 		{"config.yaml", []byte("name: x\nadaptor: {}\n"), "config.yaml:2:1"},
 		{"pretrain.state", []byte("dploda sections 9\n"), "its format is 9, this program's is 1: a newer version"},

@@ -67,7 +67,7 @@ func inspectJSON(path string) (facts, error) {
 			return k.read(path, content)
 		}
 	}
-	return nil, fmt.Errorf("%s is JSON of no known kind: %w", path, errUnknown)
+	return nil, fmt.Errorf("%s is JSON in no known format: %w", path, errUnknown)
 }
 
 // secretFacts is a file whose content is never shown.

@@ -388,7 +388,7 @@ func inspectSections(path string) (facts, error) {
 		return nil, err
 	}
 	if info.Size() > maxSectionsBytes {
-		return nil, fmt.Errorf("%s is larger than the %d bytes that a file of its kind may have", path, int64(maxSectionsBytes))
+		return nil, fmt.Errorf("%s is larger than the %d bytes that a file of its format may have", path, int64(maxSectionsBytes))
 	}
 	name := filepath.Base(path)
 	if filepath.Ext(name) != ".dploda" {

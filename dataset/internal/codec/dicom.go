@@ -75,7 +75,7 @@ func (f *dicomFile) check() error {
 	case bits == 8 && f.number(dicomSigned) != 0:
 		return errors.New("has 8 bits with a sign a channel: save it without")
 	case !f.knownColours(channels, bits):
-		return fmt.Errorf("is a DICOM file with colours of the kind %q in %d channels of %d bits: save it as RGB", colours, channels, bits)
+		return fmt.Errorf("is a DICOM file with the photometric interpretation %q in %d channels of %d bits: save it as RGB", colours, channels, bits)
 	case bits == 16 && f.has(dicomSharedFacts):
 		return needsSlices("is an enhanced DICOM image")
 	case bits == 16 && f.has(dicomValueTable):
@@ -106,7 +106,7 @@ func (f *dicomFile) knownColours(channels, bits int) bool {
 // dicomCompression is the name of a transfer syntax that is not read.
 func dicomCompression(syntax string) string {
 	for _, known := range []struct{ begins, name string }{
-		{"5", "a retired kind of JPEG"}, {"6", "a retired kind of JPEG"}, {"92", "JPEG 2000, part 2"}, {"93", "JPEG 2000, part 2"},
+		{"5", "a retired JPEG process"}, {"6", "a retired JPEG process"}, {"92", "JPEG 2000, part 2"}, {"93", "JPEG 2000, part 2"},
 		{"10", "a video"}, {"11", "JPEG XL"}, {"20", "high-throughput JPEG 2000"},
 	} {
 		if strings.HasPrefix(syntax, "1.2.840.10008.1.2.4."+known.begins) {

@@ -351,7 +351,7 @@ func (p *Proposal) checkFolders(s shape) {
 func AlikeClasses(names []string) []string { return alike("class", "classes", names) }
 
 // AlikeKinds is AlikeClasses for kinds of region.
-func AlikeKinds(names []string) []string { return alike("kind", "kinds", names) }
+func AlikeKinds(names []string) []string { return alike("category", "categories", names) }
 
 // Such signs set ER+ apart from ER-, and <5 from >5.
 var (
@@ -457,7 +457,7 @@ func looseImages(t datadir.Dir, s shape, all []datadir.File, root string) error 
 	if i < 0 {
 		return fmt.Errorf("%s holds no images of a known kind: %s", t.Where, inventory(all))
 	}
-	remedy := "put them into DIR/CLASS, into one folder if they are all of one kind (or say --paths '*'), or put a table with the columns image and label beside them"
+	remedy := "put them into DIR/CLASS, into one folder if they are all of one class (or say --paths '*'), or put a table with the columns image and label beside them"
 	if pattern, classes := likelyBeginnings(s.images); pattern != "" {
 		remedy = fmt.Sprintf("if their names begin with the class (%s), say --paths '%s' (data.paths); else %s", layout.Joined(layout.Quoted(classes)), pattern, remedy)
 	}

@@ -208,7 +208,7 @@ func (p *Proposal) accountFor(t datadir.Dir, found []*pairing, files []string) {
 		p.ask("%s and %s mark the same category in the same images: name the right one with --annotations, or each with its own if they are to be read together", best.rivals[0], best.rivals[1])
 	case given.Places != nil:
 	case own != "":
-		p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each kind", own, other)
+		p.ask("an image has masks in several folders, such as %s and %s, and a run reads one: name it with --annotations, or join each image's masks into one file, with a value for each category", own, other)
 	case i >= 0 && annotation.Shared(best.spec.Format):
 		p.ask("%s is not read beside %s, since it has another form or names no image: correct that, or name the right file with --annotations", p.Unread[i].File, best.spec.Line())
 	case i >= 0:

@@ -76,7 +76,7 @@ var allowedCalls = map[string]string{
 	`pipeline/pretraining: m.obs.Note("WARNING: at some noise this base denoises no better than a linear filter, and will draw poorly: raise train.images, or start from builtin:general")`: "of public images",
 	`pipeline/pretraining: m.obs.Note(fmt.Sprintf("step %d, denoising of %s against a linear filter: %s", step, m.what, strings.Join(leads, ", ")))`:                                        "of public images",
 	// The log.
-	`pipeline: r.log.Info("the run keeps its kind of device", "kind", r.dev.Kind())`:                                        "a kind of device",
+	`pipeline: r.log.Info("the run keeps its device type", "kind", r.dev.Kind())`:                                           "a kind of device",
 	`internal/device/choice: obs.Note("this goes on on the processor, as " + kind + "; --device cuda takes it to the GPU")`: "a kind of device",
 	`coordinator: s.Log.Warn(note)`: "names the kinds of devices that the run was and is computed on",
 	`cluster: log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)`:                                                                                                       "kinds of devices",
