@@ -82,6 +82,8 @@ OF_REGIONS = {
     "no image takes|image_id it does not list": "some annotations belong to no image: correct their names or, if the other images show no region, pass unannotated=\"empty\"",
     "A run reads one format|mark the same category|is not read beside": "the annotations lie in several formats or files: name the right one with annotations=",
     "whether the regions are boxes or outlines|with keypoints, or polygons": "it is unclear whether the regions are boxes: pass boxes=True, or boxes=False for outlines",
+    "decide whether the images in": "a few units would decide whether a folder's images show no region: pass unannotated=\"empty\", or give each a mask",
+    "counts as annotated": "a few units' annotations would decide which folders are trained on or held out: pass train= and test=",
     "whether the value 255|masks have blurred edges|has blurred them|background is black": "it is unclear which values of the masks are regions: pass kinds={NAME: [VALUES]}",
     "coordinates in fractions|pixels or fractions": "some coordinates are fractions of the image's sides, and others pixels: give all in pixels",
     "objects lie outside their images": "many boxes lie outside their images: boxes are xmin, ymin, xmax and ymax in pixels",
