@@ -191,3 +191,28 @@ func TestASiteWithdrawsAndTheOtherIsTold(t *testing.T) {
 	stays.endsWith(1, `(?s)south has withdrawn.*keeps what was released.*too little for a useful result.*sites withdraw`)
 	start(t, south.runs()...).endsWith(1, "dploda: ")
 }
+
+// Alone, 300 units would get a score, for nearly a tenth of them.
+func TestOnlyALargeSiteHoldsOutUnitsForItsScore(t *testing.T) {
+	t.Parallel()
+	all, code := proposeJointRun(t, func(h hospital) []string {
+		if h.name == "north" {
+			return twoClasses(h)
+		}
+		writeTintedClasses(t, h.path("cells"), 300)
+		return []string{"--base", "testdata/base", "--nominal-size", "600"}
+	}, "north", "east")
+	var running []*process
+	for _, h := range all {
+		start(t, h.with("sites", "approve", h.path("run.yaml"), code)...).endsWith(0, "now registered")
+		running = append(running, start(t, h.runs()...))
+	}
+	for i, h := range all {
+		running[i].endsWith(0, "privacy spent")
+		heldOut := regexp.MustCompile(`held_out: \S+`).Find(read(t, h.path("run.yaml")))
+		scored := bytes.Contains(read(t, h.path("run", "share", "report.json")), []byte(`"score"`))
+		if want := map[string]string{"east": "held_out: 0.05"}[h.name]; string(heldOut) != want || scored != (want != "") {
+			t.Errorf("%s has %q, and a score: %v", h.name, heldOut, scored)
+		}
+	}
+}

@@ -25,8 +25,8 @@ func Recommend(spec *config.RunSpec, base *pretrained.Base) error {
 }
 
 // recommendScore adds a score where the units allow one. Its images depend on the units in the folder's test split.
-func recommendScore(r *phase.Run, testUnits int, grouped bool) {
-	r.Spec.Score = score.Recommended(r, testUnits, grouped)
+func recommendScore(r *phase.Run, testUnits int, grouped, joint bool) {
+	r.Spec.Score = score.Recommended(r, testUnits, grouped, joint)
 }
 
 // recommend decides which methods a new config combines, and their settings: a mixture whose samples

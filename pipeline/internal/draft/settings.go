@@ -31,7 +31,7 @@ func (d *draft) chooseSettings() error {
 		}
 		return d.chooseSettings()
 	}
-	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{})
+	recommendScore(r, d.testUnits, d.grouping != dataset.Grouping{}, d.Proposal)
 	d.settings.Sample.Images = d.boundImages(d.settings.Sample.Images)
 	return nil
 }

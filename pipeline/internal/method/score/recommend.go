@@ -21,8 +21,9 @@ const (
 )
 
 // Recommended returns the score that `init` writes for a folder with so many units in its test split. It takes these if they
-// tell about half as much as held-out ones. It returns nil if the units are too few, and for public images.
-func Recommended(r *phase.Run, testUnits int, grouped bool) *config.Score {
+// tell about half as much as held-out ones. It returns nil if the units are too few, and for public images. joint is for a site's
+// proposal, whose config has no section sites yet.
+func Recommended(r *phase.Run, testUnits int, grouped, joint bool) *config.Score {
 	classDim, _ := layout(r)
 	network := classifier.Spec{Network: classifier.CNN, Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
 	if size, err := network.Parameters(); classDim > 0 && (err != nil || size > maxParameters) || r.Spec.Data.Public {
@@ -52,7 +53,7 @@ func Recommended(r *phase.Run, testUnits int, grouped bool) *config.Score {
 		return c
 	}
 	needed := fewestUnits(r, sigma) / n
-	if needed > max(c.HeldOut, mostHeldOut(r)) {
+	if needed > max(c.HeldOut, mostHeldOut(joint)) {
 		return nil
 	}
 	c.HeldOut = max(c.HeldOut, phase.TwoDigitsUp(needed))
@@ -60,8 +61,8 @@ func Recommended(r *phase.Run, testUnits int, grouped bool) *config.Score {
 }
 
 // mostHeldOut is less in a joint run, where the units that one site holds out are lost to all.
-func mostHeldOut(r *phase.Run) float64 {
-	if r.Spec.Sites != nil {
+func mostHeldOut(joint bool) float64 {
+	if joint {
 		return usualHeldOut
 	}
 	return maxHeldOut

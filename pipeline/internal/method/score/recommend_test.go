@@ -33,7 +33,7 @@ func TestMoreThanATwentiethIsHeldOutOnlyToDecideSomething(t *testing.T) {
 		{250, 0, 10, 0}, {400, 0, 10, 0.066}, {400, 0, 1, 0}, {900, 0, 10, 0.05}, {2500, 0, 1, 0.05}, {50_000, 0, 1, 0.01},
 		{250, 6, 10, 0}, {2500, 6, 10, 0.15}, {50_000, 6, 10, 0.01},
 	} {
-		if s := Recommended(runOf(c.units, 2, c.labels, c.epsilon), 0, true); (s == nil) != (c.heldOut == 0) || s != nil && s.HeldOut != c.heldOut {
+		if s := Recommended(runOf(c.units, 2, c.labels, c.epsilon), 0, true, false); (s == nil) != (c.heldOut == 0) || s != nil && s.HeldOut != c.heldOut {
 			t.Errorf("%+v: %+v", c, s)
 		}
 	}
@@ -41,9 +41,7 @@ func TestMoreThanATwentiethIsHeldOutOnlyToDecideSomething(t *testing.T) {
 
 func TestASiteHoldsOutAtMostATwentieth(t *testing.T) {
 	for units, scored := range map[int]bool{400: false, 600: true} {
-		r := runOf(units, 2, 0, 10)
-		r.Spec.Sites = &config.Sites{}
-		if s := Recommended(r, 0, false); (s != nil) != scored || scored && s.HeldOut != 0.05 {
+		if s := Recommended(runOf(units, 2, 0, 10), 0, false, true); (s != nil) != scored || scored && s.HeldOut != 0.05 {
 			t.Errorf("%d units: %+v", units, s)
 		}
 	}
@@ -152,7 +150,7 @@ func TestTheScoreDecidesALabelOfOneUnitInTwenty(t *testing.T) {
 	for i, v := range vectors {
 		probe.Add(v, labelsNorm, images.Image(i), images.Label(i), row(i))
 	}
-	c, random := Recommended(r, 0, true), rand.New(rand.NewPCG(1, 2))
+	c, random := Recommended(r, 0, true, false), rand.New(rand.NewPCG(1, 2))
 	carried := func(b budget) (times [2]int) {
 		sigma := b.sigma(r)
 		for range trials {

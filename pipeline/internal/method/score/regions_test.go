@@ -35,11 +35,11 @@ func TestRegionsOfOneClassAreScored(t *testing.T) {
 		{87, 23, true, nil},
 	} {
 		r := runOf(c.units, 1, 0, 10)
-		if Recommended(r, c.testUnits, c.grouped) != nil {
+		if Recommended(r, c.testUnits, c.grouped, false) != nil {
 			t.Errorf("%+v: a score of nothing", c)
 		}
 		r.Regions.Kinds = []string{"polyp"}
-		s := Recommended(r, c.testUnits, c.grouped)
+		s := Recommended(r, c.testUnits, c.grouped, false)
 		if s != nil {
 			s.HeldOut, s.Epsilon = 0, 0
 		}

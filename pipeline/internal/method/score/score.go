@@ -160,7 +160,7 @@ func unused(r *phase.Run) string {
 	}
 	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which at this ε needs about %.0f %s or more; "+
 		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε",
-		phase.TwoDigitsUp(fewestUnits(r, inParallel(r).sigma(r))/mostHeldOut(r)), r.Counted())
+		phase.TwoDigitsUp(fewestUnits(r, inParallel(r).sigma(r))/mostHeldOut(r.Spec.Sites != nil)), r.Counted())
 }
 
 func audited(r *phase.Run, steps int, trainer phase.Method) error {
