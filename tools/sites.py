@@ -37,7 +37,7 @@ class Row(NamedTuple):
 ROWS = {
     "histology": Row("histology", "histology, its 8 slides as sites", 0),
     "histology-separate": Row("histology", "the same sites in separate runs", 0, runs=1, separate=True),
-    "brain": Row("brain", "brain MRI, 5 random sites", 5),
+    "brain": Row("brain", "brain MRI, 5 random sites", 5, runs=12),
     "brain-separate": Row("brain", "the same sites in separate runs", 5, runs=1, separate=True),
     "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5"), 6),
     "brain-pooled": Row("brain", "the same images in a run of one site", 1, runs=6),
