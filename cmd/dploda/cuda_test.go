@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"image"
@@ -13,9 +14,11 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/model/draws"
@@ -27,8 +30,8 @@ const (
 	stripesSide = 8
 	// The tolerances are distances of a GPU's results in float32 from the processor's, relative to their norms.
 	statisticsTolerance = 1e-3
-	// A hash of an image's rounded features decides whether it validates the classifier, so the last bit moves some images.
-	classifierTolerance = 0.1
+	// The pilot is steered, and so magnifies the last bits of the sums in what it denoises.
+	pilotTolerance = 0.1
 	// Steering follows signs and extremes. On the processor alone, a change of 1e-5 in the guide can move images by 0.08.
 	imagesTolerance = 0.3
 )
@@ -47,7 +50,6 @@ func TestADefaultRunOnAGPU(t *testing.T) {
 		{`(?m)^(finetune:\n  batch:) \d+(.*\n  steps:) \d+`, "$1 12$2 3"},
 		{`(?m)^(sample:\n  images:) \d+`, "$1 32"},
 		{`(?m)^  epochs: \d+`, "  epochs: 1\n  baselines: false"},
-		{`(?m)^  format: 4`, "$0"},
 	} {
 		pattern := regexp.MustCompile(edit[0])
 		if !pattern.MatchString(text) {
@@ -68,6 +70,15 @@ func TestADefaultRunOnAGPU(t *testing.T) {
 		return filepath.Join(out, "share")
 	}
 	want, got := share("processor", "cpu", "cpu-f32"), share("gpu", "cuda:0,batch=16,precision=f32-simt", "cuda-")
+	gotSums, wantSums := guideSums(t, got), guideSums(t, want)
+	if len(gotSums) != 24 || len(wantSums) != 24 {
+		t.Fatalf("the guides have %d and %d sums, not 24", len(gotSums), len(wantSums))
+	}
+	for step, sum := range wantSums {
+		if d := relativeDistance(gotSums[step], sum); !(d <= statisticsTolerance) {
+			t.Errorf("the guide's sum of step %d is off by %.2g of its norm", step, d)
+		}
+	}
 	for _, file := range []string{"mixture.safetensors", "guide.safetensors", "adapter.safetensors"} {
 		ours, _, err := safetensors.Read(filepath.Join(got, file))
 		check(t, err)
@@ -76,8 +87,8 @@ func TestADefaultRunOnAGPU(t *testing.T) {
 		worst := 0.0
 		for i, tensor := range theirs {
 			d, tolerance := relativeDistance(ours[i].Data, tensor.Data), statisticsTolerance
-			if file == "guide.safetensors" && tensor.Name == "weights" {
-				tolerance = classifierTolerance
+			if file == "guide.safetensors" && slices.Contains([]string{"means", "pooled", "weights"}, tensor.Name) {
+				tolerance = pilotTolerance
 			}
 			if worst = max(worst, d); !(d <= tolerance) {
 				t.Errorf("%s: %s is off by %.2g of its norm", file, tensor.Name, d)
@@ -116,6 +127,26 @@ func relativeDistance(got, want []float32) float64 {
 		off, whole = math.Hypot(off, float64(got[i]-w)), math.Hypot(whole, float64(w))
 	}
 	return off / whole
+}
+
+// guideSums are the noised sums that lie beside a run's share, by their steps.
+func guideSums(t *testing.T, share string) map[uint64][]float32 {
+	paths, err := filepath.Glob(filepath.Join(share, "..", "private", "state", "runs", "*", "guide", "sums", "*"))
+	check(t, err)
+	sums := map[uint64][]float32{}
+	for _, path := range paths {
+		sections, err := checkpoint.ReadFile(path)
+		check(t, err)
+		from, err := checkpoint.Find(sections, "from")
+		check(t, err)
+		values, err := checkpoint.Find(sections, "noised sum")
+		check(t, err)
+		step := binary.BigEndian.Uint64(from)
+		for v := range slices.Chunk(values, 4) {
+			sums[step] = append(sums[step], float32(int32(binary.LittleEndian.Uint32(v))))
+		}
+	}
+	return sums
 }
 
 // drawnPixels are those of all synthetic images, from -1 to 1.
