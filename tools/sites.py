@@ -41,7 +41,7 @@ ROWS = {
     "brain-separate": Row("brain", "the same sites in separate runs", 5, runs=1, separate=True),
     "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5"), 6),
     "brain-pooled": Row("brain", "the same images in a run of one site", 1, runs=6),
-    "polyps": Row("polyps", "polyps, 4 random sites", 4, ("--size", "128", "--encoder", "hf:facebook/dinov2-small", "--set", "guide.encoder_steps=48"), 1, 512),
+    "polyps": Row("polyps", "polyps, 4 random sites", 4, ("--size", "128", "--encoder", "hf:facebook/dinov2-small", "--set", "guide.encoder_steps=48"), images=512),
 }
 
 
@@ -151,8 +151,9 @@ def measure(program: str, name: str, collections: pathlib.Path, folder: pathlib.
     drawn = [draw(program, row, data, folder / f"run-{i + 1}") for i in range(row.runs)]
     record = {"title": row.title, "host": " ".join([*BUDGET, *row.flags]), "judged": row.images}
     if row.collection == "polyps":
-        figures = json.loads(subprocess.check_output([sys.executable, pathlib.Path(__file__).with_name("segmenter.py"), drawn[0], data]))
-        return record | {"runs": [figures["synthetic"]], "real": figures["real"]}
+        segmenter = [sys.executable, str(pathlib.Path(__file__).with_name("segmenter.py"))]
+        figures = [json.loads(subprocess.check_output([*segmenter, pairs, data, *["--no-real"] * (i > 0)])) for i, pairs in enumerate(drawn)]
+        return record | {"runs": [f["synthetic"] for f in figures], "real": figures[0]["real"]}
     sets = [judge.synthetic(images, 32) for images in drawn]
     verdict = judge.Judge(data, sets[0][1], row.images, 32)
     judge.sheet([verdict.train, sets[0][0]], 64).save(folder / "sheet.png")
