@@ -36,6 +36,8 @@ sample:
 
   sampler: ddpm
   steps: 1
+  refine_noise: 0.4 # One more step from this noise removes the artefacts of steering.
+  steer_again: true # More steering then restores the detail. Without these two lines, sampling is faster.
 
 # This public model is fine-tuned; 'dploda bases' lists others. It must never have seen
 # your images: hf:google/ddpm-cifar10-32, for one, is not public for CIFAR-10.

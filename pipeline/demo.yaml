@@ -37,6 +37,8 @@ sample:
   images: 1600
   sampler: ddpm
   steps: 1
+  refine_noise: 0.4
+  steer_again: true
 evaluate:
   epochs: 8
   batch: 32

@@ -68,7 +68,10 @@ func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
 	must(t, err)
 	format4, err := config.LoadRun("testdata/demo-format4.yaml")
 	must(t, err)
-	kept := map[*config.RunSpec]bool{unguided: true, format4: true}
+	unrefined, err := DemoSpec()
+	must(t, err)
+	unrefined.Sample.RefineNoise, unrefined.Sample.SteerAgain = 0, false
+	kept := map[*config.RunSpec]bool{unguided: true, format4: true, unrefined: true}
 	for _, c := range []struct {
 		trained, sampled int
 		kept             bool

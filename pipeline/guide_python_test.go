@@ -40,6 +40,13 @@ func TestPyTorchSamplesWithTargets(t *testing.T) {
 	})
 }
 
+func TestPyTorchSteersAgainAfterRefinement(t *testing.T) {
+	drawGuidedInPyTorch(t, 270, func(s *config.RunSpec) {
+		s.Sample.RefineNoise, s.Sample.SteerAgain = 1, true
+		s.Thumbnail = nil // or the enlargement's steering would stand in for it
+	})
+}
+
 func drawGuidedInPyTorch(t *testing.T, images int, change func(*config.RunSpec)) {
 	python := pythonWithDiffusers(t)
 	spec, opts := guided(t, 1, 12)

@@ -29,10 +29,10 @@ def ours(share: pathlib.Path, images: int) -> float:
     return (after.children_user + after.children_system - before.children_user - before.children_system) / images
 
 
-def theirs(guide: Guide, shape: list[int]) -> float:
+def theirs(guide: Guide, shape: list[int], steer_again: bool) -> float:
     starts, classes = torch.rand(shape) - 0.5, torch.zeros(shape[0], dtype=torch.long)
     before = time.process_time()
-    guide.finish(guide.prepare(starts, classes), classes, torch.randn)
+    guide.finish(guide.prepare(starts, classes), classes, torch.randn, steer_again=steer_again)
     return (time.process_time() - before) / len(starts)
 
 
@@ -41,8 +41,9 @@ def main(share: pathlib.Path, turns: int) -> None:
     settings = json.loads(safe_open(share / "guide.safetensors", "pt").metadata()["dploda.settings"])
     guide = Guide(load_file(share / "guide.safetensors"), settings, encoder="facebook/dinov2-small")
     shape = [settings["steering"]["cohort"], settings["image"][0], *settings["thumbnail"]]
-    theirs(guide, [2, *shape[1:]])  # warm-up
-    pairs = [(ours(share, 4 * shape[0] * settings["classes"]), theirs(guide, shape)) for _ in range(turns)]  # whole cohorts, so many that the start counts little
+    steer_again = json.loads(safe_open(share / "adapter.safetensors", "pt").metadata()["dploda.sampling"])["sample"].get("steer_again", False)
+    theirs(guide, [2, *shape[1:]], steer_again)  # warm-up
+    pairs = [(ours(share, 4 * shape[0] * settings["classes"]), theirs(guide, shape, steer_again)) for _ in range(turns)]  # whole cohorts, so many that the start counts little
     dploda, pytorch, ratio = (statistics.median(values) for values in zip(*((a, b, b / a) for a, b in pairs), strict=True))
     print(f"an image takes {1000 * dploda:.0f} ms in dploda, and its steering {1000 * pytorch:.0f} ms in PyTorch {torch.__version__}: {ratio:.1f} times as long")
 

@@ -117,6 +117,7 @@ def sample_without(program: str, part: str, folder: pathlib.Path) -> pathlib.Pat
             tensor[:] = general["class_embedding.weight"][-1] if "class_embedding" in name else 0
     elif part == "network":
         recipe["mixture"]["noise"] = recipe["sample"]["refine_noise"] = 0
+        recipe["sample"]["steer_again"] = False
     elif part == "guide":
         del recipe["files"]
     else:

@@ -130,7 +130,7 @@ class Model:
             latents = x / self.vae.config.scaling_factor + (self.vae.config.get("shift_factor") or 0)
             x = torch.cat([self.vae.to(DEVICE).decode(z).sample for z in latents.split(1)])
         if self.guide:
-            x = self.guide.finish(x, classes, partial(torch.randn, generator=generator), refine, targets)
+            x = self.guide.finish(x, classes, partial(torch.randn, generator=generator), refine, targets, self.run["sample"].get("steer_again", False))
         return ((x.clamp(-1, 1) + 1) * 127.5 + 0.5).to(torch.uint8).cpu()
 
 

@@ -15,6 +15,8 @@ type Sample struct {
 	// RefineNoise is added to the steered images, in multiples of their contrast, and one more step of the network removes it
 	// together with the steering's artefacts. With 0 there is no such step.
 	RefineNoise float64 `yaml:"refine_noise,omitempty" json:"refine_noise,omitempty"`
+	// SteerAgain repeats the steering after that step, which restores the real detail that the network has removed too.
+	SteerAgain bool `yaml:"steer_again,omitempty" json:"steer_again,omitempty"`
 	// Tune lets the run lower Guidance and mixture.noise, where trial batches then come nearer to the guide's released statistics. It costs no privacy.
 	Tune bool `yaml:"tune,omitempty" json:"tune,omitempty"`
 	// Eta sets how much fresh noise the ddim sampler adds: none at 0, and as much as ddpm at 1.
@@ -51,6 +53,7 @@ func (s Sample) check(c *checker) {
 	c.within("sample.steps", s.Steps, 1, 10_000)
 	c.require("sample.guidance", s.Guidance >= 0 && s.Guidance <= 100, "must lie from 0 to 100, not %v", s.Guidance)
 	c.require("sample.refine_noise", s.RefineNoise >= 0 && s.RefineNoise <= 1, "must lie from 0 to 1, not %v", s.RefineNoise)
+	c.require("sample.steer_again", !s.SteerAgain || s.RefineNoise > 0, "needs sample.refine_noise")
 	c.require("sample.eta", s.Eta >= 0 && s.Eta <= 1, "must lie from 0 to 1, not %v", s.Eta)
 	c.require("sample.eta", s.Eta == 0 || s.Sampler == "ddim", "is for sampler ddim, not %s", s.Sampler)
 }

@@ -178,6 +178,19 @@ func TestTheDefaultHasItsOwnGeneratorAndTheSameClassifier(t *testing.T) {
 	}
 }
 
+func TestACellThatWasBegunWithoutRefinementIsKept(t *testing.T) {
+	g, p := &Grid{out: t.TempDir()}, &point{Setting: Setting{config.MethodDefault, 10, 1}}
+	earlier, now := &quoted{spec: &config.RunSpec{}}, &quoted{spec: &config.RunSpec{Sample: config.Sample{RefineNoise: 0.4, SteerAgain: true}}}
+	begun := g.cell(p, earlier, 1, 1)
+	must(t, os.MkdirAll(begun.Folder, 0o755))
+	if c := g.cell(p, now, 1, 1); c.Folder != begun.Folder || c.Spec.Hash() != begun.Spec.Hash() {
+		t.Errorf("%s would run beside %s", c.Folder, begun.Folder)
+	}
+	if c := g.cell(p, now, 2, 1); c.Spec.Sample != now.spec.Sample {
+		t.Errorf("a new cell samples by %+v", c.Spec.Sample)
+	}
+}
+
 func TestClassesLearnAtOneRateInAllGenerators(t *testing.T) {
 	for training, want := range map[string][2]float64{
 		"direct_steps: 2":  {1, 1},

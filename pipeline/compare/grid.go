@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -134,6 +135,18 @@ func (q *quoter) quote(ctx context.Context, p *point, to *quoted, scored bool) (
 
 func (g *Grid) cell(p *point, of *quoted, seed int, factor float64) *Cell {
 	spec := varied(*of.spec, p.Setting, seed, factor)
+	if spec.Sample.SteerAgain { // a cell of 0.7.0 lacks these keys, and must not spend its ε again for them
+		earlier := *spec
+		earlier.Sample.RefineNoise, earlier.Sample.SteerAgain = 0, false
+		c := g.cellOf(&earlier, of)
+		if _, err := os.Stat(c.Folder); err == nil {
+			return c
+		}
+	}
+	return g.cellOf(spec, of)
+}
+
+func (g *Grid) cellOf(spec *config.RunSpec, of *quoted) *Cell {
 	hash := sha256.Sum256([]byte(spec.Hash() + of.base))
 	return &Cell{Spec: spec, Folder: filepath.Join(g.out, cellsFolder, fmt.Sprintf("%s-%x", spec.Name, hash[:8])), of: of}
 }

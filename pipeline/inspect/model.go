@@ -261,6 +261,9 @@ func (f *adapterFacts) rows(t *terminal.Table) {
 		if r.Sample.RefineNoise > 0 {
 			t.Row("refinement", "one more step after steering, from noise %g", r.Sample.RefineNoise)
 		}
+		if r.Sample.SteerAgain {
+			t.Row("after refinement", "the steering is repeated")
+		}
 	}
 	tensorRows(t, f.Tensors)
 }

@@ -94,7 +94,7 @@ func TestGradientsTakeThePublishedBase(t *testing.T) {
 	if notes := strings.Join(d.Problems, "\n"); d.Spec.Base != "builtin:objects" || d.Spec.Sample.Steps != layoutSteps || !strings.Contains(notes, "extrapolate") || !strings.Contains(notes, "no further gain") {
 		t.Errorf("base %s, %d steps of sampling, notes %q", d.Spec.Base, d.Spec.Sample.Steps, notes)
 	}
-	if s := d.Spec.Sample; !s.Autoguidance || !s.Tune || s.Guidance != layoutGuidance || s.RefineNoise != refineNoise || !slices.Equal(d.Spec.Adapter.Targets, layoutTargets) {
+	if s := d.Spec.Sample; !s.Autoguidance || !s.Tune || s.SteerAgain || s.Guidance != layoutGuidance || s.RefineNoise != refineNoise || !slices.Equal(d.Spec.Adapter.Targets, layoutTargets) {
 		t.Errorf("the config samples by %+v, with adapters on %q", s, d.Spec.Adapter.Targets)
 	}
 	few, both := o, o

@@ -137,11 +137,17 @@ func (c *Compiled) steer(ctx context.Context, members []int, out Sink) error {
 	if err := c.Sampler.Sample(ctx, c.Denoiser, requests, keep); err != nil {
 		return err
 	}
-	if err := eachGroup(func(ctx context.Context, _ int, cohorts []Cohort) error { return c.steering.Finish(ctx, cohorts) }); err != nil {
+	finish := func(ctx context.Context, _ int, cohorts []Cohort) error { return c.steering.Finish(ctx, cohorts) }
+	if err := eachGroup(finish); err != nil {
 		return err
 	}
 	if c.refines() {
 		if err := c.refine(ctx, requests, images, keep); err != nil {
+			return err
+		}
+	}
+	if c.Settings.SteerAgain {
+		if err := eachGroup(finish); err != nil {
 			return err
 		}
 	}

@@ -90,7 +90,7 @@ func untrained(t *testing.T, link Link) *Generator {
 func TestASteeredImageIsTheSameAmongAnyOthers(t *testing.T) {
 	for k, turn := range turns {
 		g := untrained(t, mixer{})
-		g.Turn, g.Settings.RefineNoise = turn, 0.3*float64(k)
+		g.Turn, g.Settings.RefineNoise, g.Settings.SteerAgain = turn, 0.3*float64(k), k > 0
 		draw := func(threads int, indices []int) map[int]string {
 			g.Threads = threads
 			c, err := g.Compile()

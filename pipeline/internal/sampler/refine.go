@@ -9,7 +9,8 @@ import (
 	"github.com/dploda/dploda/model/diffusion"
 )
 
-// Steering matches statistics, and leaves artefacts that these do not see. A well-trained network removes them in one more step.
+// Steering matches statistics, and leaves artefacts that these do not see. The network removes them in one more step.
+// A small one also removes real grain, which config.Sample.SteerAgain restores.
 
 func (g *Generator) refines() bool {
 	_, steered := First[Steerer](g)

@@ -36,16 +36,20 @@ func (s speckler) Enlarge(_ context.Context, cohorts []Cohort) error {
 }
 
 func TestRefinementRemovesSpecksBeforeTheEnlargement(t *testing.T) {
-	specks := func(noise float64) (squares float32) {
+	specks := func(noise float64, steerAgain bool) (squares float32) {
 		g := untrained(t, speckler{squares: &squares})
-		g.Settings.RefineNoise = noise
+		g.Settings.RefineNoise, g.Settings.SteerAgain = noise, steerAgain
 		if _, err := g.Sample(t.Context(), 1); err != nil {
 			t.Fatal(err)
 		}
 		return squares
 	}
-	if steered, refined := specks(0), specks(0.4); !(refined < 0.75*steered) {
+	steered := specks(0, false)
+	if refined := specks(0.4, false); !(refined < 0.75*steered) {
 		t.Errorf("the squared error is %v after steering, and %v after refinement", steered, refined)
+	}
+	if again := specks(0.4, true); again != steered {
+		t.Errorf("the squared error is %v where steering comes last, and %v where it is repeated after refinement", steered, again)
 	}
 }
 

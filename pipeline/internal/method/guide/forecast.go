@@ -56,12 +56,16 @@ func (p *guide) load(i int) statistics.Load {
 		s.Steering.Enlarge = s.warmup
 	}
 	for _, pass := range s.passes() {
+		steps := s.gradients(pass.Pass)
+		if pass.hook == finish && p.run.Spec.Sample.SteerAgain {
+			steps *= 2
+		}
 		switch {
 		case !slices.Contains(pass.models, s.models[i]):
 		case pass.shape == s.image():
-			l.Steps += s.gradients(pass.Pass)
+			l.Steps += steps
 		default:
-			l.ThumbnailSteps += s.gradients(pass.Pass)
+			l.ThumbnailSteps += steps
 		}
 	}
 	return l

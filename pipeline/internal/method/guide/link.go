@@ -81,7 +81,7 @@ func (l link) Export(g *sampler.Generator) sampler.Export {
 	if l.enlarges() {
 		card += fmt.Sprintf(", and draws thumbnails of %d x %d pixels", l.Thumbnail[0], l.Thumbnail[1])
 	}
-	settings := map[string]any{"guide": l.settings}
+	settings := map[string]any{"guide": l.settings, "steer_again": g.Settings.SteerAgain}
 	if i := slices.IndexFunc(l.models, func(m *model) bool { return m.Encoder != "" }); i >= 0 {
 		settings["encoder_settings"] = g.Encoder.Settings()
 		card += ". The pipeline needs transformers for the encoder, and takes it from the folder in DPLODA_ENCODER"

@@ -1,0 +1,7 @@
+data:
+  kind: idx
+  public: false
+  class_names: [cat, dog]
+  nominal_size: 1000
+sample:
+  steer_again: true
