@@ -37,10 +37,10 @@ class Row(NamedTuple):
 ROWS = {
     "histology": Row("histology", "histology, its 8 slides as sites", 0),
     "histology-separate": Row("histology", "the same sites in separate runs", 0, runs=1, separate=True),
-    "brain": Row("brain", "brain MRI, 5 random sites", 5, runs=12),
+    "brain": Row("brain", "brain MRI, 5 random sites", 5, runs=6),
     "brain-separate": Row("brain", "the same sites in separate runs", 5, runs=1, separate=True),
-    "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5"), 6),
-    "brain-pooled": Row("brain", "the same images in a run of one site", 1, runs=6),
+    "brain-all-trusted": Row("brain", "the same with all 5 trusted", 5, ("--trusted", "5")),
+    "brain-pooled": Row("brain", "the same images in a run of one site", 1),
     "polyps": Row("polyps", "polyps, 4 random sites", 4, ("--size", "128", "--encoder", "hf:facebook/dinov2-small", "--set", "guide.encoder_steps=48"), images=512),
 }
 
