@@ -265,6 +265,9 @@ func (r *RunSpec) fill() {
 	if r.Score != nil && r.Score.Parallel && !r.hasModelToScore() {
 		r.Score = nil // a script that turns the classifiers off cannot know whether init wrote a score
 	}
+	if s := &r.Sample; s.SteerAgain && (s.RefineNoise == 0 || !r.canRefine()) {
+		s.RefineNoise, s.SteerAgain = 0, false // a script that removes init's guide or mixture need not know these keys
+	}
 }
 
 // Validate reports the first impossible value. LoadRun has called it; who

@@ -16,6 +16,7 @@ type Sample struct {
 	// together with the steering's artefacts. With 0 there is no such step.
 	RefineNoise float64 `yaml:"refine_noise,omitempty" json:"refine_noise,omitempty"`
 	// SteerAgain repeats the steering after that step, which restores the real detail that the network has removed too.
+	// With it, a run that cannot refine ignores both keys.
 	SteerAgain bool `yaml:"steer_again,omitempty" json:"steer_again,omitempty"`
 	// Tune lets the run lower Guidance and mixture.noise, where trial batches then come nearer to the guide's released statistics. It costs no privacy.
 	Tune bool `yaml:"tune,omitempty" json:"tune,omitempty"`
@@ -38,11 +39,15 @@ func (s Sample) Validate() error {
 	return c.err()
 }
 
+func (r *RunSpec) canRefine() bool {
+	return r.Guide != nil && r.Mixture != nil && r.Mixture.Format >= LayoutFormat
+}
+
 func (r *RunSpec) checkSample(c *checker) {
 	r.Sample.check(c)
 	c.require("sample.autoguidance", !r.Sample.Autoguidance || r.Adapter.Kind == "loda" && r.Adapter.Nonlinearity != "identity",
 		"needs adapter.kind loda with a nonlinearity, since an export merges other adapters into the base")
-	c.require("sample.refine_noise", r.Sample.RefineNoise == 0 || r.Guide != nil && r.Mixture != nil && r.Mixture.Format >= LayoutFormat,
+	c.require("sample.refine_noise", r.Sample.RefineNoise == 0 || r.canRefine(),
 		"needs the section guide, and mixture.format 4 or later")
 	c.require("sample.tune", !r.Sample.Tune || r.Sample.RefineNoise > 0 && r.Teacher == nil, "needs sample.refine_noise, and goes with no teacher")
 }
@@ -53,7 +58,6 @@ func (s Sample) check(c *checker) {
 	c.within("sample.steps", s.Steps, 1, 10_000)
 	c.require("sample.guidance", s.Guidance >= 0 && s.Guidance <= 100, "must lie from 0 to 100, not %v", s.Guidance)
 	c.require("sample.refine_noise", s.RefineNoise >= 0 && s.RefineNoise <= 1, "must lie from 0 to 1, not %v", s.RefineNoise)
-	c.require("sample.steer_again", !s.SteerAgain || s.RefineNoise > 0, "needs sample.refine_noise")
 	c.require("sample.eta", s.Eta >= 0 && s.Eta <= 1, "must lie from 0 to 1, not %v", s.Eta)
 	c.require("sample.eta", s.Eta == 0 || s.Sampler == "ddim", "is for sampler ddim, not %s", s.Sampler)
 }
