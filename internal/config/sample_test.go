@@ -3,7 +3,7 @@ package config
 import "testing"
 
 func TestARunThatCannotRefineIgnoresTheRepeatedSteering(t *testing.T) {
-	const data, mixture, guide = "data: {kind: idx, public: false, class_names: [a, b], nominal_size: 1000}\n", "mixture: {format: 6}\n", "guide: {format: 6}\n"
+	const data, mixture, guide = "data: {kind: idx, public: true, class_names: [a, b], nominal_size: 1000}\n", "mixture: {format: 6}\n", "guide: {format: 6}\n"
 	const both = "sample: {refine_noise: 0.4, steer_again: true}\n"
 	for text, refines := range map[string]bool{
 		both + mixture + guide: true,
