@@ -15,8 +15,8 @@ type Sample struct {
 	// RefineNoise is added to the steered images, in multiples of their contrast, and one more step of the network removes it
 	// together with the steering's artefacts. With 0 there is no such step.
 	RefineNoise float64 `yaml:"refine_noise,omitempty" json:"refine_noise,omitempty"`
-	// SteerAgain repeats the steering after that step, which restores the real detail that the network has removed too.
-	// With it, a run that cannot refine ignores both keys.
+	// SteerAgain repeats the steering after RefineNoise's step, and so restores the real detail that the network has removed.
+	// If it is set in a run without a guide or a mixture, both keys are ignored.
 	SteerAgain bool `yaml:"steer_again,omitempty" json:"steer_again,omitempty"`
 	// Tune lets the run lower Guidance and mixture.noise, where trial batches then come nearer to the guide's released statistics. It costs no privacy.
 	Tune bool `yaml:"tune,omitempty" json:"tune,omitempty"`

@@ -90,7 +90,7 @@ func (d *draft) addEncoder(steps int) error {
 	s := &d.settings
 	s.Guide.Encoder, s.EncoderFolder = d.encoder.name, d.encoder.folder
 	s.Guide.Steps, s.Guide.EncoderSteps, s.Guide.FastSteering = s.Guide.Steps*3/2, steps, true
-	s.Sample.RefineNoise, s.Sample.SteerAgain = 0, false // textures alone must not move an image far from its token map
+	s.Sample.RefineNoise, s.Sample.SteerAgain = 0, false // their gain is measured only without the encoder
 	d.notes = append(d.notes, fmt.Sprintf("the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
 		d.encoder.description, terminal.Grouped(s.Sample.Images), steps))
 	return divideBudget(d.run())

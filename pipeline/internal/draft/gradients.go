@@ -55,7 +55,7 @@ func drawLayouts(r *phase.Run, gradients int) error {
 	scaleShares(s, shareLeft(total/float64(s.Nominal()), signal/float64(len(r.Classes))))
 	s.Mixture.Noise, s.Sample.Steps = layoutNoise, layoutSteps
 	s.Sample.Autoguidance, s.Sample.Guidance, s.Sample.RefineNoise, s.Sample.Tune = true, layoutGuidance, refineNoise, true
-	s.Sample.SteerAgain = false // a large network keeps the detail
+	s.Sample.SteerAgain = false // these settings were measured without it
 	maxTime, err := diffusionTime(r, layoutNoise*maxContrast)
 	f.TimeRange = []float64{0, maxTime}
 	return err
