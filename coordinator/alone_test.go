@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/network/certs"
 )
 

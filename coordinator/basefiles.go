@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/dploda/dploda/coordinator/blobs"
+	"github.com/dploda/dploda/internal/cluster/blobs"
 )
 
 // MaxPublic bounds a public file, in bytes.

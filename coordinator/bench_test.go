@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/fleet/natsfleet"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/worker"
-	"github.com/dploda/dploda/worker/fleet/natsfleet"
 )
 
 // vector learns nothing: it sums up, at the size of a real adapter.

@@ -14,9 +14,9 @@ import (
 	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
-	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/storage/disk"
 )

@@ -17,14 +17,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/cluster/replica"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/freeport"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 // Short enough for tests, long enough for two busy cores.

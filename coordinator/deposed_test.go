@@ -18,13 +18,13 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/coordinator/internal/driver"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/ledger/ledgertest"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/testkit/ledgertest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 // awayAndBack lets another replica lead for a moment, in which the ledger grows, and

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // A run may go on on another kind of device than before: after a stop, or when a cluster's

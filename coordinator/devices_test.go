@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // gpus are workers that round in a way of their own, and say what they are.

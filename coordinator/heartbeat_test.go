@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator/internal/driver"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // stuck is a learner that hangs in its second sum.

@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/sites"
 )

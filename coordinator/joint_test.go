@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/sitestest"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/process/safeguard"

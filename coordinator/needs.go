@@ -7,9 +7,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/cluster/replica"
 )
 
 // What a later version writes into the log of a cluster, a replica of an earlier one would

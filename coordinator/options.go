@@ -14,12 +14,12 @@ import (
 	"errors"
 	"log/slog"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/storage/tags"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 // RunIdentity is what Admit freezes: the ledger refuses to continue the run

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // timeless logs everything but the time, in whose digits any number may occur.

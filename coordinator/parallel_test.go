@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/peer"
+	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
 )
 

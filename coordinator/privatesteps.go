@@ -6,13 +6,13 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/sampler"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 func (s *privatePhase) Do(effect core.Effect) ([]core.Event, error) {

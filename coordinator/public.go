@@ -8,13 +8,13 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/internal/pretrain"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/storage/tags"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 // PublicOptions of OpenPublic. Fields without a default must be set.

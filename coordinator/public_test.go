@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/network/certs"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 const (

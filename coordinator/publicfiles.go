@@ -8,9 +8,9 @@ import (
 	"fmt"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/core"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/format/jsonfile"
 )
 

@@ -5,10 +5,10 @@ import (
 	"crypto/sha256"
 	"log/slog"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/coordinator/internal/pretrain"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // LocalOptions of TrainLocal. All must be set.

@@ -13,9 +13,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/coordinator/internal/driver"
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/replica"
 )
 
 // logStore is the part of bolt that raft writes its log to.

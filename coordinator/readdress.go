@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/cluster/replica"
 )
 
 // Moved is where a coordinator of a cluster was reached, and is now.

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
 )
 

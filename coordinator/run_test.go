@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 func TestRunToTheEnd(t *testing.T) {

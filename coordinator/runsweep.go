@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
 // SweepRuns removes the checkpoints and noised sums that lie here of runs that are

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
 // as makes the trial that of another run on the same site.

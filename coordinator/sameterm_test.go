@@ -11,9 +11,9 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // loadingFleet announces its workers once, as every fleet does. They are at the state

@@ -12,11 +12,11 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/dp/sampler"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 

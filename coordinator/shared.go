@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/blobs"
-	"github.com/dploda/dploda/coordinator/peer"
-	"github.com/dploda/dploda/coordinator/replica"
+	"github.com/dploda/dploda/internal/cluster/blobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/cluster/replica"
 )
 
 // shared is the Replicas of one replica among several: package blobs, with a

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/checkpoint"
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/noise"
 	"github.com/dploda/dploda/internal/sites"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/peer"
+	"github.com/dploda/dploda/internal/cluster/peer"
 )
 
 // TestAPhaseEndsShortOnAllReplicas, and the log keeps out versions that would refuse its Complete.

@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/blobs"
 	"github.com/dploda/dploda/coordinator/internal/driver"
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/replica"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/blobs"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/replica"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 

@@ -3,7 +3,7 @@ package coordinator
 import (
 	"testing"
 
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // TestASlowedWorkerGetsLess: from the step after its announcement on, a worker

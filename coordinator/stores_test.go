@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
 // content is every file below a folder, but for the lock.

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/peer"
 )
 
 // TestTestModeStandsApart: one ledger holds runs with real noise and runs in test mode, each in

@@ -16,7 +16,7 @@ import torch
 from safetensors import safe_open
 from safetensors.torch import load_file
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "pipeline/internal/method/guide"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "internal/method/guide"))
 from guide import Guide
 
 

@@ -37,7 +37,7 @@ import torch
 import torch_peer as peer
 
 Settings = namedtuple("Settings", "rank copies evaluations")
-# As in pipeline/bench.go. PyTorch's ways are compared on the first.
+# As in internal/runner/bench.go. PyTorch's ways are compared on the first.
 NETS = {
     "general": Settings(4, 1, 5),
     "ddpm-cifar10": Settings(4, 1, 2),

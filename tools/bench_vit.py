@@ -1,4 +1,4 @@
-"""The peers' side of the benchmarks in internal/vit: python tools/bench_vit.py NAME pytorch|onnxruntime
+"""The peers' side of the benchmarks in internal/nn/vit: python tools/bench_vit.py NAME pytorch|onnxruntime
 
 Prints the folder of a model of the hub. Then, for each line with a number of images and their side, prints processor
 seconds on one thread: of their features and the gradient to their pixels in PyTorch, or of their features alone in

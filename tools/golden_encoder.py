@@ -1,7 +1,7 @@
-"""Writes model/encoder/testdata: small ResNets with random weights, and their features.
+"""Writes internal/nn/encoder/testdata: small ResNets with random weights, and their features.
 
     pip install timm torchvision safetensors
-    python tools/golden_encoder.py model/encoder/testdata
+    python tools/golden_encoder.py internal/nn/encoder/testdata
 
 Each folder is a network as the hub has it, with images beside it, as bytes, and the
 features that PyTorch computes of them: scaled by interpolate, normalised as config.json

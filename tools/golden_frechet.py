@@ -1,6 +1,6 @@
-"""Writes model/classifier/testdata/frechet.json: Fréchet distances by scipy.
+"""Writes internal/nn/classifier/testdata/frechet.json: Fréchet distances by scipy.
 
-    python tools/golden_frechet.py > model/classifier/testdata/frechet.json
+    python tools/golden_frechet.py > internal/nn/classifier/testdata/frechet.json
 
 For each case the points of two samples and the squared distance of the normal
 distributions fitted to them, by the matrix square root as FID's reference

@@ -1,7 +1,7 @@
 """Writes what transformers computes with a DINOv2: features of images, and a gradient to their pixels.
 
     pip install transformers
-    python tools/golden_vit.py internal/vit/testdata
+    python tools/golden_vit.py internal/nn/vit/testdata
     python tools/golden_vit.py --published facebook/dinov2-small FOLDER
 
 The first makes small models with random weights, the second downloads one. Beside each lies

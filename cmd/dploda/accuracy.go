@@ -7,14 +7,14 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline"
 )
 
 // finishedFlags name a finished run and its images.
 type finishedFlags struct {
 	output
-	opts pipeline.RunOptions
+	opts runner.RunOptions
 }
 
 func (f *finishedFlags) register(cmd *cobra.Command) {
@@ -54,7 +54,7 @@ the owner of the images alone. They are printed, and never written to share/.`,
 				return err
 			}
 			observer, end := newObserver(f.json)
-			accuracy, err := pipeline.ExactAccuracy(cmd.Context(), spec, f.opts, observer)
+			accuracy, err := runner.ExactAccuracy(cmd.Context(), spec, f.opts, observer)
 			end()
 			if err != nil {
 				return err

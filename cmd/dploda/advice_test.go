@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/tools/reference"
+	"github.com/dploda/dploda/cmd/internal/reference"
 )
 
 // TestAdviceNamesCommandsThatExist: what messages, help and documentation tell a person to type
@@ -90,12 +90,12 @@ var selfContained = []string{"demo", "audit", "chaos", "cluster trial", "bench r
 var unreachable = []struct{ commands, holders, flags, why string }{
 	{"export|retrain", `sampling\..*`, "n|counts|classes|proportions|steps|threads|format|adapter|prototypes|shard|finish|where", "they leave these options of a sampling at their defaults"},
 	{"retrain", "main.queue", "guidance|eta", "it leaves them at their defaults"},
-	{"coordinator|cluster (start|join)", `sampling\..*|jobs.CompleteRun|api.checkSource|pipeline.readReport`, ".*", "the sample or retrain that queued the job prints it"},
+	{"coordinator|cluster (start|join)", `sampling\..*|jobs.CompleteRun|api.checkSource|runner.readReport`, ".*", "the sample or retrain that queued the job prints it"},
 	{"retrain", `(codec|annotation)\..*`, ".*", "it reads only samples.npz"},
 	{".*", `ledger.admit|cluster\.Serve\w+`, "unit|role", "it says how a domain was registered, or a certificate issued"},
 	{".*", "coordinator.findVersion", "cluster", "it is part of a command line"},
 	{".*", "inputs.ExportDrawn", "export-data", "only that flag leads there"},
-	{".*", "replica.vet|pipeline.makeIdentity", "init|join|from-run", "only a cluster's coordinator gets there"},
+	{".*", "replica.vet|runner.makeIdentity", "init|join|from-run", "only a cluster's coordinator gets there"},
 	{"status|wait|replicas remove|sample|retrain", "|api.Actions", "state", "it says how to start the coordinator that the line is about"},
 	{"run|domain register|sites approve|cluster invite|version", "cluster.Served|main.machineFolder|statedir.Dir", "dir|state", "they only look whether there is a ledger"},
 	{"inspect", "ledger.errBeforeDomains", "state", "no release wrote such a ledger"},

@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/audit"
+	"github.com/dploda/dploda/internal/audit"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/internal/runner"
 )
 
 // errAudit ends the program with exit code 1 after the table.
@@ -54,12 +54,12 @@ pass), false_alarms of (part, rate, seconds), pass.`,
 			if parts == "" || strings.Trim(parts, audit.Parts) != "" {
 				return terminal.Usage(fmt.Errorf("--part is %q; it takes some of the letters %s", part, audit.Parts))
 			}
-			attacks, err := pipeline.Attacks()
+			attacks, err := runner.Attacks()
 			if err != nil {
 				return err
 			}
 			report, err := audit.Run(cmd.Context(), audit.Options{
-				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: pipeline.AttackShare, GroupedRun: pipeline.AttackGroupedShare, Process: auditProcess,
+				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: runner.AttackShare, GroupedRun: runner.AttackGroupedShare, Process: auditProcess,
 				Observe: func(p string) { fmt.Fprintln(cmd.ErrOrStderr(), "part "+p) },
 			})
 			if err != nil {

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 )

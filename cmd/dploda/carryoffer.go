@@ -13,7 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 // chooseLedger decides whether a new cluster takes over this machine's ledger. That cannot be

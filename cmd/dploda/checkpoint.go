@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/cluster"
+	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 func newCheckpoint() *cobra.Command {

@@ -11,10 +11,10 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // TestALostClusterGoesOn kills a private run, loses its ledger, its secret and its

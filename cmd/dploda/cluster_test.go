@@ -18,11 +18,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
 )
 

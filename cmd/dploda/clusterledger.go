@@ -8,27 +8,27 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline"
 )
 
 // ledgerAhead asks a cluster for its ledger and its queue. A queued job's cost depends on its base,
 // so it is known only for a shipped base, or for base, the folder of the new job's.
-func ledgerAhead(ctx context.Context, c *api.Client, base string) *pipeline.ClusterLedger {
+func ledgerAhead(ctx context.Context, c *api.Client, base string) *runner.ClusterLedger {
 	list, err := c.Jobs(ctx) // first: a job that ends meanwhile is in the ledger
 	if err != nil {
-		return &pipeline.ClusterLedger{Err: err}
+		return &runner.ClusterLedger{Err: err}
 	}
-	l := new(pipeline.ClusterLedger)
+	l := new(runner.ClusterLedger)
 	l.Events, l.Err = clusterLedger(ctx, c)
-	queue := make([]pipeline.JobAhead, len(list)+1) // by position; the running job has none
+	queue := make([]runner.JobAhead, len(list)+1) // by position; the running job has none
 	for _, j := range list {
 		if j.Kind == jobs.Run && (j.State == jobs.Running || j.State == jobs.Queued) && j.Position < len(queue) {
-			queue[j.Position] = pipeline.JobAhead{Run: ledger.RunID(j.Job), Spec: specHere(j, base)}
+			queue[j.Position] = runner.JobAhead{Run: ledger.RunID(j.Job), Spec: specHere(j, base)}
 		}
 	}
 	for _, j := range queue {
@@ -62,17 +62,17 @@ func environmentsCluster() clusterFlags {
 
 // environmentsLedger is that of the cluster which DPLODA_CLUSTER names; nil if it names none, or
 // the run is on images declared public.
-func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *pipeline.ClusterLedger {
+func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *runner.ClusterLedger {
 	f := environmentsCluster()
 	if len(f.addresses) == 0 || spec.Data.Public {
 		return nil
 	}
 	if f.identity == "" {
-		return &pipeline.ClusterLedger{Err: errors.New("DPLODA_CLUSTER is set, and DPLODA_IDENTITY is not")}
+		return &runner.ClusterLedger{Err: errors.New("DPLODA_CLUSTER is set, and DPLODA_IDENTITY is not")}
 	}
 	c, _, end, err := f.connect(cmd)
 	if err != nil {
-		return &pipeline.ClusterLedger{Err: err}
+		return &runner.ClusterLedger{Err: err}
 	}
 	defer end()
 	ctx, cancel := context.WithTimeout(cmd.Context(), clusterLookTime)
@@ -81,7 +81,7 @@ func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *pipeline.Clus
 }
 
 // nextSteps is what to type after init has written a config to path.
-func nextSteps(cmd *cobra.Command, draft *pipeline.Draft, path string) string {
+func nextSteps(cmd *cobra.Command, draft *runner.Draft, path string) string {
 	if len(clusterFromEnvironment()) == 0 {
 		return draft.Next(path)
 	}

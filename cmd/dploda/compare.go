@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/compare"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/compare"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // measureMethod is how long compare measures the machine for each method.
@@ -106,7 +106,7 @@ func (f *compareFlags) site(cmd *cobra.Command, spec *config.CompareSpec, path s
 		return nil, nil, terminal.Usage(errors.New("--state names this machine's ledger and --cluster a cluster's: give one of them"))
 	}
 	if !f.onCluster() {
-		options := pipeline.RunOptions{Data: f.data, State: f.state, Owner: notes.tell}
+		options := runner.RunOptions{Data: f.data, State: f.state, Owner: notes.tell}
 		return compare.Machine{Data: spec.Data, Options: options}, func() {}, nil
 	}
 	if f.data != "" && !filepath.IsAbs(f.data) {

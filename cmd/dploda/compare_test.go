@@ -10,11 +10,11 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/compare"
+	"github.com/dploda/dploda/internal/drawn"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/pipeline/compare"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // privateComparison is a file of two cells that run, and one that cannot.

@@ -9,14 +9,14 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/compare"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/compare"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // clusterSite is a compare.Site whose cells are a cluster's jobs.

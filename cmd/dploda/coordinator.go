@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/cluster"
+	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 func newCoordinator() *cobra.Command {

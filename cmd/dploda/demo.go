@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/internal/runner"
 )
 
 func newDemo() *cobra.Command {
@@ -18,11 +18,11 @@ sampling, and fine-tunes the built-in diffusion model. It then draws synthetic i
 classifier on them and scores it on held-out images. Run it again to resume where it was stopped.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := pipeline.DemoSpecIn(f.out)
+			spec, err := runner.DemoSpecIn(f.out)
 			if err != nil {
 				return err
 			}
-			return f.run(cmd, spec, pipeline.RunOptions{ExportData: exportData, Demo: true})
+			return f.run(cmd, spec, runner.RunOptions{ExportData: exportData, Demo: true})
 		},
 	}
 	f.register(cmd, "run/demo")

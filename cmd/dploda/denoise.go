@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/pipeline/pretraining"
+	"github.com/dploda/dploda/internal/pretraining"
 )
 
 func newDenoise() *cobra.Command {

@@ -6,11 +6,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/pipeline/privacy"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // siteFlags are those of commands on a site's ledger: in a state folder, or a

@@ -12,14 +12,14 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inspect"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/inspect"
+	"github.com/dploda/dploda/internal/runner"
 )
 
 // draftFlags are those of the commands that write a config for a folder of images.
 type draftFlags struct {
-	pipeline.DraftOptions
+	runner.DraftOptions
 	out   string
 	force bool
 }
@@ -88,7 +88,7 @@ func (f *draftFlags) check(cmd *cobra.Command) error {
 }
 
 // newDraft downloads what the flags name, and reads the folder.
-func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *pipeline.Draft, err error) {
+func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *runner.Draft, err error) {
 	o := &f.DraftOptions
 	if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 		return nil, err
@@ -105,5 +105,5 @@ func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *pipeline.Dr
 	read, end := readingAlone()
 	o.Known.Read = read
 	defer end()
-	return pipeline.NewDraft(cmd.Context(), folder, *o)
+	return runner.NewDraft(cmd.Context(), folder, *o)
 }

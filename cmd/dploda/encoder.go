@@ -5,14 +5,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/bases"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/bases"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline"
 )
 
 // downloadGuide notes where this machine has the guide's encoder, after downloading one of the hub.
@@ -32,7 +32,7 @@ func (o output) downloadGuide(cmd *cobra.Command, spec *config.RunSpec) error {
 }
 
 // resolveEncoder fetches the encoder that init's flag names, and loads it before any image is read.
-func resolveEncoder(cmd *cobra.Command, o *pipeline.DraftOptions) (err error) {
+func resolveEncoder(cmd *cobra.Command, o *runner.DraftOptions) (err error) {
 	if o.NoEncoder = o.Encoder == "none"; o.NoEncoder || o.Encoder == "" {
 		o.Encoder = ""
 		return nil

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/network/hub/hubtest"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/nn/vit/vittest"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/internal/vit"
-	"github.com/dploda/dploda/internal/vit/vittest"
 )
 
 // encoderConfig writes a tiny run whose mixture and guide have an encoder.

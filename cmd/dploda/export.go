@@ -6,8 +6,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/sampling"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 func newExport() *cobra.Command {

@@ -8,14 +8,14 @@ import (
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/pretraining"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 func newFeatures() *cobra.Command {
 	var f output
-	var opts pipeline.FeaturesOptions
+	var opts runner.FeaturesOptions
 	var base string
 	cmd := &cobra.Command{
 		Use:   "features CONFIG --out FILE | --base BASE",
@@ -54,7 +54,7 @@ and some of the public images.`,
 			}
 			_, err = f.observed(cmd, "nothing was written", func(obs watch.Observer) error {
 				if base == "" {
-					return pipeline.MakeFeatures(cmd.Context(), spec, opts, obs)
+					return runner.MakeFeatures(cmd.Context(), spec, opts, obs)
 				}
 				return pretraining.AddKnowledge(cmd.Context(), spec, pretraining.KnowledgeOptions{
 					Base: base, Out: opts.Out, Data: opts.Data, State: opts.State, Threads: opts.Threads,

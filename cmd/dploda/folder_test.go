@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/internal/drawn"
 )
 
 // completeFolder: a complete run is not begun again, and its folder is no

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // follow shows the job's progress until it or ctx ends, and returns the job as it is then.

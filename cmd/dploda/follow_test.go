@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
 func TestWaitNeverStepsBackAndSaysWhatHoldsAJobUp(t *testing.T) {

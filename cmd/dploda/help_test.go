@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/tools/reference"
+	"github.com/dploda/dploda/cmd/internal/reference"
 )
 
 func TestHelpCanBeSkimmed(t *testing.T) {

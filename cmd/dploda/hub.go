@@ -11,7 +11,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // download replaces a model's name on the hub by its folder in the cache, and returns the name that

@@ -15,7 +15,7 @@ import (
 
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/unet"
 	"github.com/dploda/dploda/pipeline/privacy"
 )

@@ -9,8 +9,8 @@ import (
 
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/internal/vit"
 )
 
 func newInit() *cobra.Command {

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/dp/domain/domaintest"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/testkit/domaintest"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 

@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dploda/dploda/cluster"
+	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/logs"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 func newCluster() *cobra.Command {

@@ -16,9 +16,9 @@ import (
 
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/pipeline/inputs"
 )
 
 // Exit codes. An interrupted run that has checkpointed exits 0: the same

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/internal/inputs"
 )
 
 // isConfig tells a config that stands in the place of a data folder.

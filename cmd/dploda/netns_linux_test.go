@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/network/certs"
 )
 

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
-	"github.com/dploda/dploda/coordinator/peer"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/freeport"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/testkit/testtier"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // operated is three coordinators and two workers, as processes, and an operator.

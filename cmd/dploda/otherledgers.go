@@ -5,14 +5,14 @@ import (
 	"errors"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/api"
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/tags"
-	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // clusterView is a cluster's ledger, verified.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline/inputs"
+	"github.com/dploda/dploda/internal/inputs"
 )
 
 // tellOverrides prints the keys that the config file does not decide. Every command that reads

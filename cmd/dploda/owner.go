@@ -12,7 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // ownerNotesVariable, set to stderr, prints the notes that name private files even where standard

@@ -8,10 +8,10 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline/pretraining"
-	"github.com/dploda/dploda/pipeline/statedir"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 func newPretrain() *cobra.Command {

@@ -22,9 +22,9 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/drawn"
 	pictures "github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"

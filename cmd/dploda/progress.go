@@ -17,8 +17,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/privacy"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // newObserver chooses how a run is shown: JSON lines for machines, a progress

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/tools/reference"
+	"github.com/dploda/dploda/cmd/internal/reference"
 )
 
 var update = flag.Bool("update", false, "write the generated reference instead of comparing it")

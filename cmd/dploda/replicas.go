@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/cluster"
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/wire"
 )

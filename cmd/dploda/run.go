@@ -12,12 +12,12 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/process/logs"
+	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/page"
 )
 
 // runFlags are the flags that demo and run share. A flag that was not given
@@ -52,7 +52,7 @@ func (f *runFlags) register(cmd *cobra.Command, out string) {
 }
 
 // run applies the flags to the spec and carries it out.
-func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.RunOptions) error {
+func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts runner.RunOptions) error {
 	flags := cmd.Flags()
 	overrideByFlag(cmd, spec, "workers", "workers.count", &spec.Workers.Count, f.workers)
 	overrideByFlag(cmd, spec, "micro-batch", "workers.micro_batch", &spec.Workers.MicroBatch, f.microBatch)
@@ -71,7 +71,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 			f.unused(cmd, noDomain, "state")
 		}
 		spec.Base = cmp.Or(opts.Base, spec.Base)
-		plan, err := pipeline.DryRun(spec, f.state)
+		plan, err := runner.DryRun(spec, f.state)
 		if err != nil {
 			return err
 		}
@@ -95,11 +95,11 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts pipeline.R
 	notes := newOwnerNotes(cmd, f.json, observer, spec.Data, f.out)
 	watched.tell(&opts, notes)
 	busy := gpuShare()
-	report, err := pipeline.Run(cmd.Context(), spec, opts, watched)
+	report, err := runner.Run(cmd.Context(), spec, opts, watched)
 	watched.end(err)
 	end()
 	switch {
-	case errors.Is(err, pipeline.ErrComplete):
+	case errors.Is(err, runner.ErrComplete):
 		f.unused(cmd, "the run is complete", "export-data")
 		if !spec.Data.Drawn() {
 			f.unused(cmd, "the run is complete", "data")
@@ -169,7 +169,7 @@ folder. Publish nothing else. Run it again to resume where it was stopped.`,
 			if err := f.downloadGuide(cmd, spec); err != nil {
 				return err
 			}
-			return f.run(cmd, spec, pipeline.RunOptions{Data: data, Base: base})
+			return f.run(cmd, spec, runner.RunOptions{Data: data, Base: base})
 		},
 	}
 	f.register(cmd, "")

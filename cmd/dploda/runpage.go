@@ -14,10 +14,10 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/network/loopback"
+	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/page"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // Where a run's page is, unless somebody says otherwise, and what switches it off.
@@ -65,7 +65,7 @@ func newRunPage(terminal watch.Observer, address, folder string, tracker *page.T
 }
 
 // tell has the run tell of itself. What only the owner of the images may read bypasses the page.
-func (p *runPage) tell(opts *pipeline.RunOptions, notes *ownerNotes) {
+func (p *runPage) tell(opts *runner.RunOptions, notes *ownerNotes) {
 	opts.Owner, opts.Read = notes.tell, reading(p.Observer)
 	opts.Drawn = p.drawn
 	opts.Spent = func(view ledger.View) {

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/page"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // notes is an observer that keeps notes.
@@ -25,7 +25,7 @@ func (n *notes) Note(text string) { n.list = append(n.list, text) }
 func TestTheOwnersWordsAreNotOnThePage(t *testing.T) {
 	var terminal notes
 	p := &runPage{Observer: &terminal, address: anyPage, tracker: page.TrackRun(&config.RunSpec{Name: "tiny"}, t.TempDir(), false), folder: t.TempDir()}
-	var opts pipeline.RunOptions
+	var opts runner.RunOptions
 	p.tell(&opts, &ownerNotes{observer: &terminal, print: true})
 	p.Stage("read the images")
 	defer p.end(nil)

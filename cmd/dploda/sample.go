@@ -14,9 +14,9 @@ import (
 
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/pipeline/page"
+	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/sampling"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // sharedFlags say where a fine-tuned model is.

@@ -14,15 +14,15 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/bases"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline"
 	"github.com/dploda/dploda/pipeline/results"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
@@ -82,15 +82,15 @@ func (f *sampleJobFlags) sample(cmd *cobra.Command, o *sampling.SampleOptions) e
 	return f.show(cmd, report, strings.Replace(report.Summary(), "draws the rest.", "draws all anew, given a new --out.", 1))
 }
 
-func (f *sampleJobFlags) retrain(cmd *cobra.Command, o *pipeline.RetrainOptions) error {
+func (f *sampleJobFlags) retrain(cmd *cobra.Command, o *runner.RetrainOptions) error {
 	if err := f.compute(cmd, jobs.Retrain, &config.SampleJob{Images: o.Images, Epochs: o.Epochs}, &o.Files, o, o.Out); err != nil {
 		return err
 	}
-	content, err := os.ReadFile(filepath.Join(o.Out, pipeline.RetrainedReportFile))
+	content, err := os.ReadFile(filepath.Join(o.Out, runner.RetrainedReportFile))
 	if err != nil {
 		return err
 	}
-	report := new(pipeline.Retrained)
+	report := new(runner.Retrained)
 	if err := json.Unmarshal(content, report); err != nil {
 		return err
 	}

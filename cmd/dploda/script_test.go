@@ -19,8 +19,8 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/drawn"
 )
 
 // TestScripts holds what the program says to bad input, word for word.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/network/faultproxy"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 

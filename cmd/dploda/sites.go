@@ -16,13 +16,13 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/keystore"
 	"github.com/dploda/dploda/internal/sites/lobby"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 func newSites() *cobra.Command {
@@ -44,7 +44,7 @@ type proposing struct {
 	lobby.Party
 	site, token, state string
 
-	draft *pipeline.Draft
+	draft *runner.Draft
 	own   *config.RunSpec // as the draft's text has it
 }
 
@@ -150,7 +150,7 @@ const jointHeader = `# This site's part of a joint run. 'dploda sites approve FI
 `
 
 // compose returns the site's config, with the joint settings, and what it agrees to.
-func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, section *config.Sites) ([]byte, *pipeline.Agreement, error) {
+func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, section *config.Sites) ([]byte, *runner.Agreement, error) {
 	joint := *p.own
 	joint.TakeSettings(settings)
 	joint.Sites = section
@@ -175,7 +175,7 @@ func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, sectio
 }
 
 // agreement is that of a joint run's config, after the downloads that it needs.
-func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*pipeline.Agreement, error) {
+func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*runner.Agreement, error) {
 	found := *spec
 	found.Base = disk.Find(spec.Base, spec.Data.Beside)
 	if _, err := o.download(cmd, &found.Base, hub.Base); err != nil {
@@ -184,7 +184,7 @@ func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*pipeline.A
 	if err := o.downloadGuide(cmd, &found); err != nil {
 		return nil, err
 	}
-	return pipeline.AgreementOf(&found)
+	return runner.AgreementOf(&found)
 }
 
 // keep stores the site's key and writes its config.
@@ -196,7 +196,7 @@ func (p *proposing) keep(section *config.Sites, text []byte) error {
 }
 
 // conclude shows the agreement, and what to do next.
-func (p *proposing) conclude(cmd *cobra.Command, a *pipeline.Agreement, notes []string) error {
+func (p *proposing) conclude(cmd *cobra.Command, a *runner.Agreement, notes []string) error {
 	for _, note := range notes {
 		p.tell(cmd)("note: " + note)
 	}

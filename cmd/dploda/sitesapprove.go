@@ -13,9 +13,9 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 func newSitesApprove() *cobra.Command {
@@ -76,7 +76,7 @@ func plainCode(code string) string {
 	return strings.NewReplacer("-", "", " ", "", "0", "O", "1", "I", "8", "B").Replace(strings.ToUpper(code))
 }
 
-func (f *siteFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *pipeline.Agreement) error {
+func (f *siteFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *runner.Agreement) error {
 	done, err := f.ensureDomain(cmd, spec)
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dploda/dploda/cluster"
+	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/network/freeport"
 )

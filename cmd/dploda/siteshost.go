@@ -12,9 +12,9 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/sites/lobby"
 	"github.com/dploda/dploda/internal/sites/transport"
-	"github.com/dploda/dploda/pipeline"
 )
 
 type hostFlags struct {
@@ -93,7 +93,7 @@ func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
 }
 
 // settle chooses the joint settings, and writes the host's config.
-func (f *hostFlags) settle(cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup) (_ *lobby.Offer, _ *pipeline.Agreement, notes []string, _ error) {
+func (f *hostFlags) settle(cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup) (_ *lobby.Offer, _ *runner.Agreement, notes []string, _ error) {
 	section, err := f.Section(t, proposals)
 	if err != nil {
 		return nil, nil, nil, err

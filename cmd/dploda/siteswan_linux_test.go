@@ -17,7 +17,7 @@ import (
 
 	"github.com/dploda/dploda/dp/ledger"
 	sitetrial "github.com/dploda/dploda/internal/sites/trial"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 // farSites are a trial's sites across a wan.

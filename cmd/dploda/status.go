@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // watchEvery is how often --watch and --wait look.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/sampling"
 )
@@ -40,7 +40,7 @@ func TestSteerMeasuresWhatRealImagesLose(t *testing.T) {
 	if code, _, stderr := run(t, "run", config, "--out", guided, "--test-seed", "1"); code != 0 {
 		t.Fatalf("exit code %d\n%s", code, stderr)
 	}
-	args := []string{"steer", "--run", guided, "--base", "testdata/base", "--data", data, "--state", state, "--images", "16", "--features", "../../model/encoder/testdata/resnet18"}
+	args := []string{"steer", "--run", guided, "--base", "testdata/base", "--data", data, "--state", state, "--images", "16", "--features", "../../internal/nn/encoder/testdata/resnet18"}
 	steer := func(more ...string) (r sampling.SteerReport) {
 		code, stdout, stderr := run(t, append(append(args, "--json"), more...)...)
 		if err := json.Unmarshal([]byte(stdout), &r); code != 0 || err != nil {

@@ -9,18 +9,18 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/bases"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/inputs"
-	"github.com/dploda/dploda/pipeline/pretraining"
-	"github.com/dploda/dploda/pipeline/statedir"
 )
 
 // submitFlags are those of submit besides the cluster's.
@@ -97,7 +97,7 @@ are as if it had never been.`,
 				return err
 			}
 			if q.spec != nil { // a run, which spends a budget
-				for _, caution := range pipeline.Cautions(q.spec) {
+				for _, caution := range runner.Cautions(q.spec) {
 					fmt.Fprintln(cmd.ErrOrStderr(), caution)
 				}
 			}

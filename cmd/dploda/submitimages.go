@@ -10,14 +10,14 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/owner"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/inputs"
 )
 
 // checkImages asks every machine for a job's images, and refuses a job that could not run. Where
@@ -43,7 +43,7 @@ func (f *submitFlags) checkImages(cmd *cobra.Command, c *api.Client, q *submissi
 	}
 	if err := found.refusal(); err != nil {
 		if errors.Is(err, errUnusable) && q.spec != nil { // the cluster tells no details, but a copy on this machine may
-			if _, here := (pipeline.ImageCheck{Spec: q.spec, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
+			if _, here := (runner.ImageCheck{Spec: q.spec, Folder: q.Data}).Digest([32]byte{}); errors.As(here, new(*owner.Error)) {
 				return newOwnerNotes(cmd, f.json, nil, q.images, "").redact(here)
 			}
 		}

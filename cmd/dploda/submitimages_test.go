@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 )
 
 func TestWhichFindingsRefuseAJob(t *testing.T) {

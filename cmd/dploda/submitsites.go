@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 // handOver gives the job of a joint run its id and its secret. It returns what destroys this machine's

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 

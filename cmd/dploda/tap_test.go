@@ -16,10 +16,10 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/dploda/dploda/coordinator"
-	"github.com/dploda/dploda/dataset/drawn"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/dp/sampler"
+	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/network/bus"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/wire"

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 

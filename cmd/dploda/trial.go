@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/cluster"
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/loopback"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/pipeline"
+	"github.com/dploda/dploda/internal/runner"
 )
 
 const mostTrialWorkers = 64
@@ -155,7 +155,7 @@ func (t *trial) runJob(ctx context.Context, caller *cobra.Command, c *api.Client
 }
 
 func (t *trial) writeDemo() (path string, err error) {
-	spec, err := pipeline.DemoSpec()
+	spec, err := runner.DemoSpec()
 	if err != nil {
 		return "", err
 	}

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/dploda/dploda/cluster"
+	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/network/certs"
 	"github.com/dploda/dploda/internal/process/clock"
 	"github.com/dploda/dploda/internal/storage/disk"

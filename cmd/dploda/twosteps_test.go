@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 )

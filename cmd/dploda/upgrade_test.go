@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/dploda/dploda/coordinator/api"
+	"github.com/dploda/dploda/internal/cluster/api"
 )
 
 // releasedVariable lists, like PATH, the programs of the releases whose state folders and clusters

@@ -8,7 +8,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/process/buildinfo"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 func newVersion() *cobra.Command {

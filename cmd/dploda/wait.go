@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/dploda/dploda/coordinator/api"
-	"github.com/dploda/dploda/coordinator/jobs"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -16,8 +16,8 @@ import (
 	"github.com/dploda/dploda/internal/device/cuda"
 	"github.com/dploda/dploda/internal/device/cuda/driver"
 	"github.com/dploda/dploda/internal/device/cuda/emulation"
+	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/worker/task"
 )
 
 // build makes the binary that goes to a GPU machine.

@@ -10,8 +10,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/internal/vit"
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/model/unet"
 )
 

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/batch"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/numeric/optim"
-	"github.com/dploda/dploda/model/batch"
+	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/worker/task"
 )
 
 // The works, and how many steps of the solver an image takes in sampling.

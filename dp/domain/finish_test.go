@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/domain"
-	"github.com/dploda/dploda/dp/domain/domaintest"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/testkit/domaintest"
 )
 
 // TestTryFinishGoesOnFromAnOpenCharge, and leaves the rest of the reserve unspent.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/dp/ledger/ledgertest"
+	"github.com/dploda/dploda/internal/testkit/ledgertest"
 )
 
 // The variance of 20,000 draws has a relative deviation of 1 %, so it is off by 7 % with a probability

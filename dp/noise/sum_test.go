@@ -17,8 +17,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/dp/ledger/ledgertest"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/testkit/ledgertest"
 )
 
 const secretValue = 1122334455 // must be seen nowhere

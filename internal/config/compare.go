@@ -6,7 +6,7 @@ import (
 )
 
 // CompareSpec is a grid of runs on the same images: methods by ε by shares by seeds. What it does
-// not say of a run follows by one rule for all methods (pipeline/compare).
+// not say of a run follows by one rule for all methods (internal/compare).
 type CompareSpec struct {
 	// Name identifies the comparison in tables and plots.
 	Name string `yaml:"name"`

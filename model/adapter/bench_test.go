@@ -5,8 +5,8 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/unet"
 )
 

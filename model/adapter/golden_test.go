@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/model/unet/unettest"
 )
 
 // cases are the adapters of tools/golden_unet.py, on its base models.

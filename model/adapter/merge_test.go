@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/model/unet/unettest"
 )
 
 // TestMergedPredictsTheSame: a plain network of the merged weights predicts what

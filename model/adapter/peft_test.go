@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/unet/unettest"
 )
 
 // loadInPEFT predicts on a golden batch with dploda's base and LoRA folders.

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/model/unet/unettest"
 )
 
 // TestUpEndsTheBackwardPass compares with the same layers named by patterns, whose gradient is exact.

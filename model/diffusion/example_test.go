@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
 )
 
 func testPreparation(t *testing.T) *Preparation {

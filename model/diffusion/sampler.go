@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"golang.org/x/sync/errgroup"
 )
 

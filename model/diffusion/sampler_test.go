@@ -11,7 +11,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
 )
 
 // fakeExecutable is a network that a test can foresee: each lane's prediction

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/unet"
 )
 

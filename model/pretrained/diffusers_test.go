@@ -10,8 +10,8 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/testkit/testtier"
+	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/model/unet/unettest"
 )
 
 // TestAPipelineMadeElsewhere takes a folder that tools/golden_base.py made with

@@ -4,7 +4,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/dploda/dploda/coordinator/bases"
+	"github.com/dploda/dploda/internal/cluster/bases"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/unet"

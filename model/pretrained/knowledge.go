@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/model/encoder"
 )
 
 // What a base's folder may hold beside the network: public knowledge for the runs.

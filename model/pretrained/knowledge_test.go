@@ -8,9 +8,9 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/nn/encoder"
 	"github.com/dploda/dploda/internal/safetensors"
-	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/encoder"
 )
 
 // noise are random grey images of two classes.
@@ -39,7 +39,7 @@ func knowing(t *testing.T) (folder string, plain, b *Base) {
 		t.Fatal(err)
 	}
 	saved := *plain
-	network, err := encoder.Load("../encoder/testdata/resnet18", 16)
+	network, err := encoder.Load("../../internal/nn/encoder/testdata/resnet18", 16)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"gorgonia.org/tensor"
 
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
 )
 
 // TestDenseIsTheBase: what is written to a tensor is the base's weight, and a base made of all

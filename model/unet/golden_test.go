@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/testkit/unettest"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/model/unet/unettest"
 )
 
 // variants are the folders that tools/golden_unet.py writes.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/internal/device"
-	"github.com/dploda/dploda/model/unet/unettest"
+	"github.com/dploda/dploda/internal/testkit/unettest"
 )
 
 // roundTrip loads folders that dploda wrote, predicts on their golden batches

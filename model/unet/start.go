@@ -4,7 +4,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/dploda/dploda/model/draws"
+	"github.com/dploda/dploda/internal/nn/draws"
 )
 
 // NewBase returns a base model with PyTorch's initial weights, as diffusers

@@ -12,9 +12,9 @@ import (
 
 	"github.com/dploda/dploda/dp/account"
 	"github.com/dploda/dploda/dp/domain"
-	"github.com/dploda/dploda/dp/domain/domaintest"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/testkit/domaintest"
 )
 
 func testStatement(t *testing.T) *Statement {

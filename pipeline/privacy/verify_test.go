@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dp/domain"
-	"github.com/dploda/dploda/dp/domain/domaintest"
 	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/testkit/domaintest"
 )
 
 func save(t *testing.T, dir, name string, content []byte, err error) string {

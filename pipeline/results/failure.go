@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/internal/nn/classifier"
 )
 
 // Failure says that the synthetic images show nothing. It is read off released images.

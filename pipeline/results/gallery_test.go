@@ -8,8 +8,8 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/model/draws"
 )
 
 // noiseOf are n colour images that cannot be compressed, of the classes in turn.

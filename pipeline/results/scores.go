@@ -3,7 +3,7 @@ package results
 import (
 	"fmt"
 
-	"github.com/dploda/dploda/model/classifier"
+	"github.com/dploda/dploda/internal/nn/classifier"
 )
 
 // Scores is how a classifier did on labelled images.

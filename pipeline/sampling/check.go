@@ -6,13 +6,13 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/nn/draws"
 	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/model/unet"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"maps"
 
+	"github.com/dploda/dploda/internal/nn/encoder"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/model/distill" //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/model/encoder"
+	"github.com/dploda/dploda/internal/stored/compat"
+	"github.com/dploda/dploda/internal/stored/distill"   //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/internal/stored/teacher"   //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/model/teacher"   //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/pipeline/internal/compat"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/format/jsonfile"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // pipelineFile is what draws images in diffusers where its own pipelines cannot.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/hub"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/internal/vit"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/pipeline/results"
 )

@@ -7,12 +7,12 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // The formats of Export.

@@ -13,11 +13,11 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/parts"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline/internal/parts"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // open makes the folder of s, or brings the one that is there to s, and locks it unless it is complete.

@@ -10,15 +10,15 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/internal/vit"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/adapter"
 	"github.com/dploda/dploda/model/diffusion"
-	"github.com/dploda/dploda/model/draws"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/pipeline/internal/runplan"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

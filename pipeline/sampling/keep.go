@@ -6,10 +6,10 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/dploda/dploda/pipeline/internal/parts"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/internal/parts"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // keep copies the images of the folder's earlier sampling into parts of this one. Saving sample.json

@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

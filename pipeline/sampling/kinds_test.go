@@ -14,11 +14,11 @@ import (
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/pipeline/internal/phase"
-	"github.com/dploda/dploda/pipeline/internal/runplan"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

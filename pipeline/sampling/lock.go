@@ -9,7 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
-	"github.com/dploda/dploda/pipeline/watch"
+	"github.com/dploda/dploda/internal/watch"
 )
 
 // A whole sampling holds the folder's lock throughout. A shard holds it only while it begins and

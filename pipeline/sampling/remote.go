@@ -8,8 +8,8 @@ import (
 
 	"github.com/dploda/dploda/internal/attributes"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline/internal/parts"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/internal/parts"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

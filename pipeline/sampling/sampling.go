@@ -18,9 +18,9 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/regions"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // The formats of drawn images.

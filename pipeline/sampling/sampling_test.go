@@ -16,8 +16,8 @@ import (
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
-	"github.com/dploda/dploda/pipeline/watch"
 )
 
 // TestSampleGoesOn: stopped after any number of parts, with one of them damaged

@@ -14,12 +14,12 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/nn/classifier"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/nn/encoder"
+	"github.com/dploda/dploda/internal/public"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/internal/storage/disk"
-	"github.com/dploda/dploda/model/classifier"
-	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/encoder"
-	"github.com/dploda/dploda/pipeline/internal/public"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 )
 
 // SteerOptions say which public images are given to a run's steering.

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
 	"github.com/dploda/dploda/model/adapter"
-	"github.com/dploda/dploda/model/draws"
-	"github.com/dploda/dploda/model/prototype" //lint:ignore SA1019 released configs need it
-	"github.com/dploda/dploda/pipeline/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/dploda/dploda/internal/attributes"
-	"github.com/dploda/dploda/pipeline/internal/sampler"
+	"github.com/dploda/dploda/internal/sampler"
 	"github.com/dploda/dploda/pipeline/results"
 )
 

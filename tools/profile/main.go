@@ -25,8 +25,8 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/pipeline"
-	"github.com/dploda/dploda/pipeline/statedir"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/statedir"
 )
 
 // folderVariable tells a child process, and its workers, the folder of their measurement.
@@ -116,7 +116,7 @@ func child() error {
 	folder, name := os.Getenv(folderVariable), "coordinator"
 	work := func() error { return coordinate(ctx, folder) }
 	if flag.Arg(0) == "worker" {
-		name, work = fmt.Sprint("worker-", os.Getpid()), func() error { return pipeline.ServeWorker(ctx, os.Stdin) }
+		name, work = fmt.Sprint("worker-", os.Getpid()), func() error { return runner.ServeWorker(ctx, os.Stdin) }
 	}
 	if *workers == 1 { // with more, the profiler's own wake-ups would count as the coordinator's work
 		profile, err := os.Create(filepath.Join(folder, name+".pprof"))
@@ -154,7 +154,7 @@ func coordinate(ctx context.Context, folder string) error {
 			return err
 		}
 	}
-	_, err = pipeline.Run(ctx, spec, pipeline.RunOptions{Out: filepath.Join(folder, "run"), State: state}, nil)
+	_, err = runner.Run(ctx, spec, runner.RunOptions{Out: filepath.Join(folder, "run"), State: state}, nil)
 	return err
 }
 

@@ -15,12 +15,12 @@ import (
 
 const page = "docs/reference/thresholds.md"
 
-// sections name the files of today's method, as patterns below pipeline/internal.
+// sections name the files of today's method, as patterns below internal.
 var sections = []struct {
 	title    string
 	patterns []string
 }{
-	{"Budget and time", []string{"draft/budget.go", "draft/allocation.go", "draft/encoder.go", "draft/gradients.go", "draft/loda.go", "draft/methods.go", "phase/*.go", "forecast/verdict.go"}},
+	{"Budget and time", []string{"setup/draft/budget.go", "setup/draft/allocation.go", "setup/draft/encoder.go", "setup/draft/gradients.go", "setup/draft/loda.go", "setup/draft/methods.go", "phase/*.go", "setup/forecast/verdict.go"}},
 	{"Mixture", []string{"phase/clipped/*.go", "phase/effects/*.go", "method/labels/*.go", "method/mixture/*.go", "method/mixture/finding/*.go", "method/mixture/layout/*.go", "method/mixture/pose/*.go"}},
 	{"Guide and steering", []string{"method/guide/*.go", "statistics/*.go", "statistics/*/*.go"}},
 	{"Regions", []string{"method/region/*.go", "method/region/outline/*.go"}},
@@ -57,7 +57,7 @@ func generate(root string) (text string, unexplained []string, _ error) {
 	for _, s := range sections {
 		fmt.Fprintf(&b, "\n## %s\n\n| constant | value | meaning | source |\n|---|---|---|---|\n", s.title)
 		for _, pattern := range s.patterns {
-			paths, err := filepath.Glob(filepath.Join(root, "pipeline/internal", pattern))
+			paths, err := filepath.Glob(filepath.Join(root, "internal", pattern))
 			if err != nil || len(paths) == 0 {
 				return "", nil, fmt.Errorf("no file matches %s", pattern)
 			}

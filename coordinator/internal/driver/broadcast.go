@@ -5,9 +5,9 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
+	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/process/safeguard"
-	"github.com/dploda/dploda/worker/fleet"
 )
 
 // broadcast is a released state on its way to the workers. The next step is planned

@@ -13,9 +13,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/dp/ledger"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // Interpreter is what a Driver needs of a phase, private or public.

@@ -7,11 +7,11 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/dploda/dploda/coordinator/core"
+	"github.com/dploda/dploda/coordinator/internal/core"
 	"github.com/dploda/dploda/coordinator/internal/driver"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
-	"github.com/dploda/dploda/worker/fleet"
+	"github.com/dploda/dploda/internal/fleet"
 )
 
 // Steps are the steps of a public phase: nothing is sampled, noised or charged. In the

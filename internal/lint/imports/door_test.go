@@ -15,7 +15,7 @@ import (
 )
 
 // All superseded methods and formats are behind the door, which only the registry imports.
-const door, registry = "pipeline/internal/method/superseded", "pipeline/internal/runplan/phases.go"
+const door, registry = "internal/method/superseded", "internal/runplan/phases.go"
 
 // isSuperseded reports that a file or one of its folders is named superseded*.
 func isSuperseded(path string) bool {
@@ -23,13 +23,13 @@ func isSuperseded(path string) bool {
 }
 
 // deprecated packages have the mathematics of such methods. They are exported, and so stay.
-var deprecated = []string{"model/distill", "model/prototype", "model/teacher"}
+var deprecated = []string{"internal/stored/distill", "internal/stored/prototype", "internal/stored/teacher"}
 
 // deprecatedImporters have their types in the exported API, or fill a base's prototype channel. The list must not grow.
 var deprecatedImporters = []string{
-	"pipeline/internal/compat/compat.go", "pipeline/internal/method/finetune/finetune.go",
-	"pipeline/pretraining/prototypes.go", "pipeline/sampling/compat.go", "pipeline/sampling/generator.go",
-	"worker/task/clusters.go", "worker/task/gradient.go", "worker/task/prototypes.go", "worker/task/sources.go", "worker/task/teacher.go",
+	"internal/stored/compat/compat.go", "internal/method/finetune/finetune.go",
+	"internal/pretraining/prototypes.go", "pipeline/sampling/compat.go", "pipeline/sampling/generator.go",
+	"internal/task/clusters.go", "internal/task/gradient.go", "internal/task/prototypes.go", "internal/task/sources.go", "internal/task/teacher.go",
 }
 
 func buildsOnSuperseded(file, target string) bool {
@@ -48,12 +48,12 @@ func TestNewCodeCannotImportSupersededMethods(t *testing.T) {
 		file, target string
 		refused      bool
 	}{
-		{"worker/task/new.go", "model/teacher", true},
-		{"worker/task/teacher.go", "model/teacher", false},
-		{"model/distill/file.go", "model/teacher", false},
+		{"worker/task/new.go", "internal/stored/teacher", true},
+		{"internal/task/teacher.go", "internal/stored/teacher", false},
+		{"internal/stored/distill/file.go", "internal/stored/teacher", false},
 		{registry, door, false},
 		{registry, door + "/teacher", true},
-		{"pipeline/compat.go", door, true},
+		{"internal/runner/compat.go", door, true},
 		{door + "/superseded.go", door + "/teacher", false},
 	} {
 		if buildsOnSuperseded(c.file, c.target) != c.refused {
@@ -68,7 +68,7 @@ func withoutSuperseded(t *testing.T) func(verb string, args ...string) {
 	root, err := filepath.Abs("../../..")
 	must(t, err)
 	scratch, replace := t.TempDir(), map[string]string{}
-	must(t, fs.WalkDir(os.DirFS(root), "pipeline", func(path string, d fs.DirEntry, err error) error {
+	must(t, fs.WalkDir(os.DirFS(root), "internal", func(path string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() && isSuperseded(path) {
 			replace[filepath.Join(root, path)] = ""
 		}
@@ -79,7 +79,7 @@ func withoutSuperseded(t *testing.T) func(verb string, args ...string) {
 	lines := slices.DeleteFunc(slices.Collect(bytes.Lines(source)), func(line []byte) bool { return bytes.Contains(line, []byte(door)) })
 	replace[filepath.Join(root, registry)] = filepath.Join(scratch, "phases.go")
 	// This test passes only if they are gone.
-	replace[filepath.Join(root, "pipeline/refusal_test.go")] = filepath.Join(root, "internal/lint/imports/testdata/refusal_test.go")
+	replace[filepath.Join(root, "internal/runner/refusal_test.go")] = filepath.Join(root, "internal/lint/imports/testdata/refusal_test.go")
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(scratch, "phases.go"), slices.Concat(lines...), 0o600))
@@ -98,12 +98,12 @@ func TestInitsMethodNeedsNothingSuperseded(t *testing.T) {
 	testtier.Need(t, "builds the program and the tests of a run again")
 	goCommand := withoutSuperseded(t)
 	goCommand("build", "-o", os.DevNull, "./cmd/dploda")
-	goCommand("test", "-vet=off", "-run", "^Test(WithoutSuperseded|PhasesPinTheirContributions)", "./pipeline")
+	goCommand("test", "-vet=off", "-run", "^Test(WithoutSuperseded|PhasesPinTheirContributions)", "./internal/runner")
 }
 
 func TestTodaysTestsNeedNothingSuperseded(t *testing.T) {
 	testtier.Need(t, "runs the quick tier of the pipeline's packages again")
-	withoutSuperseded(t)("test", "-vet=off", "-timeout", "20m", "./pipeline/...")
+	withoutSuperseded(t)("test", "-vet=off", "-timeout", "20m", "./internal/runner/...")
 }
 
 func must(t *testing.T, err error) {

@@ -14,6 +14,26 @@ import (
 
 const module = "github.com/dploda/dploda"
 
+// groups name trees that are allowed together.
+var groups = map[string][]string{
+	"LIBRARIES": {
+		"internal/attributes", "internal/bench", "internal/config", "internal/device", "internal/display", "internal/format",
+		"internal/network", "internal/nn/vit", "internal/numeric", "internal/process", "internal/regions", "internal/safetensors",
+		"internal/drawn", "internal/sites", "internal/storage", "internal/wire",
+	},
+	"MODELS": {"model", "internal/nn", "internal/numeric/fmath", "internal/stored"},
+	"COORDINATOR": {
+		"coordinator", "internal/cluster/api", "internal/cluster/bases", "internal/cluster/blobs", "internal/cluster/jobs",
+		"internal/cluster/peer", "internal/cluster/replica", "internal/cluster/salvage",
+	},
+	"WORKERS": {"worker", "internal/fleet", "internal/task"},
+	"RUN": {
+		"pipeline", "internal/compare", "internal/crew", "internal/evaluate", "internal/inputs", "internal/inspect", "internal/method",
+		"internal/parts", "internal/phase", "internal/pretraining", "internal/public", "internal/report", "internal/runner",
+		"internal/runplan", "internal/sampler", "internal/setup", "internal/statedir", "internal/statistics", "internal/watch",
+	},
+}
+
 // layers lists, for each package tree, the trees of this module that its
 // non-test code may import. A tree may always import itself. What is missing
 // here is forbidden: the reason stands on the line.
@@ -39,7 +59,6 @@ var layers = map[string][]string{
 	"checkpoint":                 {"internal/storage/disk"},                                                                                                                               // named sections and blobs; neither training nor ranks
 	"dataset":                    {"internal/attributes", "internal/regions", "internal/format/arrays", "internal/storage/disk", "internal/numeric/tensors", "internal/display/terminal"}, // never which example is sampled
 	"internal/network/hub":       {"internal/safetensors", "internal/process/buildinfo", "internal/storage/disk"},
-	"cmd/internal/reference":     {"internal/config"},
 	"internal/config":            {"internal/attributes", "internal/regions"},
 	"internal/attributes":        {},
 	"internal/regions":           {},
@@ -59,7 +78,7 @@ var layers = map[string][]string{
 	"dp/release": {"dp"}, // all of it, for programs that have no coordinator
 
 	// Devices execute op lists; they know no model and no DP.
-	"internal/device":        {"internal/numeric/linalg", "internal/numeric/logistic", "internal/numeric/shrinkage", "internal/numeric/warp", "model/fmath"},
+	"internal/device":        {"internal/numeric/linalg", "internal/numeric/logistic", "internal/numeric/shrinkage", "internal/numeric/warp", "internal/numeric/fmath"},
 	"internal/numeric/optim": {"internal/device/cpu/kernel", "internal/format/floatbits"}, // the steps are kernels on flat vectors
 
 	// Benchmarks measure devices, and works that others describe to them.
@@ -68,122 +87,119 @@ var layers = map[string][]string{
 	"cmd/internal/bench/ring": {"internal/bench", "internal/network/bus", "internal/network/certs", "internal/wire", "ringallreduce"},
 
 	// Models are op lists and mathematics; no DP, ranks or files of a run.
-	"dataset/drawn":              {"dataset", "model/fmath"},
-	"internal/numeric/resample":  {"internal/device"},
-	"internal/numeric/warp":      {"internal/device/cpu/kernel"},
-	"internal/numeric/linalg":    {"internal/device/cpu/kernel", "model/fmath"},
-	"internal/numeric/logistic":  {"internal/device/cpu/kernel", "internal/numeric/linalg"},
-	"internal/numeric/shrinkage": {"internal/device/cpu/kernel", "internal/numeric/linalg"},
-	"internal/numeric/dct":       {"internal/device", "model/fmath"},
-	"pipeline/internal/denoise":  {"internal/numeric/dct", "internal/device", "model", "worker/task"},
-	"pipeline/internal/public":   {"dataset", "internal"},
-	"model":                      {"internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset"},
-	"internal/vit":               {"model/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
+	"internal/drawn":               {"dataset", "internal/numeric/fmath"},
+	"internal/numeric/resample":    {"internal/device"},
+	"internal/numeric/warp":        {"internal/device/cpu/kernel"},
+	"internal/numeric/linalg":      {"internal/device/cpu/kernel", "internal/numeric/fmath"},
+	"internal/numeric/logistic":    {"internal/device/cpu/kernel", "internal/numeric/linalg"},
+	"internal/numeric/shrinkage":   {"internal/device/cpu/kernel", "internal/numeric/linalg"},
+	"internal/numeric/dct":         {"internal/device", "internal/numeric/fmath"},
+	"internal/pretraining/denoise": {"internal/numeric/dct", "internal/device", "MODELS", "internal/task"},
+	"internal/public":              {"dataset", "LIBRARIES"},
+	"model":                        {"MODELS", "internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset", "internal/drawn"},
+	"internal/nn":                  {"MODELS", "internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset", "internal/drawn"},
+	"internal/stored":              {"MODELS", "internal/numeric/linalg", "internal/numeric/resample", "internal/numeric/warp", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/numeric/optim", "internal/format/floatbits", "internal/numeric/tensors", "dataset", "internal/drawn"},
+	"internal/numeric/fmath":       {},
+	"internal/nn/vit":              {"internal/nn/encoder", "internal/numeric/resample", "internal/device", "internal/storage/disk", "internal/safetensors"},
 	// ... but for the public bases, which are files, and have names in a cluster.
-	"model/pretrained": {"model", "internal/vit", "internal/device", "internal/storage/disk", "internal/safetensors", "coordinator/bases", "dataset"},
+	"model/pretrained": {"MODELS", "internal/nn/vit", "internal/device", "internal/storage/disk", "internal/safetensors", "internal/cluster/bases", "dataset", "internal/drawn"},
 
 	// Transport knows no gradient, no DP, no model.
 	"internal/network/bus":  {"internal/wire", "internal/network/certs"},
 	"internal/network/seal": {"internal/wire", "internal/network/certs"},
 	"ringallreduce":         {"internal/wire", "internal/network/bus", "internal/network/certs"},
-	"worker":                {"internal/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"}, // no ε, no noise
-	"worker/task":           {"model", "internal/device", "internal/format/floatbits", "internal/numeric/linalg", "internal/process/safeguard", "dp/plan", "dp/clip", "dataset"},
+	"internal/fleet":        {"worker", "internal/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"},
+	"worker":                {"internal/fleet", "internal/wire", "internal/network/bus", "internal/network/certs", "internal/network/seal", "internal/process/safeguard", "ringallreduce"}, // no ε, no noise
+	"internal/task":         {"MODELS", "internal/device", "internal/format/floatbits", "internal/numeric/linalg", "internal/process/safeguard", "dp/plan", "dp/clip", "dataset", "internal/drawn"},
 
 	// Sites add vectors up. Their machines have no socket, clock or disk.
 	"internal/sites":           {},
 	"internal/sites/transport": {"internal/sites"},
 	"internal/sites/broker":    {"internal/sites"},
-	"internal/sites/trial":     {"dataset/drawn", "internal/config", "internal/format/images", "internal/storage/disk"}, // all else by commands
+	"internal/sites/trial":     {"internal/drawn", "internal/config", "internal/format/images", "internal/storage/disk"}, // all else by commands
 	"internal/sites/keystore":  {"internal/sites", "internal/config", "internal/storage/disk"},
 	"internal/sites/lobby":     {"internal/sites", "internal/config", "internal/attributes"}, // public settings; no image
 
 	// The coordinator knows flat vectors; no layer, no image.
-	"coordinator": {"dp", "checkpoint", "worker/fleet", "internal/wire", "internal/sites", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
+	"coordinator":              {"COORDINATOR", "dp", "checkpoint", "internal/fleet", "internal/wire", "internal/sites", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
+	"internal/cluster/salvage": {"COORDINATOR", "dp", "checkpoint", "internal/fleet", "internal/wire", "internal/sites", "internal/storage/tags", "internal/network/certs", "internal/storage/disk", "internal/process/safeguard", "internal/display/terminal"},
 
 	// The loop of all phases, and pre-training's steps: no noise, no sampler, no replica of the ledger.
-	"coordinator/internal/driver":   {"coordinator/core", "dp/ledger", "worker/fleet", "internal/process/safeguard"},
-	"coordinator/internal/pretrain": {"coordinator/internal/driver", "coordinator/core", "dp/ledger", "dp/plan", "worker/fleet"},
+	"coordinator/internal/driver":   {"coordinator/internal/core", "dp/ledger", "internal/fleet", "internal/process/safeguard"},
+	"coordinator/internal/pretrain": {"coordinator/internal/driver", "coordinator/internal/core", "dp/ledger", "dp/plan", "internal/fleet"},
 
 	// The cluster's part of the replicated state: pure, beside the ledger.
-	"coordinator/jobs": {},
+	"internal/cluster/jobs": {},
 	// Operators and joining nodes speak with the cluster over it; what runs, it
 	// knows by its config.
-	"coordinator/api": {"coordinator/jobs", "coordinator/bases", "internal/process/buildinfo", "internal/network/certs", "internal/config", "internal/storage/rundir", "internal/storage/disk"},
+	"internal/cluster/api": {"internal/cluster/jobs", "internal/cluster/bases", "internal/process/buildinfo", "internal/network/certs", "internal/config", "internal/storage/rundir", "internal/storage/disk"},
 	// A port, a replica of a log and one of files know neither entries nor vectors.
-	"coordinator/peer":            {"internal/network/certs"},
-	"coordinator/replica":         {"checkpoint", "internal/storage/disk"},
-	"coordinator/bases":           {"internal/storage/disk"}, // hashes of a folder's files; neither models nor the network
-	"coordinator/blobs":           {"coordinator/peer", "coordinator/replica", "checkpoint", "internal/network/certs", "internal/storage/disk"},
-	"internal/testkit/faultproxy": {}, // breaks connections; not whose
-	"internal/testkit/freeport":   {},
+	"internal/cluster/peer":       {"internal/network/certs"},
+	"internal/cluster/replica":    {"checkpoint", "internal/storage/disk"},
+	"internal/cluster/bases":      {"internal/storage/disk"}, // hashes of a folder's files; neither models nor the network
+	"internal/cluster/blobs":      {"internal/cluster/peer", "internal/cluster/replica", "checkpoint", "internal/network/certs", "internal/storage/disk"},
+	"internal/testkit/domaintest": {"dp"},
+	"internal/testkit/ledgertest": {"dp"},
+	"internal/testkit/unettest":   {"MODELS", "LIBRARIES"},
 	"internal/testkit/webproxy":   {},
 	"internal/testkit/testtier":   {},
 	"internal/testkit/browser":    {}, // for tests
 
 	// The audit drives the coordinator and workers with contributions of its
 	// own; what a model contributes is described to it.
-	"audit": {"dp", "coordinator", "worker", "internal/network/bus", "internal/sites", "internal/storage/tags"},
+	"internal/audit": {"dp", "COORDINATOR", "WORKERS", "internal/network/bus", "internal/sites", "internal/storage/tags"},
 
 	// The pipeline joins everything; the command knows flags and exit codes.
-	"pipeline": {"dp", "audit", "model", "internal", "checkpoint", "dataset", "coordinator", "worker", "ringallreduce"},
+	"internal/compare": {"RUN", "dp", "MODELS", "LIBRARIES", "dataset"},
+	"internal/runner":  {"RUN", "dp", "internal/audit", "MODELS", "LIBRARIES", "checkpoint", "dataset", "COORDINATOR", "WORKERS", "ringallreduce"},
 	// ... out of parts that know no run.
-	"pipeline/watch":    {},
-	"pipeline/inputs":   {"internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
+	"internal/watch":    {},
+	"internal/inputs":   {"internal/drawn", "internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
-	"pipeline/results":  {"pipeline/privacy", "model", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
-	"pipeline/crew":     {"coordinator", "worker", "dp/plan", "internal"},                    // workers; not of what
-	"pipeline/statedir": {"pipeline/privacy", "coordinator", "checkpoint", "dp", "internal"}, // no model
+	"pipeline/results":  {"pipeline/privacy", "MODELS", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
+	"internal/crew":     {"COORDINATOR", "WORKERS", "dp/plan", "LIBRARIES"},                   // workers; not of what
+	"internal/statedir": {"pipeline/privacy", "COORDINATOR", "checkpoint", "dp", "LIBRARIES"}, // no model
 	// A phase describes its releases; the run alone has the ledger, the noise and the fleet.
-	"pipeline/internal/phase": {
-		"pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
-		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
-	},
-	"pipeline/internal/statistics": {"pipeline/internal/sampler", "model", "internal"},                                                                                                                                  // of one image; no units, no sums
-	"pipeline/internal/labelprobe": {"pipeline/internal/phase", "pipeline/results", "model/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
-	"pipeline/internal/segmenter":  {"pipeline/internal/phase", "pipeline/results", "model/batch", "model/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},         // nor here
-	"pipeline/internal/compat":     {"pipeline/internal/phase", "pipeline/internal/sampler", "pipeline/results", "model", "internal/config"},
-	"pipeline/internal/method": {
-		"pipeline/internal/compat", "pipeline/internal/labelprobe", "pipeline/internal/segmenter",
-		"pipeline/internal/phase", "pipeline/internal/statistics", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "pipeline/pretraining", "pipeline/watch",
-		"dp/plan", "dp/clip", "dp/account", "dp/domain", "audit", "coordinator", "worker", "model", "checkpoint", "dataset", "internal",
-	},
+	"internal/phase":               {"internal/statistics", "pipeline/privacy", "pipeline/results", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
+	"internal/statistics":          {"internal/sampler", "MODELS", "LIBRARIES"},                                                                                                                                      // of one image; no units, no sums
+	"internal/evaluate/labelprobe": {"internal/phase", "pipeline/results", "internal/nn/draws", "dataset", "internal/attributes", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"}, // not the encoder
+	"internal/evaluate/segmenter":  {"internal/phase", "pipeline/results", "internal/nn/batch", "internal/nn/draws", "dataset", "internal/regions", "internal/device", "internal/numeric", "internal/safetensors"},   // nor here
+	"internal/stored/compat":       {"internal/phase", "internal/sampler", "pipeline/results", "MODELS", "internal/config"},
+	"internal/method":              {"internal/stored/compat", "internal/evaluate/labelprobe", "internal/evaluate/segmenter", "internal/phase", "internal/statistics", "pipeline/privacy", "pipeline/results", "internal/sampler", "internal/pretraining", "internal/watch", "dp/plan", "dp/clip", "dp/account", "dp/domain", "internal/audit", "COORDINATOR", "WORKERS", "MODELS", "checkpoint", "dataset", "LIBRARIES"},
 	// What is known before a run: no private image, no ledger's file, no noise.
-	"pipeline/internal/runplan":   {"pipeline/internal/compat", "pipeline/internal/method", "pipeline/internal/phase", "pipeline/inputs", "pipeline/privacy", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "worker", "model", "dataset", "internal"},
-	"pipeline/internal/forecast":  {"pipeline/internal", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
-	"pipeline/internal/draft":     {"pipeline/inputs", "pipeline/internal", "dp/ledger", "model", "dataset", "internal"},
-	"pipeline/internal/canaries":  {"pipeline/internal/draft", "dataset", "internal"},
-	"pipeline/internal/preflight": {"pipeline/internal/forecast", "pipeline/internal/runplan", "dp/plan", "dataset", "internal"},
-	"pipeline/internal/trial":     {},
-	"pipeline/internal/parts":     {"pipeline/internal/sampler", "pipeline/watch", "checkpoint", "dataset", "internal/format"},
-	"pipeline/internal/evaluate":  {"pipeline/internal/parts", "pipeline/internal/phase", "pipeline/results", "model", "dataset", "internal"},
-	"pipeline/internal/report":    {"pipeline/internal", "pipeline/privacy", "pipeline/results", "pipeline/internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "model", "dataset", "internal"},
-	"pipeline/internal/metrics":   {"pipeline/internal/phase/dpsgd", "pipeline/results", "internal"},
+	"internal/runplan":         {"internal/stored/compat", "internal/method", "internal/phase", "internal/inputs", "pipeline/privacy", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "WORKERS", "MODELS", "dataset", "LIBRARIES"},
+	"internal/setup/forecast":  {"RUN", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
+	"internal/setup/draft":     {"internal/inputs", "RUN", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
+	"internal/runner/canaries": {"internal/setup/draft", "dataset", "LIBRARIES"},
+	"internal/setup/preflight": {"internal/setup/forecast", "internal/runplan", "dp/plan", "dataset", "LIBRARIES"},
+	"internal/runner/trial":    {},
+	"internal/parts":           {"internal/sampler", "internal/watch", "checkpoint", "dataset", "internal/format"},
+	"internal/evaluate":        {"internal/parts", "internal/phase", "pipeline/results", "MODELS", "dataset", "LIBRARIES"},
+	"internal/report":          {"RUN", "pipeline/privacy", "pipeline/results", "internal/sampler", "dp/plan", "dp/account", "dp/domain", "dp/ledger", "MODELS", "dataset", "LIBRARIES"},
+	"internal/report/metrics":  {"internal/phase/dpsgd", "pipeline/results", "LIBRARIES"},
 	// Released values: no ledger and no noise.
-	"pipeline/internal/sampler": {"pipeline/results", "model", "worker/task", "dataset", "internal"},
-	"pipeline/sampling":         {"pipeline/internal/compat", "pipeline/internal/parts", "pipeline/internal/public", "pipeline/internal/sampler", "pipeline/internal/runplan", "pipeline/results", "pipeline/watch", "model", "worker/task", "checkpoint", "dataset", "internal"},
+	"internal/sampler":  {"pipeline/results", "MODELS", "internal/task", "dataset", "LIBRARIES"},
+	"pipeline/sampling": {"internal/stored/compat", "internal/parts", "internal/public", "internal/sampler", "internal/runplan", "pipeline/results", "internal/watch", "MODELS", "internal/task", "checkpoint", "dataset", "LIBRARIES"},
 	// What people see of a run, which it cannot change.
-	"pipeline/page": {"pipeline/privacy", "pipeline/results", "pipeline/watch", "dp/ledger", "dataset", "internal"},
+	"internal/report/page": {"pipeline/privacy", "pipeline/results", "internal/watch", "dp/ledger", "dataset", "LIBRARIES"},
 	// Public images: no part of the privacy mechanism.
-	"pipeline/pretraining": {
-		"pipeline/internal/denoise", "pipeline/internal/public", "pipeline/crew", "pipeline/inputs", "pipeline/internal/sampler", "pipeline/watch",
-		"model", "worker", "coordinator", "checkpoint", "dataset", "internal",
-	},
-	"pipeline/inspect": {"pipeline/inputs", "pipeline/internal/runplan", "audit", "pipeline/privacy", "pipeline/results", "model", "dp/ledger", "checkpoint", "coordinator", "dataset", "internal"},
+	"internal/pretraining": {"internal/pretraining/denoise", "internal/public", "internal/crew", "internal/inputs", "internal/sampler", "internal/watch", "MODELS", "WORKERS", "COORDINATOR", "checkpoint", "dataset", "LIBRARIES"},
+	"internal/inspect":     {"internal/inputs", "internal/runplan", "internal/audit", "pipeline/privacy", "pipeline/results", "MODELS", "dp/ledger", "checkpoint", "COORDINATOR", "dataset", "LIBRARIES"},
 	// The processes of a cluster give coordinator and pipeline their surroundings.
-	"cluster": {"pipeline", "coordinator", "checkpoint", "worker", "internal"},
+	"internal/cluster": {"RUN", "COORDINATOR", "checkpoint", "WORKERS", "LIBRARIES"},
 	// ... and disturbs whole clusters, whose ledgers it reads.
-	"cluster/chaos": {"cluster", "pipeline", "model/pretrained", "coordinator", "dp/ledger", "internal"},
+	"internal/chaos": {"internal/cluster", "RUN", "model/pretrained", "COORDINATOR", "dp/ledger", "LIBRARIES"},
 	// What its owner knows of a data set's layout, the command line says in dataset's words.
-	"cmd/dploda": {"cmd/internal", "cluster", "dataset", "pipeline", "model/pretrained", "audit", "internal", "dp/account", "dp/ledger", "checkpoint", "coordinator/api", "coordinator/bases", "coordinator/jobs", "coordinator/peer"},
+	"cmd/dploda": {"cmd/internal", "internal/cluster", "internal/chaos", "dataset", "RUN", "model/pretrained", "internal/audit", "LIBRARIES", "dp/account", "dp/ledger", "checkpoint", "internal/cluster/api", "internal/cluster/bases", "internal/cluster/jobs", "internal/cluster/peer"},
 	// gpucheck goes to machines without a network; its own test holds what it links.
-	"cmd/gpucheck":          {"internal/bench", "internal/device", "internal/numeric", "internal/vit", "model", "dataset", "dp/plan", "worker/task", "tools"},
-	"internal/lint/imports": {},
-	"internal/lint/outlets": {},
-	"tools":                 {},
-	"tools/profile":         {"pipeline", "internal/config"},
-	"tools/results":         {"internal/display/charts"},
-	"tools/reference":       {"internal/config"},
-	"tools/kernelgen":       {"internal/device/cpu/kernel/toomcook"},
+	"cmd/gpucheck":           {"internal/bench", "internal/device", "internal/numeric", "internal/nn/vit", "MODELS", "dataset", "dp/plan", "internal/task", "tools"},
+	"internal/lint/imports":  {},
+	"internal/lint/outlets":  {},
+	"tools":                  {},
+	"cmd/internal/reference": {"internal/config"},
+	"tools/profile":          {"RUN", "internal/config"},
+	"tools/results":          {"internal/display/charts"},
+	"tools/kernelgen":        {"internal/device/cpu/kernel/toomcook"},
 
 	"internal/network/faultproxy": {}, // breaks connections; not whose
 	"internal/network/freeport":   {},
@@ -268,17 +284,17 @@ func checkOutside(t *testing.T, rel, pkg, imported string) {
 		t.Errorf("%s imports %s: it serves arguments, sizes and times; internal/network/admin serves what may be seen", rel, imported)
 	case strings.HasPrefix(imported, "github.com/prometheus/") && pkg != "internal/network/admin":
 		t.Errorf("%s imports %s: what is counted goes through internal/network/admin, whose numbers are listed one by one", rel, imported)
-	case strings.HasPrefix(imported, "gorgonia.org/") && !slices.ContainsFunc([]string{"model", "dataset", "internal/numeric/tensors"}, func(tree string) bool { return within(pkg, tree) }):
+	case strings.HasPrefix(imported, "gorgonia.org/") && !slices.ContainsFunc([]string{"model", "dataset", "internal/stored", "internal/numeric/tensors"}, func(tree string) bool { return within(pkg, tree) }):
 		t.Errorf("%s imports %s: tensors are what Go programs get of models and images; who serves a cluster moves bytes", rel, imported)
 	case imported == "C":
 		t.Errorf("%s imports C: dploda builds without a C compiler", rel)
 	case strings.HasPrefix(pkg, "dp/") && (imported == "os" || imported == "time" || strings.HasPrefix(imported, "net")):
 		t.Errorf("%s imports %s: the DP mathematics knows no disk, clock or network", rel, imported)
-	case pkg == "coordinator/jobs" && (imported == "os" || imported == "time" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "raft")):
+	case pkg == "internal/cluster/jobs" && (imported == "os" || imported == "time" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "raft")):
 		t.Errorf("%s imports %s: the replicated state is a pure machine", rel, imported)
 	case pkg == "internal/sites" && (imported == "os" || imported == "time" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "nats")):
 		t.Errorf("%s imports %s: sites and relay are pure state machines", rel, imported)
-	case pkg == "coordinator/core" && (imported == "os" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "raft")):
+	case pkg == "coordinator/internal/core" && (imported == "os" || strings.HasPrefix(imported, "net") || strings.Contains(imported, "raft")):
 		t.Errorf("%s imports %s: the core is a pure state machine", rel, imported)
 	}
 }
@@ -298,42 +314,46 @@ func layerOf(pkg string) string {
 var general = []string{"internal/process/clock", "internal/format/jsonfile"}
 
 func allowed(layer, target string) bool {
-	if within(target, layer) || slices.Contains(general, target) && !within(layer, "dp") && layer != "coordinator/jobs" {
+	if within(target, layer) || slices.Contains(general, target) && !within(layer, "dp") && layer != "internal/cluster/jobs" {
 		return true
 	}
 	for _, tree := range layers[layer] {
-		if within(target, tree) {
+		if within(target, tree) || inGroup(target, tree) {
 			return true
 		}
 	}
 	return false
 }
 
+func inGroup(pkg, group string) bool {
+	return slices.ContainsFunc(groups[group], func(tree string) bool { return within(pkg, tree) })
+}
+
 func within(pkg, tree string) bool { return pkg == tree || strings.HasPrefix(pkg, tree+"/") }
 
 // namesAPhase allows a method's packages only to that method, to the registry, to init, and to the superseded methods.
 func namesAPhase(file, target string) bool {
-	const methods = "pipeline/internal/method/"
+	const methods = "internal/method/"
 	file = filepath.ToSlash(file)
 	rest, ok := strings.CutPrefix(target, methods)
 	name, _, _ := strings.Cut(rest, "/")
-	return ok && !within(file, methods+name) && !within(file, door) && file != registry && file != "pipeline/internal/draft/methods.go"
+	return ok && !within(file, methods+name) && !within(file, door) && file != registry && file != "internal/setup/draft/methods.go"
 }
 
 // callsKernels reports that a part of a run, such as a method, bypasses the device.
 func callsKernels(pkg, target string) bool {
-	return within(pkg, "pipeline") && within(target, "internal/device/cpu") && target != "internal/device/cpu"
+	return inGroup(pkg, "RUN") && within(target, "internal/device/cpu") && target != "internal/device/cpu"
 }
 
 // TestLayersCanFail proves that the check refuses what it should.
 func TestLayersCanFail(t *testing.T) {
-	for _, file := range []string{"pipeline/run.go", "pipeline/internal/sampler/draw.go", "pipeline/internal/method/guide/link.go"} {
-		if !namesAPhase(file, "pipeline/internal/method/mixture") {
+	for _, file := range []string{"internal/runner/run.go", "internal/sampler/draw.go", "internal/method/guide/link.go"} {
+		if !namesAPhase(file, "internal/method/mixture") {
 			t.Errorf("%s may import a method", file)
 		}
 	}
 	for _, target := range []string{"internal/device/cpu/kernel", "internal/device/cpu/steering"} {
-		if !callsKernels("pipeline/internal/method/guide", target) {
+		if !callsKernels("internal/method/guide", target) {
 			t.Errorf("a method may import %s", target)
 		}
 	}
@@ -344,8 +364,8 @@ func TestLayersCanFail(t *testing.T) {
 		{"dp/noise", "dp/ledger", true},
 		{"dp/clip", "dp/ledger", false},
 		{"worker", "dp/noise", false},
-		{"pipeline/pretraining", "dp/noise", false},
-		{"pipeline/sampling", "pipeline", false},
+		{"internal/pretraining", "dp/noise", false},
+		{"pipeline/sampling", "internal/runner", false},
 		{"coordinator", "model/unet", false},
 		{"coordinator", "internal/numeric/tensors", false},
 		{"worker", "internal/numeric/tensors", false},

@@ -23,17 +23,17 @@ const subjects = "internal/wire.Subjects"
 // seen. Of the subjects, which the broker sees, they are also the parameters.
 var fields = map[string]map[string]string{
 	// A line of metrics.jsonl.
-	"pipeline/internal/metrics.Line": {
+	"internal/report/metrics.Line": {
 		"Phase string":     setting,
 		"PhaseStep int":    counter,
 		"Charges int":      counter,
 		"Epsilon *float64": "a function of the ledger's charges",
 		"Workers int":      member,
-		"dpsgd.Stats":      "a pipeline/internal/phase/dpsgd.Stats",
+		"dpsgd.Stats":      "a internal/phase/dpsgd.Stats",
 		"Rate float64":     "the nominal batch over time, smoothed over 20 steps: TestMeterTellsNothingOfSingleSteps",
 	},
 	// What a line of metrics.jsonl, and a checkpoint of each step, has of a released sum.
-	"pipeline/internal/phase/dpsgd.Stats": {
+	"internal/phase/dpsgd.Stats": {
 		"UpdateNorm float64":    released,
 		"Loss *float64":         released,
 		"LossSmoothed *float64": released,
@@ -41,7 +41,7 @@ var fields = map[string]map[string]string{
 		"ClipNorm float64":      released,
 	},
 	// A progress event: JSON lines, bars and plain lines.
-	"pipeline/watch.Progress": {
+	"internal/watch.Progress": {
 		"Stage string":       noImages,
 		"Done int":           counter,
 		"Total int":          setting,
@@ -65,7 +65,7 @@ var fields = map[string]map[string]string{
 		"Idle bool":     member,
 	},
 	// What a worker is told of the run, in Job.
-	"pipeline/crew.Job": {
+	"internal/crew.Job": {
 		"Released json.RawMessage":    "names public models, and the adapter's shape",
 		"Trained bool":                "a stage of the run",
 		"Config string":               setting,
@@ -86,7 +86,7 @@ var fields = map[string]map[string]string{
 		"Kind string":                 "the device; a worker fills it in for itself",
 	},
 	// What any certified worker is told before it has proved that it holds the images.
-	"pipeline/crew.Challenge": {
+	"internal/crew.Challenge": {
 		"Config string": setting,
 		"Pretrain bool": setting,
 		"Data string":   "the path of a folder",
@@ -96,7 +96,7 @@ var fields = map[string]map[string]string{
 		"Nonce [32]byte":   "random",
 		"BeatEvery uint32": setting,
 		"Inquiry bool":     "whether an operator is about to submit a job",
-		"Body []byte":      "a pipeline/crew.Challenge",
+		"Body []byte":      "a internal/crew.Challenge",
 	},
 	"internal/wire.Proof": {
 		"Nonce [32]byte":   "random",
@@ -111,7 +111,7 @@ var fields = map[string]map[string]string{
 	"internal/wire.Job": {
 		"Run [16]byte":     "random",
 		"BeatEvery uint32": setting,
-		"Body []byte":      "a pipeline/crew.Job",
+		"Body []byte":      "a internal/crew.Job",
 	},
 	"internal/wire.Ready": {"Speed float64": measured},
 	"internal/wire.Assign": {
@@ -208,8 +208,8 @@ var fields = map[string]map[string]string{
 		"Reason string": freeText,
 	},
 	// What a worker is told of a sampling and of an evaluation.
-	"pipeline.releasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
-	"pipeline.samplingFrom": {
+	"internal/runner.releasedJob": {"Base string": setting, "Encoder string": setting, "BaseHash string": "the hash of a public model", "Adapter adapter.Spec": setting},
+	"internal/runner.samplingFrom": {
 		"Options *samplingOptions": setting,
 		"Trial bool":               setting,
 		"Key []byte":               "of the run's id, which privacy.json holds",
@@ -219,20 +219,20 @@ var fields = map[string]map[string]string{
 		"Files map[string][]byte":  "files of share/",
 		"releasedSampling":         "a releasedSampling",
 	},
-	"pipeline.releasedSampling": {
+	"internal/runner.releasedSampling": {
 		"Centers []byte":             released,
 		"Teacher []byte":             released,
 		"Clusters []byte":            released,
 		"Teaching *results.Teaching": "a results.Teaching",
 	},
-	"pipeline/internal/evaluate.trainingSet": {
+	"internal/evaluate.trainingSet": {
 		"Name string":      setting,
 		"Classes []string": setting,
 		"Shape [3]int":     setting,
 		"Soft []byte":      released,
 		"Labels []uint16":  "of synthetic images: the classes in turn",
 	},
-	"pipeline/internal/evaluate.Training": {
+	"internal/evaluate.Training": {
 		"Set string":     setting,
 		"First int":      setting,
 		"Network string": setting,
@@ -258,7 +258,7 @@ var fields = map[string]map[string]string{
 	},
 	// The entries of the cluster's replicated log beside the ledger's: hashes, names and
 	// settings.
-	"coordinator/jobs.Submit": {
+	"internal/cluster/jobs.Submit": {
 		"Job ID":           "random",
 		"Name string":      setting,
 		"Kind Kind":        setting,
@@ -270,43 +270,43 @@ var fields = map[string]map[string]string{
 		"Time int64":       "a clock",
 		"Public bool":      setting,
 	},
-	"coordinator/jobs.Begin": {
+	"internal/cluster/jobs.Begin": {
 		"Job ID": "random",
 		"Run ID": "random",
 	},
-	"coordinator/jobs.StageDone": {
+	"internal/cluster/jobs.StageDone": {
 		"Job ID":       "random",
 		"Stage string": "a word",
 		"Files []File": "a jobs.File each",
 	},
-	"coordinator/jobs.File": {
-		"Path string": "of a released file; none in private/ (coordinator/jobs: TestTranscripts)",
+	"internal/cluster/jobs.File": {
+		"Path string": "of a released file; none in private/ (internal/cluster/jobs: TestTranscripts)",
 		"Hash Hash":   "of what was released",
 		"Size int64":  "of what was released",
 	},
-	"coordinator/jobs.NameCheckpoint": {
+	"internal/cluster/jobs.NameCheckpoint": {
 		"Job ID":     "random",
 		"Checkpoint": "a jobs.Checkpoint",
 	},
-	"coordinator/jobs.Checkpoint": {
+	"internal/cluster/jobs.Checkpoint": {
 		"Phase string":   setting,
 		"Commits uint64": counter,
 		"Charges uint64": counter,
 		"Hash Hash":      "of the state after released sums",
 		"Size int64":     setting,
 	},
-	"coordinator/jobs.Finish": {
+	"internal/cluster/jobs.Finish": {
 		"Job ID":          "random",
 		"Outcome Outcome": "a word",
 		"Text string":     freeText,
 	},
-	"coordinator/jobs.StopJob": {
+	"internal/cluster/jobs.StopJob": {
 		"Job ID": "random",
 	},
-	"coordinator/jobs.StartJob": {
+	"internal/cluster/jobs.StartJob": {
 		"Job ID": "random",
 	},
-	"coordinator/jobs.AddToken": {
+	"internal/cluster/jobs.AddToken": {
 		"SamplingOnly bool": member,
 		"Token Hash":        "the hash of a random secret",
 		"Worker string":     member,
@@ -314,38 +314,38 @@ var fields = map[string]map[string]string{
 		"Time int64":        "a clock",
 		"Expires int64":     "a clock",
 	},
-	"coordinator/jobs.UseToken": {
+	"internal/cluster/jobs.UseToken": {
 		"Token Hash":    "the hash of a random secret",
 		"Worker string": member,
 		"Key Hash":      "a public key",
 		"Time int64":    "a clock",
 	},
-	"coordinator/jobs.Meet": {
+	"internal/cluster/jobs.Meet": {
 		"Worker string": member,
 	},
-	"coordinator/jobs.Evict": {
+	"internal/cluster/jobs.Evict": {
 		"Worker string": member,
 		"Reason string": freeText,
 	},
-	"coordinator/jobs.Readmit": {
+	"internal/cluster/jobs.Readmit": {
 		"Worker string": member,
 	},
-	"coordinator/jobs.Agree": {
+	"internal/cluster/jobs.Agree": {
 		"Path string": "names a kind of file and a random run",
 		"Hash Hash":   "of content with a random key in it",
 	},
-	"coordinator/jobs.Announce": {
+	"internal/cluster/jobs.Announce": {
 		"Replica string": member,
 		"Port string":    member,
 		"Bus string":     member,
 		"Routes string":  member,
 	},
-	"coordinator/jobs.Forget": {
+	"internal/cluster/jobs.Forget": {
 		"Replica string": member,
 		"ForGood bool":   "whether an operator removed it",
 	},
 	// What operators are told.
-	"coordinator/api.Status": {
+	"internal/cluster/api.Status": {
 		"Cluster string":     "random",
 		"Replica string":     member,
 		"Leader string":      member,
@@ -361,32 +361,32 @@ var fields = map[string]map[string]string{
 		"Machines bool":      member,
 		"Reserve *Reserve":   "an api.Reserve",
 	},
-	"coordinator/api.ImageCheck": {
+	"internal/cluster/api.ImageCheck": {
 		"Done bool":          "tells how long reading took, as a job's status does",
 		"Nodes []NodeImages": "an api.NodeImages each",
 		"Digest jobs.Hash":   "private: between coordinators only (TestEveryMachineIsAskedForTheImages)",
 	},
-	"coordinator/api.NodeImages": {
+	"internal/cluster/api.NodeImages": {
 		"Name string":   member,
 		"Role string":   member,
 		"State string":  "whether a job could use the images, which its status would tell as well",
 		"Folder string": "the path of a folder",
 		"Text string":   freeText,
 	},
-	"coordinator/api.LostWorker": {
+	"internal/cluster/api.LostWorker": {
 		"Name string":    member,
 		"Version string": member,
 		"Time int64":     "a clock; heartbeats do not depend on images",
 		"Cause string":   freeText,
 	},
-	"coordinator/api.Reserve": {"Lost int": "a function of the ledger's charges", "Left int": "a function of the ledger's charges"},
-	"coordinator/api.Attempt": {
+	"internal/cluster/api.Reserve": {"Lost int": "a function of the ledger's charges", "Left int": "a function of the ledger's charges"},
+	"internal/cluster/api.Attempt": {
 		"Job jobs.ID":  "random",
 		"Able bool":    "changes when the stage does that Progress names",
 		"Lacks string": freeText,
 		"Absent bool":  "whether a folder can be read",
 	},
-	"coordinator/api.Replica": {
+	"internal/cluster/api.Replica": {
 		"Version string":   member,
 		"ID string":        member,
 		"Name string":      member,
@@ -395,7 +395,7 @@ var fields = map[string]map[string]string{
 		"Contact *float64": "a clock; heartbeats do not depend on images",
 		"Bus string":       member,
 	},
-	"coordinator/api.Worker": {
+	"internal/cluster/api.Worker": {
 		"SamplingOnly bool": member,
 		"Version string":    member,
 		"Name string":       member,
@@ -404,7 +404,7 @@ var fields = map[string]map[string]string{
 		"State string":      "a word",
 		"Text string":       freeText,
 	},
-	"coordinator/api.Progress": {
+	"internal/cluster/api.Progress": {
 		"Job jobs.ID":     "random",
 		"Name string":     setting,
 		"Stage string":    "a word",
@@ -419,7 +419,7 @@ var fields = map[string]map[string]string{
 		"Waiting string":  "says how many workers there are",
 		"Order int":       noImages,
 	},
-	"coordinator/api.Job": {
+	"internal/cluster/api.Job": {
 		"Config string":                 setting,
 		"Job jobs.ID":                   "random",
 		"Name string":                   setting,
@@ -439,7 +439,7 @@ var fields = map[string]map[string]string{
 	},
 	// What lies in share/, beside the privacy statement, which is a function of the ledger.
 	// A run's or a cluster's page.
-	"pipeline/page.View": {
+	"internal/report/page.View": {
 		"Name string":         setting,
 		"Cluster bool":        setting,
 		"Trouble []string":    "what the status says of a cluster",
@@ -451,7 +451,7 @@ var fields = map[string]map[string]string{
 		"Log []LogLine":       "the log, which holds what is listed in calls_test.go",
 		"Final bool":          noImages,
 	},
-	"pipeline/page.Run": {
+	"internal/report/page.Run": {
 		"Reserve string":          "a function of the ledger's charges",
 		"Name string":             setting,
 		"State string":            "queued, running, or how it ended",
@@ -468,8 +468,8 @@ var fields = map[string]map[string]string{
 		"Samples []Samples":       "synthetic images: " + released,
 		"Notes []LogLine":         "notes, which are listed in calls_test.go",
 	},
-	"pipeline/page.Stage": {"Name string": noImages, "Place string": noImages},
-	"pipeline/page.Point": {
+	"internal/report/page.Stage": {"Name string": noImages, "Place string": noImages},
+	"internal/report/page.Point": {
 		"PhaseStep float64": counter,
 		"Step float64":      counter,
 		"Workers int":       member,
@@ -478,7 +478,7 @@ var fields = map[string]map[string]string{
 		"Smoothed *float64": released,
 		"Clipped *float64":  released,
 	},
-	"pipeline/page.Job": {
+	"internal/report/page.Job": {
 		"ID string":        "drawn at random",
 		"Name string":      setting,
 		"Kind string":      setting,
@@ -490,7 +490,7 @@ var fields = map[string]map[string]string{
 		"Epsilon *float64": "a function of the ledger's charges",
 		"Budget float64":   setting,
 	},
-	"pipeline/page.Domain": {
+	"internal/report/page.Domain": {
 		"Name string":    setting,
 		"Unit string":    setting,
 		"Budget float64": setting,
@@ -500,7 +500,7 @@ var fields = map[string]map[string]string{
 		"Runs int":       "of the ledger",
 		"Overdrawn bool": "a function of the ledger's charges",
 	},
-	"pipeline/page.Node": {
+	"internal/report/page.Node": {
 		"Version string": member,
 		"Name string":    member,
 		"State string":   member,

@@ -35,11 +35,11 @@ func TestOnlyWhatIsListedGoesOut(t *testing.T) {
 func TestPlantedOutletsAreFound(t *testing.T) {
 	p := parseProgram(t)
 	for _, c := range []struct{ file, old, planted, want string }{
-		{"pipeline/internal/metrics/metrics.go", "\tCharges   int", "\tBatch int `json:\"batch\"`\n\tCharges   int", "field Batch int of pipeline/internal/metrics.Line is not listed"},
-		{"pipeline/internal/phase/dpsgd/curve.go", "LossSmoothed *float64", "LossSmoothed []float64", "field LossSmoothed []float64 of pipeline/internal/phase/dpsgd.Stats is not listed"},
-		{"pipeline/progress.go", "w.metrics.Append(before+uint64(step), line)", "w.metrics.Append(before, w.learner)", "w.metrics.Append(before, w.learner) is not listed"},
-		{"pipeline/progress.go", "w.obs.Note(p.Note)", "w.obs.Note(fmt.Sprint(p))", "w.obs.Note(fmt.Sprint(p)) is not listed"},
-		{"pipeline/watch/watch.go", "\tUnit ", "\tExamples []uint32\n\tUnit ", "field Examples []uint32 of pipeline/watch.Progress is not listed"},
+		{"internal/report/metrics/metrics.go", "\tCharges   int", "\tBatch int `json:\"batch\"`\n\tCharges   int", "field Batch int of internal/report/metrics.Line is not listed"},
+		{"internal/phase/dpsgd/curve.go", "LossSmoothed *float64", "LossSmoothed []float64", "field LossSmoothed []float64 of internal/phase/dpsgd.Stats is not listed"},
+		{"internal/runner/progress.go", "w.metrics.Append(before+uint64(step), line)", "w.metrics.Append(before, w.learner)", "w.metrics.Append(before, w.learner) is not listed"},
+		{"internal/runner/progress.go", "w.obs.Note(p.Note)", "w.obs.Note(fmt.Sprint(p))", "w.obs.Note(fmt.Sprint(p)) is not listed"},
+		{"internal/watch/watch.go", "\tUnit ", "\tExamples []uint32\n\tUnit ", "field Examples []uint32 of internal/watch.Progress is not listed"},
 		{"coordinator/options.go", "\tWorkers int // ready", "\tSampled int", "field Sampled int of coordinator.Progress is not listed"},
 		{"coordinator/options.go", "\tWorkers int // ready", "", "field Workers int of coordinator.Progress is listed and does not exist"},
 		{"internal/wire/messages.go", "Heartbeat struct{ Count uint64 }", "Heartbeat struct{ Count uint64; Done uint32 }", "field Done uint32 of internal/wire.Heartbeat is not listed"},
@@ -80,6 +80,14 @@ type program struct {
 	outlets map[string][]string // of each file, so that a planted one alone is walked again
 }
 
+// observers are the package trees that tell a run's owner what happens.
+var observers = []string{
+	"cmd/dploda", "pipeline", "internal/compare", "internal/crew", "internal/device/choice", "internal/evaluate", "internal/inputs",
+	"internal/inspect", "internal/method", "internal/parts", "internal/phase", "internal/pretraining", "internal/public",
+	"internal/report", "internal/runner", "internal/runplan", "internal/sampler", "internal/setup", "internal/statedir",
+	"internal/statistics", "internal/stored", "internal/watch",
+}
+
 // parseProgram reads every Go file that is neither a test nor a developer's tool.
 func parseProgram(t *testing.T) *program {
 	t.Helper()
@@ -90,7 +98,7 @@ func parseProgram(t *testing.T) *program {
 			return err
 		}
 		if d.IsDir() {
-			if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || path == filepath.Join(root, "tools")) {
+			if name := d.Name(); path != root && (strings.HasPrefix(name, ".") || name == "testdata" || path == filepath.Join(root, "tools") || path == filepath.Join(root, "cmd", "internal", "reference")) {
 				return filepath.SkipDir
 			}
 			return nil
@@ -270,7 +278,7 @@ func (p *program) tells(pkg string, function ast.Expr) bool {
 	case *ast.Ident:
 		return f.Name == "print" || f.Name == "println"
 	case *ast.SelectorExpr:
-		observing := pkg == "pipeline" || strings.HasPrefix(pkg, "pipeline/") || pkg == "cmd/dploda" || pkg == "internal/device/choice"
+		observing := slices.ContainsFunc(observers, func(tree string) bool { return strings.HasPrefix(pkg+"/", tree+"/") })
 		named := slices.Contains(logs, f.Sel.Name) || observing && slices.Contains(show, f.Sel.Name)
 		return named && !slices.Contains(innocent, p.text(f.X))
 	}

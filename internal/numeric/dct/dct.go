@@ -7,7 +7,7 @@ import (
 
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/model/fmath"
+	"github.com/dploda/dploda/internal/numeric/fmath"
 )
 
 // Basis is value i of basis vector k, of n. Along three channels these are luma and two opponent colours.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/model/fmath"
+	"github.com/dploda/dploda/internal/numeric/fmath"
 )
 
 // Sqrt is correctly rounded.

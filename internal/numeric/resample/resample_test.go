@@ -8,7 +8,7 @@ import (
 	"github.com/dploda/dploda/internal/device"
 )
 
-// The scaling itself is held against PyTorch's in model/encoder.
+// The scaling itself is held against PyTorch's in internal/nn/encoder.
 func TestTheAdjointIsTheTranspose(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	random := func(n int) []float32 {

@@ -5,7 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dploda/dploda/dataset/drawn"
+	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/storage/disk"
 )

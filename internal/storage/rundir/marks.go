@@ -41,7 +41,7 @@ type Identity struct {
 	Kinds []string `json:"kinds,omitempty"`
 	// Retaken are those on which a step was computed whose Plan names others.
 	Retaken []string `json:"retaken,omitempty"`
-	// Contributions is the worker/task.Version that the run was computed with last; 0 in such
+	// Contributions is the internal/task.Version that the run was computed with last; 0 in such
 	// runs.
 	Contributions int `json:"contributions,omitempty"`
 	// Headroom says that the run's grids have headroom and that its score counts by class. Runs

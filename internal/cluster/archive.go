@@ -1,0 +1,219 @@
+package cluster
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/internal/cluster/blobs"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/rundir"
+)
+
+// A stage's archive is replicated in chunks. The log names the last one, which lists the hashes of
+// those before it. Releases up to 0.3.0 know archives of one chunk only.
+const (
+	archiveSection = "archive"
+	chunksSection  = "chunks"
+	chunkBytes     = 16 << 20
+
+	chunkedArchives = "archives in several chunks"
+)
+
+func archivesOf(id jobs.ID) string { return path.Join("jobs", id.String(), "stages") }
+
+// A stage's archive stands twice in the job's list of files: as what operators
+// fetch, by the hash of its bytes, and as the replicated file that holds it.
+func archiveName(stage string) string { return "share/" + stage + ".tar" }
+func blobName(stage string) string    { return "stages/" + stage }
+
+// publish replicates what a stage wrote, and records in the log that it is done.
+func (r *jobReplica) publish(ctx context.Context, folder *rundir.Folder, stage string, term uint64) error {
+	site := r.n.site
+	earlier, err := r.earlier(ctx)
+	if err != nil {
+		return err
+	}
+	w := &chunkWriter{limit: chunkBytes, put: func(sections ...checkpoint.Section) (checkpoint.Ref, error) {
+		return site.Replicas().Publish(ctx, term, archivesOf(r.j.Job), stage, sections, nil)
+	}}
+	w.split = func() error { return site.Need(chunkedArchives) }
+	hash := sha256.New()
+	if err := folder.Archive(io.MultiWriter(w, hash), stage, earlier...); err != nil {
+		return err
+	}
+	ref, err := w.finish()
+	if err != nil {
+		return err
+	}
+	_, err = site.ProposeJob(jobs.StageDone{Job: r.j.Job, Stage: stage, Files: []jobs.File{ // with ascending paths
+		{Path: archiveName(stage), Hash: jobs.Hash(hash.Sum(nil)), Size: w.size}, {Path: blobName(stage), Hash: ref.Hash, Size: w.size},
+	}})
+	return err
+}
+
+// earlier are the archives of the job's stages so far.
+func (r *jobReplica) earlier(ctx context.Context) (archives []io.Reader, err error) {
+	j, _ := r.n.site.Jobs().Job(r.j.Job)
+	for _, f := range j.Files {
+		if stage, ok := strings.CutPrefix(f.Path, blobName("")); ok {
+			archive, err := r.n.archive(ctx, r.j.Job, stage, f)
+			if err != nil {
+				return nil, err
+			}
+			archives = append(archives, archive)
+		}
+	}
+	return archives, nil
+}
+
+// chunkWriter publishes an archive as it is written.
+type chunkWriter struct {
+	put func(...checkpoint.Section) (checkpoint.Ref, error)
+	// split says why the archive must stay one chunk, as during an upgrade. It then grows as far as a
+	// replicated file may.
+	split func() error
+	limit int
+
+	chunk, hashes []byte
+	size          int64
+}
+
+func (w *chunkWriter) Write(p []byte) (int, error) {
+	if len(w.chunk)+len(p) > w.limit {
+		if err := w.flush(); err != nil {
+			return 0, err
+		}
+	}
+	w.chunk, w.size = append(w.chunk, p...), w.size+int64(len(p))
+	return len(p), nil
+}
+
+func (w *chunkWriter) flush() error {
+	const largest = blobs.MaxBlob - 1<<10 // with room for the file's header
+	if err := w.split(); err != nil {
+		if w.limit == largest {
+			return err
+		}
+		w.limit = largest
+		return nil
+	}
+	ref, err := w.put(checkpoint.Section{Name: archiveSection, Data: w.chunk})
+	w.chunk, w.hashes = w.chunk[:0], append(w.hashes, ref.Hash[:]...)
+	return err
+}
+
+// finish publishes the last chunk.
+func (w *chunkWriter) finish() (checkpoint.Ref, error) {
+	last := checkpoint.Section{Name: archiveSection, Data: w.chunk}
+	if w.hashes == nil {
+		return w.put(last)
+	}
+	return w.put(last, checkpoint.Section{Name: chunksSection, Data: w.hashes})
+}
+
+// archive reads a stage's archive, and waits for chunks that no replica in reach has.
+func (n *node) archive(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
+	return readChunks(f, func(hash [32]byte) ([]checkpoint.Section, error) {
+		for missed := false; ; missed = true {
+			sections, err := n.chunk(ctx, id, stage, hash)
+			if err == nil {
+				if missed {
+					n.mended()
+				}
+				return sections, nil
+			}
+			n.log.Warn("a stage's files are on no replica in reach yet", "stage", stage, "cause", err)
+			if err := clock.Sleep(ctx, tryAgain); err != nil {
+				return nil, fmt.Errorf("the files of stage %s could not be fetched: %w", stage, err)
+			}
+			n.note(sentence(err))
+		}
+	})
+}
+
+// archiveNow is archive for a client, which would take a wait for a fault of the network. An answer that
+// has begun cannot give a reason, so the next one tries first the chunk that failed.
+func (n *node) archiveNow(ctx context.Context, id jobs.ID, stage string, f jobs.File) (io.Reader, error) {
+	get := func(hash [32]byte) ([]checkpoint.Section, error) {
+		sections, err := n.chunk(ctx, id, stage, hash)
+		if err != nil {
+			n.failedChunks.Store(f.Hash, hash)
+		}
+		return sections, err
+	}
+	if hash, ok := n.failedChunks.LoadAndDelete(f.Hash); ok {
+		if _, err := get(hash.([32]byte)); err != nil {
+			return nil, err
+		}
+	}
+	return readChunks(f, get)
+}
+
+func readChunks(f jobs.File, get func(hash [32]byte) ([]checkpoint.Section, error)) (io.Reader, error) {
+	sections, err := get(f.Hash)
+	if err != nil {
+		return nil, err
+	}
+	hashes, _ := checkpoint.Find(sections, chunksSection) // none in a small archive
+	r := &chunkReader{get: get, hashes: slices.Concat(hashes, f.Hash[:])}
+	if _, err := r.Read(nil); err != nil && err != io.EOF { // the first chunk, before an answer begins
+		return nil, err
+	}
+	return r, nil
+}
+
+// chunkReader holds one chunk at a time.
+type chunkReader struct {
+	get           func(hash [32]byte) ([]checkpoint.Section, error)
+	chunk, hashes []byte // not read yet
+}
+
+func (r *chunkReader) Read(p []byte) (int, error) {
+	for len(r.chunk) == 0 {
+		if len(r.hashes) < sha256.Size {
+			return 0, io.EOF
+		}
+		sections, err := r.get([32]byte(r.hashes))
+		if err != nil {
+			return 0, err
+		}
+		if r.chunk, err = checkpoint.Find(sections, archiveSection); err != nil {
+			return 0, err
+		}
+		r.hashes = r.hashes[sha256.Size:]
+	}
+	n := copy(p, r.chunk)
+	r.chunk = r.chunk[n:]
+	return n, nil
+}
+
+// chunk asks the other replicas for one that is not whole here.
+func (n *node) chunk(ctx context.Context, id jobs.ID, stage string, hash [32]byte) ([]checkpoint.Section, error) {
+	ref := checkpoint.Ref{Label: stage, Hash: hash}
+	store, err := n.site.Replicas().Store(archivesOf(id))
+	if err != nil {
+		return nil, err
+	}
+	if sections, err := store.Get(ref); err == nil {
+		return sections, nil
+	}
+	err = n.site.Replicas().Fetch(ctx, archivesOf(id), ref)
+	if errors.Is(err, blobs.ErrNotFound) && ctx.Err() == nil {
+		err = fmt.Errorf("the result of job %s is damaged or missing on the disk of coordinator %s, and %w: start the coordinators that are down, or restore %s from a backup", id.Short(), n.id.Name, blobs.ErrNotFound, store.Path(ref))
+		if j, _ := n.site.Jobs().Job(id); j.Kind.PostProcesses() {
+			err = fmt.Errorf("%w; or compute it anew at no cost in ε, with 'dploda sample --again' or 'dploda retrain --again'", err)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return store.Get(ref)
+}

@@ -1,0 +1,65 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/network/certs"
+)
+
+// Enrolment says how a worker comes to its identity.
+type Enrolment struct {
+	Folder string // of certificate and key; where they are put, with a token
+	Token  string // used if the folder holds none yet
+	Name   string // with a token; "" is the machine's
+	Join   []string
+}
+
+// WorkerIdentity reads a worker's identity or, with a token, lets the cluster
+// certify a new key and keeps it in the folder.
+func WorkerIdentity(ctx context.Context, e Enrolment) (*certs.Identity, error) {
+	switch {
+	case e.Folder == "":
+		return nil, errors.New("--identity is missing: give the folder of this worker's certificate, or with --token the folder in which to keep the one that it gets")
+	case e.Token == "":
+		return certs.Load(e.Folder)
+	}
+	if _, err := os.Stat(e.Folder); err == nil {
+		return certs.Load(e.Folder) // the token was used: a worker that starts again keeps its flags
+	}
+	token, err := api.ParseToken(e.Token)
+	if err != nil {
+		return nil, fmt.Errorf("--token: %w", err)
+	}
+	if e.Name == "" {
+		host, err := os.Hostname()
+		if err != nil {
+			return nil, errors.New("--name is missing, and this machine has no name")
+		}
+		e.Name, _, _ = strings.Cut(host, ".")
+	}
+	http := peer.NewJoinClient(token.Authority)
+	defer http.CloseIdleConnections()
+	client, err := api.NewClient(api.ClientOptions{Addresses: e.Join, HTTP: http, Patience: joinRequest})
+	if err != nil {
+		return nil, err
+	}
+	candidate, err := certs.NewCandidate()
+	if err != nil {
+		return nil, err
+	}
+	grant, err := client.Join(ctx, api.JoinRequest{Secret: token.Secret[:], Worker: e.Name, Key: candidate.Key()})
+	if err != nil {
+		return nil, err
+	}
+	id, err := candidate.Accept(grant, token.Authority)
+	if err != nil {
+		return nil, err
+	}
+	return id, id.Save(e.Folder, grant.Revoked)
+}

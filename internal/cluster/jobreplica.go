@@ -1,0 +1,169 @@
+package cluster
+
+import (
+	"context"
+	"path"
+	"time"
+
+	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/process/clock"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/wire"
+)
+
+// jobReplica is this coordinator as one of those that carry a job out. It implements crew.Replica.
+type jobReplica struct {
+	n        *node
+	j        jobs.Job
+	ctx      context.Context
+	entered  func(stage string) // is told of each call of Once; may be nil
+	home     home               // but for its kinds
+	briefing briefing           // but for its job
+}
+
+func (r *jobReplica) Site() *coordinator.Site { return r.n.site }
+func (r *jobReplica) RunID() [16]byte         { return r.j.Job }
+
+func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, error) {
+	return r.n.site.Agree(r.ctx, path.Join("jobs", r.j.Job.String(), path.Base(name)), func() ([]byte, error) {
+		content, err := make()
+		if err != nil {
+			r.n.attempt.ready() // the images and the base are there: what fails now would fail elsewhere, too
+		}
+		return content, err
+	})
+}
+
+// Kind implements crew.Replica.
+func (r *jobReplica) Kind() (string, error) {
+	for {
+		workers := r.n.fleets.members()
+		if r.n.site.Lacks(severalKinds) {
+			workers = asHeardEarlier(workers)
+		}
+		if kind, settled := commonKind(workers, time.Now()); settled {
+			return kind, nil
+		}
+		term, _ := r.n.site.Leads()
+		if _, err := r.n.fleets.lobby(term); err != nil {
+			return "", err
+		}
+		if err := clock.Sleep(r.ctx, firstRetry); err != nil {
+			return "", err
+		}
+	}
+}
+
+// KnowsMechanisms reports whether all coordinators derive grids with headroom from a config and,
+// if classCounts, whether all workers can count a score by class.
+func (r *jobReplica) KnowsMechanisms(classCounts bool) bool {
+	for _, m := range r.n.fleets.members() {
+		if classCounts && m.Why == "" && !m.ClassCounts {
+			return false
+		}
+	}
+	return !r.n.site.Lacks(headroom)
+}
+
+// KnowsUnitCoins reports whether all coordinators and workers select a guide's units by all their images.
+func (r *jobReplica) KnowsUnitCoins() bool {
+	for _, m := range r.n.fleets.members() {
+		if m.Why == "" && !m.UnitCoins {
+			return false
+		}
+	}
+	return !r.n.site.Lacks(unitCoins)
+}
+
+// KeepOut is called before Fleet, with why a worker must not join the job.
+func (r *jobReplica) KeepOut(why func(kind string, program wire.Program) string) {
+	r.briefing.unfit = why
+}
+
+// Fleet implements crew.Replica.
+func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.Fleet, error) {
+	r.n.prepared()
+	briefing := r.briefing
+	briefing.job = job
+	return func(term uint64) (fleet.Fleet, error) {
+		if term == 0 {
+			term, _ = r.n.site.Leads()
+		}
+		home, now := r.home, kinds
+		home.kinds = kinds
+		if last := r.n.site.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
+			now = last // where the last leader has brought it
+		}
+		return r.n.fleets.of(term, jobKey(r.j.Job), home, now, briefing)
+	}
+}
+
+// Once implements crew.Replica.
+func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage string, do func(context.Context) error) error {
+	r.n.prepared()
+	if r.entered != nil {
+		r.entered(stage)
+	}
+	for again := firstRetry; ; again = min(2*again, tryAgain) {
+		changed := r.n.site.Watch()
+		j, _ := r.n.site.Jobs().Job(r.j.Job)
+		if f, ok := j.File(blobName(stage)); ok {
+			return r.adopt(ctx, folder, stage, f)
+		}
+		if term, leads := r.n.site.Leads(); leads {
+			err := r.lead(ctx, folder, stage, term, do)
+			if err == nil {
+				continue
+			}
+			if !coordinator.MayHaveMoved(err) {
+				return err
+			}
+			r.n.log.Warn("this coordinator does not lead any more, or has no majority", "stage", stage, "cause", err)
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-changed:
+		case <-time.After(again): // it may still lead
+		}
+	}
+}
+
+// lead carries the stage out here, while this replica leads, and publishes what
+// it wrote.
+func (r *jobReplica) lead(ctx context.Context, folder *rundir.Folder, stage string, term uint64, do func(context.Context) error) error {
+	if err := r.n.site.Barrier(); err != nil {
+		return err
+	}
+	j, _ := r.n.site.Jobs().Job(r.j.Job)
+	if _, done := j.File(blobName(stage)); done {
+		return nil // the barrier told of it, and others may have adopted it
+	}
+	if !folder.Done(stage) {
+		work, stop := r.n.site.WhileLeading(ctx, term)
+		err := do(work)
+		deposed := work.Err() != nil && ctx.Err() == nil
+		stop()
+		if deposed {
+			return coordinator.ErrDeposed
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return r.publish(ctx, folder, stage, term)
+}
+
+// adopt writes what the stage has written on the replica that led.
+func (r *jobReplica) adopt(ctx context.Context, folder *rundir.Folder, stage string, f jobs.File) error {
+	if folder.Done(stage) || r.j.Kind.PostProcesses() { // which has no later stage
+		return nil
+	}
+	archive, err := r.n.archive(ctx, r.j.Job, stage, f)
+	if err != nil {
+		return err
+	}
+	return folder.Adopt(stage, archive, f.Size)
+}

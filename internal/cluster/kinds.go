@@ -1,0 +1,225 @@
+package cluster
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/fleet/natsfleet"
+)
+
+// Workers with different kinds of device round differently. A run takes them all, and its core
+// keeps the kinds apart. The fleet of a pre-training takes one kind, and that of a run whose config
+// declares some takes these. Which they are may then change while the job runs: machines are upgraded
+// one by one, and GPUs fail and come back.
+
+// offers reports whether a worker can compute on one of some kinds.
+func offers(m natsfleet.Member, kinds []string) bool {
+	return slices.ContainsFunc(m.Kinds(), func(kind string) bool { return slices.Contains(kinds, kind) })
+}
+
+// home is where a job belongs: on the kinds that its config names, or on the one that it began on.
+type home struct {
+	kinds    []string
+	declared bool
+	mixes    bool // workers of other kinds take part, too
+	fixed    bool // they never take over
+}
+
+// homeOf is that of a run, but for its kinds.
+func homeOf(w config.Workers) home {
+	return home{declared: len(w.Kinds) > 0, mixes: len(w.Kinds) == 0 && !w.SingleKind, fixed: w.SingleKind}
+}
+
+// next is on which kinds a job goes on that is computed on now. It stays while workers of these
+// are there, but for the way home: from a processor to a GPU, and to what the config declares.
+func (h home) next(now []string, workers []natsfleet.Member, at time.Time) []string {
+	if h.mixes || h.fixed {
+		return now
+	}
+	workers = slices.DeleteFunc(slices.Clone(workers), func(m natsfleet.Member) bool {
+		return m.Why != "" && offers(m, now) // it may join and cannot prepare the job
+	})
+	hasWorkers := func(kinds []string) bool {
+		return slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return offers(m, kinds) && there(m, at) })
+	}
+	better := h.declared || slices.ContainsFunc(h.kinds, choice.GPU) && !slices.ContainsFunc(now, choice.GPU)
+	switch {
+	case hasWorkers(h.kinds) && (better || !hasWorkers(now)):
+		return h.kinds
+	case hasWorkers(now):
+		return now
+	}
+	if kind, _ := commonKind(workers, at); kind != "" {
+		return []string{kind}
+	}
+	return now
+}
+
+// gathering is how long the workers of a cluster that was just started, or that rejoin
+// after a job, have to come after the first of them.
+const gathering = 2 * time.Second
+
+// there reports whether a worker is: one that was refused asks again at such intervals, until it
+// is gone.
+func there(m natsfleet.Member, now time.Time) bool {
+	return m.Why == "" || now.Sub(m.Asked) < refusedRetry+joinTime
+}
+
+// commonKind is what a job that names no kind of device begins on. Of the kinds that the
+// workers offer which are there, that is a GPU's; else the best in bfloat16 that all offer; else
+// one in float32, so that no worker is idle for the others' speed. Among equals it is the one that
+// most offer, then the newest.
+// It is empty while none is there, and not settled while others may be about to come.
+func commonKind(workers []natsfleet.Member, now time.Time) (best string, settled bool) {
+	var kinds []string
+	count, all := map[string]int{}, 0
+	for _, m := range workers {
+		if !there(m, now) || m.Kind == "" {
+			continue
+		}
+		all++
+		settled = settled || now.Sub(m.Asked) >= gathering
+		for _, kind := range m.Kinds() {
+			kinds = append(kinds, kind)
+			count[kind]++
+		}
+	}
+	if all == 0 {
+		return "", false
+	}
+	shared := slices.IndexFunc(kinds, func(kind string) bool { return choice.BFloat16(kind) && count[kind] == all })
+	rank := func(kind string) int {
+		switch {
+		case choice.GPU(kind):
+			return 3
+		case shared >= 0 && kind == kinds[shared]:
+			return 2
+		case !choice.BFloat16(kind):
+			return 1
+		}
+		return 0
+	}
+	return slices.MaxFunc(kinds, func(a, b string) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(count[a], count[b]), cmp.Compare(a, b))
+	}), settled
+}
+
+// severalKinds is what earlier coordinators do not know. They hear of the last kind that a worker
+// offers, and release 0.1.0 gives a job up that began on a later one than cpu-f32-2. The log
+// is not marked with it: every job would bar the way back to them.
+const severalKinds = "that a worker offers several kinds of device"
+
+// asHeardEarlier are workers as such a coordinator sees them.
+func asHeardEarlier(workers []natsfleet.Member) []natsfleet.Member {
+	workers = slices.Clone(workers)
+	for i, m := range workers {
+		if kinds := m.Kinds(); len(kinds) > 0 {
+			workers[i].Kind, workers[i].Offered = kinds[len(kinds)-1], ""
+		}
+	}
+	return workers
+}
+
+// minBackoff is how long other workers must have been the better ones before they take over a
+// job: a process that starts again is back by then. The next time it is twice as long, so that
+// those who take over have the time to ask again after they were refused. Where the job goes on
+// meanwhile, each change doubles it up to maxBackoff: a GPU that fails again and again, or
+// cannot prepare the job, takes little of the job's time.
+const (
+	minBackoff = 20 * time.Second
+	maxBackoff = 10 * time.Minute
+)
+
+// otherKinds is what release 0.1.0 does not know: its coordinators give a job up whose step
+// under way was planned for another kind of device than it began on.
+const otherKinds = "that a job goes on on another kind of device"
+
+// place is where a job is computed while one coordinator leads.
+type place struct {
+	term uint64
+	job  jobKey
+	home home
+	now  []string // kinds of device
+
+	next     []string // that are the better ones since
+	since    time.Time
+	failures int           // times that the job's own workers have gone since one of them was ready
+	backoff  time.Duration // the first; see minBackoff
+	changes  int
+	said     string    // why others cannot take over
+	moved    time.Time // when they did
+}
+
+// first is on which kinds the job begins: those of the workers that have waited for it, if its own
+// have none there.
+func (p *place) first(waiting []natsfleet.Member, at time.Time) []string {
+	if _, settled := commonKind(waiting, at); !settled {
+		return p.now
+	}
+	return p.home.next(p.now, waiting, at)
+}
+
+// due is on which kinds the job is to be computed at this time.
+func (p *place) due(workers []natsfleet.Member, at time.Time) []string {
+	own := func(m natsfleet.Member) bool { return offers(m, p.now) }
+	goesOn := slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return own(m) && m.Ready })
+	if goesOn {
+		p.failures = 0
+	}
+	if p.failures > 1 { // that they prepare the job once more is no reason to wait for them
+		workers = slices.DeleteFunc(slices.Clone(workers), own)
+	}
+	next := p.home.next(p.now, workers, at)
+	if !slices.Equal(next, p.next) {
+		if !goesOn && !slices.Equal(next, p.now) {
+			p.failures++
+		}
+		p.next, p.since = next, at
+	}
+	if slices.Equal(next, p.now) {
+		p.said = ""
+	}
+	wait := p.backoff << min(p.changes, 1)
+	if goesOn {
+		wait = max(wait, min(p.backoff<<min(p.changes, 10), maxBackoff))
+	}
+	if at.Sub(p.since) < wait {
+		return p.now
+	}
+	return next
+}
+
+// welcome asks may, if the job mixes and a worker is there that has none of its kinds.
+func (p *place) welcome(workers []natsfleet.Member, at time.Time, may func() error) {
+	if !p.home.mixes {
+		return
+	}
+	p.said = ""
+	if slices.ContainsFunc(workers, func(m natsfleet.Member) bool { return m.Kind != "" && there(m, at) && !offers(m, p.now) }) {
+		if err := may(); err != nil {
+			p.said = err.Error()
+		}
+	}
+}
+
+// move brings the job to other kinds, unless may says why not. It reports whether it did.
+func (p *place) move(to []string, may func() error, log *slog.Logger) bool {
+	if slices.Equal(to, p.now) {
+		return false
+	}
+	if err := may(); err != nil {
+		if p.said != err.Error() {
+			p.said = err.Error()
+			log.Warn("other workers could take over the job, and must not yet", "cause", err)
+		}
+		return false
+	}
+	log.Warn("other workers take over the job", "computed on", p.now, "from now on", to)
+	p.now, p.failures, p.said = to, 0, ""
+	p.changes++
+	return true
+}

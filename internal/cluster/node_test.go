@@ -1,0 +1,426 @@
+package cluster
+
+import (
+	"archive/tar"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/internal/cluster/api"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/cluster/peer"
+	"github.com/dploda/dploda/internal/fleet/natsfleet"
+	"github.com/dploda/dploda/internal/network/bus"
+	"github.com/dploda/dploda/internal/network/certs"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/pipeline/privacy"
+)
+
+const testPatience = 30 * time.Second
+
+// newNode is a coordinator that is a cluster of one, without its loops.
+func newNode(t *testing.T) (*node, *certs.Authority) {
+	t.Helper()
+	authority, err := certs.NewAuthority()
+	if err != nil {
+		t.Fatal(err)
+	}
+	id, err := authority.Issue("c1", certs.Coordinator)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n := &node{o: CoordinatorOptions{State: t.TempDir(), Bus: "127.0.0.1:0"}, log: slog.New(slog.DiscardHandler), id: id}
+	if n.port, err = peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: id, Program: thisProgram()}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.port.Close() })
+	if n.site, err = coordinator.OpenReplica(n.o.State, n.log, coordinator.Cluster{Name: "c1", Port: n.port, Init: true}); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.site.Close() })
+	if err := n.site.Node().Lead(testPatience); err != nil {
+		t.Fatal(err)
+	}
+	server, err := bus.Start(bus.Options{Run: id.Cluster, Identity: id, Listen: n.o.Bus, Logger: n.log, Alarm: n.alarm})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.bus = server
+	t.Cleanup(server.Shutdown)
+	n.fleets = &fleets{node: n}
+	t.Cleanup(n.fleets.close)
+	return n, authority
+}
+
+func eventually(t *testing.T, what string, ok func() bool) {
+	t.Helper()
+	for end := time.Now().Add(testPatience); !ok(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("in vain: %s", what)
+		}
+	}
+}
+
+// A coordinator starts its bus when it stands in the cluster's state with all that came
+// before it: they may not dial it.
+func TestJoiningEndsWithAllThatCameBefore(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	before := jobs.Announce{Replica: "c0-1", Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
+	if _, err := n.site.ProposeJob(before); err != nil {
+		t.Fatal(err)
+	}
+	n.self = jobs.Announce{Replica: string(n.site.Node().ID()), Port: "127.0.0.1:4", Bus: "127.0.0.1:5", Routes: "127.0.0.1:6"}
+	if err := n.join(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if known := n.site.Jobs().Replicas; !slices.Equal(known, []jobs.Announce{before, n.self}) {
+		t.Errorf("it joined knowing of %v", known)
+	}
+}
+
+// An evicted worker's connections are closed and it gets no other one, from a
+// coordinator that starts later, too, until it is let in again.
+func TestEvictedWorkersStayOut(t *testing.T) {
+	t.Parallel()
+	n, authority := newNode(t)
+	id, err := authority.Issue("w1", certs.Worker)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, port, _ := net.SplitHostPort(strings.TrimPrefix(n.bus.(*bus.Server).URL(), "nats://"))
+	credentials := bus.Credentials{URLs: []string{"tls://127.0.0.1:" + port}, Run: id.Cluster, Identity: id}
+	dial := func() *bus.Conn {
+		c, err := credentials.Dial("data 1")
+		if err != nil {
+			return nil
+		}
+		t.Cleanup(c.Close)
+		return c
+	}
+	loop := func() (stop func()) {
+		ctx, cancel := context.WithCancel(context.Background())
+		var group sync.WaitGroup
+		group.Go(func() {
+			if err := n.keepOut(ctx, n.bus); err != nil {
+				t.Error(err)
+			}
+		})
+		return func() { cancel(); group.Wait() }
+	}
+	propose := func(e jobs.Entry) {
+		if _, err := n.site.ProposeJob(e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stop := loop()
+	first := dial()
+	if first == nil {
+		t.Fatal("the worker does not get in")
+	}
+	propose(jobs.Evict{Worker: "w1", Reason: "by operator o"})
+	select {
+	case <-first.Closed():
+	case <-time.After(testPatience):
+		t.Fatal("its connection stands")
+	}
+	if dial() != nil {
+		t.Error("it connects again")
+	}
+	stop()
+	if err := n.bus.LetIn("w1"); err != nil { // as a server that starts anew knows nothing
+		t.Fatal(err)
+	}
+	stop = loop()
+	defer stop()
+	eventually(t, "it is kept out after a restart", func() bool {
+		c := dial()
+		return c == nil
+	})
+	propose(jobs.Readmit{Worker: "w1"})
+	eventually(t, "it is let in again", func() bool { return dial() != nil })
+}
+
+// What a worker did that it may not is recorded, so that it stays out.
+func TestAlarmsAreRecorded(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	n.alarm("w9", "Publish Violation - \x00 Subject \"x\"\n")
+	if reason := n.site.Jobs().Evicted["w9"]; reason != `Publish Violation - Subject "x"` {
+		t.Errorf("the reason is %q", reason)
+	}
+}
+
+// Whatever an error says, it can end a job: an outcome that the state refused
+// would keep the job at work, and the queue waiting, for ever.
+func TestEveryErrorIsASentence(t *testing.T) {
+	for _, text := range []string{
+		"", "\n", "plain", "two\nlines\tand more", "bad \xff\xfe bytes", strings.Repeat("ε", 2000), strings.Repeat("x", 899) + "é" + strings.Repeat("y", 10),
+		"\x1b[31mred", strings.Repeat(" ", 3000), "zero\u200bwidth", "a\u00a0b",
+	} {
+		s := sentence(errors.New(text))
+		if _, err := jobs.Encode(jobs.Finish{Job: jobs.ID{1}, Outcome: jobs.Failed, Text: s}); err != nil {
+			t.Errorf("%.20q: %v", text, err)
+		}
+	}
+}
+
+// A coordinator that was cut off while it stopped a job hears at once that another one
+// has stopped it and that it was started again. It takes part then.
+func TestAJobThatWasStoppedAndStartedAgainIsCarriedOut(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	job := jobs.ID{1}
+	for _, e := range []jobs.Entry{
+		jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},
+		jobs.Begin{Job: job, Run: job}, jobs.StopJob{Job: job},
+		jobs.Finish{Job: job, Outcome: jobs.Stopped, Text: "by another"}, jobs.StartJob{Job: job}, jobs.Begin{Job: job, Run: job},
+	} {
+		if _, err := n.site.ProposeJob(e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	if n.finish(ctx, job, jobs.Stopped, "by this one"); ctx.Err() != nil {
+		t.Error("it waits for the job's end")
+	}
+}
+
+// What no waiting makes possible is refused at once, with the way that there is.
+func TestChangesOfReplicasAreRefused(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	self := string(n.site.Node().ID())
+	for want, err := range map[string]error{
+		"that of coordinator c1 is " + self: n.RemoveReplica(t.Context(), "c1"),
+		"is " + self:                        n.TransferLeadership(t.Context(), "c1"),
+		"there is no replica c7-01234567":   n.RemoveReplica(t.Context(), "c7-01234567"),
+		"is the only one":                   n.RemoveReplica(t.Context(), self),
+		"no other replica":                  n.TransferLeadership(t.Context(), ""),
+	} {
+		if !errors.As(err, new(api.Refused)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%T %v; want a refusal with %q", err, err, want)
+		}
+	}
+	// One that the log lost, and the state has not heard of it.
+	gone := jobs.Announce{Replica: "c2-01234567", Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
+	if err := errors.Join(n.Propose(t.Context(), gone), n.RemoveReplica(t.Context(), gone.Replica)); err != nil || len(n.site.Jobs().Replicas) > 0 {
+		t.Errorf("%v, and %+v stay", err, n.site.Jobs().Replicas)
+	}
+	// Its machine starts again: what is left of its log does not say that it was removed.
+	err := n.AddReplica(t.Context(), api.NewReplica{ID: gone.Replica, Name: "c2", Address: gone.Port, Bus: gone.Bus, Routes: gone.Routes})
+	if !errors.As(err, new(api.Refused)) || !strings.Contains(err.Error(), "with a new --state folder") {
+		t.Errorf("a removed replica asks to join: %v", err)
+	}
+}
+
+// Only who leads speaks to workers, and in its own term: they obey the highest.
+func TestFleetsAreOfTheTermThatOneLeads(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	term, _ := n.site.Leads()
+	for _, other := range []uint64{term - 1, term + 1} {
+		if _, err := n.fleets.lobby(other); !errors.Is(err, coordinator.ErrDeposed) {
+			t.Errorf("term %d of %d: %v", other, term, err)
+		}
+	}
+	if _, err := n.fleets.lobby(term); err != nil {
+		t.Error(err)
+	}
+}
+
+// A stopping coordinator still leads, and its loops still run, when it closes its fleet.
+func TestNoFleetOpensAfterClose(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	term, _ := n.site.Leads()
+	n.fleets.close()
+	if _, err := n.fleets.lobby(term); !errors.Is(err, coordinator.ErrDeposed) || n.fleets.now() != nil {
+		t.Errorf("a fleet was opened that nobody closes: %v", err)
+	}
+}
+
+// onLog is a log that calls a function with each line.
+type onLog func(line string)
+
+func (f onLog) Write(p []byte) (int, error) {
+	f(string(p))
+	return len(p), nil
+}
+
+func TestABusRestartedDuringShutdownIsStopped(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	n.log = slog.New(slog.NewTextHandler(onLog(func(line string) {
+		if strings.Contains(line, "ended by itself") {
+			stop()
+		}
+	}), nil))
+	n.server().Shutdown()
+	if err := n.serveBus(ctx); err != nil {
+		t.Fatal(err)
+	}
+	defer n.server().Shutdown()
+	if !hasEnded(n.server()) {
+		t.Error("the bus outlives its coordinator")
+	}
+}
+
+// newJobReplica is a new node's part of a job, and its folder.
+func newJobReplica(t *testing.T) (*jobReplica, *rundir.Folder) {
+	t.Helper()
+	n, _ := newNode(t)
+	job := jobs.ID{1}
+	for _, e := range []jobs.Entry{
+		jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},
+		jobs.Begin{Job: job, Run: job},
+	} {
+		if _, err := n.site.ProposeJob(e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	folder, err := rundir.Open(filepath.Join(t.TempDir(), "run"), "hash", []byte("config"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { folder.Close() })
+	return &jobReplica{n: n, j: jobs.Job{Submit: jobs.Submit{Job: job}}, ctx: t.Context()}, folder
+}
+
+// A stage that was done, but not published before the leadership moved, is
+// published whole: what it wrote is older than the second attempt.
+func TestAStageThatWasDoneBeforeIsPublishedWhole(t *testing.T) {
+	t.Parallel()
+	p, folder := newJobReplica(t)
+	if err := os.WriteFile(folder.Share("image.png"), []byte("drawn"), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(folder.Private("secret"), []byte("secret"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	long := time.Now().Add(-time.Hour)
+	if err := errors.Join(os.Chtimes(folder.Share("image.png"), long, long), folder.MarkDone("sample")); err != nil {
+		t.Fatal(err)
+	}
+	err := p.Once(context.Background(), folder, "sample", func(context.Context) error { return errors.New("it is done already") })
+	if err != nil {
+		t.Fatal(err)
+	}
+	j, _ := p.n.site.Jobs().Job(p.j.Job)
+	f, _ := j.File(blobName("sample"))
+	archive, err := p.n.archive(context.Background(), p.j.Job, "sample", f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for r := tar.NewReader(archive); ; {
+		h, err := r.Next()
+		if err != nil {
+			break
+		}
+		names = append(names, h.Name)
+	}
+	if len(names) != 1 || names[0] != "share/image.png" {
+		t.Errorf("the archive holds %q", names)
+	}
+}
+
+// TestAStageIsTriedAgain where no majority could take its files and the same coordinator leads on:
+// no entry comes that would wake it.
+func TestAStageIsTriedAgain(t *testing.T) {
+	t.Parallel()
+	p, folder := newJobReplica(t)
+	ctx, cancel := context.WithTimeout(t.Context(), testPatience)
+	defer cancel()
+	tried := 0
+	err := p.Once(ctx, folder, "sample", func(context.Context) error {
+		if tried++; tried == 1 {
+			return coordinator.ErrDeposed // as for want of a majority
+		}
+		return folder.MarkDone("sample")
+	})
+	if err != nil || tried != 2 {
+		t.Errorf("tried %d times: %v", tried, err)
+	}
+}
+
+// The ledger has all runs: with a copy of it in every job's folder the disk of a
+// coordinator would fill with the square of their number.
+func TestAJobLeavesNoCopyOfTheLedger(t *testing.T) {
+	t.Parallel()
+	s := newTestSite(t)
+	_, o := s.coordinator("c1", nil)
+	s.worker("w1", "")
+	j := s.submit(s.images(20), absolute(t, testBase), 2)
+	s.complete(j.Job)
+	run := filepath.Join(o.State, "jobs", j.Job.String(), runFolderName)
+	if _, err := os.Stat(filepath.Join(run, "share", "privacy.json")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(filepath.Join(run, "private", privacy.LedgerFile)); err == nil {
+		t.Error("the job's folder holds the ledger")
+	}
+}
+
+// TestLogSaysWhoLeads: once a term.
+func TestLogSaysWhoLeads(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	said := &logs{}
+	n.log = slog.New(slog.NewTextHandler(said, nil))
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	watching.Go(func() { _ = n.fleets.watch(ctx) })
+	eventually(t, "the log says that it leads", func() bool { return strings.Contains(said.String(), "this coordinator leads") })
+}
+
+// TestWorkersWaitWhileAJobReadsItsImages: a coordinator that takes the lead over meanwhile keeps
+// them, or it would think that none reaches it. Once the job has asked for them they are its own.
+func TestWorkersWaitWhileAJobReadsItsImages(t *testing.T) {
+	t.Parallel()
+	n, _ := newNode(t)
+	job := jobs.ID{1}
+	submit := jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "name: toy", By: "op", Time: time.Now().Unix()}
+	if err := errors.Join(n.Propose(t.Context(), submit), n.Propose(t.Context(), jobs.Begin{Job: job, Run: job})); err != nil {
+		t.Fatal(err)
+	}
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	watching.Go(func() { _ = n.fleets.watch(ctx) })
+	there := func() any {
+		n.fleets.mu.Lock()
+		defer n.fleets.mu.Unlock()
+		return n.fleets.current
+	}
+	eventually(t, "workers may come", func() bool { return there() != (*natsfleet.Fleet)(nil) })
+	term, _ := n.site.Leads()
+	own, err := n.fleets.of(term, jobKey(job), home{kinds: []string{"toy"}}, []string{"toy"}, briefing{job: []byte("toy")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, worker := range []string{"w1", "w2", "w3"} { // any change
+		if err := n.Propose(t.Context(), jobs.Evict{Worker: worker, Reason: "test"}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	if there() != own {
+		t.Error("the job's workers were taken away")
+	}
+}

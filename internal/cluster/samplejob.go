@@ -1,0 +1,144 @@
+package cluster
+
+import (
+	"context"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/dploda/dploda/internal/cluster/bases"
+	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/report/page"
+	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/pipeline/sampling"
+)
+
+// sampleJobs is a Need: releases up to 0.5.0 refuse these kinds.
+const sampleJobs = "jobs that sample or retrain"
+
+// sample carries out a sampling or a retraining.
+func (n *node) sample(ctx context.Context, j jobs.Job) (string, error) {
+	spec, err := config.ParseSampleJob(j.Config)
+	if err != nil {
+		return "", err
+	}
+	n.minimum.Store(1)
+	defer n.minimum.Store(0)
+	obs := n.watch(j, page.TrackSampling(j.Name, n.runFolder(j.Job)))
+	defer n.watch(j, nil)
+	job := runner.SampleJob{
+		Spec: spec, Retrain: j.Kind == jobs.Retrain, Out: n.runFolder(j.Job), Drawn: obs.page.Drawn, Training: func() { obs.enter("classifier") },
+		Sampled: func(share string, planned int) error { return writeSummary(obs.page, share, planned) },
+		Replica: &jobReplica{n: n, j: j, ctx: ctx, entered: obs.enter, home: home{mixes: spec.Kind == "", fixed: spec.Kind != ""}},
+	}
+	if err := n.gatherInputs(ctx, j.Job, &job); err != nil {
+		return "", err
+	}
+	if err := job.Run(ctx, obs); err != nil {
+		return "", err
+	}
+	text := "the images are drawn"
+	if job.Retrain {
+		text = "the classifier is trained"
+	}
+	if s, _ := n.summary(ctx, j.Job); s.Text != "" { // whoever fetches the job hears of damage
+		text += " (" + s.Text + ")"
+	} else if n.endedEarly(j.Job) {
+		text += " (ended early)"
+	}
+	return text + ", at no cost in ε", nil
+}
+
+// checkSampling refuses options that do not fit the job which they sample from, before they wait in the queue.
+// The client has checked those of an uploaded model.
+func (n *node) checkSampling(job jobs.Submit) error {
+	if !job.Kind.PostProcesses() {
+		return nil
+	}
+	spec, err := config.ParseSampleJob(job.Config)
+	if err != nil || spec.Job == "" {
+		return err
+	}
+	_, run, err := n.sourceOf(spec)
+	if err != nil {
+		return err
+	}
+	return sampling.JobOptions(spec).Check(run)
+}
+
+func (n *node) sourceOf(spec *config.SampleJob) (jobs.Job, *config.RunSpec, error) {
+	source, err := n.site.Jobs().CompleteRun(spec.Job)
+	if err != nil {
+		return source, nil, err
+	}
+	run, err := config.ParseRun("job "+source.Name, []byte(source.Config), nil)
+	return source, run, err
+}
+
+// gatherInputs brings the run's released files and its public models to this coordinator.
+func (n *node) gatherInputs(ctx context.Context, id jobs.ID, job *runner.SampleJob) (err error) {
+	spec, draws := job.Spec, !job.Retrain || job.Spec.Images != nil
+	job.Files.Run = filepath.Join(n.folder(id), rundir.PartsFolder, "source")
+	if err := os.MkdirAll(job.Files.Run, 0o700); err != nil {
+		return err
+	}
+	unpack := func(archive io.Reader) error {
+		_, err := rundir.UnpackSome(archive, math.MaxInt64, job.Files.Run, func(name string) bool {
+			return strings.Count(name, "/") == 1 && !(draws && strings.HasSuffix(name, ".npz"))
+		})
+		return err
+	}
+	if spec.Job == "" {
+		err = n.readUpload(ctx, spec.Share, unpack)
+	} else {
+		err = n.readSource(ctx, spec, unpack)
+	}
+	if err != nil || !draws {
+		return err
+	}
+	if job.Files.Base, err = n.base(ctx, spec.Base); err != nil {
+		return err
+	}
+	job.Files.Encoder, err = n.base(ctx, spec.Encoder)
+	return err
+}
+
+func (n *node) readUpload(ctx context.Context, name string, read func(archive io.Reader) error) error {
+	folder, err := n.base(ctx, name)
+	if err != nil {
+		return err
+	}
+	archive, err := os.Open(filepath.Join(folder, bases.ShareFile))
+	if err != nil {
+		return err
+	}
+	defer archive.Close()
+	return read(archive)
+}
+
+// readSource reads the archives of the job that spec names, and gives spec that job's base and encoder.
+func (n *node) readSource(ctx context.Context, spec *config.SampleJob, read func(archive io.Reader) error) error {
+	source, run, err := n.sourceOf(spec)
+	if err != nil {
+		return err
+	}
+	spec.Base, spec.Encoder = run.Base, run.Encoder()
+	for _, stage := range source.Stages {
+		f, ok := source.File(blobName(stage))
+		if !ok {
+			continue
+		}
+		archive, err := n.archive(ctx, source.Job, stage, f)
+		if err == nil {
+			err = read(archive)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

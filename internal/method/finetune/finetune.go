@@ -1,0 +1,165 @@
+// Package finetune is the phase that trains adapters on the frozen base by DP-SGD.
+package finetune
+
+import (
+	"context"
+	"fmt"
+	"math"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/drawn"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/stored/prototype" //lint:ignore SA1019 released configs need it
+	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/worker"
+)
+
+const name = "finetune"
+
+// Method registers the phase.
+var Method = phase.Method{New: newPhase, Audit: audited, Attack: audit.Attack{Name: "training", Design: audit.Subsampled}}
+
+// finetune implements phase.Generative.
+type finetune struct {
+	phase.Info
+	adapter adapter.Spec
+	run     *phase.Run
+}
+
+// An earlier phase and its learner may fill the base's conditioning channels.
+type (
+	conditioningPhase   interface{ ConditionSpec() prototype.Spec }
+	conditioningLearner interface{ Conditions() []byte }
+)
+
+func newPhase(r *phase.Run) (phase.Phase, error) {
+	if !r.Spec.HasBase() {
+		return nil, nil
+	}
+	c, classes := r.Spec.Adapter, len(r.Classes)
+	if n := r.Base.PublicClasses(); c.BaseClasses && n != classes {
+		return nil, fmt.Errorf("adapter.base_classes: base %s has %d classes and the run %d; leave the key out", r.Base.Source, n, classes)
+	}
+	s := adapter.Spec{Kind: adapter.Kind(c.Kind), Rank: c.Rank, Alpha: c.Alpha, Nonlinearity: c.Nonlinearity, Targets: c.Targets, Classes: classes}
+	dim, err := s.Dim(r.Base.Config)
+	return &finetune{run: r, adapter: s, Info: phase.Info{Name: name, Mechanisms: []plan.Mechanism{{Phase: name, Dim: dim}}}}, err
+}
+
+func (p *finetune) List() (*device.OpList, error) {
+	s := p.adapter
+	// Only the root: what the embedding takes of the clipping norm, the other weights lose.
+	s.ClassGradientScale = float32(math.Sqrt(p.run.Spec.Adapter.ClassMultiplier))
+	return task.TrainList(p.run.Base.Config, s, device.PerExample)
+}
+
+func (p *finetune) Start() (*adapter.Adapter, error) {
+	a, err := adapter.Start(p.run.Base.Base, p.adapter, draws.New(draws.SeedKey(p.run.Spec.Seed, "adapter")))
+	if err == nil && p.run.Spec.Adapter.BaseClasses {
+		a.KeepClasses(p.run.Base.Base)
+	}
+	return a, err
+}
+
+func (p *finetune) Times() diffusion.Range {
+	t := p.run.Spec.Finetune.TimeRange
+	return diffusion.Fractions(t[0], t[1], p.run.Base.Traits.Timesteps)
+}
+
+func (p *finetune) Mechanism(noise float64) (plan.Mechanism, error) {
+	return dpsgd.Mechanism(p.Mechanisms[0].Phase, p.run.Spec, p.Mechanisms[0].Dim, noise)
+}
+
+func (p *finetune) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+	base, drop := p.run.Base, p.run.Spec.Finetune.LabelDrop
+	return dpsgd.NewTask(p.run.Spec, m, w, p.List, func(g *task.Gradient, list *device.OpList) error {
+		a, err := p.Start()
+		if err != nil {
+			return err
+		}
+		if err := a.SetParams(g.Executable, list, base.Base); err != nil {
+			return err
+		}
+		g.Preparation = &diffusion.Preparation{
+			Prediction: base.Traits.Prediction, Codec: base.Thumbnails().Codec(), Times: p.Times(), TimePower: p.run.Spec.Finetune.TimePower,
+			Mix: diffusion.LabelDrop(drop), NoLabel: len(p.run.Classes), PrototypeChannels: base.PrototypeChannels(),
+		}
+		if g.Preparation.Tables, g.Time, err = base.Schedule(); err != nil {
+			return err
+		}
+		if conditions, ok := phase.Find[conditioningPhase](p.run.Phases); ok {
+			g.Centers, g.Preparation.Mix = prototype.New(conditions.ConditionSpec()), diffusion.Mix{None: drop, Both: 1 - drop}
+		}
+		g.Data, g.Latents = w.Thumbnails(base), w.Latents
+		return g.Preparation.Validate()
+	})
+}
+
+func (p *finetune) Learner(m plan.Mechanism, c *phase.Coordinator) (phase.Learner, error) {
+	a, err := p.Start()
+	if err != nil {
+		return nil, err
+	}
+	a.TestMode = c.TestMode
+	model := dpsgd.Model{Start: a.Flat(), Encode: a.EncodeWith, Save: func(out *phase.Output, weights []float32) (err error) {
+		if a.Sampling, err = out.Recipe.Encode(); err != nil {
+			return err
+		}
+		if err := a.SetFlat(weights); err != nil {
+			return err
+		}
+		a.Device = out.Device
+		return a.Save(out.Folder.Share(sampler.AdapterFile))
+	}}
+	for _, q := range a.Parameters() {
+		if q.Name == unet.ClassEmbedding+".weight" {
+			model.Group = dpsgd.Group{Offset: q.Offset, Len: q.Len(), RateScale: float32(p.run.Spec.Adapter.ClassMultiplier)}
+		}
+	}
+	if conditions, ok := phase.Find[conditioningLearner](c.Earlier); ok {
+		model.Conditions = conditions.Conditions
+	}
+	return dpsgd.NewLearner(p.run.Spec.Finetune, m, model)
+}
+
+// Report adds nothing: the report is about the images.
+func (p *finetune) Report(context.Context, *phase.Outcome) error { return nil }
+
+// auditNet is small, so that an attacker can compute each image's contribution to each step, and
+// has more trained parameters than an audit has images.
+var auditNet = config.PretrainSpec{
+	Name: "audit", Seed: 1, Codec: config.Codec{Unshuffle: 4}, Prediction: "v", Schedule: "cosine",
+	UNet: config.UNet{
+		SampleSize: config.Square(8), BlockOutChannels: []int{8, 16}, LayersPerBlock: 1,
+		DownBlockTypes: []string{"DownBlock2D", "DownBlock2D"}, UpBlockTypes: []string{"UpBlock2D", "UpBlock2D"},
+		NormNumGroups: 4, NormEps: 1e-5, AttentionHeadDim: 8, DownsamplePadding: 1, FlipSinToCos: true,
+	},
+	Train: config.Train{ConditionMix: config.Mix{None: 0.15, Class: 0.85}},
+}
+
+func audited(r *phase.Run, steps int) error {
+	data, err := dataset.Transform{Pad: [2]int{32, 32}}.Apply(drawn.Shapes(1, 1))
+	if err != nil {
+		return err
+	}
+	if r.Base, err = pretraining.Untrained(new(auditNet), "", data, draws.New(draws.SeedKey(1, "audit"))); err != nil {
+		return err
+	}
+	r.Spec.Adapter.Rank, r.Spec.Adapter.Alpha = 2, 2
+	f := &r.Spec.Finetune
+	// At the demo's rate Adam's steps, mostly noise, would spoil a network of this size.
+	f.Steps, f.LearningRate, f.FinalLearningRate = steps, 1e-3, 1e-3
+	// At little noise a random base's gradients of different images have least in common.
+	f.TimeRange = []float64{0, 0.3}
+	return r.Add(phase.Method{New: newPhase})
+}

@@ -1,0 +1,26 @@
+package guide
+
+import (
+	"hash/crc32"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/phase"
+)
+
+// selectionByFirstImage is that of releases up to 0.5.0. It takes a thinned batch for whole.
+// A direct classifier needs it on a cluster that is being upgraded.
+func (p *guide) selectionByFirstImage(m *model, whole plan.Mechanism) selection {
+	every := max(1, int(p.stepSignal(whole)/(uncachedSignal/2)))
+	if m.Slow {
+		every = max(1, p.run.Spec.Nominal()/phase.UsualBatch)
+	}
+	return selection{
+		fraction: 1 / float64(every), scale: 1, validationEvery: validationEvery,
+		reads: func(t *guideTask, images []uint32, round int) bool {
+			return every == 1 || (crc32.ChecksumIEEE(t.Data.Image(int(images[0])))+uint32(round))%uint32(every) == 0
+		},
+		validates: func(r *reader, images []uint32) bool {
+			return crc32.ChecksumIEEE(r.quantised(int(images[0])))%validationEvery == 0
+		},
+	}
+}

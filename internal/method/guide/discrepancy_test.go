@@ -1,0 +1,31 @@
+package guide
+
+import (
+	"testing"
+
+	"github.com/dploda/dploda/internal/device/cpu"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/phase/phasetest"
+	"github.com/dploda/dploda/internal/runner/trial"
+	"github.com/dploda/dploda/internal/sampler"
+)
+
+// Guidance stands for contrast here, of which one value is that of the private images.
+func TestATrialFindsTheGuidanceThatMatchesTheRelease(t *testing.T) {
+	for _, encoder := range []*vit.Model{nil, vit.Random(1)} {
+		l := link{decoded(t, phasetest.Fit(t, withEncoder(encoder), guideAt(100, 30), threeTextures(t), nil))}
+		for _, want := range []float64{0, 0.5, 1.5} {
+			got, err := trial.Choose(trial.Setting{Guidance: 1.5}, l.SeesLayouts(), func(s trial.Setting) ([]float64, error) {
+				random := phasetest.Random(2)
+				images := phasetest.Images(t, square, 3, 192, func(class int) []float32 {
+					return linalg.Scaled(float32((0.25+s.Guidance)/(0.25+want)), textured(class, random))
+				})
+				return l.Discrepancies(t.Context(), &sampler.Generator{Device: cpu.New(), Encoder: encoder}, images)
+			})
+			if err != nil || got.Guidance != want || l.SeesLayouts() != (encoder != nil) {
+				t.Errorf("encoder %t: a guidance of %g, not %g: %v", l.SeesLayouts(), got.Guidance, want, err)
+			}
+		}
+	}
+}

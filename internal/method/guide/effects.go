@@ -1,0 +1,104 @@
+package guide
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/shrinkage"
+	"github.com/dploda/dploda/internal/phase/clipped"
+	"github.com/dploda/dploda/internal/statistics"
+)
+
+// effectSettings say how attributes steer.
+type effectSettings struct {
+	// Contrast stretches the effects, of which an image takes on only a part.
+	Contrast float32 `json:"contrast"`
+	// Pull weighs an image's own error along the effects beside its cohort's error.
+	Pull float32 `json:"pull"`
+}
+
+// Effects are stretched by half, so that a label stays visible. Source: trials on the labelled sets of tools/suite.py.
+var defaultEffects = effectSettings{Contrast: 1.5, Pull: 1}
+
+// Source: the margin is from the same trials.
+func (t *training) productMeans() clipped.Means {
+	return clipped.Means{Groups: 1, Width: t.effectWidth, Sigma: t.sigma(), Margin: 1.1, Totals: &t.products}
+}
+
+// typicalNorm is that of the emphasised features, once their means are known.
+func (t *training) typicalNorm() float32 { return t.totals.Radius / t.margin }
+
+func (t *training) contributeEffects(dst []float32, images []uint32, touch func(from, to int), r *reader) {
+	t.productMeans().Contribute(dst, images, touch, func(i int, row func(int) []float32) {
+		class, residual := r.Data.Label(i), r.cached(i)
+		linalg.AddScaled(residual, -1, t.means[class*t.dim:][:t.dim])
+		linalg.Multiply(residual, residual, t.emphasis)
+		t.effects.Add(row(0), class, r.worker.Row(i), residual, t.typicalNorm())
+	})
+}
+
+func (t *training) setEffects(s shrinkage.Structure) {
+	mean, noise := t.productMeans().Mean(0, 1)
+	t.effects.Solve(mean, noise, t.typicalNorm(), s)
+	restore := t.inverseEmphasis()
+	for row := range slices.Chunk(t.effects.Weights, t.dim) {
+		linalg.Multiply(row, row, restore)
+	}
+}
+
+// The inputs of an image with attributes, in the statistics' own units and negated: its effect, and that plus its class's mean.
+const effectName, predictionName = "effect", "prediction"
+
+// withEffects matches what the attributes leave of the statistics. That alone would let any image of a cohort show an
+// attribute, so each is also pulled to its own prediction. It is pulled only within the span of the effects, and so keeps its variety.
+func (t term) withEffects(g *statistics.Graph, s effectSettings, values device.Value, match func(device.Value) device.Value) device.Value {
+	if t.effects.Empty() {
+		return match(values)
+	}
+	plus := func(name string) device.Value { return g.Add(values, g.Input(t.name(name), g.Shape(values))) }
+	axes := t.effectAxes()
+	rank, transposed := len(axes)/t.length, make([]float32, len(axes))
+	for i, v := range axes {
+		transposed[i%t.length*rank+i/t.length] = -s.Pull * v
+	}
+	along := g.Linear(plus(predictionName), g.Constant(t.name("effect_axes"), axes, rank, t.length), device.NoParam)
+	return g.Add(match(plus(effectName)), g.Linear(along, g.Constant(t.name("effect_pull"), transposed, t.length, rank), device.NoParam))
+}
+
+// effectAxes map statistics to coordinates in the effects' span, which are orthonormal in the metric but for a ridge.
+func (t term) effectAxes() (axes []float32) {
+	const ridge = 0.1 // of the mean eigenvalue
+	first, rows := t.dim-t.length, slices.Collect(slices.Chunk(t.effects.Weights, t.dim))
+	metric, n := slices.Clone(t.Metric[first:]), len(rows)
+	for _, skew := range t.Skews { // a peak's gradient would leave specks
+		metric[skew.At] = 0
+	}
+	weighted, gram, trace := make([]float32, n*t.length), make([]float32, n*n), float32(1e-12)
+	for i, row := range rows {
+		own := weighted[i*t.length:][:t.length]
+		linalg.Multiply(own, row[first:], metric)
+		for j, other := range rows[:i+1] {
+			gram[i*n+j] = linalg.Inner(own, other[first:])
+			gram[j*n+i] = gram[i*n+j]
+		}
+		linalg.Multiply(own, own, t.gains[first:])
+		trace += gram[i*n+i]
+	}
+	whitening := linalg.MapEigenvalues(gram, n, func(v float32) float32 { return 1 / linalg.Sqrt(max(v, 0)+ridge*trace/float32(n)) })
+	for weights := range slices.Chunk(whitening, n) {
+		axes = append(axes, linalg.Combine(weighted, weights)...)
+	}
+	return axes
+}
+
+// loadEffect overwrites an effect on the features.
+func (t term) loadEffect(s device.Stream, lane, class int, effect []float32) error {
+	first, prediction := t.dim-t.length, make([]float32, t.dim)
+	for j, gain := range t.gains {
+		effect[j] /= -gain
+		prediction[j] = effect[j] - t.means[class*t.dim+j]/gain - t.centre[j]
+	}
+	return errors.Join(s.SetInput(t.name(effectName), lane, effect[first:]), s.SetInput(t.name(predictionName), lane, prediction[first:]))
+}

@@ -1,0 +1,218 @@
+package guide
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/numeric/logistic"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/model/diffusion"
+)
+
+// The names of the op list's inputs and outputs.
+const (
+	className, targetName                               = "class", "target"
+	velocityName, varianceName, rateName, averagingName = "velocity", "variance", "rate", "averaging"
+	regionalVarianceName                                = "regions.variance"
+)
+
+// An optimizer takes cohorts through a pass. Its op list is one step, and the pixels stay on the device between steps.
+type optimizer struct {
+	*statistics.Program
+	settings
+	pass     pass
+	terms    []term
+	regional statistics.RegionalPass // nil unless the pass steers regions
+}
+
+// A term is a model that steers.
+type term struct {
+	*model
+	statistics.Objective
+	length int // of its statistics at the pass's shape
+}
+
+func (r *release) newOptimizer(gen *sampler.Generator, p pass) (_ *optimizer, err error) {
+	o, g, number := &optimizer{settings: r.settings, pass: p}, statistics.NewGraph(p.shape, gen.Encoder), device.Shape{C: 1, H: 1, W: 1}
+	class, velocity, averaging := g.Index(className, r.Classes), g.Input(velocityName, p.shape), g.Input(averagingName, number)
+	decay := p.Momentum
+	g.Steers = true
+	link, annotated := sampler.First[statistics.Regional](gen)
+	if annotated && p.shape == r.image() {
+		o.regional = link.NewPass()
+		g.Regional = o.regional
+	}
+	plane := device.Shape{C: 1, H: p.shape.H, W: p.shape.W}
+	for _, m := range p.models {
+		t := term{model: m}
+		gradient := m.kind.Gradient(g, func(values device.Value) device.Value {
+			t.length = g.Shape(values).Len()
+			t.Objective = m.kind.Objective(p.Pass, m.gains, m.dim-t.length)
+			return t.withEffects(g, r.Effects, values, func(values device.Value) device.Value {
+				return g.Match(values, class, g.Index(m.name(targetName), len(m.means)/m.dim), t.matching(g, r.Steering.Cohort))
+			})
+		})
+		if annotated {
+			t.Gain *= link.Damping(m.Info, m.pooledNoise())
+		}
+		g.Momentum(device.Momentum{
+			Velocity: velocity, Variance: g.Input(m.name(varianceName), plane), Averaging: averaging,
+			G: gradient, X: g.Image, Smoothing: t.Smoothing, Decay: decay, Gain: t.Gain,
+		})
+		o.terms, decay = append(o.terms, t), 1 // later terms add to the velocity that the first has left
+	}
+	if o.regional != nil {
+		m := device.Momentum{Velocity: velocity, Variance: g.Input(regionalVarianceName, plane), Averaging: averaging, X: g.Image, Decay: 1}
+		if m.G, m.Gain, m.Smoothing = o.regional.Filters(g); m.G != device.NoValue {
+			g.Momentum(m)
+		}
+	}
+	g.Step(g.Image, velocity, g.Input(rateName, number))
+	g.Output(statistics.ImageName, g.Image)
+	o.Program, err = g.Compile(gen.Device)
+	return o, err
+}
+
+func (t term) matching(g *statistics.Graph, cohort int) device.Matching {
+	vector := func(name string, values []float32) device.ParamID {
+		return g.Constant(t.name(name), values, len(values))
+	}
+	return device.Matching{
+		Cohort: cohort, Classifier: t.Objective.Classifier, Temperature: t.Temperature, Skews: t.Skews,
+		Centre: vector("centre", t.centre), Gains: vector("gains", t.gains), Metric: vector("metric", t.Metric),
+		Pooled: vector("pooled", t.Pooled), Relevance: vector("relevance", t.Relevance), Known: vector("known", t.known),
+		Means:   g.Constant(t.name("means"), t.means, len(t.means)/t.dim, t.dim),
+		Weights: g.Constant(t.name("weights"), t.Weights, t.classes, logistic.Inputs(t.dim)),
+	}
+}
+
+// pooledNoise is that of the mean of all classes.
+func (m *model) pooledNoise() float32 {
+	var precision float32
+	for _, noise := range m.noise {
+		precision += 1 / (float32(noise*noise) + 1e-12)
+	}
+	return 1 / linalg.Sqrt(precision)
+}
+
+// A member is an image of a cohort, in a lane.
+type member struct {
+	*sampler.Cohort
+	image []float32
+	rate  float32 // of the first step
+}
+
+// steer moves cohorts toward their classes, in place. They must fit the device's lanes.
+func (o *optimizer) steer(ctx context.Context, cohorts []sampler.Cohort) error {
+	var members []member
+	for c := range cohorts {
+		for i, spread := range spreads(cohorts[c].Images, o.pass.shape) {
+			members = append(members, member{&cohorts[c], cohorts[c].Images[i], o.pass.Rate * (o.Steering.MinSpread + spread)})
+		}
+	}
+	var regional []statistics.RegionalCohort
+	for i := 0; i < len(cohorts) && o.regional != nil; i++ {
+		regional = append(regional, o.regional.Begin(cohorts[i], i*o.Steering.Cohort))
+	}
+	return o.WithStream(func(s device.Stream) error {
+		err := o.load(s, members)
+		for step := 0; step < o.gradients(o.pass.Pass) && err == nil; step++ {
+			err = errors.Join(ctx.Err(), o.schedule(s, members, step))
+			for _, r := range regional {
+				err = errors.Join(err, r.Schedule(s))
+			}
+			if err == nil {
+				err = s.Run()
+			}
+			for _, r := range regional {
+				err = errors.Join(err, r.Observe(s))
+			}
+		}
+		if err != nil {
+			return err
+		}
+		return store(s, members)
+	})
+}
+
+func (o *optimizer) load(s device.Stream, members []member) (err error) {
+	zeros := make([]float32, o.pass.shape.Len())
+	for lane, m := range members {
+		err = errors.Join(err, s.SetIndex(className, lane, m.Class), s.SetInput(statistics.ImageName, lane, m.image), s.SetInput(velocityName, lane, zeros))
+		if o.regional != nil {
+			err = errors.Join(err, s.SetInput(regionalVarianceName, lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
+		}
+		for _, t := range o.terms {
+			err = errors.Join(err, s.SetIndex(t.name(targetName), lane, m.Class), s.SetInput(t.name(varianceName), lane, zeros[:o.pass.shape.H*o.pass.shape.W]))
+			if !t.effects.Empty() {
+				err = errors.Join(err, t.loadEffect(s, lane, m.Class, linalg.Scaled(o.Effects.Contrast, t.effects.Predict(m.Class, m.Attributes[lane%o.Steering.Cohort]))))
+			}
+		}
+	}
+	return err
+}
+
+// remaining is the number of steps left, to which a step's rate is proportional. The last gradient's step also takes those that coast.
+func (o *optimizer) remaining(step int) float32 {
+	left := float32(o.pass.Steps - step)
+	if step+1 < o.gradients(o.pass.Pass) || left == 1 {
+		return left
+	}
+	return left + float32(o.pass.Momentum*o.remaining(step+1))
+}
+
+// schedule sets the inputs that change from step to step.
+func (o *optimizer) schedule(s device.Stream, members []member, step int) (err error) {
+	averaging, rate := []float32{1 / float32(min(step+1, o.Steering.Memory))}, []float32{0}
+	for lane, m := range members {
+		rate[0] = m.rate * o.remaining(step) / float32(o.pass.Steps)
+		err = errors.Join(err, s.SetInput(rateName, lane, rate), s.SetInput(averagingName, lane, averaging))
+	}
+	for first := 0; first < len(members); first += o.Steering.Cohort {
+		for _, t := range o.terms {
+			err = errors.Join(err, t.kind.Schedule(s, first, *members[first].Cohort, float32(step)/float32(o.pass.Steps)))
+		}
+	}
+	return err
+}
+
+func store(s device.Stream, members []member) error {
+	for lane, m := range members {
+		if err := s.Output(statistics.ImageName, lane, m.image); err != nil {
+			return err
+		}
+		if !linalg.Clamp(m.image, 1) {
+			return fmt.Errorf("the guide %w", diffusion.ErrNotNumbers)
+		}
+	}
+	return nil
+}
+
+// spreads are the root mean squares of the images' differences from their mean image, up to light and contrast.
+func spreads(images [][]float32, shape device.Shape) (spreads []float32) {
+	area := shape.H * shape.W
+	uniform, common := slices.Repeat([]float32{1 / float32(area)}, area), make([]float32, shape.Len())
+	x := make([]float32, shape.Len())
+	centred := func(image []float32) []float32 {
+		copy(x, image)
+		for plane := range slices.Chunk(x, area) {
+			linalg.AddScaled(plane, -linalg.Sum(plane), uniform)
+		}
+		return x
+	}
+	for _, image := range images {
+		linalg.AddScaled(common, 1, centred(image))
+	}
+	linalg.Scale(common, 1/linalg.Norm(common))
+	for _, image := range images {
+		own := centred(image)
+		linalg.AddScaled(own, -linalg.Inner(own, common), common)
+		spreads = append(spreads, linalg.Norm(own)/linalg.Sqrt(float32(len(own))))
+	}
+	return spreads
+}

@@ -1,0 +1,40 @@
+package mixture
+
+import (
+	"encoding/json"
+
+	"github.com/dploda/dploda/internal/method/mixture/finding"
+	"github.com/dploda/dploda/internal/method/mixture/layout"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/statistics/tokenmap"
+)
+
+// A finding spans the thumbnail and the map of tokens. It lies in both as they are decoded, since only the thumbnail is registered.
+
+func (s spec) finding() finding.Shape {
+	f := finding.Shape{Image: s.shape()}
+	_ = json.Unmarshal(s.Blocks[tokenmap.Name], &f.Map) // without the block it is not valid
+	return f
+}
+
+func (m *model) findingTerms(x sample) []float32 {
+	return append(m.dct.Forward(x[thumbnailName]), x[tokenmap.Name]...)
+}
+
+// unexplained is what its mean leaves of an image, as a search takes it. The mean gets the image's pose.
+func (m *model) unexplained(code []float32, component, class int) []float32 {
+	mean := make([]float32, len(code))
+	m.addMean(mean, 1, component, class)
+	copy(mean[m.Shape[0]+1:layout.Leading(m.Shape[0])], code[m.Shape[0]+1:])
+	terms := m.findingTerms(m.decode(code))
+	linalg.AddScaled(terms, -1, m.findingTerms(m.decode(mean)))
+	return terms
+}
+
+func (m *model) addFinding(x sample, class int, random *draws.Stream) {
+	terms, pixels := m.findingTerms(x), m.shape().Len()
+	m.search.Add(terms, m.search.Findings, class, random)
+	x[thumbnailName], x[tokenmap.Name] = m.dct.Inverse(terms[:pixels]), terms[pixels:]
+	linalg.Clamp(x[thumbnailName], 1)
+}

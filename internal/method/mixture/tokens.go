@@ -1,0 +1,66 @@
+package mixture
+
+import (
+	"encoding/json"
+	"sync"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/method/mixture/layout"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/numeric/linalg"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/safetensors"
+	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/statistics/tokenmap"
+)
+
+// A token map's terms are the lowest frequencies of its first channels. Its settings are a tokenmap.Shape.
+var tokenMaps = kind{name: tokenmap.Name, open: openTokens, choose: func(r *phase.Run, s spec, _ float64) any {
+	// The fewest components with token maps. Fewer would give all images much the same, blurred map. Source: a choice, not measured.
+	const minComponents = 4
+	if r.Encoder == nil || s.Components < minComponents && r.Spec.Mixture.Components == 0 {
+		return nil
+	}
+	return tokenmap.ShapeOf(r.Encoder, r.Base.Codec().Image)
+}}
+
+func openTokens(_ spec, settings json.RawMessage) *block {
+	const maxTerms = 3072
+	var s tokenmap.Shape
+	if json.Unmarshal(settings, &s) != nil || !s.Valid() {
+		return nil
+	}
+	ranks, side := make([]float32, s.Len()), linalg.Sqrt(float32(s.Grid[0]*s.Grid[1]))
+	for i := range ranks {
+		ranks[i] = (layout.Frequency(i/s.Channels, s.Grid[0], s.Grid[1]) + 0.25) * linalg.Sqrt(float32(i%s.Channels+8))
+	}
+	order := floatsOf(argsort(ranks)[:min(s.Len(), maxTerms)])
+	var fit sync.Once
+	var shared *tokenmap.Projection
+	var err error
+	return &block{
+		subject: "maps of tokens", terms: len(order), weight: 1,
+		tensors: []safetensors.Tensor{tensor("token_order", order), tensor("grid", floatsOf(s.Grid[:]))},
+		decode: func(terms []float32) []float32 {
+			tokenMap := make([]float32, s.Len())
+			scatter(tokenMap, order, linalg.Scaled(side, terms))
+			return tokenMap
+		},
+		network: func(r *phase.Run, fitted bool) (statistics.Network, error) {
+			p := tokenmap.NewProjection(s, r.Encoder.Width, s.Grid)
+			if fitted {
+				fit.Do(func() { shared, err = p, p.Fit(r.Encoder, r.Base.Codec().Image, s.Grid, tokenmap.WholeBox) })
+				p = shared
+			}
+			return tokenmap.View{Layers: s.Layers, Grid: s.Grid, Box: tokenmap.WholeBox, Head: func(g *statistics.Graph, net *vit.Network) device.Value {
+				return s.Transform(g, p.Project(g, net))
+			}}, err
+		},
+		read: func(*phase.Run, *phase.Worker) reader { return tokenReader(order, side) },
+	}
+}
+
+// tokenReader takes the network's map. side is the root of its tokens, so that its terms have the norm of one.
+func tokenReader(order []float32, side float32) reader {
+	return reader{terms: func(_ int, tokenMap []float32) []float32 { return linalg.Scaled(1/side, gather(tokenMap, order)) }}
+}

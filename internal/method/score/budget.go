@@ -1,0 +1,79 @@
+package score
+
+import (
+	"math"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/dploda/dploda/dp/account"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/phase"
+)
+
+// A budget is the ε that the score costs by itself, and the number of releases that it averages.
+type budget struct {
+	epsilon  float64
+	steps    int
+	parallel bool
+}
+
+func inSequence(c *config.Score) budget { return budget{c.Epsilon, 1, false} }
+
+// inParallel stays a little below the run's ε, so that no rounding exceeds it. Beside four releases, the spare
+// charge takes a fifth of μ² rather than half.
+func inParallel(r *phase.Run) budget { return budget{0.98 * r.Spec.Privacy.Epsilon, 4, true} }
+
+func budgetOf(r *phase.Run) budget {
+	if r.Spec.Score.Parallel && obstacle(r) == "" {
+		return inParallel(r)
+	}
+	return inSequence(r.Spec.Score)
+}
+
+// inSequenceEpsilon is what the score takes from the other phases.
+func inSequenceEpsilon(r *phase.Run) float64 {
+	if r.Spec.Score == nil || budgetOf(r).parallel {
+		return 0
+	}
+	return r.Spec.Score.Epsilon
+}
+
+// obstacle says why neighbouring data sets can differ in both the scored units and the others; "" if they cannot.
+func obstacle(r *phase.Run) string {
+	switch {
+	case r.Adjacency() != account.AddRemove:
+		return "a training unit may be replaced by a scored one"
+	case r.Spec.Score.TestImages && r.Spec.Data.Grouped():
+		return "a unit may have both training and test images"
+	case r.Spec.Score.TestImages && trainsInTestFolder(r.Spec.Data.Split):
+		return "data.split.train lies within data.split.test"
+	}
+	return ""
+}
+
+// trainsInTestFolder need not look the other way: training skips a test folder within its own.
+func trainsInTestFolder(s config.Split) bool {
+	for folder := path.Clean(filepath.ToSlash(s.Train)); folder != path.Dir(folder); folder = path.Dir(folder) {
+		for _, pattern := range s.Test {
+			if matches, _ := path.Match(pattern, folder); matches || strings.EqualFold(pattern, folder) { // the config has checked the pattern
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (b budget) noiseMultiplier(r *phase.Run) (float64, error) {
+	return r.Calibrate(b.epsilon, b.steps+phase.SmallReserve)
+}
+
+// sigma is the noise of the releases' mean. It is infinite where none can be calibrated.
+func (b budget) sigma(r *phase.Run) float64 {
+	z, err := b.noiseMultiplier(r)
+	if err != nil {
+		return math.Inf(1)
+	}
+	_, norm := layout(r)
+	return z * norm / math.Sqrt(float64(b.steps))
+}

@@ -1,0 +1,172 @@
+// Package score is the phase that releases noisy counts, by class, of the held-out units that the
+// run's classifier gets right and wrong. With several labels, the same release has the histograms of package labelprobe,
+// and with masks or boxes the overlaps of package segmenter.
+package score
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/dploda/dploda/dp/domain"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/nn/classifier"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/worker"
+)
+
+// AuditedOn registers the phase. Its audit scores the untrained classifier of another method.
+func AuditedOn(trainer phase.Method) phase.Method {
+	return phase.Method{New: newPhase, Fixed: inSequenceEpsilon, Unused: unused, Attack: audit.Attack{Name: "score", Design: audit.OneByOne},
+		Audit: func(r *phase.Run, steps int) error { return audited(r, steps, trainer) },
+		Variants: []phase.Method{
+			variant{"score of several labels", 2, attributes.MaxLabels - 1, 0}.of(trainer), variant{"score of labels without a class", 1, attributes.MaxLabels - 1, 0}.of(trainer),
+			variant{"score of regions", 1, 0, 1}.of(trainer), variant{"score of regions and labels", 2, 2, regions.MaxKinds}.of(trainer),
+		}}
+}
+
+// file keeps the count for the report.
+const file = "private/score.json"
+
+// maxParameters bounds the classifier, which a worker hands back as text beside its scores.
+const maxParameters = wire.MaxWork / 8
+
+type score struct {
+	phase.Info
+	network  classifier.Spec
+	run      *phase.Run
+	classDim int // the coordinates before those of the attributes and regions
+}
+
+func newPhase(r *phase.Run) (phase.Phase, error) {
+	c := r.Spec.Score
+	if c == nil {
+		return nil, nil
+	}
+	classDim, norm := layout(r)
+	p := &score{run: r, classDim: classDim}
+	if r.Opener == nil && classDim > 0 {
+		p.network = classifier.Spec{Network: classifier.Network(r.Spec.Evaluate.Classifiers[0]), Shape: r.Base.Codec().Image, Classes: len(r.Classes)}
+		if n, err := p.network.Parameters(); err != nil || n > maxParameters {
+			return nil, cmp.Or(err, fmt.Errorf("score: the first of evaluate.classifiers has %s parameters, and one that is counted at most %s: name %s first, or take smaller images", terminal.Grouped(n), terminal.Grouped(maxParameters), classifier.CNN))
+		}
+	}
+	b := budgetOf(r)
+	z, err := b.noiseMultiplier(r)
+	if err != nil {
+		return nil, fmt.Errorf("calibrate the noise to score.epsilon %g: %w", b.epsilon, err)
+	}
+	// The number of test images is not declared. That of the training images bounds it.
+	m, err := plan.New(plan.Spec{
+		Phase: domain.PhaseScore, SampleRate: 1, Nominal: cmp.Or(r.Spec.NominalHeldOut(), r.Spec.Data.NominalSize), NoiseMultiplier: z,
+		ClipNorm: norm, Dim: classDim + extensionDim(r), Steps: b.steps, Reserve: phase.SmallReserve,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("score: %w", err)
+	}
+	m.Parallel = b.parallel
+	p.Info = phase.Info{Name: "score", Mechanisms: []plan.Mechanism{m}, Epsilon: b.epsilon, Cheaper: "lower score.epsilon", TestImages: c.TestImages}
+	if c.TestImages {
+		p.Releases = "the score counted the data folder's test images, which ε covers like the training images; that the folder has enough of them is a setting, declared public"
+		if b.parallel {
+			p.Releases += ". An image that is among both the training and the test images counts as two"
+		}
+	} else {
+		p.HoldOut, p.Releases = c.HeldOut, "a coin for each unit, from its own images alone, held it out of training for the score or not"
+	}
+	return p, nil
+}
+
+func (p *score) Task(m plan.Mechanism, w *phase.Worker) (worker.Task, error) {
+	counts := &task.Score{Mechanism: m, Data: w.Data, Units: w.Units, Spec: p.network, Opener: p.run.Opener, Device: w.Device, Threads: w.Threads}
+	if !p.run.Regions.Empty() && w.Annotation == nil {
+		return nil, errors.New("the images to be scored have no masks or boxes")
+	}
+	if extensionDim(p.run) > 0 {
+		return p.extend(counts, w), nil
+	}
+	return counts, nil
+}
+
+func (p *score) Forecast() (f phase.Forecast) {
+	if p.Mechanisms[0].Parallel {
+		f.Summary = "score: in parallel, on units of its own; it has nearly all of each ε below in the place of score.epsilon, and takes none from the other phases"
+	} else if p.run.Spec.Score.Parallel {
+		f.Notes = []string{"despite score.parallel the score is composed in sequence, at score.epsilon, because " + obstacle(p.run)}
+	}
+	if p.classDim > 0 {
+		f.Notes = append(f.Notes, p.classNote())
+	}
+	if len(p.run.Attributes) > 0 {
+		f.Notes = append(f.Notes, labelsNote(p.run))
+	}
+	if !p.run.Regions.Empty() {
+		f.Notes = append(f.Notes, regionsNote(p.run))
+	}
+	return f
+}
+
+func (p *score) classNote() string {
+	const maxNoise = 10 // points of accuracy, above which a count tells little
+	n := p.run.Spec.NominalHeldOut()
+	noise := estimate(make([]float64, p.classDim), budgetOf(p.run).sigma(p.run), p.run.Classes)
+	if p.TestImages {
+		return fmt.Sprintf("the score counts the folder's test images, and a class needs about %.0f %s among them for its recall to be measured", noise.ByClass.MinUnits(), p.run.Counted())
+	}
+	points := 100 * noise.Noise / float64(n)
+	text := fmt.Sprintf("the noise of the count on %s held-out %s moves an accuracy by up to %.2g points (one standard deviation), and a class needs about %.0f of them for its recall to be measured",
+		terminal.Grouped(n), p.run.Counted(), points, noise.ByClass.MinUnits())
+	if points > maxNoise {
+		text = "WARNING: " + text + ": raise score.held_out"
+		if !p.Mechanisms[0].Parallel {
+			text += " or score.epsilon"
+		}
+	}
+	return text
+}
+
+func (p *score) Report(_ context.Context, o *phase.Outcome) error {
+	if len(p.run.Attributes) > 0 {
+		if err := o.Folder.ReadJSON(labelsFile, &o.Report.Labels); err != nil {
+			return err
+		}
+	}
+	if !p.run.Regions.Empty() {
+		if err := o.Folder.ReadJSON(regionsFile, &o.Report.Segmentation); err != nil {
+			return err
+		}
+	}
+	if err := o.Folder.ReadJSON(file, &o.Report.Score); err != nil || o.Report.Score == nil {
+		return err
+	}
+	o.Report.Score.Chance = 1 / float64(len(p.run.Classes))
+	return nil
+}
+
+func unused(r *phase.Run) string {
+	if r.Spec.Score != nil || r.Spec.Data.Public || len(r.Classes) < 2 && extensionDim(r) == 0 {
+		return ""
+	}
+	if len(r.Classes) > 1 && len(r.Spec.Evaluate.Classifiers) == 0 && r.Spec.HasBase() {
+		return "nothing will be measured on real images, because evaluate.classifiers is empty"
+	}
+	return fmt.Sprintf("nothing will be measured on real images, because the config has no section score, which at this ε needs about %.0f %s or more; "+
+		"after the run, their owner can get exact figures with 'dploda accuracy', outside ε",
+		phase.TwoDigitsUp(fewestUnits(r, inParallel(r).sigma(r))/mostHeldOut(r.Spec.Sites != nil)), r.Counted())
+}
+
+func audited(r *phase.Run, steps int, trainer phase.Method) error {
+	r.Spec.Score = &config.Score{HeldOut: 0.5, Epsilon: 1}
+	if err := trainer.Audit(r, steps); err != nil {
+		return err
+	}
+	return r.Add(phase.Method{New: newPhase})
+}

@@ -1,0 +1,47 @@
+package phase
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"runtime"
+
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/model/unet"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// SetDirect makes this a run that trains a classifier and no generator. For report and statement, the
+// file of its public initial values stands in for a base, and origin says where these come from.
+func (r *Run) SetDirect(opener task.Opener, start []byte, origin string) {
+	r.Opener, r.Base = opener, &pretrained.Base{
+		Base: new(unet.Base), Hash: sampler.Hash(start), Source: "none",
+		Traits: pretrained.Traits{Image: [3]int(r.Spec.Direct.Image), PublicData: "no images: " + origin},
+	}
+}
+
+// ReportDirect describes such a run's classifier and, for data declared public, tests it on real images.
+func (r *Run) ReportDirect(ctx context.Context, o *Outcome, c *results.Classifier) error {
+	o.Report.Direct, o.Report.Classifiers, o.Report.SyntheticImages, o.Report.BaselineImages = true, []*results.Classifier{c}, 0, 0
+	if o.Test == nil {
+		return nil
+	}
+	path := o.Folder.Share(results.ClassifierFile)
+	content, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	trained, err := r.Opener.Open(content, o.Device, runtime.NumCPU())
+	if err != nil {
+		return fmt.Errorf("%s is damaged: %w", path, err)
+	}
+	predicted, err := trained.Predict(ctx, o.Test)
+	if err != nil {
+		return err
+	}
+	c.Test = results.NewScores(o.Test, predicted, r.Classes)
+	o.Report.ClassifierAccuracy = &c.Test.Right
+	return nil
+}

@@ -1,0 +1,208 @@
+package dpsgd
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/dploda/dploda/checkpoint"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/numeric/optim"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/task"
+)
+
+// Model is what DP-SGD trains.
+type Model struct {
+	Start  []float32 // the flat trainable vector
+	Encode func(weights []float32) ([]byte, error)
+	Save   func(out *phase.Output, weights []float32) error
+	// Conditions, unless nil, are the prototypes that go to the workers with the weights.
+	Conditions func() []byte
+	Group      Group
+}
+
+// Group is a part of the weights whose learning rate is a multiple of the others'.
+type Group struct {
+	Offset, Len int
+	RateScale   float32
+}
+
+// Learner turns released sums into weights: the mean gradient, one optimizer step, the moving
+// average. The side coordinates go into the curve and, with adaptive clipping, into the next
+// step's clipping norm.
+type Learner struct {
+	Weights []float32
+
+	model     Model
+	mechanism plan.Mechanism // its ClipNorm is that of the step to come
+	rates     []float32      // learning rate of each step
+	optimizer optim.Optimizer
+	average   *optim.EMA
+	gradient  []float32 // scratch
+	curve     curve
+	history   history
+	adaptive  *adaptiveClip // nil: the clipping norm stays
+}
+
+// NewLearner is one before its first step.
+func NewLearner(f config.Finetune, m plan.Mechanism, model Model) (*Learner, error) {
+	l := &Learner{mechanism: m, model: model, Weights: model.Start, gradient: make([]float32, m.GradientDim())}
+	l.curve.absent = AbsentShare(f)
+	var err error
+	l.rates, err = optim.Schedule{Shape: optim.Linear, Peak: f.LearningRate, Final: f.FinalLearningRate, Steps: f.Steps}.Table()
+	if err != nil {
+		return nil, err
+	}
+	var corrected *optim.Adam
+	if f.Optimizer == "sgd" {
+		l.optimizer, err = optim.NewSGD(m.GradientDim(), float32(f.Beta1))
+	} else {
+		var adam *optim.Adam
+		if adam, err = optim.NewAdam(m.GradientDim(), optim.AdamConfig{Beta1: f.Beta1, Beta2: f.Beta2, Eps: 1e-8}); err != nil {
+			return nil, err
+		}
+		l.optimizer = adam
+		if f.Optimizer == "dp-adam" {
+			corrected, err = adam, setNoise(adam, float64(m.NoiseStd()*m.NoiseStd()))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if f.AdaptiveClip.Quantile > 0 {
+		l.adaptive = newAdaptiveClip(f, corrected)
+	}
+	l.average, err = optim.NewEMA(l.Weights, float32(f.EMA))
+	return l, err
+}
+
+// Sections of a checkpoint that Python reads, too: the moving average, which is
+// what share/ gets at the end, the weights under it, and what the steps so far told.
+const (
+	averageSection = "average.safetensors"
+	weightsSection = "weights.safetensors"
+	historySection = "curve.jsonl"
+)
+
+// Tensors implements coordinator.Tensors, in the layout of share/adapter.safetensors.
+func (l *Learner) Tensors() ([]checkpoint.Section, error) {
+	average, averageErr := l.model.Encode(l.average.Average())
+	weights, weightsErr := l.model.Encode(l.Weights)
+	history, err := l.history.encode()
+	return []checkpoint.Section{{Name: averageSection, Data: average}, {Name: weightsSection, Data: weights}, {Name: historySection, Data: history}},
+		errors.Join(averageErr, weightsErr, err)
+}
+
+// Recall implements coordinator.Recaller.
+func (l *Learner) Recall(sections []checkpoint.Section) error {
+	for _, s := range sections {
+		if s.Name == historySection {
+			return l.history.decode(s.Data, len(l.rates))
+		}
+	}
+	return nil // without a history, the steps that this replica saw are still known
+}
+
+// Apply implements coordinator.Learner.
+func (l *Learner) Apply(step uint64, noised []int32) error {
+	if len(noised) != l.mechanism.Dim {
+		return fmt.Errorf("a released sum has %d coordinates, the mechanism %d", len(noised), l.mechanism.Dim)
+	}
+	if step >= uint64(len(l.rates)) {
+		return fmt.Errorf("step %d of %d", step, len(l.rates))
+	}
+	scale, square := l.mechanism.MeanScale(), 0.0
+	for i, v := range noised[:len(l.gradient)] {
+		g := float64(v) * scale
+		l.gradient[i] = float32(g)
+		square += float64(g * g)
+	}
+	l.curve.add(math.Sqrt(square), noised, l.mechanism)
+	if l.adaptive != nil {
+		if err := l.adaptive.correct(l.mechanism); err != nil {
+			return err
+		}
+		l.mechanism.ClipNorm = l.adaptive.next(l.mechanism.ClipNorm, l.curve.clipped)
+	}
+	l.history.set(int(step)+1, l.Stats())
+	if err := l.step(l.rates[step]); err != nil {
+		return err
+	}
+	return l.average.Update(l.Weights)
+}
+
+// step moves the weights. An optimizer's step is linear in its rate, so the group's is stretched.
+func (l *Learner) step(rate float32) error {
+	g := l.model.Group
+	group := l.Weights[g.Offset : g.Offset+g.Len]
+	before := slices.Clone(group)
+	if err := l.optimizer.Step(l.Weights, l.gradient, rate); err != nil || g.RateScale == 1 {
+		return err
+	}
+	for i, w := range before {
+		group[i] = w + float32(g.RateScale*(group[i]-w))
+	}
+	return nil
+}
+
+// Parameters implements coordinator.Learner.
+func (l *Learner) Parameters() []byte {
+	var conditions []byte
+	if l.model.Conditions != nil {
+		conditions = l.model.Conditions()
+	}
+	return task.EncodeParameters(l.mechanism.ClipNorm, conditions, l.Weights)
+}
+
+// Save implements phase.Learner.
+func (l *Learner) Save(out *phase.Output) error { return l.model.Save(out, l.average.Average()) }
+
+// MarshalState implements coordinator.Learner.
+func (l *Learner) MarshalState() ([]byte, error) {
+	moments, err := l.optimizer.MarshalState()
+	if err != nil {
+		return nil, err
+	}
+	average, err := l.average.MarshalState()
+	if err != nil {
+		return nil, err
+	}
+	scalars := l.scalars().State()
+	out := make([]byte, 0, 4*4+4*len(l.Weights)+len(moments)+len(average)+len(scalars)) // after every step, so in one piece
+	for _, section := range [][]byte{floatbits.Append(nil, l.Weights), moments, average, scalars} {
+		out = phase.AppendSection(out, section)
+	}
+	return out, nil
+}
+
+// scalars are the state beside the vectors, in their order.
+func (l *Learner) scalars() phase.Fields {
+	c := &l.curve
+	s := phase.Fields{&c.updateNorm, &c.loss, &c.clipped, &c.lossSum, &c.weight, &l.mechanism.ClipNorm}
+	if l.adaptive != nil {
+		s = append(s, &l.adaptive.noise, &l.adaptive.weight)
+	}
+	return s
+}
+
+// UnmarshalState implements coordinator.Learner.
+func (l *Learner) UnmarshalState(state []byte) error {
+	var sections [4][]byte
+	for i := range sections {
+		var whole bool
+		if sections[i], state, whole = phase.CutSection(state); !whole {
+			return fmt.Errorf("checkpoint of the fine-tuning: section %d of %d is cut short", i+1, len(sections))
+		}
+	}
+	if len(state) != 0 {
+		return fmt.Errorf("checkpoint of the fine-tuning: %d bytes after the last section", len(state))
+	}
+	if err := l.scalars().SetState(sections[3]); err != nil {
+		return fmt.Errorf("checkpoint of the fine-tuning: %w", err)
+	}
+	return errors.Join(l.optimizer.UnmarshalState(sections[1]), l.average.UnmarshalState(sections[2]), floatbits.Read(l.Weights, sections[0]))
+}

@@ -1,0 +1,104 @@
+// Package dpsgd is what the phases that train by DP-SGD share: the workers' task and the learner,
+// with its optimizer, training curve and adaptive clipping.
+package dpsgd
+
+import (
+	"cmp"
+	"math"
+	"runtime/debug"
+
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/task"
+)
+
+// Task is a task.Gradient that holds its memory only while its phase lasts.
+type Task struct {
+	*task.Gradient
+	compile func() error
+	speed   float64 // when it was last dropped
+}
+
+// NewTask compiles a list. setup loads the weights and says how examples are fed.
+func NewTask(spec *config.RunSpec, m plan.Mechanism, w *phase.Worker, build func() (*device.OpList, error), setup func(*task.Gradient, *device.OpList) error) (*Task, error) {
+	t, dev := new(Task), fitted(w.Device, spec)
+	t.compile = func() error {
+		list, err := build()
+		if err != nil {
+			return err
+		}
+		g := &task.Gradient{
+			Mechanism: m, Lanes: dev.Lanes(), Data: w.Data, Units: w.Units, Absent: AbsentShare(spec.Finetune), Copies: spec.Finetune.Copies,
+			Threads: w.Device.Streams(w.Threads), Loaders: device.Loaders(w.Device, w.Threads), MicroBatch: spec.Workers.MicroBatch,
+		}
+		if g.Executable, err = dev.Compile(list); err != nil {
+			return err
+		}
+		if err := setup(g, list); err != nil {
+			return err
+		}
+		debug.FreeOSMemory() // what compiling left, before the streams take their memory
+		if err = g.Prepare(); err == nil {
+			t.Gradient = g
+		}
+		return err
+	}
+	return t, t.compile()
+}
+
+// fitted has lanes for a Poisson sample of three deviations above the nominal batch. A larger one
+// takes another group.
+func fitted(dev device.Device, spec *config.RunSpec) device.Device {
+	batch := spec.Finetune.Batch
+	return device.Fit(dev, max(batch+int(3*math.Sqrt(float64(batch))), spec.Workers.MicroBatch))
+}
+
+// SetParameters implements worker.Task.
+func (t *Task) SetParameters(state []byte) error {
+	if t.Gradient == nil {
+		if err := t.compile(); err != nil {
+			return err
+		}
+	}
+	return t.Gradient.SetParameters(state)
+}
+
+// Speed implements worker.Measurer. A task that is compiled again keeps its speed until steps have measured it: on a
+// slow device, measuring it first would outlast the coordinator's wait for the parameters to load.
+func (t *Task) Speed() float64 {
+	if t.Gradient == nil {
+		return t.speed
+	}
+	return cmp.Or(t.Gradient.Speed(), t.speed)
+}
+
+// Drop implements worker.Dropper.
+func (t *Task) Drop() {
+	if t.Gradient != nil {
+		t.speed = t.Speed()
+		device.Close(t.Executable)
+		t.Gradient = nil
+		debug.FreeOSMemory()
+	}
+}
+
+// Mechanism is that of the config's DP-SGD on dim parameters, at a noise multiplier.
+func Mechanism(name string, spec *config.RunSpec, dim int, noise float64) (plan.Mechanism, error) {
+	f := spec.Finetune
+	s := plan.Spec{
+		Phase: name, SampleRate: SampleRate(spec), Nominal: spec.Nominal(), NoiseMultiplier: noise,
+		ClipNorm: f.Clip, Dim: dim, Steps: f.Steps, Reserve: plan.DefaultReserve(f.Steps),
+		ClipShare: f.TrainingCurve || f.AdaptiveClip.Quantile > 0,
+	}
+	if f.TrainingCurve {
+		s.LossBound = f.LossBound
+	}
+	return plan.New(s)
+}
+
+// SampleRate is a unit's chance to be in a step.
+func SampleRate(spec *config.RunSpec) float64 {
+	return min(1, float64(spec.Finetune.Batch)/float64(spec.Nominal()))
+}

@@ -1,0 +1,250 @@
+// Package phase is the interface between a run and the methods that read private images. Each
+// method is a package in internal/method and a line in pipeline's registry. Sampling of units, noise,
+// ledger, checkpoints and failover are the run's, and the same for all. See docs/adding.md.
+package phase
+
+import (
+	"context"
+	"path/filepath"
+
+	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/autoencoder"
+	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/model/adapter"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/pipeline/results"
+	"github.com/dploda/dploda/worker"
+)
+
+// Method is what a package registers.
+type Method struct {
+	// New checks the config's section against the base and calibrates the noise. It returns nil
+	// if the config does not ask for the phase.
+	New func(*Run) (Phase, error)
+	// Fixed, unless nil, is the ε that the phase takes from the others before they divide the rest; 0 if none.
+	Fixed func(*Run) float64
+	// Format, unless nil, reads the file by which the method takes part in sampling.
+	Format *sampler.Format
+	// Unused, unless nil, says what a config without the phase forgoes; "" if nothing.
+	Unused func(*Run) string
+	// Audit adds a small instance of so many steps to a run that has the demo's config and base,
+	// and may change both. `dploda audit` attacks each of its mechanisms as Attack says.
+	Audit  func(r *Run, steps int) error
+	Attack audit.Attack
+	// Membership, unless nil, is an attack on the Format's file. It scores candidates higher that the run is more likely to have read.
+	Membership func(ctx context.Context, file []byte, encoder *vit.Model, candidates dataset.Dataset, dev device.Device) ([]float64, error)
+	// Variants have the Audit and Attack of private code that the first instance does not reach.
+	Variants []Method
+}
+
+// Phase is a method fitted to a config. It is immutable, and holds public values only.
+//
+// Task and Learner are called once for each mechanism, in order. They must use the one they are
+// given, which is the one that the ledger admitted or that an audit chose.
+type Phase interface {
+	About() Info
+	// Task computes the clipped contributions of units, on a worker.
+	Task(plan.Mechanism, *Worker) (worker.Task, error)
+	// Learner consumes the noised sums, on a coordinator.
+	Learner(plan.Mechanism, *Coordinator) (Learner, error)
+	// Forecast is what `dploda plan` says.
+	Forecast() Forecast
+	// Report fills in the phase's part of the report.
+	Report(context.Context, *Outcome) error
+}
+
+// Trainer is the phase of DP-SGD, of which a run has one. It takes finetune.steps steps of finetune.batch units, and
+// gets the budget that the others leave. Its Info has one mechanism, of which the run reads only Phase and Dim.
+type Trainer interface {
+	Phase
+	// Mechanism has the noise multiplier that the run calibrated, and plan.DefaultReserve.
+	Mechanism(noise float64) (plan.Mechanism, error)
+}
+
+// NetworkTrainer is a Trainer that computes on a device, with package dpsgd. The run probes it and
+// measures its steps. Any other Trainer forecasts its time by one Work.
+type NetworkTrainer interface {
+	Trainer
+	List() (*device.OpList, error) // what a step computes
+}
+
+// Generative is a Trainer whose result draws images.
+type Generative interface {
+	NetworkTrainer
+	Start() (*adapter.Adapter, error) // before any private step
+	Times() diffusion.Range           // at which the adapter is on
+}
+
+// A Checker is a Phase that can fail on this machine. Check runs before the ledger knows the run, on random public images.
+type Checker interface {
+	Check(context.Context, *Worker) error
+}
+
+// Info is what a run must know of a phase. Phases embed it.
+type Info struct {
+	Name       string           // of its section in the config
+	Mechanisms []plan.Mechanism // its releases, in order
+	Epsilon    float64          // what they cost by themselves, reserves included
+	Cheaper    string           // how to lower that, such as "lower guide.share"
+	HoldOut    float64          // the share of the units that no other phase may read; one phase of a run has it
+	TestImages bool             // instead of a HoldOut, it reads the data folder's test images
+	Note       string           // shown when it begins
+
+	// Releases tells the privacy statement which noised statistics it leaves in share/, and Assumes
+	// what the promise needs of its public inputs.
+	Releases string
+	Assumes  []string
+
+	File       string          // what it leaves in share/ for sampling
+	SoftLabels bool            // it gives each image a probability for each class
+	Public     dataset.Dataset // public images that it may hand out
+	Ablations  []Ablation
+}
+
+// About implements Phase.
+func (i Info) About() Info { return i }
+
+// HeldOut phases read the held-out units, after the run's classifier is trained.
+func (i Info) HeldOut() bool { return i.HoldOut > 0 || i.TestImages }
+
+// Forecast implements Phase, for one that has nothing to say beside the forecast's table.
+func (Info) Forecast() Forecast { return Forecast{} }
+
+// Ablation is a classifier that the report trains for comparison, on data declared public.
+type Ablation struct {
+	// Title, unless empty, names images that are drawn for it: with Files alone, and by the
+	// adapter before training if Untrained. Else it takes the run's own.
+	Title     string
+	Files     []string
+	Untrained bool
+	Images    int
+	Hard      bool // without soft labels
+	// Row is its row in the phase's part of the report.
+	Row results.Ablation
+	// Accuracy, if set, is a field of the report that takes the result instead; nil skips it.
+	Accuracy func(*results.Report) **float64
+}
+
+// Field makes room in a report for the result of an ablation of the named phase.
+func (a Ablation) Field(r *results.Report, phase string) **float64 {
+	if a.Accuracy != nil {
+		return a.Accuracy(r)
+	}
+	r.Phases[phase].Ablations = append(r.Phases[phase].Ablations, &a.Row)
+	return &a.Row.Accuracy
+}
+
+// Worker is what a task computes on.
+type Worker struct {
+	Data    dataset.Dataset
+	Latents *autoencoder.Latents // of Data; nil where the network sees pixels
+	Units   *dataset.Units       // that the phase reads
+	Device  device.Device
+	Threads int
+	Earlier []worker.Task // of the mechanisms before this one
+	// Attributes returns those of an image of Data. It is nil in a run without any.
+	Attributes func(image int) attributes.Row
+	// Annotation returns the masks or boxes of an image of Data. It is nil in a run without any.
+	Annotation func(image int) regions.Annotation
+}
+
+// Row is an image's attributes, or nil.
+func (w *Worker) Row(image int) attributes.Row {
+	if w.Attributes == nil {
+		return nil
+	}
+	return w.Attributes(image)
+}
+
+// Coordinator is what a learner is made of.
+type Coordinator struct {
+	TestMode   bool
+	Classifier []byte // the file of the run's classifier, for a HeldOut phase
+	// Earlier are the learners of the mechanisms before this one. They have their final state once
+	// its steps begin, not yet when it is made.
+	Earlier []Learner
+}
+
+// Learner is a coordinator's, and writes its result.
+type Learner interface {
+	coordinator.Learner
+	Save(*Output) error
+}
+
+// An AttributeLearner estimates which attributes go together. It precedes those that estimate their effects.
+type AttributeLearner interface {
+	Moments() attributes.Moments
+}
+
+// Output is where learners save, in their order.
+type Output struct {
+	Context context.Context // of the one call of each Save
+	Folder  *rundir.Folder
+	Recipe  *results.Recipe // goes into the adapter's file
+	Device  string          // the kind that draws the run's own images
+}
+
+// Share writes a file into share/ and returns its SHA-256.
+func (o *Output) Share(name string, content []byte) (string, error) {
+	return sampler.Hash(content), o.Folder.WriteFile(filepath.Join("share", name), content)
+}
+
+// Forecast is what a phase costs and gives, whatever the run's ε.
+type Forecast struct {
+	Summary string   // a line of `dploda plan`
+	Details any      // the same for --json
+	Notes   []string // what to know before the budget is spent
+	Work    []Work
+	// ClassSignal, of a phase that decides what the images show, is the units of an average class
+	// over the noise multiplier. The verdict then follows from it.
+	ClassSignal float64
+	Thinned     float64 // the fraction of its μ² that is lost since it does not read all units
+	NotDrawn    int     // images of the run that the phase makes in place of the network
+	CacheBytes  int64   // that each worker holds while the phase lasts
+}
+
+// Work is a computation whose time is forecast.
+type Work struct {
+	Name      string // of its rate
+	Images    int    // in the whole run
+	PerSample int    // so many more for each synthetic image, which count as sampling
+	Repeat    int    // Steps that an image takes; 0 means 1
+	Serial    bool   // a worker does it on one thread
+	// Step is timed on one thread and random images; nil takes the rate of an earlier Work of this Name.
+	Step func(context.Context, *Worker) (*bench.Step, error)
+}
+
+// Outcome is a run whose private phases are over.
+type Outcome struct {
+	Report       *results.Report
+	EpsilonAlone *float64           // of the phase's charges; nil in test mode
+	Generator    *sampler.Generator // of the run's images; nil where it makes none
+	Test         dataset.Dataset    // real held-out images; nil unless the data are declared public
+	Folder       *rundir.Folder
+	Device       device.Device
+	Observer     watch.Observer
+}
+
+// Find returns the first of the phases, tasks or learners that is a T. A Fit stands for its Estimator too.
+func Find[T, E any](among []E) (found T, ok bool) {
+	for _, e := range among {
+		found, ok = any(e).(T)
+		if fit, has := any(e).(*Fit); has && !ok {
+			found, ok = fit.Estimator.(T)
+		}
+		if ok {
+			break
+		}
+	}
+	return found, ok
+}

@@ -1,0 +1,130 @@
+package phase
+
+import (
+	"context"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/statistics"
+	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/worker"
+)
+
+// PrefetchImages bounds the vectors that wait in memory for their units' turn.
+const PrefetchImages = 1024
+
+// A Prefetcher is the task of a phase that caches what it measures of each image. It computes what some units are
+// missing on the device, and then lets task.Blocks sum those units.
+type Prefetcher struct {
+	*statistics.Extractor
+	Blocks task.Blocks
+	Data   dataset.Dataset
+	Caches []worker.Dropper
+	// Compile, unless nil, makes the Extractor, which so takes the device's memory only from the phase's first step on.
+	Compile func() (*statistics.Extractor, error)
+	// Missing returns those of a unit's images that the next step reads and no cache holds. It is nil if none needs the device.
+	Missing func(images []uint32) []uint32
+	// Example, unless nil, is Worker.Example.
+	Example func(image, copy int) statistics.Example
+	// Compute, unless nil, takes the place of the Extractor's vectors. It reports the images that are done.
+	Compute func(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error)
+
+	vectors map[int][]float32
+}
+
+// SetParameters implements worker.Task.
+func (p *Prefetcher) SetParameters(state []byte) (err error) {
+	if p.Extractor == nil && p.Compile != nil {
+		if p.Extractor, err = p.Compile(); err != nil {
+			return err
+		}
+	}
+	return p.Blocks.SetState(state)
+}
+
+// Drop implements worker.Dropper.
+func (p *Prefetcher) Drop() {
+	for _, c := range p.Caches {
+		c.Drop()
+	}
+	if p.Extractor != nil {
+		device.Close(p.Executable)
+	}
+	p.Extractor = nil
+}
+
+// Prefetched is a missing image's vector. It is wiped once its unit is summed.
+func (p *Prefetcher) Prefetched(image int) []float32 { return p.vectors[image] }
+
+type progressKey struct{}
+
+// WithProgress has a Prefetcher report 0 when a step begins, and then the share of the step's images that it
+// has reached, from any goroutine. Exact shares tell the number of images, so they must not be shown.
+func WithProgress(ctx context.Context, report func(share float64)) context.Context {
+	return context.WithValue(ctx, progressKey{}, report)
+}
+
+// Accumulate implements worker.Task.
+func (p *Prefetcher) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
+	if p.Missing == nil {
+		return p.Blocks.Accumulate(ctx, step, key, ids, sum)
+	}
+	report, shown := ctx.Value(progressKey{}).(func(float64))
+	if !shown {
+		report = func(float64) {}
+	}
+	all := float64(len(ids))
+	for report(0); len(ids) > 0; {
+		n, err := p.prefetch(ctx, ids, func(units float64) { report(1 - (float64(len(ids))-units)/all) })
+		if err == nil {
+			err = p.Blocks.Accumulate(ctx, step, key, ids[:n], sum)
+		}
+		for _, vector := range p.vectors {
+			clear(vector)
+		}
+		if err != nil {
+			clear(sum)
+			return err
+		}
+		ids = ids[n:]
+	}
+	return nil
+}
+
+// prefetch computes what the first n units are missing.
+func (p *Prefetcher) prefetch(ctx context.Context, ids []uint32, reached func(units float64)) (n int, _ error) {
+	var missing []uint32
+	for ; n < len(ids) && len(missing) < PrefetchImages; n++ {
+		if int(ids[n]) < p.Blocks.Units.Len() { // task.Blocks refuses the others
+			missing = append(missing, p.Missing(p.Blocks.Units.Images(int(ids[n])))...)
+		}
+	}
+	compute := p.Compute
+	if compute == nil {
+		compute = p.extract
+	}
+	vectors, err := compute(ctx, missing, func(j int) { reached(float64(n*(j+1)) / float64(len(missing))) })
+	p.vectors = make(map[int][]float32, len(missing))
+	for j, vector := range vectors {
+		p.vectors[int(missing[j])] = vector
+	}
+	return n, err
+}
+
+func (p *Prefetcher) extract(ctx context.Context, images []uint32, reached func(image int)) ([][]float32, error) {
+	return p.Extract(ctx, len(images), func(j int) statistics.Example {
+		if reached(j); p.Example != nil {
+			return p.Example(int(images[j]), 0)
+		}
+		return statistics.ExampleOf(p.Data.Image(int(images[j])))
+	})
+}
+
+// Example is one of an image's augmented copies, with its objects.
+func (w *Worker) Example(image, copy int) statistics.Example {
+	x := statistics.CopyOf(w.Data.Image(image), copy)
+	if w.Annotation != nil {
+		x.Objects = w.Annotation(image).Objects
+	}
+	return x
+}

@@ -1,0 +1,184 @@
+package runner
+
+import (
+	"crypto/sha256"
+	_ "embed"
+
+	"github.com/dploda/dploda/coordinator"
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/drawn"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/regions"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/worker"
+)
+
+// Attacks are what `dploda audit` attacks: every mechanism of every registered phase, through a
+// run's own task and learner, on images drawn as the demo's.
+func Attacks() (attacks []audit.Attack, _ error) {
+	for _, method := range auditedMethods() {
+		r, err := auditedRun(method, 1000, 2)
+		if err != nil {
+			return nil, err
+		}
+		for i, m := range r.Phases[len(r.Phases)-1].About().Mechanisms {
+			a := method.Attack
+			a.Steps = m.Steps
+			if i > 0 {
+				a.Name = m.Phase
+			}
+			a.Training = func(canaries, steps int) (audit.Training, error) { return audited(method, i, canaries, steps) }
+			attacks = append(attacks, a)
+		}
+	}
+	return attacks, nil
+}
+
+// auditedMethods are the registered ones, each followed by its variants.
+func auditedMethods() (methods []phase.Method) {
+	for _, m := range runplan.Methods {
+		methods = append(append(methods, m), m.Variants...)
+	}
+	return methods
+}
+
+//go:embed audited.yaml
+var auditedConfig []byte
+
+func auditedSpec() (*config.RunSpec, error) {
+	return config.ParseRun("audited.yaml", auditedConfig, nil)
+}
+
+// auditedRun has the method's phase last.
+func auditedRun(method phase.Method, canaries, steps int) (r *phase.Run, err error) {
+	r = &phase.Run{Classes: drawn.ShapeNames()}
+	if r.Spec, err = auditedSpec(); err != nil {
+		return nil, err
+	}
+	if r.Base, err = pretrained.Load(r.Spec.Base); err != nil {
+		return nil, err
+	}
+	r.Spec.Data.NominalSize = canaries
+	return r, method.Audit(r, steps)
+}
+
+// auditedImages are drawn as the demo's, and brought to the run's size and number of classes.
+func auditedImages(r *phase.Run, n int) (dataset.Dataset, error) {
+	side, images := [2]int(r.Base.Traits.Image[1:]), fewerClasses{drawn.Shapes(1, n), r.Classes}
+	if side[0] < drawn.Side {
+		return dataset.Transform{Resize: side}.Apply(images)
+	}
+	return dataset.Transform{Pad: side}.Apply(images)
+}
+
+// auditedAttributes are random, and a function of the image alone. About a fifth are unknown.
+func auditedAttributes(r *phase.Run, data dataset.Dataset) func(image int) attributes.Row {
+	if len(r.Attributes) == 0 {
+		return nil
+	}
+	return func(image int) attributes.Row {
+		row, random := make(attributes.Row, len(r.Attributes)), draws.New(sha256.Sum256(data.Image(image))).Stream(0, 0, draws.Condition)
+		for j, a := range r.Attributes {
+			if row[j] = int16(random.Intn(len(a.Values))); random.Intn(5) == 0 {
+				row[j] = attributes.Unknown
+			}
+		}
+		return row
+	}
+}
+
+// markedCanaries are random annotations with at least three objects, so that they differ in every sum. It is nil for an empty schema.
+func markedCanaries(schema regions.Schema, data dataset.Dataset) func(image int) regions.Annotation {
+	if schema.Empty() {
+		return nil
+	}
+	_, h, w := data.Shape()
+	return func(image int) (a regions.Annotation) {
+		for random := draws.New(sha256.Sum256(data.Image(image))).Stream(0, 0, draws.Regions); len(a.Objects) < 3; {
+			a = regions.Random(schema, h, w, random.Intn)
+		}
+		return a
+	}
+}
+
+// fewerClasses joins the classes of a data set.
+type fewerClasses struct {
+	dataset.Dataset
+	classes []string
+}
+
+func (f fewerClasses) Classes() []string { return f.classes }
+func (f fewerClasses) Label(i int) int   { return f.Dataset.Label(i) % len(f.classes) }
+
+// auditUnit is how many images a canary has that is attacked by itself: a count of images, not of
+// units, is then far off.
+const auditUnit = 16
+
+// audited is one of a method's mechanisms. Those before it have released nothing.
+func audited(method phase.Method, mechanism, canaries, steps int) (audit.Training, error) {
+	r, err := auditedRun(method, canaries, steps)
+	if err != nil {
+		return audit.Training{}, err
+	}
+	each := 1
+	if method.Attack.Design == audit.OneByOne {
+		each = auditUnit
+	}
+	unitOf := make([]uint32, canaries*each)
+	for i := range unitOf {
+		unitOf[i] = uint32(i / each)
+	}
+	data, err := auditedImages(r, len(unitOf))
+	var classifier []byte
+	if err == nil && r.Classifier != nil {
+		classifier, err = r.Classifier.Encode(r.Classifier.Initial(r.Spec.Seed))
+	}
+	last := r.Phases[len(r.Phases)-1]
+	attacked := last.About().Mechanisms[mechanism]
+	// upTo calls add for the attacked mechanism, which m stands for, after all that it may build on.
+	upTo := func(m plan.Mechanism, add func(phase.Phase, plan.Mechanism) error) error {
+		m.Phase = attacked.Phase
+		for _, p := range r.Phases {
+			for _, before := range p.About().Mechanisms {
+				if before == attacked {
+					return add(p, m)
+				}
+				if p.About().HeldOut() == last.About().HeldOut() {
+					if err := add(p, before); err != nil {
+						return err
+					}
+				}
+			}
+		}
+		return nil
+	}
+	return audit.Training{
+		Dim: attacked.Dim, Arithmetic: choice.Current().Kind(),
+		NewTask: func(m plan.Mechanism) (t worker.Task, err error) {
+			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data), Annotation: markedCanaries(r.Regions, data)}
+			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
+				t, err = p.Task(m, new(w))
+				w.Earlier = append(w.Earlier, t)
+				return err
+			})
+			return t, err
+		},
+		NewLearner: func(m plan.Mechanism) (coordinator.Learner, error) {
+			var l phase.Learner
+			c := phase.Coordinator{Classifier: classifier}
+			err := upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
+				l, err = p.Learner(m, new(c))
+				c.Earlier = append(c.Earlier, l)
+				return err
+			})
+			return l, err
+		},
+	}, err
+}

@@ -1,0 +1,79 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/fleet"
+	"github.com/dploda/dploda/internal/parts"
+)
+
+// devices is share/devices-STAGE.json, of a stage that was computed on other kinds of device than the
+// run began on. The statement has those of the private phases.
+type devices struct {
+	Format   int                       `json:"format"`
+	Sample   map[string]map[string]int `json:"sample"` // images, by set and kind
+	Evaluate []string                  `json:"evaluate"`
+}
+
+// recordDevices changes the file of the stage under way, unless that took the run's own kind alone.
+func (r *run) recordDevices(kinds []string, change func(*devices)) error {
+	if len(kinds) == 0 || r.opts.Replica == nil || len(kinds) == 1 && slices.Equal(kinds, r.home()) {
+		return nil
+	}
+	file, d := "share/devices-"+r.partial.Stage+".json", devices{Format: 1, Sample: map[string]map[string]int{}, Evaluate: []string{}}
+	if err := r.folder.ReadJSON(file, &d); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	change(&d)
+	return r.folder.WriteJSON(file, d)
+}
+
+// recordSampling records on which kinds a complete set was drawn.
+func (r *run) recordSampling(what string, set *parts.Images) error {
+	drawn := set.Kinds()
+	return r.recordDevices(slices.Sorted(maps.Keys(drawn)), func(d *devices) { d.Sample[what] = drawn })
+}
+
+// evaluators are workers whose kinds are recorded with an evaluation's partial results.
+type evaluators struct {
+	fleet.Measured
+	run *run
+
+	mu    sync.Mutex
+	kinds []string
+}
+
+const evaluatorsValue = "kinds"
+
+func (r *run) newEvaluators(ctx context.Context, workers fleet.Measured) (*evaluators, error) {
+	saved, err := r.partial.Load(ctx, evaluatorsValue)
+	e := &evaluators{Measured: workers, run: r, kinds: ledger.KindsOf(string(saved))}
+	return e, errors.Join(err, e.record())
+}
+
+// Work implements fleet.Fleet.
+func (e *evaluators) Work(ctx context.Context, phase string, body []byte) ([]byte, error) {
+	result, err := e.Do(ctx, fleet.Piece{Phase: phase, Body: body})
+	if err != nil {
+		return nil, err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if slices.Contains(e.kinds, result.Kind) {
+		return result.Body, nil
+	}
+	e.kinds = append(e.kinds, result.Kind)
+	return result.Body, errors.Join(e.run.partial.Save(ctx, evaluatorsValue, []byte(ledger.Arithmetic(e.kinds))), e.record())
+}
+
+func (e *evaluators) record() error {
+	return e.run.recordDevices(e.kinds, func(d *devices) {
+		d.Evaluate = slices.Sorted(slices.Values(ledger.AddKinds(d.Evaluate, e.kinds...)))
+	})
+}

@@ -1,0 +1,100 @@
+package runner
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/evaluate/nearest"
+	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/watch"
+	"github.com/dploda/dploda/pipeline/sampling"
+)
+
+// Nearest is a finished run's synthetic images held against the real ones. It is as private as they
+// are, and no ε covers it.
+type Nearest struct {
+	Notice string `json:"notice"`
+	Page   string `json:"page"`
+	*nearest.Comparison
+}
+
+const nearestNotice = "The page shows real images, and these figures are exact and outside ε: keep both private. " +
+	"Do not remove synthetic images because of them: the gaps would reveal the real ones."
+
+// FindNearest writes private/nearest.html for the finished run of this config in opts.Out. samples is
+// a folder of `dploda sample`, or "" for the run's own images. It charges nothing, and leaves share/ as it is.
+func FindNearest(ctx context.Context, spec *config.RunSpec, opts RunOptions, samples string, obs watch.Observer) (*Nearest, error) {
+	r, err := finishedRun(spec, opts, obs)
+	if err != nil {
+		return nil, err
+	}
+	if r.Generative == nil {
+		return nil, errors.New("the run trained a classifier and made no images: there is nothing to compare")
+	}
+	var sets nearest.Sets
+	if sets.Synthetic, err = openPublished(cmp.Or(samples, filepath.Join(opts.Out, "share")), r.Classes); err != nil {
+		return nil, err
+	}
+	r.obs.Stage("read the images")
+	if sets.Training, sets.HeldOut, err = r.splitImages(); err != nil {
+		return nil, err
+	}
+	if test, err := r.testImages(); err != nil {
+		return nil, err
+	} else if test.Len() > 0 {
+		sets.HeldOut = test
+	}
+	if err := r.checkShape("synthetic images", sets.Synthetic); err != nil {
+		return nil, err
+	}
+	if sets.Training.Len() == 0 {
+		return nil, errors.New("the run trained on none of these images: name its data folder with --data")
+	}
+	r.obs.Stage("search the nearest real images")
+	comparison, err := nearest.Compare(ctx, sets)
+	if err != nil {
+		return nil, err
+	}
+	page, err := comparison.HTML(spec.Name)
+	if err != nil {
+		return nil, err
+	}
+	isPage := func(there []byte) bool {
+		return bytes.Contains(there, []byte(", synthetic beside real images</title>"))
+	}
+	n := &Nearest{nearestNotice, disk.Vacant(filepath.Join(opts.Out, "private", "nearest"), ".html", isPage), comparison}
+	if err := disk.MakePrivate(filepath.Dir(n.Page)); err != nil { // a fetched run has none
+		return nil, err
+	}
+	return n, disk.Replace(n.Page, page, 0o600)
+}
+
+// openPublished reads the synthetic images in a folder.
+func openPublished(folder string, classes []string) (dataset.Dataset, error) {
+	if disk.Exists(folder, samplesFile) || !disk.Exists(folder) {
+		return openSamples(folder, classes)
+	}
+	set, err := sampling.Read(folder)
+	if parquet := filepath.Join(folder, "samples.parquet"); err != nil && disk.Exists(parquet) { // it may have been copied alone
+		y := dataset.Layout{Split: dataset.Splits{Train: "."}, Table: dataset.Table{File: "samples.jsonl", Image: "image", Label: "label", Match: dataset.MatchExact}}
+		if alone, err := (dataset.Source{Kind: dataset.KindFolder, Folder: parquet, Layout: y, Classes: classes}).Open(dataset.Train); err == nil {
+			return alone, nil
+		}
+	}
+	if err == nil && !slices.Equal(set.Classes(), classes) {
+		err = fmt.Errorf("the images in %s have other classes than the run: name a folder that was sampled from it", folder)
+	}
+	return set, err
+}
+
+// Text is the result for a terminal.
+func (n *Nearest) Text() string {
+	return fmt.Sprintf("%s\n\n%s.\n%s\nLook at %s\n", n.Notice, n.Verdict(), n.Baseline(), n.Page)
+}

@@ -1,0 +1,164 @@
+package runner
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"slices"
+
+	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/format/floatbits"
+	"github.com/dploda/dploda/internal/format/images"
+	"github.com/dploda/dploda/internal/nn/draws"
+	"github.com/dploda/dploda/internal/parts"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/sampler"
+	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/model/diffusion"
+	"github.com/dploda/dploda/pipeline/results"
+)
+
+// The phases after the private ones. Their parameters, pieces and results are
+// functions of released and public values.
+const (
+	phaseSample   = "sample"
+	phaseEvaluate = "evaluate"
+)
+
+// noSteps makes a Task of a phase that has pieces of work alone.
+type noSteps struct{}
+
+func (noSteps) Accumulate(context.Context, uint64, [32]byte, []uint32, []int32) error {
+	return errors.New("this phase has no steps")
+}
+
+// sampleTask draws images.
+type sampleTask struct {
+	noSteps
+	factory interface {
+		decodeSampling([]byte) (*sampler.Generator, error)
+	}
+	compiled *sampler.Compiled
+}
+
+// samplingFrom is what a sampling's parameters say: which model it draws from.
+type samplingFrom struct {
+	Key     []byte            `json:"key"`               // draws.Key
+	Public  bool              `json:"public"`            // the base under its own classes
+	Weights []byte            `json:"weights,omitempty"` // of the adapter, as little-endian bits
+	Recipe  results.Recipe    `json:"recipe"`
+	Files   map[string][]byte `json:"files"`
+	Options *samplingOptions  `json:"options,omitempty"` // nil: the run's own images
+	Trial   bool              `json:"trial,omitempty"`
+	releasedSampling
+}
+
+// samplingOptions are those of a SampleJob, as in sampler.Generator.
+type samplingOptions struct {
+	Settings   config.Sample  `json:"settings"`
+	Turn       []int          `json:"turn"`
+	Where      attributes.Row `json:"where,omitempty"`
+	WhereKinds map[int]bool   `json:"where_kinds,omitempty"`
+}
+
+// encodeSampling is what m draws from, for the workers.
+func encodeSampling(m *model) ([]byte, error) { return encodeSamplingWith(m, nil) }
+
+func encodeSamplingWith(m *model, options *samplingOptions) ([]byte, error) {
+	from := samplingFrom{Key: m.Key[:], Public: m.Adapter == nil, Recipe: m.recipe, Files: m.files, Options: options, Trial: m.Trial}
+	if m.Adapter != nil {
+		from.Weights = floatbits.Append(nil, m.Adapter.Flat())
+	}
+	from.swapReleased()
+	return json.Marshal(from)
+}
+
+// decodeSampling is the inverse of encodeSampling on a worker.
+func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err error) {
+	var from samplingFrom
+	if err := json.Unmarshal(state, &from); err != nil {
+		return nil, fmt.Errorf("the sampling's parameters are damaged: %w", err)
+	}
+	if len(from.Key) != len(draws.Key{}) || f.Generative == nil {
+		return nil, errors.New("the sampling's parameters are not this run's")
+	}
+	g = f.BaseGenerator(f.dev, f.Classes, draws.Key(from.Key), f.threads)
+	if from.Public {
+		return f.WithPublicClasses(g), nil
+	}
+	if g.Adapter, err = f.Generative.Start(); err != nil {
+		return nil, err
+	}
+	weights := g.Adapter.Flat()
+	from.swapReleased()
+	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), from.attach(g))
+}
+
+// attach gives a worker's generator its links.
+func (s *samplingFrom) attach(g *sampler.Generator) error {
+	followTrial(g, &s.Recipe)
+	err := g.Attach(runplan.Formats(), &s.Recipe, s.Files)
+	if s.Trial {
+		g.BeginTrial()
+	}
+	return err
+}
+
+// SetParameters implements worker.Task.
+func (t *sampleTask) SetParameters(state []byte) error {
+	t.Drop()
+	g, err := t.factory.decodeSampling(state)
+	if err != nil {
+		return err
+	}
+	t.compiled, err = g.Compile()
+	return err
+}
+
+// Drop implements worker.Dropper.
+func (t *sampleTask) Drop() {
+	if t.compiled != nil {
+		t.compiled.Close()
+		t.compiled = nil
+		debug.FreeOSMemory()
+	}
+}
+
+// span is the images [from, to) of a piece.
+func span(from, to int) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), uint64(to))
+}
+
+// pngPiece begins a piece for images.EncodeBatch. A worker that does not know it refuses it as an empty span.
+var pngPiece = span(0, 0)
+
+// Do implements worker.Doer: the pixels of the images of one or more spans and then their soft
+// labels, or nothing where the network's predictions are no numbers.
+func (t *sampleTask) Do(ctx context.Context, body []byte) ([]byte, error) {
+	if pixels, ok := bytes.CutPrefix(body, pngPiece); ok && len(pixels) > 0 {
+		shape := t.compiled.Base.Codec().Image
+		return images.EncodeBatch(shape.C, shape.H, shape.W, pixels)
+	}
+	if len(body) == 0 || len(body)%16 != 0 {
+		return nil, fmt.Errorf("a part of a sampling is described in %d bytes", len(body))
+	}
+	var indices []int
+	most := wire.MaxPiece / (t.compiled.Base.Codec().Size() + 4*t.compiled.LabelSize())
+	for s := range slices.Chunk(body, 16) {
+		from, to := binary.LittleEndian.Uint64(s), binary.LittleEndian.Uint64(s[8:])
+		if from >= to || to-from > uint64(most-len(indices)) {
+			return nil, fmt.Errorf("a part of a sampling from image %d to %d", from, to)
+		}
+		indices = slices.AppendSeq(indices, sampler.Range(int(from), int(to)))
+	}
+	pixels, labels, err := parts.Draw(ctx, t.compiled, indices)
+	if errors.Is(err, diffusion.ErrNotNumbers) {
+		return nil, nil // another worker would fare no better
+	}
+	return floatbits.Append(pixels, labels), err
+}

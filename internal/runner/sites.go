@@ -1,0 +1,150 @@
+package runner
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/sites"
+	"github.com/dploda/dploda/internal/sites/keystore"
+	"github.com/dploda/dploda/internal/sites/transport"
+	"github.com/dploda/dploda/pipeline/privacy"
+)
+
+// Agreement is what a site of a joint run looks at before it approves.
+type Agreement struct {
+	privacy.Sites
+	// Gain is the signal over the noise, as a multiple of what the site's units would give alone at the same ε.
+	Gain     float64 `json:"gain"`
+	Approved bool    `json:"approved"`
+
+	run *runplan.Plan
+}
+
+// AgreementOf is that of a config with the section sites. It opens no private file.
+func AgreementOf(spec *config.RunSpec) (*Agreement, error) {
+	r, err := runplan.Resolve(spec)
+	if err != nil {
+		return nil, err
+	}
+	return agreementOf(r)
+}
+
+func agreementOf(r *runplan.Plan) (*Agreement, error) {
+	roster, err := r.Roster(wholeBase(r.Base))
+	if err != nil {
+		return nil, err
+	}
+	b, err := privacy.Budget(r.Spec.Privacy.Epsilon, r.Spec.Privacy.Delta, false)
+	if err != nil {
+		return nil, err
+	}
+	described, err := privacy.DescribeSites(roster, r.Mechanisms, b)
+	if err != nil {
+		return nil, err
+	}
+	s := r.Spec.Sites
+	gain := float64(s.Units()) / float64(s.Roster[s.Index()].Units) / r.ExcessNoise()
+	return &Agreement{*described, gain, described.Code == s.Approved, r}, nil
+}
+
+// Image is the channels, height and width of the synthetic images.
+func (a *Agreement) Image() [3]int { return a.run.Base.Traits.Image }
+
+// Text is the agreement for people.
+func (a *Agreement) Text() string {
+	var b strings.Builder
+	r, s, image := a.run, a.run.Spec.Sites, a.Image()
+	line := func(name, format string, args ...any) {
+		fmt.Fprintf(&b, "  %-9s %s\n", name, fmt.Sprintf(format, args...))
+	}
+	fmt.Fprintf(&b, "the joint run %s, as site %s:\n", r.Spec.Name, s.Self)
+	for _, site := range s.Roster {
+		line("site", "%s, with about %s", site.Name, r.Units(site.Units))
+	}
+	line("budget", "ε %g at δ %g, which this site charges to its data domain %s", r.Spec.Privacy.Epsilon, r.Spec.Privacy.Delta, r.Spec.Privacy.Domain)
+	line("images", "%s of %dx%d, on the base %s", map[int]string{1: "grey", 3: "colour"}[image[0]], image[1], image[2], strings.TrimSuffix(r.Spec.Base+" with the encoder "+r.Spec.Encoder(), " with the encoder "))
+	line("classes", "%q", s.Classes)
+	for _, c := range s.Attributes {
+		line("label", "%q: %q", c.Name, c.Levels())
+	}
+	if len(s.Kinds) > 0 {
+		line("regions", "%q", s.Kinds)
+	}
+	for _, n := range s.Names {
+		line("renamed", "this site's %q is %q", n.Own, n.Joint)
+	}
+	line("relay", "%s", s.Relay)
+	line("code", "%s (%s)", a.Code, map[bool]string{true: "approved", false: "not approved yet"}[a.Approved])
+	for _, sentence := range append(a.Sentences(), a.aboutGain()) {
+		fmt.Fprintln(&b, sentence)
+	}
+	return terminal.Harmless(b.String())
+}
+
+func (a *Agreement) aboutGain() string {
+	s := a.run.Spec.Sites
+	own := s.Roster[s.Index()].Units
+	text := fmt.Sprintf("Joining gives %.1f times the effective size of running alone: the noise of a run on %s, where this site has %s.",
+		a.Gain, a.run.Units(int(a.Gain*float64(own)+0.5)), terminal.Grouped(own))
+	if a.Gain < 1 {
+		return "WARNING: the other sites' noise outweighs their units. " + text + " Trust more sites, or leave the smallest out."
+	}
+	return text
+}
+
+// checkApproval refuses a joint run that is not what the site has approved.
+func (r *run) checkApproval() (err error) {
+	if r.roster, err = r.Roster(wholeBase(r.Base)); r.roster == nil {
+		return err
+	}
+	switch approved := r.Spec.Sites.Approved; approved {
+	case privacy.Code(r.roster.Agreement):
+		return nil
+	case "":
+		return errors.New("this site has not approved the joint run: look at it with 'dploda sites approve CONFIG'")
+	default:
+		return fmt.Errorf("this site has approved the agreement %s, and this run's is %s: the config, an override, the base, the encoder or the version of dploda has changed since; bring that back",
+			approved, privacy.Code(r.roster.Agreement))
+	}
+}
+
+// jointID is that of a new joint run.
+func (r *run) jointID() (ledger.RunID, error) {
+	id := r.Spec.Sites.ID()
+	if r.opts.Replica != nil {
+		if r.opts.Replica.RunID() != id {
+			return id, fmt.Errorf("the job of a joint run must have the id %s and this site's key: submit it with 'dploda submit'", r.Spec.Sites.Run)
+		}
+		return id, nil
+	}
+	state, err := r.stateDir()
+	if err == nil {
+		_, err = keystore.Store{State: state, Sites: r.Spec.Sites}.Secret()
+	}
+	return id, err
+}
+
+// joint is nil in a run of one site.
+func (r *run) joint(state string) *sites.Joint {
+	s := r.Spec.Sites
+	if s == nil {
+		return nil
+	}
+	r.relay = cmp.Or(r.relay, &transport.Conn{Address: s.Relay})
+	return &sites.Joint{
+		Secret: keystore.Store{State: state, Sites: s}.Secret,
+		Connect: func(secret [32]byte) (sites.Adder, error) {
+			member, err := keystore.Member(s, secret)
+			if err != nil {
+				return nil, err
+			}
+			return &sites.Link{Member: member, Transport: r.relay}, nil
+		},
+	}
+}

@@ -1,0 +1,231 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"runtime"
+	"strings"
+	"sync"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/crew"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/nn/autoencoder"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/pretraining"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/wire"
+	"github.com/dploda/dploda/model/pretrained"
+	"github.com/dploda/dploda/worker"
+)
+
+// taskFactory makes the tasks of a run's phases.
+type taskFactory struct {
+	*runplan.Plan
+	data    dataset.Dataset
+	latents *autoencoder.Latents // of data; nil where the network sees pixels, or has been trained
+	units   *dataset.Units
+	scored  *testSplit // nil without score.test_images
+	dev     device.Device
+	threads int
+	// openTest opens the held-out images of data declared public.
+	openTest func() (dataset.Dataset, error)
+}
+
+// tasks are a worker's, by phase.
+func (f *taskFactory) tasks() (map[string]worker.Task, error) {
+	benchmark := benchmarkTask{Plan: f.Plan, dev: f.dev, threads: f.threads, measured: map[string]float64{}}
+	tasks := map[string]worker.Task{phaseSample: &sampleTask{factory: f}, phaseEvaluate: f.evaluateTask(), wire.BenchmarkPhase: benchmark}
+	training, heldOut := f.Split(f.data, f.units)
+	var earlier []worker.Task
+	for p, m := range f.Releases() {
+		w := &phase.Worker{Data: f.data, Latents: f.latents, Units: training, Device: f.dev, Threads: f.threads, Earlier: earlier}
+		if p.About().TestImages {
+			w.Data, w.Latents, w.Units = f.scored.images, nil, f.scored.units
+		} else if p.About().HeldOut() {
+			w.Units = heldOut
+		} else if f.Base.Autoencoder != nil && f.latents == nil {
+			continue // the run is trained
+		}
+		w.Data = inputs.AsJoint(f.Spec, w.Data)
+		w.Attributes, w.Annotation = dataset.AttributesOf(w.Data), dataset.AnnotationsOf(w.Data)
+		t, err := p.Task(m.Total(), w)
+		if gradient, ok := t.(*dpsgd.Task); ok && err == nil {
+			err = gradient.Measure()
+			benchmark.measured[m.Phase] = gradient.Speed()
+		}
+		if err != nil {
+			return nil, err
+		}
+		tasks[m.Phase], earlier = t, append(earlier, t)
+	}
+	return tasks, nil
+}
+
+// wholeBase names a base by all that a gradient depends on. Its own hash is that of the
+// network, and does not say for which noise schedule and prediction it was trained, nor
+// what else lies in its folder.
+func wholeBase(b *pretrained.Base) string {
+	traits, _ := json.Marshal(b.Traits) // texts and finite numbers: never fails
+	sum := sha256.Sum256(append([]byte(b.Hash+b.Knowledge), traits...))
+	return hex.EncodeToString(sum[:])
+}
+
+// WorkerTasks makes a worker's tasks. A cluster's worker joins again and again: it keeps
+// those of the last job, to be ready at once for the next leader.
+type WorkerTasks struct {
+	// FindBase and KeepImages are of a cluster's worker, and set before the first New: what
+	// returns the folder of a base that a job names; and a private folder of this machine in
+	// which decoded images are kept, "" for none.
+	FindBase   func(base string) (string, error)
+	KeepImages string
+	// Process, if it is set, ends with the worker's process. Computing latents may take hours: it
+	// ends then, too, and outlasts a change of leader.
+	Process context.Context
+
+	data    inputs.Folders // in place of the jobs'
+	threads int            // in place of theirs
+
+	inquiring sync.Mutex // one inquiry at a time, for their memory
+
+	mu    sync.Mutex
+	held  heldImages
+	job   [sha256.Size]byte
+	tasks map[string]worker.Task
+}
+
+// NewWorkerTasks is for a worker that reads private images from data and computes on
+// threads; nil and 0 leave it to the job.
+func NewWorkerTasks(data inputs.Folders, threads int) *WorkerTasks {
+	return &WorkerTasks{data: data, threads: threads}
+}
+
+// New is NewOn the process's device.
+func (w *WorkerTasks) New(content []byte) (map[string]worker.Task, error) {
+	return w.NewOn(choice.Current().Kind(), content)
+}
+
+// NewOn makes the tasks of a job on one of the kinds of device that the process offers; none for
+// the lobby.
+func (w *WorkerTasks) NewOn(kind string, content []byte) (map[string]worker.Task, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(content) == 0 {
+		return map[string]worker.Task{}, nil // the last job's may be wanted again
+	}
+	var j crew.Job
+	if err := json.Unmarshal(content, &j); err != nil {
+		return nil, fmt.Errorf("the job is damaged: %w", err)
+	}
+	if j.Kind = kind; choice.For(kind).Kind() != kind {
+		return nil, fmt.Errorf("this worker does not compute on %s", kind)
+	}
+	hash := jobHash(j)
+	if w.tasks != nil && hash == w.job {
+		return w.tasks, nil
+	}
+	var err error
+	if j.Data, err = w.data.Relocate(j.Data, j.Domain, j.Pretrain || j.Public); err != nil {
+		return nil, err
+	}
+	if w.threads > 0 {
+		j.Threads = w.threads
+	}
+	if w.FindBase != nil {
+		j.Kept = w.KeepImages // no other machine says where private images are written
+	}
+	w.tasks = nil // before the next ones take their memory
+	tasks, err := w.newTasks(cmp.Or(w.Process, context.Background()), j)
+	if err != nil {
+		return nil, err
+	}
+	w.job, w.tasks = hash, tasks
+	return tasks, nil
+}
+
+// jobHash is the same whoever leads: each leader may have the private images in another place,
+// and the fingerprint says which they are.
+func jobHash(j crew.Job) [sha256.Size]byte {
+	if !j.Pretrain && !j.Public {
+		j.Data = ""
+	}
+	content, _ := json.Marshal(j) // it was read from JSON: never fails
+	return sha256.Sum256(content)
+}
+
+// newTasks makes a worker's tasks from a job, after checking that base and images are the
+// coordinator's.
+func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]worker.Task, error) {
+	if j.Released != nil {
+		w.held = heldImages{}
+		return w.releasedTasks(j)
+	}
+	if j.Pretrain {
+		w.held = heldImages{}
+		return pretraining.NewTasksContext(ctx, j, w.FindBase)
+	}
+	if err := checkVersions(j); err != nil {
+		return nil, err
+	}
+	spec, err := config.ParseRun("the job's config", []byte(j.Config), nil)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkScreened(j, spec); err != nil {
+		return nil, err
+	}
+	base := spec.Base
+	if w.FindBase != nil {
+		if base, err = w.FindBase(base); err != nil {
+			return nil, err
+		}
+		if spec.Encoder() != "" {
+			if spec.EncoderFolder, err = w.FindBase(spec.Encoder()); err != nil {
+				return nil, err
+			}
+		}
+	}
+	r, err := runplan.ResolveAt(spec, base)
+	if err != nil {
+		return nil, err
+	}
+	baseHash, ok := strings.CutSuffix(j.BaseHash, r.EncoderHash())
+	if !ok || r.Encoder.CheckSettings(j.EncoderSettings) != nil {
+		return nil, fmt.Errorf("encoder %s is not the coordinator's: copy the same folder to this machine", spec.Encoder())
+	}
+	if wholeBase(r.Base) != baseHash {
+		return nil, fmt.Errorf("base %s is not the coordinator's: copy the same folder to this machine", spec.Base)
+	}
+	if len(j.Mechanisms) != len(r.Mechanisms) {
+		return nil, fmt.Errorf("the job has %d phases on private images, its config %d", len(j.Mechanisms), len(r.Mechanisms))
+	}
+	followJob(r, j)
+	images := inputs.Reader{Kept: KeptIn(j.Kept)}
+	if err := w.holdImages(images, spec.Data, j); err != nil {
+		return nil, err
+	}
+	data, units := w.held.train, w.held.units
+	f := &taskFactory{
+		Plan: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
+		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },
+	}
+	if f.scored, err = openJobsTestSplit(images, spec, j); err != nil {
+		return nil, err
+	}
+	w.held.scored = f.scored
+	if !j.Trained {
+		e := encoding{Plan: r, dev: f.dev, threads: f.threads, kept: images.Kept, folder: j.Data}
+		if f.latents, err = e.latents(ctx, data); err != nil {
+			return nil, err
+		}
+	}
+	return f.tasks()
+}

@@ -1,0 +1,141 @@
+package runner
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/inputs"
+	"github.com/dploda/dploda/internal/phase/dpsgd"
+	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/task"
+	"github.com/dploda/dploda/worker"
+)
+
+// TestWorkersHoldTheCoordinatorsUnits: a worker in this process has the run's units.
+// One that is a process reads the unit file itself, and refuses one that groups the
+// same images otherwise: else a person could take part in two workers' shares as two
+// units.
+func TestWorkersHoldTheCoordinatorsUnits(t *testing.T) {
+	t.Parallel()
+	r := tinyRun(t, "batch: 16", "batch: 12", "nominal_size: 60", "nominal_size: 12, units: people.csv")
+	if r.LedgerUnit().String() != ledger.UnitGroup.String() || tinyRun(t).LedgerUnit().String() != ledger.UnitImage.String() {
+		t.Errorf("a run with a unit file protects the unit %s, one without %s", r.LedgerUnit().String(), tinyRun(t).LedgerUnit().String())
+	}
+	r.opts.Data = t.TempDir()
+	if err := dataset.WriteIdx(r.opts.Data, dataset.Train, r.train); err != nil {
+		t.Fatal(err)
+	}
+	write := func(person func(image int) int) {
+		t.Helper()
+		var b strings.Builder
+		b.WriteString("image,unit\n")
+		for i := range 60 {
+			fmt.Fprintf(&b, "%d,Wildermuth %d\n", i, person(i))
+		}
+		if err := os.WriteFile(filepath.Join(r.opts.Data, "people.csv"), []byte(b.String()), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(func(i int) int { return i % 12 })
+	var err error
+	if r.units, err = inputs.Units(r.Spec.Data, r.opts.Data, r.train); err != nil {
+		t.Fatal(err)
+	}
+	r.identity.DataKey = []byte("a key of this run")
+	job, err := r.job()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, tasksOf := range map[string]func() (map[string]worker.Task, error){
+		"a process": func() (map[string]worker.Task, error) { return new(WorkerTasks).New(job) }, "a goroutine": r.tasks,
+	} {
+		tasks, err := tasksOf()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if n, m := tasks[phaseFinetune].(*dpsgd.Task).Units.Len(), tasks[phaseMixture].(*task.Blocks).Units.Len(); n != 12 || m != 12 {
+			t.Errorf("the tasks of a worker that is %s have %d and %d units", name, n, m)
+		}
+	}
+	phases, _, err := r.coordinated(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range phases {
+		if p.Examples != 12 {
+			t.Errorf("phase %s tosses %d coins", p.Mechanism.Phase, p.Examples)
+		}
+	}
+	write(func(i int) int { return i / 5 })
+	_, err = new(WorkerTasks).New(job)
+	if want := "this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+	if err := os.Remove(filepath.Join(r.opts.Data, "people.csv")); err != nil {
+		t.Fatal(err)
+	}
+	if _, err = new(WorkerTasks).New(job); err == nil || !strings.Contains(err.Error(), "there is no unit file") {
+		t.Errorf("without its unit file a worker says %v", err)
+	}
+}
+
+// TestTheOwnerIsToldOfALargeDelta: the config holds δ against the declared number of units, the
+// owner alone against the true one.
+func TestTheOwnerIsToldOfALargeDelta(t *testing.T) {
+	for delta, want := range map[string]bool{"0.016": false, "0.017": true} { // of 60 images
+		r := tinyRun(t, "nominal_size: 60", "nominal_size: 16", "delta: 1e-5", "delta: "+delta)
+		r.units = dataset.EachImage(60)
+		r.tellOfDelta() // there is nobody to tell
+		told := ""
+		r.opts.Owner = func(text string) { told += text }
+		if r.tellOfDelta(); (told != "") != want || strings.Contains(told, "60") {
+			t.Errorf("of δ %s the owner is told: %s", delta, told)
+		}
+	}
+}
+
+// TestARunThatCountedAPersonTwice does not go on: earlier versions took names that differ in
+// characters that nobody sees for several units. Its owner learns what to do.
+func TestARunThatCountedAPersonTwice(t *testing.T) {
+	r := tinyRun(t)
+	var file strings.Builder
+	file.WriteString("image,unit\n")
+	for i := range 60 {
+		fmt.Fprintf(&file, "%d,Wildermuth %d%s\n", i, i%12, []string{"", "\u200b"}[i/30])
+	}
+	path := filepath.Join(t.TempDir(), "people.csv")
+	if err := os.WriteFile(path, []byte(file.String()), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var err error
+	if r.units, err = dataset.OpenUnits(path, 60); err != nil || r.units.Len() != 12 {
+		t.Fatal(r.units, err)
+	}
+	if r.folder, err = rundir.Open(t.TempDir(), "a config", nil); err != nil {
+		t.Fatal(err)
+	}
+	defer r.folder.Close()
+	r.identity = rundir.Identity{DataKey: []byte("a key of this run"), RunID: [16]byte{0xab}}
+	for _, began := range []struct {
+		units *dataset.Units
+		want  string
+	}{
+		{r.units, ""},
+		{r.units.Spelled(), "characters that nobody sees, or as 17 and 17.0 do; they are one now, as they should have been: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close ab000000000000000000000000000000'"},
+		{dataset.EachImage(60), "restore the data folder"},
+	} {
+		print := dataset.Fingerprint(r.identity.DataKey, r.train, began.units)
+		r.identity.Fingerprint = print[:]
+		if err := r.keepIdentity(); err != nil {
+			t.Fatal(err)
+		}
+		if err := r.identify(); (err == nil) != (began.want == "") || err != nil && !strings.Contains(err.Error(), began.want) {
+			t.Errorf("got %v, want %s", err, began.want)
+		}
+	}
+}

@@ -1,0 +1,97 @@
+package draft
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/nn/vit"
+)
+
+const (
+	// The longer sides of the smallest colour and grey images that hours buy the encoder for. Small grey ones are mostly
+	// outlines, such as digits, which the default draws better in a tenth of the time. Source: trials on the sets of tools/suite.py.
+	minEncodedSide, minEncodedGreySide = 28, 48
+	// minEncoderCost is the least that the encoder multiplies the time of steering by, on any device.
+	minEncoderCost = 1.5
+)
+
+// An encoder has a name in the config, a folder on this machine, and a description for the owner.
+type encoder struct{ name, folder, description string }
+
+func (d *draft) longerSide() int { return max(d.base.Traits.Image[1], d.base.Traits.Image[2]) }
+
+func (d *draft) minEncodedSide() int {
+	if d.base.Traits.Image[0] == 1 {
+		return minEncodedGreySide
+	}
+	return minEncodedSide
+}
+
+// minEncoderSteps are more for enlarged thumbnails, whose detail the steps must draw.
+func (d *draft) minEncoderSteps() int {
+	if d.thumbnail != nil {
+		return 16
+	}
+	return 12
+}
+
+// encodable reports that an encoder would improve the run's images, and that the owner has not declined one.
+func (d *draft) encodable() bool {
+	return d.settings.Guide != nil && !d.NoEncoder && d.longerSide() >= d.minEncodedSide()
+}
+
+// encoderHint names only what the owner has not decided yet.
+func (d *draft) encoderHint() string {
+	if d.Hours > 0 || d.Encoder != "" || !d.encodable() {
+		return ""
+	}
+	flag := "--hours 1"
+	if d.Gradients > 0 {
+		flag = "--encoder hf:facebook/dinov2-small"
+	}
+	return "with " + flag + ", a pre-trained encoder (a download of 88 MB) draws objects rather than textures"
+}
+
+// useNamedEncoder takes Options.Encoder.
+func (d *draft) useNamedEncoder() error {
+	if d.settings.Guide == nil {
+		return terminal.Usage(errors.New("--encoder needs the default --method, a base that draws pixels, and at most 500 classes"))
+	}
+	if d.longerSide() < d.minEncodedSide() {
+		d.notes = append(d.notes, fmt.Sprintf("the encoder draws no objects in such images of less than %d pixels: a larger --size makes better use of it", d.minEncodedSide()))
+	}
+	name, err := fromConfig(d.Encoder, d.Beside)
+	name = cmp.Or(d.EncoderName, name)
+	d.encoder = encoder{name, d.Encoder, name}
+	return err
+}
+
+// unavailable is a failed download of the encoder.
+type unavailable struct{ error }
+
+// downloadEncoder takes the hub's, unless the owner has named one.
+func (d *draft) downloadEncoder() error {
+	if d.Encoder != "" {
+		return nil
+	}
+	folder, _, err := d.Hub.Download(vit.Default)
+	if err != nil {
+		return unavailable{fmt.Errorf("--hours %g asks for the pre-trained encoder, which is not on this machine: "+
+			"name its folder with --encoder FOLDER (in Python, encoder=FOLDER), or accept poorer images with --encoder none. %w", d.Hours, err)}
+	}
+	d.encoder = encoder{vit.Default, folder, "facebook/dinov2-small, 88 MB, downloaded"}
+	return nil
+}
+
+// addEncoder puts the draft's encoder into its guide.
+func (d *draft) addEncoder(steps int) error {
+	s := &d.settings
+	s.Guide.Encoder, s.EncoderFolder = d.encoder.name, d.encoder.folder
+	s.Guide.Steps, s.Guide.EncoderSteps, s.Guide.FastSteering = s.Guide.Steps*3/2, steps, true
+	s.Sample.RefineNoise, s.Sample.SteerAgain = 0, false // their gain is measured only without the encoder
+	d.notes = append(d.notes, fmt.Sprintf("the guide uses DINOv2 (%s), which must not have seen your images; %s images take %d steps each",
+		d.encoder.description, terminal.Grouped(s.Sample.Images), steps))
+	return divideBudget(d.run())
+}

@@ -1,0 +1,146 @@
+package draft
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"strconv"
+	"strings"
+	"text/template"
+	"unicode"
+
+	"github.com/dploda/dploda/dp/ledger"
+	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/setup/forecast"
+	"github.com/dploda/dploda/model/pretrained"
+)
+
+//go:embed run.yaml.tmpl
+var runTemplate string
+
+var runYAML = template.Must(template.New("run.yaml").Funcs(template.FuncMap{
+	"quote": yamlQuote, "names": yamlNames, "number": func(x float64) string { return strconv.FormatFloat(x, 'g', -1, 64) },
+}).Parse(runTemplate + dataTemplate))
+
+// values are what the template names.
+type values struct {
+	Name, Kind, Folder, Source string
+	Base                       *pretrained.Base
+	Image, Thumbnail           []int
+	Public, Files, Few         bool
+	OneClass                   bool // in the synthetic images
+	Classes                    []string
+	Data                       dataValues
+	Transform                  config.Transform
+	Nominal                    int
+	Epsilon, Delta             float64
+	Settings                   config.RunSpec
+}
+
+// text is the config. It holds no count of images but the nominal size.
+func (d *draft) text() []byte {
+	var b strings.Builder
+	err := runYAML.Execute(&b, values{
+		Name: d.Name, Kind: d.found.Kind, Folder: d.folder, Source: d.source, Base: d.base, Image: d.image, Thumbnail: d.thumbnail,
+		Public: d.Public, Files: d.found.Kind == config.KindFolder,
+		Data:    d.dataValues(),
+		Classes: d.found.Classes, Transform: d.transform, Nominal: d.nominal, Epsilon: d.Epsilon, Delta: d.Delta,
+		Settings: d.settings, Few: d.nominal < fewImages, OneClass: len(d.classes()) == 1,
+	})
+	if err != nil {
+		panic(err) // the template fits its values
+	}
+	return append([]byte(b.String()), d.sitesText()...)
+}
+
+// fewImages is a nominal size below which no setting makes up for the noise at usual ε.
+const fewImages = 3000
+
+// yamlQuote writes any text as a double-quoted scalar: what prints as it is, the rest
+// escaped.
+func yamlQuote(s string) string {
+	var b strings.Builder
+	b.WriteByte('"')
+	for _, c := range s {
+		switch {
+		case c == '"' || c == '\\':
+			b.WriteByte('\\')
+			b.WriteRune(c)
+		case unicode.IsPrint(c):
+			b.WriteRune(c)
+		case c <= 0xffff:
+			fmt.Fprintf(&b, `\u%04x`, c)
+		default:
+			fmt.Fprintf(&b, `\U%08x`, c)
+		}
+	}
+	b.WriteByte('"')
+	return b.String()
+}
+
+// listWidth is how many bytes of a list stand on one line.
+const listWidth = 80
+
+// yamlNames writes a list beside its key. A long one is wrapped, so that it does not fill the first screen.
+func yamlNames(names []string) string {
+	var b strings.Builder
+	lineStart := 0
+	for i, name := range names {
+		quoted := yamlQuote(name)
+		if i > 0 && b.Len()-lineStart+len(quoted) > listWidth {
+			b.WriteString(",\n        ")
+			lineStart = b.Len()
+		} else if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString(quoted)
+	}
+	return " [" + b.String() + "]"
+}
+
+// Next is what to type after the config was written to path; verdict is the forecast's.
+func (d *Draft) Next(path, verdict string, registered bool) string {
+	return d.next(path, verdict, !registered, "run %s")
+}
+
+// NextOnCluster is Next where a cluster is to carry the run out, and has the data domain or not.
+func (d *Draft) NextOnCluster(path, verdict string, registered bool) string {
+	return d.next(path, verdict, !registered, "submit %s --wait")
+}
+
+// Registration is the command that registers a run's data domain, with the run's own budget.
+func Registration(spec *config.RunSpec) string {
+	command := fmt.Sprintf("dploda domain register %s --epsilon %g --delta %g", spec.Privacy.Domain, spec.Privacy.Epsilon, spec.Privacy.Delta)
+	if spec.Data.Grouped() {
+		command += " --unit " + ledger.UnitGroup.String()
+	}
+	if spec.Privacy.Adjacency == config.ReplaceOne {
+		command += " --adjacency " + config.ReplaceOne
+	}
+	return command
+}
+
+func (d *Draft) next(path, verdict string, register bool, run string) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "wrote %s: base %s, nominal %s\n", path, cmp.Or(d.BaseName, d.Spec.Base), (&phase.Run{Spec: d.Spec}).Units(d.Spec.Data.NominalSize))
+	if i := d.Image; i[0] > 0 {
+		fmt.Fprintf(&b, "the synthetic images will be %s, %dx%d (height x width)\n", map[int]string{1: "grey", 3: "in colour"}[i[0]], i[1], i[2])
+	}
+	fmt.Fprintf(&b, "at ε %g: %s\n", d.Spec.Privacy.Epsilon, verdict)
+	if d.Hint != "" {
+		fmt.Fprintln(&b, d.Hint)
+	}
+	b.WriteString("\nRead it, then:\n\n")
+	if register && !d.Spec.Data.Public {
+		fmt.Fprintf(&b, "  %s    # once: the budget of all runs on these images; this one takes all of it\n", Registration(d.Spec))
+	}
+	quoted := terminal.Quote(path)
+	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)
+	fmt.Fprintf(&b, "  dploda "+run+"\n", quoted)
+	if len(d.Spec.Data.ClassNames) > 1 && d.Spec.Data.Attributes == nil {
+		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
+	}
+	return b.String()
+}

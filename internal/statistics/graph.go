@@ -1,0 +1,84 @@
+package statistics
+
+import (
+	"cmp"
+
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/vit"
+)
+
+// The names of a graph's inputs.
+const ImageName, BoxName = "image", "box"
+
+// A Graph records an op list on an image, and keeps the values of its parameters.
+type Graph struct {
+	*device.Builder
+	Image   device.Value
+	Encoder *vit.Model // the run's, or nil
+	// Steers says that the list moves synthetic images. Others may see private ones, and keep the device's arithmetic.
+	Steers   bool
+	Regional RegionalPass // nil unless the list steers regions too
+	set      []func(device.Executable) error
+	err      error
+}
+
+// NewGraph is for images of a shape.
+func NewGraph(shape device.Shape, encoder *vit.Model) *Graph {
+	b := device.NewBuilder()
+	return &Graph{Builder: b, Image: b.Input(ImageName, shape), Encoder: encoder}
+}
+
+// Constant declares a frozen parameter with its values.
+func (g *Graph) Constant(name string, values []float32, dims ...int) device.ParamID {
+	g.set = append(g.set, func(exe device.Executable) error { return exe.SetParam(name, values) })
+	return g.Param(name, false, dims...)
+}
+
+// Cropped resamples the part of the image that the input BoxName gives.
+func (g *Graph) Cropped(height, width int) device.Value {
+	return g.Crop(g.Image, g.Input(BoxName, device.Shape{C: 4, H: 1, W: 1}), height, width)
+}
+
+// Network puts the encoder on the graph.
+func (g *Graph) Network() *vit.Network {
+	net := g.Encoder.On(g.Builder)
+	g.set = append(g.set, net.SetParams)
+	return net
+}
+
+// Fail keeps an error, unless it is nil, for Compile to return.
+func (g *Graph) Fail(err error) { g.err = cmp.Or(g.err, err) }
+
+// A Program is a compiled graph. Goroutines may share it.
+type Program struct{ device.Executable }
+
+// Compile also sets the parameters.
+func (g *Graph) Compile(dev device.Device) (*Program, error) {
+	if g.err != nil {
+		return nil, g.err
+	}
+	list, err := g.Forward()
+	if err != nil {
+		return nil, err
+	}
+	exe, err := dev.Compile(list)
+	if err != nil {
+		return nil, err
+	}
+	for _, set := range g.set {
+		if err := set(exe); err != nil {
+			return nil, err
+		}
+	}
+	return &Program{&device.Pool{Executable: exe}}, nil
+}
+
+// WithStream lends a stream, whose inputs may be those of its last use.
+func (p *Program) WithStream(use func(device.Stream) error) error {
+	stream, err := p.NewStream()
+	if err != nil {
+		return err
+	}
+	defer device.Recycle(p.Executable, stream)
+	return use(stream)
+}

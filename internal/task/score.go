@@ -1,0 +1,122 @@
+package task
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/device"
+	"github.com/dploda/dploda/internal/nn/classifier"
+)
+
+// The coordinates of a score's sum, and the longest that a unit's vector can be.
+const (
+	ScoreRight = iota
+	ScoreWrong
+	ScoreDim
+
+	ScoreNorm = 1
+)
+
+// The weights of the totals and of a class's own counts in a score by class; their squares add up
+// to 1. Without the totals, the accuracy's noise would grow with the root of the number of classes.
+const (
+	ScoreTotalWeight = 0.6
+	ScoreClassWeight = 0.8
+)
+
+// A Predictor gives each image a class, which must not depend on the other images.
+type Predictor interface {
+	Predict(context.Context, classifier.Images) ([]int, error)
+}
+
+// An Opener reads the file of a classifier.
+type Opener interface {
+	Open(file []byte, dev device.Device, threads int) (Predictor, error)
+}
+
+// Network is the Opener of a network's weights.
+type Network classifier.Spec
+
+// Open implements Opener.
+func (n Network) Open(file []byte, dev device.Device, threads int) (Predictor, error) {
+	return classifier.Spec(n).Open(file, dev, threads)
+}
+
+// Score adds up how a classifier does on examples (units of protection with all their images).
+// Each contributes the shares of its images that are classified rightly and wrongly, which add
+// up to 1. If the mechanism has more than ScoreDim coordinates, these totals are followed by
+// ScoreDim counts for each class.
+type Score struct {
+	Mechanism plan.Mechanism
+	Data      dataset.Dataset
+	Units     *dataset.Units // of Data; ids count them
+	Spec      classifier.Spec
+	Opener    Opener // unless nil, it replaces Spec
+	Device    device.Device
+	Threads   int // at least 1
+	// Extension, unless nil, adds more of an image to the coordinates after the counts.
+	Extension interface {
+		Extend(dst []float32, image int)
+	}
+
+	classifier Predictor
+}
+
+// SetParameters implements worker.Task: they are the classifier's file.
+func (s *Score) SetParameters(file []byte) (err error) {
+	if s.classifier, err = cmp.Or[Opener](s.Opener, Network(s.Spec)).Open(file, s.Device, s.Threads); err != nil {
+		return fmt.Errorf("the classifier to be scored: %w", err)
+	}
+	return nil
+}
+
+// Drop implements worker.Dropper.
+func (s *Score) Drop() { s.classifier = nil }
+
+// Accumulate implements worker.Task.
+func (s *Score) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
+	asked := someImages{Dataset: s.Data}
+	for _, id := range ids {
+		images, err := imagesOf(s.Units, id)
+		if err != nil {
+			return err
+		}
+		asked.indices = append(asked.indices, images...)
+	}
+	predicted, err := s.classifier.Predict(ctx, asked)
+	defer clear(predicted) // nothing un-noised rests
+	if err != nil {
+		return err
+	}
+	next := 0
+	return Blocks{Mechanism: s.Mechanism, Units: s.Units, Contribute: func(dst []float32, i int) (from, to int) {
+		class, outcome := s.Data.Label(i), ScoreWrong
+		if predicted[next] == class {
+			outcome = ScoreRight
+		}
+		next++
+		if len(dst) == ScoreDim {
+			dst[outcome]++
+		} else {
+			dst[outcome] += ScoreTotalWeight
+			dst[ScoreDim*(1+class)+outcome] += ScoreClassWeight
+		}
+		if s.Extension != nil {
+			s.Extension.Extend(dst, i)
+		}
+		return 0, len(dst)
+	}}.Accumulate(ctx, step, key, ids, sum)
+}
+
+// someImages are those of a data set with the given indices.
+type someImages struct {
+	dataset.Dataset
+	indices []uint32
+}
+
+func (s someImages) Len() int            { return len(s.indices) }
+func (s someImages) Image(i int) []uint8 { return s.Dataset.Image(int(s.indices[i])) }
+func (s someImages) Label(i int) int     { return s.Dataset.Label(int(s.indices[i])) }
