@@ -51,34 +51,21 @@ nav:
       - install.md
       - tutorial.md
       - concepts.md
+      - dp-loda.md
   - Guides:
       - data.md
       - labels.md
-      - masks.md
-      - formats.md
-      - choosing.md
       - planning.md
       - bases.md
-      - latents.md
       - sites.md
       - evaluation.md
       - sampling.md
       - troubleshooting.md
-      - devices.md
-      - gpu.md
-  - Methods:
-      - method.md
-      - encoder.md
-      - direct.md
-      - other-methods.md
-      - compare.md
+      - hardware.md
   - Operating a cluster:
       - cluster.md
       - Deployment: deployment.md
-      - cluster-security.md
       - operations.md
-      - maintenance.md
-      - checkpoints.md
   - Reference:
       - reference/commands.md
       - reference/config.md
@@ -94,7 +81,6 @@ nav:
       - threat-model.md
       - mechanism.md
       - audit.md
-      - claims.md
       - Reporting a fault: security.md
   - Results:
       - results/README.md
@@ -102,8 +88,6 @@ nav:
       - performance.md
       - results/cluster.md
   - Internals:
+      - method.md
       - architecture.md
-      - adding.md
-      - bfloat16.md
-      - chaos.md
       - contributing.md

@@ -19,8 +19,8 @@ import (
 // outputs are the files that are written, from the repository's root, and what makes each.
 var outputs = map[string]func(root fs.FS, name string) ([]byte, error){
 	"README.md":                             fill,
-	"docs/direct.md":                        fill,
-	"docs/masks.md":                         fill,
+	"docs/evaluation.md":                    fill,
+	"docs/labels.md":                        fill,
 	"docs/sites.md":                         fill,
 	"docs/results/README.md":                fill,
 	"docs/results/paper.md":                 fill,
