@@ -38,7 +38,7 @@ func (c *Coordinator) admit(ctx context.Context, term uint64) error {
 		return err
 	}
 	for _, what := range needsOf(p.admit) {
-		if err := c.site.Need(what); err != nil {
+		if err := c.store.Need(what); err != nil {
 			return err
 		}
 	}
@@ -75,11 +75,11 @@ func needsOf(a ledger.Admit) (needs []string) {
 	return needs
 }
 
-// ParallelPhase is what a ledger holds that has a plan.Mechanism with Parallel; see Site.Need.
+// ParallelPhase is what a ledger holds that has a plan.Mechanism with Parallel; see Store.Need.
 const ParallelPhase = "a phase that is composed in parallel"
 
 // BothModes is what a ledger holds that has runs with real noise and runs in test mode; see
-// Site.Need. Release 0.1.0 carries no run of such a one out.
+// Store.Need. Release 0.1.0 carries no run of such a one out.
 const BothModes = "runs in test mode beside runs with real noise"
 
 // standApart asks for BothModes before this run makes the ledger one of both. Each run has its
@@ -87,7 +87,7 @@ const BothModes = "runs in test mode beside runs with real noise"
 func (c *Coordinator) standApart() error {
 	for _, r := range c.ledger.fsm.view().Runs {
 		if r.Admit.TestMode != (c.opt.TestSeed != nil) {
-			return c.site.Need(BothModes)
+			return c.store.Need(BothModes)
 		}
 	}
 	return nil
@@ -123,7 +123,7 @@ func (c *Coordinator) newKey() ([]byte, error) {
 }
 
 func (c *Coordinator) agreeOnSecrets(ctx context.Context) error {
-	b, err := c.site.Agree(ctx, keyFile(c.run), func() ([]byte, error) {
+	b, err := c.store.Agree(ctx, keyFile(c.run), func() ([]byte, error) {
 		if r, _ := c.ledger.fsm.run(c.run); r.Open != nil {
 			return nil, fmt.Errorf("a step of run %s is planned, and the secret that its sample comes from is forgotten: close the run with 'dploda ledger close %[1]s' and start a new one", c.run)
 		}
@@ -150,7 +150,7 @@ func (c *Coordinator) recallSecrets(ctx context.Context) (err error) {
 		return err
 	}
 	// It was agreed on before the run was admitted, or carried into the cluster.
-	if _, ok := c.site.Jobs().AgreedOn(keyFile(c.run)); !ok {
+	if _, ok := c.store.Jobs().AgreedOn(keyFile(c.run)); !ok {
 		return fmt.Errorf("the key of run %s is on no replica: a run that was begun cannot continue without it; close it with 'dploda ledger close %[1]s' and start a new one", c.run)
 	}
 	return c.agreeOnSecrets(ctx)
@@ -182,7 +182,7 @@ func (c *Coordinator) sameImages(ctx context.Context, then ledger.Admit) error {
 	if then.Version == (ledger.VersionID{}) {
 		return nil
 	}
-	if err := c.site.shareTags(ctx, then.Version); err != nil {
+	if err := c.store.shareTags(ctx, then.Version); err != nil {
 		return err
 	}
 	store, err := tags.Open(c.opt.StateDir, 1)
@@ -279,7 +279,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 	case !o.Run.Public && !known:
 		// Each command names its ledger: DPLODA_CLUSTER may name another one.
 		register := o.Run.Unit.Registration(p.admit.Domain)
-		if o.Site != nil {
+		if o.Store != nil {
 			return fmt.Errorf("data domain %q is not registered in the cluster's ledger; register it with '%s --cluster HOST:PORT'", p.admit.Domain, register)
 		}
 		return fmt.Errorf("data domain %q is not registered in %s; register it with '%s --state %s', or name the right folder with --state", p.admit.Domain, o.StateDir, register, terminal.Quote(o.StateDir))
@@ -288,7 +288,7 @@ func (p *placement) findVersion(ctx context.Context, view ledger.View, c *Coordi
 	for _, d := range view.Domains {
 		all = append(all, d.Versions...)
 	}
-	err := c.site.shareTags(ctx, all...)
+	err := c.store.shareTags(ctx, all...)
 	if err != nil {
 		return err
 	}
@@ -350,7 +350,7 @@ func (p *placement) settle(ctx context.Context, c *Coordinator, term uint64) err
 	if err := p.store.Prepare(p.attach.Version, p.sorted); err != nil {
 		return err
 	}
-	if err := c.site.publishTags(ctx, term, p.attach.Version); err != nil {
+	if err := c.store.publishTags(ctx, term, p.attach.Version); err != nil {
 		return c.ledger.deposedOr(err)
 	}
 	if err := c.proposeAs("attach", *p.attach); err != nil {

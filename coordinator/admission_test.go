@@ -18,7 +18,7 @@ import (
 // ε 8 and a few later ones.
 func register(t testing.TB, dir, name string, epsilonMicro uint64) {
 	t.Helper()
-	onSite(t, dir, func(s *Site) error {
+	onSite(t, dir, func(s *Store) error {
 		return s.Propose(func(prev ledger.Hash) ledger.Entry {
 			r := domain.Register(name, ledger.Budget{EpsilonMicro: epsilonMicro, DeltaNumerator: 1, DeltaExponent: 5}, 0, ledger.UnitImage, ledger.AddRemove)
 			r.Prev = prev
@@ -27,9 +27,9 @@ func register(t testing.TB, dir, name string, epsilonMicro uint64) {
 	})
 }
 
-func onSite(t testing.TB, dir string, do func(s *Site) error) {
+func onSite(t testing.TB, dir string, do func(s *Store) error) {
 	t.Helper()
-	s, err := OpenSite(dir, nil)
+	s, err := OpenStore(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,10 +197,10 @@ func TestARunIsHeldAgainstThoseAdmittedMeanwhile(t *testing.T) {
 		dir := memoryDir(t)
 		register(t, dir, "patients", one)
 		register(t, dir, "others", one)
-		onSite(t, dir, func(s *Site) error {
+		onSite(t, dir, func(s *Store) error {
 			run := func(id byte, domain string) *trial {
 				x := private(t, dir, id, domain, "a", "b")
-				x.change = func(o *Options) { o.Site = s }
+				x.change = func(o *Options) { o.Store = s }
 				return x
 			}
 			x := run(1, "patients")
@@ -330,7 +330,7 @@ func TestClosedRun(t *testing.T) {
 	stopAfter(x, "after commit", 1)
 	before, _ := siteView(t, dir).Domain("patients")
 	for range 2 { // the second time finds it closed
-		onSite(t, dir, func(s *Site) error { return s.CloseRun(x.id.ID) })
+		onSite(t, dir, func(s *Store) error { return s.CloseRun(x.id.ID) })
 	}
 	after, _ := siteView(t, dir).Domain("patients")
 	if after.Used >= before.Used || after.Used != after.Spent || after.Spent != before.Spent || before.Spent == 0 {
@@ -340,7 +340,7 @@ func TestClosedRun(t *testing.T) {
 		t.Errorf("the closed run's secret: %v", err)
 	}
 	x.refused("a closed run", "was closed by 'dploda ledger close'")
-	onSite(t, dir, func(s *Site) error {
+	onSite(t, dir, func(s *Store) error {
 		if err := s.CloseRun(ledger.RunID{9}); err == nil || !strings.Contains(err.Error(), "does not know run") {
 			return fmt.Errorf("closing no run: %v", err)
 		}
@@ -355,7 +355,7 @@ func TestADomainsDeltaIsSmall(t *testing.T) {
 	t.Parallel()
 	for exponent, want := range map[uint8]string{1: "allows one of the 40 declared images to be published", 2: ""} { // 0.1, 0.01
 		dir := memoryDir(t)
-		onSite(t, dir, func(s *Site) error {
+		onSite(t, dir, func(s *Store) error {
 			return s.Propose(func(prev ledger.Hash) ledger.Entry {
 				r := domain.Register("patients", ledger.Budget{EpsilonMicro: 8e6, DeltaNumerator: 1, DeltaExponent: exponent}, 0, ledger.UnitImage, ledger.AddRemove)
 				r.Prev = prev

@@ -18,7 +18,7 @@ import (
 func TestAStateFolderIsOfOneKind(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	s, err := OpenSite(dir, nil)
+	s, err := OpenStore(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -28,7 +28,7 @@ func TestAStateFolderIsOfOneKind(t *testing.T) {
 	if _, err := OpenReplica(dir, nil, Cluster{Name: "c1", Init: true}); err == nil || !strings.Contains(err.Error(), "is of a site without a cluster") || !strings.Contains(err.Error(), "give --state a new folder") {
 		t.Error(err)
 	}
-	if s, err = OpenSite(dir, nil); err != nil { // it was left as it is
+	if s, err = OpenStore(dir, nil); err != nil { // it was left as it is
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {
@@ -56,14 +56,14 @@ func TestACoordinatorWhoseLogIsLost(t *testing.T) {
 	defer port.Close()
 	dir := t.TempDir()
 	log := filepath.Join(dir, ledgerFolder, ledgerFile)
-	open := func(init bool, then func(*Site) error) error {
+	open := func(init bool, then func(*Store) error) error {
 		s, err := OpenReplica(dir, nil, Cluster{Name: "c1", Port: port, Init: init, Timings: testTimings})
 		if err != nil {
 			return err
 		}
 		return errors.Join(then(s), s.Close())
 	}
-	nothing := func(*Site) error { return nil }
+	nothing := func(*Store) error { return nil }
 
 	if _, err := replica.ReadOrMakeID(filepath.Join(dir, ledgerFolder), "c1"); err != nil {
 		t.Fatal(err)
@@ -71,7 +71,7 @@ func TestACoordinatorWhoseLogIsLost(t *testing.T) {
 	if err := os.WriteFile(log, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	err = open(true, func(s *Site) error {
+	err = open(true, func(s *Store) error {
 		return errors.Join(s.Node().Lead(clusterPatience), s.KeyTags(t.Context()))
 	})
 	if err != nil {

@@ -80,26 +80,26 @@ func (c *testCluster) sleepDeposed(r *testReplica, again bool) {
 	before := c.commits(r)
 	for end := time.Now().Add(clusterPatience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		for _, other := range c.replicas {
-			if _, leads := other.site.Leads(); !leads {
+			if _, leads := other.store.Leads(); !leads {
 				continue
 			}
 			if c.commits(other) == before {
 				if other == r { // again after a transfer that timed out, or an election that it won by chance
-					_ = r.site.Node().TransferLeadership("", clusterPatience)
+					_ = r.store.Node().TransferLeadership("", clusterPatience)
 				}
 				continue
 			}
 			if other == r || !again {
 				return
 			}
-			_ = other.site.Node().TransferLeadership("", clusterPatience) // to one of two
+			_ = other.store.Node().TransferLeadership("", clusterPatience) // to one of two
 		}
 	}
 	c.t.Error("nobody goes on in place of a leader that sleeps")
 }
 
 func (c *testCluster) commits(r *testReplica) (n int) {
-	run, _ := r.site.View().Run(r.x.id.ID)
+	run, _ := r.store.View().Run(r.x.id.ID)
 	for _, p := range run.Phases {
 		n += p.Commits
 	}

@@ -12,7 +12,7 @@ const MaxPublic = blobs.MaxPublic
 
 // PutPublic makes a public file durable on a quorum. ErrDeposed says that this
 // replica does not lead.
-func (s *Site) PutPublic(ctx context.Context, b []byte) error {
+func (s *Store) PutPublic(ctx context.Context, b []byte) error {
 	files, term, err := s.leadsPublic()
 	if err != nil {
 		return err
@@ -22,7 +22,7 @@ func (s *Site) PutPublic(ctx context.Context, b []byte) error {
 
 // HoldPublic returns which of the files with these hashes this replica, which must
 // lead, lacks. If it lacks none, a quorum has and keeps them for an hour.
-func (s *Site) HoldPublic(ctx context.Context, hashes [][32]byte) (lacking []int, err error) {
+func (s *Store) HoldPublic(ctx context.Context, hashes [][32]byte) (lacking []int, err error) {
 	files, term, err := s.leadsPublic()
 	if err != nil {
 		return nil, err
@@ -32,7 +32,7 @@ func (s *Site) HoldPublic(ctx context.Context, hashes [][32]byte) (lacking []int
 }
 
 // FetchPublic returns a public file, from whichever replica has it.
-func (s *Site) FetchPublic(ctx context.Context, hash [32]byte) ([]byte, error) {
+func (s *Store) FetchPublic(ctx context.Context, hash [32]byte) ([]byte, error) {
 	files, err := s.public()
 	if err != nil {
 		return nil, err
@@ -42,7 +42,7 @@ func (s *Site) FetchPublic(ctx context.Context, hash [32]byte) ([]byte, error) {
 
 // KeepPublic removes the public files of this replica for which keep is false and
 // that nobody asked to hold for an hour.
-func (s *Site) KeepPublic(keep func(hash [32]byte) bool) error {
+func (s *Store) KeepPublic(keep func(hash [32]byte) bool) error {
 	files, err := s.public()
 	if err != nil {
 		return err
@@ -50,14 +50,14 @@ func (s *Site) KeepPublic(keep func(hash [32]byte) bool) error {
 	return files.KeepPublic(keep)
 }
 
-func (s *Site) public() (*blobs.Node, error) {
+func (s *Store) public() (*blobs.Node, error) {
 	if s.files != nil {
 		return s.files, nil
 	}
 	return nil, errors.New("a site of one process keeps no public files")
 }
 
-func (s *Site) leadsPublic() (*blobs.Node, uint64, error) {
+func (s *Store) leadsPublic() (*blobs.Node, uint64, error) {
 	files, err := s.public()
 	if err != nil {
 		return nil, 0, err

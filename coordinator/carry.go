@@ -415,7 +415,7 @@ func (mig *migration) dropSecrets() error {
 
 // carriedCheckpoints are those of a run that was carried into the cluster: they lay
 // on one disk, and whoever needs them fetches them by these names.
-func (s *Site) carriedCheckpoints(run ledger.RunID, phase string) (refs []checkpoint.Ref) {
+func (s *Store) carriedCheckpoints(run ledger.RunID, phase string) (refs []checkpoint.Ref) {
 	where := path.Join("runs", run.String(), phase, "checkpoints") + "/"
 	for _, a := range s.Jobs().Agreed {
 		if label, ok := strings.CutPrefix(a.Path, where); ok {
@@ -426,7 +426,7 @@ func (s *Site) carriedCheckpoints(run ledger.RunID, phase string) (refs []checkp
 }
 
 // Began reports whether the ledger knows the run, by this config.
-func (s *Site) Began(run jobs.ID, config jobs.Hash) bool {
+func (s *Store) Began(run jobs.ID, config jobs.Hash) bool {
 	r, ok := s.View().Run(ledger.RunID(run))
 	return ok && r.Admit.Spec == ledger.Hash(config)
 }

@@ -50,7 +50,7 @@ func TestACarriedRunGoesOn(t *testing.T) {
 				}
 				c.check(lost)
 				for _, r := range c.replicas {
-					now := r.site.ledger.fsm.events()
+					now := r.store.ledger.fsm.events()
 					if len(now) <= len(before) || !slices.EqualFunc(now[:len(before)], before, bytes.Equal) {
 						t.Errorf("replica %s: the ledger does not begin with the site's", r.name)
 					}
@@ -72,7 +72,7 @@ func TestACarriedRunSurvivesItsFirstDisk(t *testing.T) {
 	first := c.replicas[0]
 	c.move(func(now *testReplica) bool { return now != first })
 	for _, r := range c.replicas[1:] {
-		if err := r.site.Gather(t.Context()); err != nil {
+		if err := r.store.Gather(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -114,21 +114,21 @@ func TestACrashWhileCarryingSpendsNothingTwice(t *testing.T) {
 				t.Fatal(err)
 			}
 			places := 0
-			if site, err := OpenSite(x.dir, nil); err == nil {
+			if store, err := OpenStore(x.dir, nil); err == nil {
 				places++
-				site.Close()
+				store.Close()
 			}
 			plain := c
 			plain.From = nil
-			if site, err := OpenReplica(to, nil, plain); err == nil {
+			if store, err := OpenReplica(to, nil, plain); err == nil {
 				places++
-				site.Close()
+				store.Close()
 			} else if !strings.Contains(err.Error(), "with --init and --from-site, as before") {
 				t.Error(err)
 			}
-			if site, err := OpenSite(to, nil); err == nil {
+			if store, err := OpenStore(to, nil); err == nil {
 				t.Error("one process opens the half-carried folder")
-				site.Close()
+				store.Close()
 			}
 			if places > 1 {
 				t.Errorf("%d places where the ledger is spent", places)
@@ -139,11 +139,11 @@ func TestACrashWhileCarryingSpendsNothingTwice(t *testing.T) {
 				t.Errorf("another coordinator of this name: %v", err)
 			}
 			for range 2 { // the second time it finds that all was done
-				site, err := OpenReplica(to, nil, c)
+				store, err := OpenReplica(to, nil, c)
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := errors.Join(site.Node().Lead(clusterPatience), site.Close()); err != nil {
+				if err := errors.Join(store.Node().Lead(clusterPatience), store.Close()); err != nil {
 					t.Fatal(err)
 				}
 				if err := RefuseCarried(x.dir); err == nil {
@@ -162,9 +162,9 @@ func TestACrashWhileCarryingSpendsNothingTwice(t *testing.T) {
 			if err := os.Remove(filepath.Join(to, ledgerFolder, ledgerFile)); err != nil {
 				t.Fatal(err)
 			}
-			if site, err := OpenReplica(to, nil, c); err == nil {
+			if store, err := OpenReplica(to, nil, c); err == nil {
 				t.Error("where the carried log is lost, an empty ledger takes its place")
-				site.Close()
+				store.Close()
 			}
 		})
 	}
@@ -204,7 +204,7 @@ func TestACarriedSiteKnowsItsImages(t *testing.T) {
 		c.onLeader(func(r *testReplica) error {
 			open := func(run byte, domain string, images ...string) error {
 				x := private(t, r.dir, run, domain, images...)
-				x.change = func(o *Options) { o.Site = r.site }
+				x.change = func(o *Options) { o.Store = r.store }
 				co, err := x.open()
 				if err == nil {
 					co.Close()
@@ -215,7 +215,7 @@ func TestACarriedSiteKnowsItsImages(t *testing.T) {
 			if errors.Is(err, ErrDeposed) {
 				return err
 			}
-			view := r.site.View()
+			view := r.store.View()
 			d, _ := view.Domain("patients")
 			was, _ := before.Domain("patients")
 			if err != nil || len(d.Versions) != len(was.Versions)+i+1 || d.Spent != was.Spent || d.Used <= was.Used {
@@ -262,7 +262,7 @@ func TestTwoLedgersAreNeverMerged(t *testing.T) {
 	}
 	c := newClusterOf(t, &Origin{State: dir}, nil, 2, "c1")
 	first := c.replicas[0]
-	count := len(first.site.ledger.fsm.events())
+	count := len(first.store.ledger.fsm.events())
 	// A coordinator that has the twin's ledger, at the same indices and terms.
 	c.from = &Origin{State: twin}
 	id, err := c.authority.Issue("c2", certs.Coordinator)
@@ -272,17 +272,17 @@ func TestTwoLedgersAreNeverMerged(t *testing.T) {
 	second := &testReplica{t: t, name: "c2", dir: memoryDir(t), id: id, from: &Origin{State: twin}}
 	second.open(true, "127.0.0.1:0")
 	t.Cleanup(second.kill)
-	if err := second.site.Node().Lead(clusterPatience); err != nil {
+	if err := second.store.Node().Lead(clusterPatience); err != nil {
 		t.Fatal(err)
 	}
-	node := second.site.Node()
+	node := second.store.Node()
 	c.onLeader(func(r *testReplica) error {
-		if err := r.site.Node().AddReplica(node.ID(), raft.ServerAddress(second.port.Addr()), 3*time.Second); err == nil {
+		if err := r.store.Node().AddReplica(node.ID(), raft.ServerAddress(second.port.Addr()), 3*time.Second); err == nil {
 			t.Error("a replica with another ledger is taken in")
 		}
 		return nil
 	})
-	if now := first.site.ledger.fsm.events(); len(now) != count {
+	if now := first.store.ledger.fsm.events(); len(now) != count {
 		t.Error("the ledger was changed")
 	}
 	second.kill()
@@ -303,12 +303,12 @@ func TestTwoLedgersAreNeverMerged(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		site, err := OpenReplica(x.to, nil, Cluster{Name: "c1", Port: port, Init: true, From: &Origin{State: x.from}})
+		store, err := OpenReplica(x.to, nil, Cluster{Name: "c1", Port: port, Init: true, From: &Origin{State: x.from}})
 		if err == nil || !strings.Contains(err.Error(), x.want) {
 			t.Errorf("%s: %v, want %q", name, err, x.want)
 		}
 		if err == nil {
-			site.Close()
+			store.Close()
 		}
 		port.Close()
 	}
@@ -354,17 +354,17 @@ func TestCarriedLedgersAreVerified(t *testing.T) {
 			last[len(last)-1] ^= 1
 			written = append(written, last)
 		}
-		site, to := filepath.Join(base, fmt.Sprint("site", n)), filepath.Join(base, fmt.Sprint("to", n))
-		if err := replica.Found(filepath.Join(site, ledgerFolder), aloneID, aloneID, written); err != nil {
+		store, to := filepath.Join(base, fmt.Sprint("site", n)), filepath.Join(base, fmt.Sprint("to", n))
+		if err := replica.Found(filepath.Join(store, ledgerFolder), aloneID, aloneID, written); err != nil {
 			rt.Fatal(err)
 		}
-		err := carry(to, &Cluster{Name: "c1", Port: port, From: &Origin{State: site}})
+		err := carry(to, &Cluster{Name: "c1", Port: port, From: &Origin{State: store}})
 		if damage != "" {
 			// A bit of the format's number may have been flipped.
 			if err == nil || !strings.Contains(err.Error(), "damaged or was edited") && !errors.Is(err, disk.ErrNewerVersion) {
 				rt.Fatalf("%s at %d: %v", damage, at, err)
 			}
-			if m, err := readCarried(site); m != nil || err != nil {
+			if m, err := readCarried(store); m != nil || err != nil {
 				rt.Fatalf("a damaged ledger's site is marked: %v, %v", m, err)
 			}
 			return

@@ -40,7 +40,7 @@ type Cluster struct {
 // OpenReplica opens the state folder as one replica of a cluster. It does not
 // wait for a leader. Other replicas ask for its files below /replica/: see
 // Handler.
-func OpenReplica(stateDir string, logger *slog.Logger, c Cluster) (*Site, error) {
+func OpenReplica(stateDir string, logger *slog.Logger, c Cluster) (*Store, error) {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
@@ -97,18 +97,18 @@ func refuseReplica(stateDir string) error {
 }
 
 // Handler answers other replicas below /replica/; see blobs.Node.
-func (s *Site) Handler() http.Handler { return s.files.Handler() }
+func (s *Store) Handler() http.Handler { return s.files.Handler() }
 
 // Node is this replica of the log.
-func (s *Site) Node() *replica.Node { return s.ledger.node }
+func (s *Store) Node() *replica.Node { return s.ledger.node }
 
 // Leads reports whether this replica leads, as far as it knows, and in which
 // term: only an accepted proposal proves it.
-func (s *Site) Leads() (term uint64, leading bool) { return s.ledger.leads() }
+func (s *Store) Leads() (term uint64, leading bool) { return s.ledger.leads() }
 
 // WhileLeading is ctx until this replica does not lead in this term any more. The
 // caller calls stop.
-func (s *Site) WhileLeading(ctx context.Context, term uint64) (_ context.Context, stop func()) {
+func (s *Store) WhileLeading(ctx context.Context, term uint64) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	go func() {
@@ -134,26 +134,26 @@ func (s *Site) WhileLeading(ctx context.Context, term uint64) (_ context.Context
 
 // Watch returns a channel that is closed at the next change of what is replicated
 // or of who leads.
-func (s *Site) Watch() <-chan struct{} { return s.ledger.watch() }
+func (s *Store) Watch() <-chan struct{} { return s.ledger.watch() }
 
 // Jobs is the cluster's state beside the ledger.
-func (s *Site) Jobs() jobs.View { return s.ledger.fsm.jobsView() }
+func (s *Store) Jobs() jobs.View { return s.ledger.fsm.jobsView() }
 
 // ProposeJob proposes an entry of the cluster's. ErrDeposed says that it was
 // certainly not taken.
-func (s *Site) ProposeJob(e jobs.Entry) (jobs.Answer, error) { return s.ledger.proposeJob(e) }
+func (s *Store) ProposeJob(e jobs.Entry) (jobs.Answer, error) { return s.ledger.proposeJob(e) }
 
 // Replicas shares files with the other replicas.
-func (s *Site) Replicas() Replicas { return s.replicas }
+func (s *Store) Replicas() Replicas { return s.replicas }
 
 // Barrier waits until this replica, which must lead, knows all that was accepted.
-func (s *Site) Barrier() error { return s.ledger.barrier() }
+func (s *Store) Barrier() error { return s.ledger.barrier() }
 
 // Agree returns the content of a private file that is the same on all replicas.
 // The one that leads makes it if there is none; the first whose hash is in the
 // log is the one, whatever leaders made in between. Content is random or holds
 // something random: its hash tells nothing.
-func (s *Site) Agree(ctx context.Context, path string, make func() ([]byte, error)) ([]byte, error) {
+func (s *Store) Agree(ctx context.Context, path string, make func() ([]byte, error)) ([]byte, error) {
 	for {
 		changed := s.Watch()
 		if hash, ok := s.Jobs().AgreedOn(path); ok {
@@ -186,7 +186,7 @@ func MayHaveMoved(err error) bool {
 	return errors.Is(err, ErrDeposed) || errors.Is(err, replica.ErrUnknown)
 }
 
-func (s *Site) propose(ctx context.Context, term uint64, path string, make func() ([]byte, error)) error {
+func (s *Store) propose(ctx context.Context, term uint64, path string, make func() ([]byte, error)) error {
 	if err := s.Barrier(); err != nil {
 		return err
 	}
@@ -206,9 +206,9 @@ func (s *Site) propose(ctx context.Context, term uint64, path string, make func(
 
 // private reads a private file, from another replica if this one has none or
 // one that was not agreed on.
-func (s *Site) private(ctx context.Context, path string, hash jobs.Hash) ([]byte, error) {
+func (s *Store) private(ctx context.Context, path string, hash jobs.Hash) ([]byte, error) {
 	local := filepath.Join(s.stateDir, filepath.FromSlash(path))
-	lacks := lacking{site: s}
+	lacks := lacking{store: s}
 	for {
 		content, err := readAgreed(local, hash)
 		if content != nil || err != nil {
@@ -251,7 +251,7 @@ const tagsKey = "site.key"
 
 // KeyTags makes the key of the images' tags, if there is none: who has it when he reads images need
 // not read them once more for their tags.
-func (s *Site) KeyTags(ctx context.Context) error {
+func (s *Store) KeyTags(ctx context.Context) error {
 	if err := s.shareTags(ctx); err != nil {
 		return err
 	}
@@ -264,7 +264,7 @@ func (s *Site) KeyTags(ctx context.Context) error {
 }
 
 // shareTags brings the key and the tags of these versions here.
-func (s *Site) shareTags(ctx context.Context, versions ...ledger.VersionID) error {
+func (s *Store) shareTags(ctx context.Context, versions ...ledger.VersionID) error {
 	if s.ledger.alone() {
 		return nil
 	}
@@ -283,7 +283,7 @@ const tagsPending = ".pending"
 func tagsPath(v ledger.VersionID) string { return "domains/" + v.String() + ".tags" }
 
 // publishTags copies the prepared tags of a version to a majority of replicas.
-func (s *Site) publishTags(ctx context.Context, term uint64, v ledger.VersionID) error {
+func (s *Store) publishTags(ctx context.Context, term uint64, v ledger.VersionID) error {
 	if s.ledger.alone() {
 		return nil
 	}
@@ -296,7 +296,7 @@ func (s *Site) publishTags(ctx context.Context, term uint64, v ledger.VersionID)
 }
 
 // namedCheckpoints are those that the log names, oldest first.
-func (s *Site) namedCheckpoints(run ledger.RunID, phase string) (refs []checkpoint.Ref) {
+func (s *Store) namedCheckpoints(run ledger.RunID, phase string) (refs []checkpoint.Ref) {
 	refs = s.carriedCheckpoints(run, phase)
 	for _, j := range s.Jobs().Jobs {
 		if j.Run != jobs.ID(run) {
@@ -310,7 +310,7 @@ func (s *Site) namedCheckpoints(run ledger.RunID, phase string) (refs []checkpoi
 }
 
 // nameCheckpoint puts a checkpoint's name into the log, where the run is a job.
-func (s *Site) nameCheckpoint(run ledger.RunID, p Position, ref checkpoint.Ref, size int) error {
+func (s *Store) nameCheckpoint(run ledger.RunID, p Position, ref checkpoint.Ref, size int) error {
 	for _, j := range s.Jobs().Jobs {
 		if j.Run != jobs.ID(run) {
 			continue

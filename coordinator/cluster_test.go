@@ -44,7 +44,7 @@ type testReplica struct {
 	program *peer.Introduction
 
 	port   *peer.Port
-	site   *Site
+	store  *Store
 	served sync.WaitGroup
 	cancel context.CancelFunc
 	ended  chan struct{}
@@ -97,7 +97,7 @@ func (c *testCluster) begin(names ...string) *testCluster {
 		jobs.Begin{Job: run, Run: run},
 	} {
 		c.onLeader(func(l *testReplica) error {
-			_, err := l.site.ProposeJob(e)
+			_, err := l.store.ProposeJob(e)
 			return err
 		})
 	}
@@ -119,9 +119,9 @@ func (c *testCluster) add(name string, first bool) *testReplica {
 	c.t.Cleanup(r.kill)
 	c.replicas = append(c.replicas, r)
 	if !first {
-		node := r.site.Node()
+		node := r.store.Node()
 		c.onLeader(func(l *testReplica) error {
-			return l.site.Node().AddReplica(node.ID(), raft.ServerAddress(r.port.Addr()), clusterPatience)
+			return l.store.Node().AddReplica(node.ID(), raft.ServerAddress(r.port.Addr()), clusterPatience)
 		})
 	}
 	return r
@@ -133,10 +133,10 @@ func (r *testReplica) open(init bool, listen string) {
 	if r.port, err = peer.Listen(peer.Options{Listen: listen, Identity: r.id, Program: r.program}); err != nil {
 		r.t.Fatal(err)
 	}
-	if r.site, err = OpenReplica(r.dir, nil, Cluster{Name: r.name, Port: r.port, Init: init, From: r.from, Timings: testTimings}); err != nil {
+	if r.store, err = OpenReplica(r.dir, nil, Cluster{Name: r.name, Port: r.port, Init: init, From: r.from, Timings: testTimings}); err != nil {
 		r.t.Fatal(err)
 	}
-	port, handler := r.port, r.site.Handler()
+	port, handler := r.port, r.store.Handler()
 	r.served.Go(func() { _ = port.Serve(handler) })
 	r.killed = false
 }
@@ -154,7 +154,7 @@ func (r *testReplica) kill() {
 	}
 	r.port.Close()
 	r.served.Wait()
-	if err := r.site.Close(); err != nil {
+	if err := r.store.Close(); err != nil {
 		r.t.Errorf("closing replica %s: %v", r.name, err)
 	}
 }
@@ -168,7 +168,7 @@ func (c *testCluster) onLeader(do func(*testReplica) error) {
 			if r.killed {
 				continue
 			}
-			if _, leads := r.site.Leads(); leads {
+			if _, leads := r.store.Leads(); leads {
 				if err = do(r); err == nil {
 					return
 				}
@@ -183,7 +183,7 @@ func (c *testCluster) start(r *testReplica, arrow func(string) error) {
 	r.x = newTrial(c.t, c.seed, c.steps, 10)
 	r.x.dir, r.x.arrow = r.dir, arrow
 	r.x.change = func(o *Options) {
-		o.Site = r.site
+		o.Store = r.store
 		o.Logger = slog.New(slog.NewTextHandler(testLog{c.t}, nil)).With("replica", r.name)
 		o.Fleet = func(term uint64) (fleet.Fleet, error) {
 			f := newFleet("a", "b")
@@ -228,7 +228,7 @@ func (c *testCluster) finish() (state string) {
 		}
 		r.cancel()
 		r.cancel = nil
-		view := r.site.View()
+		view := r.store.View()
 		if s := r.x.state(); state == "" {
 			state, head = s, view.Head
 		} else if s != state || view.Head != head {
@@ -253,7 +253,7 @@ func (c *testCluster) check(before int) {
 		if r.killed {
 			continue
 		}
-		run, _ := r.site.View().Run(r.x.id.ID)
+		run, _ := r.store.View().Run(r.x.id.ID)
 		for _, p := range run.Phases {
 			if lost := p.Charges - p.Commits; p.Commits != p.Mechanism.Steps || lost < 0 || lost > most {
 				c.t.Errorf("replica %s: %d charges for %d commits of %d steps, of which %d may be lost", r.name, p.Charges, p.Commits, p.Mechanism.Steps, most)
@@ -410,16 +410,16 @@ func TestWipedReplicaComesBack(t *testing.T) {
 	// wipe replaces the second of the replicas and waits until the new one follows.
 	wipe := func(commits int) *testReplica {
 		gone := c.replicas[1]
-		old := gone.site.Node().ID()
+		old := gone.store.Node().ID()
 		c.move(func(now *testReplica) bool { return now != gone })
 		gone.kill()
-		c.onLeader(func(l *testReplica) error { return l.site.Node().RemoveReplica(old, clusterPatience) })
+		c.onLeader(func(l *testReplica) error { return l.store.Node().RemoveReplica(old, clusterPatience) })
 		if err := os.RemoveAll(gone.dir); err != nil {
 			t.Fatal(err)
 		}
 		c.replicas = slices.Delete(c.replicas, 1, 2)
 		back := c.add(gone.name, false)
-		if back.site.Node().ID() == old {
+		if back.store.Node().ID() == old {
 			t.Error("a wiped replica has its old id")
 		}
 		c.start(back, slow)
@@ -454,7 +454,7 @@ func TestALostLogMakesAnotherReplica(t *testing.T) {
 	open := func() raft.ServerID {
 		r.open(false, "127.0.0.1:0")
 		defer r.kill()
-		return r.site.Node().ID()
+		return r.store.Node().ID()
 	}
 	id := open()
 	if again := open(); again != id {
@@ -471,7 +471,7 @@ func TestALostLogMakesAnotherReplica(t *testing.T) {
 func (c *testCluster) waitForCommits(r *testReplica, n int) {
 	c.t.Helper()
 	for end := time.Now().Add(clusterPatience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if run, ok := r.site.View().Run(newTrial(nil, c.seed, c.steps, 10).id.ID); ok && run.Phases[1].Commits >= n {
+		if run, ok := r.store.View().Run(newTrial(nil, c.seed, c.steps, 10).id.ID); ok && run.Phases[1].Commits >= n {
 			return
 		}
 	}

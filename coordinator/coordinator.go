@@ -20,7 +20,7 @@ type Coordinator struct {
 	opt     Options
 	log     *slog.Logger
 	run     ledger.RunID
-	site    *Site
+	store   *Store
 	ledger  *raftLedger            // the site's
 	secrets *secrets               // nil once the run is complete, and until this replica leads
 	sites   sites.Adder            // likewise, and in a run of one site
@@ -43,13 +43,13 @@ func Open(ctx context.Context, o Options) (_ *Coordinator, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	site := o.Site
-	if site == nil {
-		if site, err = openSite(o.StateDir, o.Logger, o.wrapLog); err != nil {
+	store := o.Store
+	if store == nil {
+		if store, err = openStore(o.StateDir, o.Logger, o.wrapLog); err != nil {
 			return nil, err
 		}
 	}
-	c := &Coordinator{opt: o, log: o.Logger, run: o.Run.ID, site: site, ledger: site.ledger, workers: map[string]core.Joined{}, checkpointEvery: o.CheckpointEvery}
+	c := &Coordinator{opt: o, log: o.Logger, run: o.Run.ID, store: store, ledger: store.ledger, workers: map[string]core.Joined{}, checkpointEvery: o.CheckpointEvery}
 	defer func() {
 		if err != nil {
 			c.Close()
@@ -124,7 +124,7 @@ func (c *Coordinator) checkFiles() error {
 		if !admitted {
 			break
 		}
-		files, err := openPhaseFiles(c.site.replicas, c.run, m.Phase)
+		files, err := openPhaseFiles(c.store.replicas, c.run, m.Phase)
 		if err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func (c *Coordinator) checkFiles() error {
 		if !m.Joint() {
 			continue
 		}
-		if files, err = openShares(c.site.replicas, c.run, m.Phase); err != nil {
+		if files, err = openShares(c.store.replicas, c.run, m.Phase); err != nil {
 			return err
 		}
 		if err := files.checkSums(known, c.opt.StateDir); err != nil {
@@ -260,8 +260,8 @@ func (c *Coordinator) Close() error {
 	if c.secrets != nil {
 		clear(c.secrets.key[:])
 	}
-	if c.opt.Site != nil {
+	if c.opt.Store != nil {
 		return nil
 	}
-	return c.site.Close()
+	return c.store.Close()
 }

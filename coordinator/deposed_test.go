@@ -35,7 +35,7 @@ func (c *testCluster) awayAndBack(r *testReplica, name string) {
 		if now == r {
 			return nil // it is back already
 		}
-		return now.site.Propose(func(prev ledger.Hash) ledger.Entry {
+		return now.store.Propose(func(prev ledger.Hash) ledger.Entry {
 			e := ledgertest.PublicDomain(ledger.PublicPrefix+name, ledger.Budget{EpsilonMicro: 1e6, DeltaNumerator: 1, DeltaExponent: 5})
 			e.Prev = prev
 			return e
@@ -49,14 +49,14 @@ func (c *testCluster) move(arrived func(*testReplica) bool) {
 	var to raft.ServerID
 	for _, r := range c.replicas {
 		if !r.killed && arrived(r) {
-			to = r.site.Node().ID()
+			to = r.store.Node().ID()
 		}
 	}
 	c.onLeader(func(now *testReplica) error {
 		if arrived(now) {
-			return now.site.Barrier()
+			return now.store.Barrier()
 		}
-		return errors.Join(now.site.Node().TransferLeadership(to, clusterPatience), errors.New("it is elsewhere"))
+		return errors.Join(now.store.Node().TransferLeadership(to, clusterPatience), errors.New("it is elsewhere"))
 	})
 }
 
@@ -114,7 +114,7 @@ func TestLeadershipMovesAwayAndBack(t *testing.T) {
 func TestAnEntryOnAnOlderHeadIsNoDamage(t *testing.T) {
 	dir := memoryDir(t)
 	var head ledger.Hash
-	onSite(t, dir, func(s *Site) error {
+	onSite(t, dir, func(s *Store) error {
 		propose := func(name string, prev *ledger.Hash) error {
 			return s.Propose(func(now ledger.Hash) ledger.Entry {
 				e := ledgertest.PublicDomain(ledger.PublicPrefix+name, ledger.Budget{EpsilonMicro: 1e6, DeltaNumerator: 1, DeltaExponent: 5})
@@ -140,7 +140,7 @@ func TestAnEntryOnAnOlderHeadIsNoDamage(t *testing.T) {
 		head = s.View().Head
 		return err
 	})
-	onSite(t, dir, func(s *Site) error {
+	onSite(t, dir, func(s *Store) error {
 		if s.View().Head != head || len(s.View().Domains) != 3 {
 			t.Error("the ledger is another one after a restart")
 		}
@@ -151,7 +151,7 @@ func TestAnEntryOnAnOlderHeadIsNoDamage(t *testing.T) {
 // awaiting is a phase without a ledger that awaits the sum of generation 7 of a Plan.
 func awaiting(m plan.Mechanism, id ledger.PlanID) *privatePhase {
 	s := &privatePhase{mechanism: m, plan: id}
-	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: m.Phase, Dim: m.Dim}, new(Site), nil, newToy())
+	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: m.Phase, Dim: m.Dim}, new(Store), nil, newToy())
 	s.Awaited = 7
 	return s
 }
@@ -218,9 +218,9 @@ func TestAFollowerGoesBack(t *testing.T) {
 				return nil
 			}
 			once.Do(func() {
-				run, _ := r.site.View().Run(r.x.id.ID)
-				term, _ := r.site.Leads()
-				files, err := openPhaseFiles(r.site.Replicas(), r.x.id.ID, "finetune")
+				run, _ := r.store.View().Run(r.x.id.ID)
+				term, _ := r.store.Leads()
+				files, err := openPhaseFiles(r.store.Replicas(), r.x.id.ID, "finetune")
 				if err != nil {
 					t.Error(err)
 					return
@@ -281,7 +281,7 @@ func TestAgreedFilesAreThoseAgreedOn(t *testing.T) {
 	made := 0
 	var want []byte
 	c.onLeader(func(r *testReplica) (err error) {
-		want, err = r.site.Agree(ctx, path, func() ([]byte, error) { made++; return []byte{byte(made), 2, 3}, nil })
+		want, err = r.store.Agree(ctx, path, func() ([]byte, error) { made++; return []byte{byte(made), 2, 3}, nil })
 		return err
 	})
 	for _, r := range c.replicas {
@@ -295,7 +295,7 @@ func TestAgreedFilesAreThoseAgreedOn(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			got, err := r.site.Agree(ctx, path, never)
+			got, err := r.store.Agree(ctx, path, never)
 			if err != nil || !bytes.Equal(got, want) {
 				t.Errorf("%s, %q: %x, %v; %x was agreed on", r.name, there, got, err, want)
 			}
@@ -323,7 +323,7 @@ func TestSweepKeys(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	onSite(t, dir, func(s *Site) error {
+	onSite(t, dir, func(s *Store) error {
 		swept, err := s.SweepKeys()
 		if !slices.Equal(swept, []jobs.ID{jobs.ID(over.id.ID)}) {
 			t.Errorf("swept are the secrets of %v", swept)
@@ -346,7 +346,7 @@ func TestASecretDoesNotOutliveItsRun(t *testing.T) {
 	if _, err := os.Stat(keyPath(x.dir, x.id.ID)); err != nil {
 		t.Fatal(err)
 	}
-	onSite(t, x.dir, func(*Site) error { return nil }) // whatever it is opened for
+	onSite(t, x.dir, func(*Store) error { return nil }) // whatever it is opened for
 	if _, err := os.Stat(keyPath(x.dir, x.id.ID)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the key of a complete run is still there: %v", err)
 	}
@@ -407,12 +407,12 @@ func TestADisagreeingReplicaDoesNotCount(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, nil, 4, "c1", "c2", "c3")
 	for _, r := range c.replicas {
-		defer r.site.Replicas().Handle("files", func(context.Context, checkpoint.Ref, []checkpoint.Section) ([]byte, error) { return []byte{1}, nil })()
+		defer r.store.Replicas().Handle("files", func(context.Context, checkpoint.Ref, []checkpoint.Section) ([]byte, error) { return []byte{1}, nil })()
 	}
 	publish := func(want byte) (err error) {
 		c.onLeader(func(r *testReplica) error {
-			term, _ := r.site.Leads()
-			_, err = r.site.Replicas().Publish(context.Background(), term, "files", "label", []checkpoint.Section{{Name: "a", Data: []byte{want}}}, func() []byte { return []byte{want} })
+			term, _ := r.store.Leads()
+			_, err = r.store.Replicas().Publish(context.Background(), term, "files", "label", []checkpoint.Section{{Name: "a", Data: []byte{want}}}, func() []byte { return []byte{want} })
 			return nil
 		})
 		return err

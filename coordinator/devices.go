@@ -16,7 +16,7 @@ import (
 // that has no charge keeps its nonce and its sample, of which nothing is kept that was computed.
 
 // ComputedOn are the kinds of device that a run's newest Plan names; none before the first.
-func (s *Site) ComputedOn(run [16]byte) []string {
+func (s *Store) ComputedOn(run [16]byte) []string {
 	r, _ := s.ledger.fsm.run(run)
 	return ledger.KindsOf(r.Arithmetic)
 }

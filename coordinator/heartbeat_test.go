@@ -25,7 +25,7 @@ func (l stuck) Apply(step uint64, noised []int32) error {
 
 // checkTurns lets a phase wait for its first sum, which turns, and hang in its second, which
 // does not.
-func checkTurns(t *testing.T, site *Site, f *fakeFleet, begin func(Learner) error) {
+func checkTurns(t *testing.T, store *Store, f *fakeFleet, begin func(Learner) error) {
 	t.Helper()
 	waiting := make(chan uint64, 1)
 	f.disturb = func(_ *fakeFleet, n int, gen uint64, _ map[string][]uint32) bool {
@@ -40,7 +40,7 @@ func checkTurns(t *testing.T, site *Site, f *fakeFleet, begin func(Learner) erro
 	generation := <-waiting
 	var first time.Time
 	for late := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		at, running := site.SessionTurned()
+		at, running := store.SessionTurned()
 		if running && first.IsZero() {
 			first = at
 		}
@@ -53,16 +53,16 @@ func checkTurns(t *testing.T, site *Site, f *fakeFleet, begin func(Learner) erro
 	}
 	f.events <- fleet.Failed{Worker: "a", Generation: generation, Reason: "nothing came"}
 	<-l.inside
-	at, _ := site.SessionTurned()
+	at, _ := store.SessionTurned()
 	time.Sleep(driver.BeatEvery + driver.BeatEvery/2)
-	if again, running := site.SessionTurned(); again != at || !running {
+	if again, running := store.SessionTurned(); again != at || !running {
 		t.Error("a phase that hangs turns")
 	}
 	close(l.leave)
 	if err := <-ended; err != nil {
 		t.Fatal(err)
 	}
-	if _, running := site.SessionTurned(); running {
+	if _, running := store.SessionTurned(); running {
 		t.Error("a phase that has ended runs")
 	}
 }
@@ -75,7 +75,7 @@ func TestAPrivatePhaseThatHangsDoesNotTurn(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	checkTurns(t, c.site, x.fleet, func(l Learner) error {
+	checkTurns(t, c.store, x.fleet, func(l Learner) error {
 		return c.Run(context.Background(), []Phase{
 			{Mechanism: x.id.Phases[0], Learner: newToy(), Examples: examples}, {Mechanism: x.id.Phases[1], Learner: l, Examples: examples},
 		}, func(Progress) {})
@@ -86,8 +86,8 @@ func TestAPretrainingThatHangsDoesNotTurn(t *testing.T) {
 	t.Parallel()
 	r := newPublicCluster(t, "c1").replicas[0]
 	f := newFleet("a", "b")
-	checkTurns(t, r.site, f, func(l Learner) error {
-		p, err := OpenPublic(publicOptions(r.site, l, Only(f)))
+	checkTurns(t, r.store, f, func(l Learner) error {
+		p, err := OpenPublic(publicOptions(r.store, l, Only(f)))
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/sites"
 )
 
-// JointRun is what a ledger holds that has a run with joint phases; see Site.Need.
+// JointRun is what a ledger holds that has a run with joint phases; see Store.Need.
 const JointRun = "a run of several sites"
 
 // connect follows recallSecrets.

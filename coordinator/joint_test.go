@@ -268,7 +268,7 @@ func TestNoSecondShareGoesUnderAMask(t *testing.T) {
 		},
 		ledger.ErrRestoredJoint: func(j *jointTrial, x *trial) {
 			crashAtNext(x, "before plan", 1)
-			site, err := OpenSite(x.dir, nil)
+			site, err := OpenStore(x.dir, nil)
 			if err == nil {
 				err = errors.Join(site.Propose(func(prev ledger.Hash) ledger.Entry {
 					return ledger.Restore{Run: x.id.ID, Prev: prev, Phase: "finetune", Incarnation: ledger.Incarnation{1}, Reason: "lost"}
@@ -309,7 +309,7 @@ func TestAClusterIsASiteWhoseLeaderMayDie(t *testing.T) {
 			c := &testCluster{t: t, authority: authority, steps: 3, generations: map[uint64][]uint64{}, programs: map[string]*peer.Introduction{"c1": program, "c2": program, "c3": program}}
 			c.begin("c1", "c2", "c3")
 			c.onLeader(func(l *testReplica) error {
-				return l.site.AdoptSecret(t.Context(), jobs.ID(j.sites[0].id.ID), siteSecret(0))
+				return l.store.AdoptSecret(t.Context(), jobs.ID(j.sites[0].id.ID), siteSecret(0))
 			})
 			wait, _ := j.start(1)
 			died := make(chan *testReplica, 1)

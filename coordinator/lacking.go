@@ -30,7 +30,7 @@ const (
 
 // lacking is what a replica that lacks a file does about it.
 type lacking struct {
-	site  *Site
+	store *Store
 	since time.Time // of this term
 	term  uint64
 	turn  time.Duration
@@ -39,18 +39,18 @@ type lacking struct {
 // wait waits until it is time to ask again, and hands the leadership over when it is
 // time for that. rest is how to wait.
 func (l *lacking) wait(ctx context.Context, cause error, rest func(context.Context) error) error {
-	if term, leading := l.site.Leads(); leading {
+	if term, leading := l.store.Leads(); leading {
 		if l.turn == 0 {
 			l.turn = firstTurn
 		}
 		if l.term != term {
 			l.term, l.since = term, time.Now()
-			l.site.log.Warn("this coordinator leads and lacks a file: it asks the others, then lets another one lead, and waits where none has it; bring back a coordinator that was there last", "cause", cause)
+			l.store.log.Warn("this coordinator leads and lacks a file: it asks the others, then lets another one lead, and waits where none has it; bring back a coordinator that was there last", "cause", cause)
 		}
 		if time.Since(l.since) >= l.turn {
 			l.turn, l.since = min(2*l.turn, longestTurn), time.Now()
-			if err := l.site.Node().TransferLeadership("", giveUpLead); err != nil {
-				l.site.log.Warn("the leadership could not be handed over", "cause", err)
+			if err := l.store.Node().TransferLeadership("", giveUpLead); err != nil {
+				l.store.log.Warn("the leadership could not be handed over", "cause", err)
 			}
 		}
 	}
@@ -59,4 +59,4 @@ func (l *lacking) wait(ctx context.Context, cause error, rest func(context.Conte
 
 // others reports whether there is a replica to ask, or to hand the lead to. Without
 // one a file that is missing stays so.
-func (s *Site) others() bool { return s.inCluster() && len(s.Node().Servers()) > 1 }
+func (s *Store) others() bool { return s.inCluster() && len(s.Node().Servers()) > 1 }

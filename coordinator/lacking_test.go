@@ -56,7 +56,7 @@ func (c *testCluster) allLead(replicas []*testReplica) {
 				c.t.Fatalf("%s gave up: %v", r.name, r.err)
 			default:
 			}
-			if _, leads := r.site.Leads(); leads {
+			if _, leads := r.store.Leads(); leads {
 				led[r.name] = true
 			}
 		}

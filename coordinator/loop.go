@@ -36,7 +36,7 @@ type replicatedPhase interface {
 type phaseLoop struct {
 	driver.Driver
 	phase    replicatedPhase
-	site     *Site
+	store    *Store
 	files    *phaseFiles
 	learner  Learner
 	observe  func(Progress)
@@ -45,20 +45,20 @@ type phaseLoop struct {
 }
 
 // newPhaseLoop completes a driver that has Name, Dim, Log, Workers and Arrow.
-func newPhaseLoop(phase replicatedPhase, d driver.Driver, site *Site, files *phaseFiles, learner Learner) phaseLoop {
-	d.Phase, d.Heartbeat, d.Pushes = phase, &site.heartbeat, make(chan driver.Push)
-	return phaseLoop{Driver: d, phase: phase, site: site, files: files, learner: learner, reported: -1}
+func newPhaseLoop(phase replicatedPhase, d driver.Driver, store *Store, files *phaseFiles, learner Learner) phaseLoop {
+	d.Phase, d.Heartbeat, d.Pushes = phase, &store.heartbeat, make(chan driver.Push)
+	return phaseLoop{Driver: d, phase: phase, store: store, files: files, learner: learner, reported: -1}
 }
 
 // run returns when the phase is at its end.
 func (l *phaseLoop) run(ctx context.Context) error {
 	defer l.Heartbeat.Begin()()
 	defer l.listen()()
-	lacks := lacking{site: l.site}
+	lacks := lacking{store: l.store}
 	for {
 		l.Heartbeat.Beat()
-		changed := l.site.Watch()
-		term, leading := l.site.Leads()
+		changed := l.store.Watch()
+		term, leading := l.store.Leads()
 		done, err := l.phase.keepUp(ctx, leading)
 		if leading && !done && err == nil {
 			done, err = l.lead(ctx, term)
@@ -84,14 +84,14 @@ func (l *phaseLoop) run(ctx context.Context) error {
 // lead takes the phase to its end while this replica leads. It returns ErrDeposed if that
 // ends before, and neither done nor an error if an earlier leader has left nothing to do.
 func (l *phaseLoop) lead(ctx context.Context, term uint64) (done bool, err error) {
-	tenure, end := l.site.WhileLeading(context.WithoutCancel(ctx), term)
+	tenure, end := l.store.WhileLeading(context.WithoutCancel(ctx), term)
 	defer end()
 	l.term, l.Tenure = term, tenure
 	defer func() {
 		l.phase.stepDown()
 		l.Leadership = driver.Leadership{}
 	}()
-	if err := l.site.Barrier(); err != nil {
+	if err := l.store.Barrier(); err != nil {
 		return false, err
 	}
 	if l.Deposed() {
@@ -115,7 +115,7 @@ func (l *phaseLoop) beforeRetry(ctx context.Context, lacks *lacking, cause error
 	switch {
 	case errors.Is(cause, driver.ErrReplaced):
 		return nil
-	case errors.As(cause, &file) && l.site.others():
+	case errors.As(cause, &file) && l.store.others():
 		l.phase.Report("waiting: " + file.what + " is on no coordinator in reach; bring one back that was there last")
 		return lacks.wait(ctx, cause, l.waitToFollow)
 	case errors.Is(cause, ErrDeposed):
@@ -129,7 +129,7 @@ func (l *phaseLoop) beforeRetry(ctx context.Context, lacks *lacking, cause error
 // Deposed reports that the term is over in which this replica led. What it knows of the
 // log is out of date then, also where it leads again.
 func (l *phaseLoop) Deposed() bool {
-	term, leading := l.site.Leads()
+	term, leading := l.store.Leads()
 	return !leading || term != l.term
 }
 
@@ -138,7 +138,7 @@ func (l *phaseLoop) Deposed() bool {
 func (l *phaseLoop) deposedOr(err error) error {
 	switch {
 	case err == nil, errors.Is(err, ErrDeposed), errors.As(err, new(errCrash)):
-	case l.Deposed(), l.site.inCluster() && MayHaveMoved(err):
+	case l.Deposed(), l.store.inCluster() && MayHaveMoved(err):
 		return fmt.Errorf("%w: %w", ErrDeposed, err)
 	}
 	return err

@@ -54,7 +54,7 @@ const goneAfter = 10 * time.Minute
 // Need lets the log hold, from now on, what release 0.1.0 did not know. The replica that
 // leads asks for it before it writes the first such thing. A Refusal names a replica that does
 // not know it.
-func (s *Site) Need(what string) error {
+func (s *Store) Need(what string) error {
 	if s.ledger.alone() || s.Jobs().HasNeed(what) {
 		return nil
 	}
@@ -80,7 +80,7 @@ func (s *Site) Need(what string) error {
 
 // Lacks reports whether another replica ran a version that does not know something when it was
 // met last. Unlike Need it binds nobody: it is for a leader that can as well do without.
-func (s *Site) Lacks(what string) bool {
+func (s *Store) Lacks(what string) bool {
 	return !s.ledger.alone() && slices.ContainsFunc(s.Node().Servers(), func(server replica.Server) bool {
 		who, met := s.ledger.fsm.others.Last(replica.Name(server.ID))
 		return server.ID != s.Node().ID() && met && !slices.Contains(who.Knows, what)

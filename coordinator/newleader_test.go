@@ -51,13 +51,13 @@ func TestALeaderBeginsWithABarrier(t *testing.T) {
 	stopAfter(x, "after commit", 1)
 	var barriers atomic.Int64
 	var before func()
-	site, err := openSite(x.dir, nil, func(s logStore) logStore { return barrierLog{s, &barriers, &before} })
+	store, err := openStore(x.dir, nil, func(s logStore) logStore { return barrierLog{s, &barriers, &before} })
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer site.Close()
+	defer store.Close()
 	x.change = func(o *Options) {
-		o.Site = site
+		o.Store = store
 		o.Fleet = func(uint64) (fleet.Fleet, error) { return nil, errEnough }
 	}
 	earlier := barriers.Load()
@@ -96,7 +96,7 @@ func TestAPrivateFileIsMadeAfterABarrier(t *testing.T) {
 	dir := memoryDir(t)
 	var barriers atomic.Int64
 	var before func()
-	s, err := openSite(dir, nil, func(l logStore) logStore { return barrierLog{l, &barriers, &before} })
+	s, err := openStore(dir, nil, func(l logStore) logStore { return barrierLog{l, &barriers, &before} })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,9 +59,9 @@ type Options struct {
 	// Keep, if set, makes durable what the run will be recognised by. It is called once
 	// the run is known to be allowed, before anything of it is in the ledger.
 	Keep func() error
-	// Site is the replicated ledger that this process keeps open. Nil: Open opens
+	// Store is the replicated ledger that this process keeps open. Nil: Open opens
 	// the one in StateDir, alone, and Close closes it.
-	Site *Site
+	Store *Store
 	// Fleet returns the workers of a term in which this replica leads; see Only.
 	// Their owner closes them, and may have others take their place in the same term
 	// (fleet.Changing). A completed run needs none.

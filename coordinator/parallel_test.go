@@ -23,12 +23,12 @@ func TestAParallelPhaseWaitsForAllCoordinators(t *testing.T) {
 	c, x := newMixedCluster(t, nil, 2, knowsParallel, earlier), parallelTrial(t)
 	first, second := c.replicas[0], c.replicas[1]
 	c.until("an earlier version is in the way", func() bool {
-		if _, leads := second.site.Leads(); leads {
-			_ = second.site.Node().TransferLeadership(first.site.Node().ID(), time.Second)
+		if _, leads := second.store.Leads(); leads {
+			_ = second.store.Node().TransferLeadership(first.store.Node().ID(), time.Second)
 		}
 		ctx, end := context.WithTimeout(t.Context(), 2*time.Second)
 		defer end()
-		opened, err := Open(ctx, Options{StateDir: first.dir, Site: first.site, Run: x.id, Fleet: Only(x.fleet), Arithmetic: "toy"})
+		opened, err := Open(ctx, Options{StateDir: first.dir, Store: first.store, Run: x.id, Fleet: Only(x.fleet), Arithmetic: "toy"})
 		if err == nil {
 			opened.Close()
 			t.Fatal("the run was admitted")
@@ -46,6 +46,6 @@ func TestACarriedParallelPhaseKeepsEarlierReplicasOut(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := &testCluster{t: t, authority: authority, from: &Origin{State: x.dir}, programs: map[string]*peer.Introduction{"c1": knowsParallel}}
-	site := c.add("c1", true).site
-	c.until("the log says what it needs", func() bool { return site.Jobs().HasNeed(ParallelPhase) })
+	store := c.add("c1", true).store
+	c.until("the log says what it needs", func() bool { return store.Jobs().HasNeed(ParallelPhase) })
 }

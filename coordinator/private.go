@@ -17,7 +17,7 @@ import (
 // SweepKeys destroys what is left here of secrets of runs that are over: of a run
 // that was closed, or of one whose end this replica has missed. It returns these
 // runs: their secrets are not here, and nothing brings them back.
-func (s *Site) SweepKeys() (over []jobs.ID, err error) {
+func (s *Store) SweepKeys() (over []jobs.ID, err error) {
 	for _, r := range s.View().Runs {
 		if !r.Complete() && !r.Closed {
 			continue
@@ -35,7 +35,7 @@ func (s *Site) SweepKeys() (over []jobs.ID, err error) {
 // need that were carried into the cluster and have not gone on yet. Of a site that
 // was carried all that lay on one disk. What is on no replica in reach is an error;
 // asking again later may help. It is for one goroutine.
-func (s *Site) Gather(ctx context.Context) error {
+func (s *Store) Gather(ctx context.Context) error {
 	needed := map[string]bool{tagsKey: true}
 	var missing []error
 	for _, r := range s.View().Runs {
@@ -70,7 +70,7 @@ func (s *Site) Gather(ctx context.Context) error {
 // gatherCarried brings the checkpoints of a run that was carried, and the noised sums
 // since the oldest of them, once. When the run has gone on, newer ones take their
 // place.
-func (s *Site) gatherCarried(ctx context.Context, r ledger.RunView) error {
+func (s *Store) gatherCarried(ctx context.Context, r ledger.RunView) error {
 	run := r.Admit.Run
 	j, _ := s.Jobs().Job(jobs.ID(run)) // a job's run has its id
 	if len(j.Checkpoints) > 0 || s.gathered[run] {
@@ -108,7 +108,7 @@ func (s *Site) gatherCarried(ctx context.Context, r ledger.RunView) error {
 }
 
 // fetchTags brings the tags of a version here, if they are not.
-func (s *Site) fetchTags(ctx context.Context, v ledger.VersionID) error {
+func (s *Store) fetchTags(ctx context.Context, v ledger.VersionID) error {
 	name := tagsPath(v)
 	for _, here := range []string{name, name + tagsPending} {
 		if _, err := os.Stat(filepath.Join(s.stateDir, here)); err == nil {

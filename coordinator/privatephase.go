@@ -42,7 +42,7 @@ type privatePhase struct {
 }
 
 func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress)) (*privatePhase, error) {
-	files, err := openPhaseFiles(c.site.replicas, c.run, p.Mechanism.Phase)
+	files, err := openPhaseFiles(c.store.replicas, c.run, p.Mechanism.Phase)
 	if err != nil {
 		return nil, err
 	}
@@ -51,10 +51,10 @@ func newPrivatePhase(c *Coordinator, p Phase, index int, observe func(Progress))
 		files.sums.InjectFaults(c.opt.fault)
 	}
 	s := &privatePhase{c: c, mechanism: p.Mechanism, index: index, examples: p.Examples}
-	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: p.Mechanism.Phase, Dim: p.Mechanism.Dim, Log: c.log, Workers: c.workers, Arrow: c.arrow}, c.site, files, p.Learner)
+	s.phaseLoop = newPhaseLoop(s, driver.Driver{Name: p.Mechanism.Phase, Dim: p.Mechanism.Dim, Log: c.log, Workers: c.workers, Arrow: c.arrow}, c.store, files, p.Learner)
 	s.observe = observe
 	if p.Mechanism.Joint() {
-		if s.shares, err = openShares(c.site.replicas, c.run, p.Mechanism.Phase); err != nil {
+		if s.shares, err = openShares(c.store.replicas, c.run, p.Mechanism.Phase); err != nil {
 			return nil, err
 		}
 	}

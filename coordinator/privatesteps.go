@@ -65,7 +65,7 @@ func (s *privatePhase) reserve() error {
 }
 
 // ShortPhase is what a ledger holds in which a phase ran out of charges without a restore; see
-// Site.Need. The released versions refuse its Complete.
+// Store.Need. The released versions refuse its Complete.
 const ShortPhase = "a phase that ended short without a restore"
 
 // announceShort tells the other replicas and the user of a phase that is about to end short.
@@ -75,7 +75,7 @@ func (s *privatePhase) announceShort() error {
 		return nil
 	}
 	if !p.Restored {
-		if err := s.site.Need(ShortPhase); err != nil {
+		if err := s.store.Need(ShortPhase); err != nil {
 			return err
 		}
 	}
@@ -290,7 +290,7 @@ func (s *privatePhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.site.nameCheckpoint(s.c.run, c.Position, ref, len(learner)); err != nil {
+	if err := s.store.nameCheckpoint(s.c.run, c.Position, ref, len(learner)); err != nil {
 		return nil, err
 	}
 	if err := s.Arrow("checkpoint durable"); err != nil {

@@ -55,7 +55,7 @@ var stepFaults = []struct {
 		return nil
 	}, nil},
 	{"bus ended", func(_ *testCluster, leads *testReplica) error {
-		err := leads.site.Node().TransferLeadership("", clusterPatience)
+		err := leads.store.Node().TransferLeadership("", clusterPatience)
 		f := leads.fleets[len(leads.fleets)-1]
 		f.disturb = func(*fakeFleet, int, uint64, map[string][]uint32) bool { return true } // nobody hears of a share
 		close(f.events)
@@ -79,7 +79,7 @@ func (c *testCluster) leaves(leads *testReplica) {
 	c.t.Helper()
 	for end := time.Now().Add(clusterPatience); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
 		for _, r := range c.replicas {
-			if _, now := r.site.Leads(); now && r != leads {
+			if _, now := r.store.Leads(); now && r != leads {
 				return
 			}
 		}
@@ -95,7 +95,7 @@ func (c *testCluster) checkCharged() {
 		if r.killed {
 			continue
 		}
-		run, _ := r.site.View().Run(r.x.id.ID)
+		run, _ := r.store.View().Run(r.x.id.ID)
 		for _, p := range run.Phases {
 			charges[p.Mechanism.Phase] = p.Charges
 		}

@@ -19,7 +19,7 @@ import (
 
 // PublicOptions of OpenPublic. Fields without a default must be set.
 type PublicOptions struct {
-	Site *Site
+	Store *Store
 	// Job is the running pre-training. Its images must be declared public in the
 	// cluster's log.
 	Job   jobs.ID
@@ -82,11 +82,11 @@ func OpenPublic(o PublicOptions) (*Public, error) {
 	if _, err := p.declared(); err != nil {
 		return nil, err
 	}
-	files, err := openFiles(o.Site.replicas, "jobs/"+o.Job.String()+"/"+o.Phase)
+	files, err := openFiles(o.Store.replicas, "jobs/"+o.Job.String()+"/"+o.Phase)
 	if err != nil {
 		return nil, err
 	}
-	p.phaseLoop = newPhaseLoop(p, driver.Driver{Name: o.Phase, Dim: o.Dim, Log: o.Logger, Workers: map[string]core.Joined{}, Arrow: driver.NoArrow}, o.Site, files, o.Learner)
+	p.phaseLoop = newPhaseLoop(p, driver.Driver{Name: o.Phase, Dim: o.Dim, Log: o.Logger, Workers: map[string]core.Joined{}, Arrow: driver.NoArrow}, o.Store, files, o.Learner)
 	p.State, _, err = stateHash(o.Learner)
 	return &Public{p}, err
 }
@@ -94,7 +94,7 @@ func OpenPublic(o PublicOptions) (*Public, error) {
 // declared returns the job, unless the cluster's log does not declare its images
 // public: no sum is taken in without noise then, whatever the caller believes.
 func (p *publicPhase) declared() (jobs.Job, error) {
-	j, ok := p.o.Site.Jobs().Job(p.o.Job)
+	j, ok := p.o.Store.Jobs().Job(p.o.Job)
 	if !ok || j.Kind != jobs.Pretrain || !j.Public {
 		return j, fmt.Errorf("job %s is no pre-training on images declared public: nothing is trained without noise for it", p.o.Job.Short())
 	}
@@ -132,7 +132,7 @@ func (p *publicPhase) takeOver(ctx context.Context) (err error) {
 		return err
 	}
 	// It may read all images, however many there are.
-	if err := p.Heartbeat.Suspend(func() error { return p.o.Site.refusePrivate(ctx, p.o.Tags) }); err != nil {
+	if err := p.Heartbeat.Suspend(func() error { return p.o.Store.refusePrivate(ctx, p.o.Tags) }); err != nil {
 		return p.deposedOr(err)
 	}
 	if err := p.catchUp(ctx); err != nil {
@@ -159,7 +159,7 @@ func (p *publicPhase) takeOver(ctx context.Context) (err error) {
 	p.Steps = pretrain.NewSteps(&p.Driver, p.o.Job, parts, p.until)
 	p.Core = core.New(core.Config{
 		MinWorkers: p.o.MinWorkers, MaxFailures: p.o.MaxFailures, CheckpointEvery: p.o.CheckpointEvery,
-		Generation: p.firstGeneration(p.o.Site.publicStarts.Add(1)),
+		Generation: p.firstGeneration(p.o.Store.publicStarts.Add(1)),
 	}, p.mark())
 	return nil
 }
@@ -223,7 +223,7 @@ func (p *publicPhase) Report(note string) {
 
 // refusePrivate refuses images some of which belong to a private data domain,
 // by its tags. The ledger must be current.
-func (s *Site) refusePrivate(ctx context.Context, tagsOf func(key []byte) ([]tags.Tag, error)) error {
+func (s *Store) refusePrivate(ctx context.Context, tagsOf func(key []byte) ([]tags.Tag, error)) error {
 	view := s.View()
 	var all []ledger.VersionID
 	for _, d := range view.Domains {

@@ -44,7 +44,7 @@ func newPublicCluster(t *testing.T, names ...string) *testCluster {
 		jobs.Begin{Job: publicJob},
 	} {
 		c.onLeader(func(l *testReplica) error {
-			_, err := l.site.ProposeJob(e)
+			_, err := l.store.ProposeJob(e)
 			return err
 		})
 	}
@@ -84,8 +84,8 @@ func (f *breakable) Release(ctx context.Context, r fleet.Release) error {
 	return f.fakeFleet.Release(ctx, r)
 }
 
-func publicOptions(site *Site, learner Learner, f func(uint64) (fleet.Fleet, error)) PublicOptions {
-	return PublicOptions{Site: site, Job: publicJob, Phase: "pretrain", Steps: publicSteps, Dim: dim, Parts: publicParts,
+func publicOptions(store *Store, learner Learner, f func(uint64) (fleet.Fleet, error)) PublicOptions {
+	return PublicOptions{Store: store, Job: publicJob, Phase: "pretrain", Steps: publicSteps, Dim: dim, Parts: publicParts,
 		Learner: learner, Fleet: f, Tags: tagsOf("x", "y"), CheckpointEvery: 3}
 }
 
@@ -97,7 +97,7 @@ func (c *testCluster) train(r *testReplica, arrow func(string) error) *publicTri
 
 func (c *testCluster) trainFrom(r *testReplica, learner *toy, arrow func(string) error) *publicTrial {
 	x := &publicTrial{learner: &fragile{*learner, arrow}}
-	o := publicOptions(r.site, x.learner, func(uint64) (fleet.Fleet, error) {
+	o := publicOptions(r.store, x.learner, func(uint64) (fleet.Fleet, error) {
 		f := &breakable{newFleet("a", "b", "c"), arrow}
 		f.disturb = func(f *fakeFleet, n int, gen uint64, _ map[string][]uint32) bool {
 			switch n {
@@ -118,7 +118,7 @@ func (c *testCluster) trainFrom(r *testReplica, learner *toy, arrow func(string)
 	r.cancel, r.ended = cancel, make(chan struct{})
 	go func() {
 		defer close(r.ended)
-		known := func() bool { j, _ := r.site.Jobs().Job(publicJob); return j.Begun }
+		known := func() bool { j, _ := r.store.Jobs().Job(publicJob); return j.Begun }
 		if r.err = r.until(ctx, known); r.err != nil {
 			return
 		}
@@ -158,7 +158,7 @@ func (l *toy) text() string {
 // until waits for what the log brings to a replica.
 func (r *testReplica) until(ctx context.Context, so func() bool) error {
 	for {
-		changed := r.site.Watch()
+		changed := r.store.Watch()
 		if so() {
 			return nil
 		}
@@ -198,7 +198,7 @@ func TestPublicPhaseSurvivesItsLeader(t *testing.T) {
 				}
 				passed := 0
 				trials[r] = c.train(r, func(name string) error {
-					if _, leads := r.site.Leads(); !leads || name != point {
+					if _, leads := r.store.Leads(); !leads || name != point {
 						return nil
 					}
 					if passed++; passed < 3 {
@@ -233,7 +233,7 @@ func TestPublicPhaseSurvivesItsLeader(t *testing.T) {
 				if steps := trials[r].steps; !slices.IsSorted(steps) || steps[len(steps)-1] != publicSteps {
 					t.Errorf("replica %s told of the steps %v", r.name, steps)
 				}
-				if runs := r.site.View().Runs; len(runs) != 0 {
+				if runs := r.store.View().Runs; len(runs) != 0 {
 					t.Errorf("the ledger of replica %s holds %d runs", r.name, len(runs))
 				}
 			}
@@ -250,7 +250,7 @@ func TestPublicPhaseSurvivesItsLeader(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 				defer cancel()
 				if err := late.until(ctx, func() bool {
-					job, _ := late.site.Jobs().Job(publicJob)
+					job, _ := late.store.Jobs().Job(publicJob)
 					named := job.Named("pretrain")
 					return len(named) == 2 && named[0].Charges == 0 && named[1].Commits == publicSteps
 				}); err != nil {
@@ -356,7 +356,7 @@ func TestPublicLeadersThatLackFilesWait(t *testing.T) {
 	defer cancel()
 	// Nobody needs the checkpoint of step 0: it is the learner's initial state.
 	trained := func() bool {
-		j, _ := holder.site.Jobs().Job(publicJob)
+		j, _ := holder.store.Jobs().Job(publicJob)
 		return slices.ContainsFunc(j.Named("pretrain"), func(c jobs.Checkpoint) bool { return c.Commits > 0 })
 	}
 	if err := holder.until(ctx, trained); err != nil {
@@ -410,7 +410,7 @@ func TestPublicPhasesRefusePrivateImages(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, nil, 2, "c1")
 	r := c.replicas[0]
-	o := publicOptions(r.site, newToy(), func(uint64) (fleet.Fleet, error) { return newFleet("a"), nil })
+	o := publicOptions(r.store, newToy(), func(uint64) (fleet.Fleet, error) { return newFleet("a"), nil })
 	for _, id := range []jobs.ID{{1, 2, 3}, {7}} { // a run, and no job
 		o.Job = id
 		if _, err := OpenPublic(o); err == nil || !strings.Contains(err.Error(), "no pre-training on images declared public") {
@@ -422,11 +422,11 @@ func TestPublicPhasesRefusePrivateImages(t *testing.T) {
 		jobs.Submit{Job: publicJob, Name: "base", Kind: jobs.Pretrain, Public: true, Config: "toy", By: "op", Time: time.Now().Unix()},
 		jobs.Begin{Job: publicJob},
 	} {
-		if _, err := r.site.ProposeJob(e); err != nil {
+		if _, err := r.store.ProposeJob(e); err != nil {
 			t.Fatal(err)
 		}
 	}
-	err := r.site.Propose(func(prev ledger.Hash) ledger.Entry {
+	err := r.store.Propose(func(prev ledger.Hash) ledger.Entry {
 		d := domain.Register("pictures", ledger.Budget{EpsilonMicro: 20e6, DeltaNumerator: 1, DeltaExponent: 5}, 0, ledger.UnitImage, ledger.AddRemove)
 		d.Prev = prev
 		return d
@@ -436,7 +436,7 @@ func TestPublicPhasesRefusePrivateImages(t *testing.T) {
 	}
 	for n, images := range [][]string{{"w", "y"}, {"w"}} { // of which the pre-training sees y
 		x := private(t, r.dir, byte(n+1), "pictures", images...)
-		x.change = func(o *Options) { o.Site = r.site }
+		x.change = func(o *Options) { o.Store = r.store }
 		x.admitted("a private run")
 	}
 	fleets := 0

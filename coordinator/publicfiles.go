@@ -61,7 +61,7 @@ func (p *publicPhase) checkpoint(e core.Checkpoint) ([]core.Event, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, err = p.o.Site.ProposeJob(jobs.NameCheckpoint{Job: p.o.Job, Checkpoint: jobs.Checkpoint{
+	_, err = p.o.Store.ProposeJob(jobs.NameCheckpoint{Job: p.o.Job, Checkpoint: jobs.Checkpoint{
 		Phase: p.o.Phase, Commits: uint64(p.Applied), Hash: ref.Hash, Size: int64(len(learner))}})
 	if err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func (p *publicPhase) mark() core.Mark {
 
 // named are the checkpoints that the log names, newest last.
 func (p *publicPhase) named() []jobs.Checkpoint {
-	j, _ := p.o.Site.Jobs().Job(p.o.Job)
+	j, _ := p.o.Store.Jobs().Job(p.o.Job)
 	return j.Named(p.o.Phase)
 }
 

@@ -24,8 +24,8 @@ func (r *testReplica) publicFiles(job jobs.ID) int {
 // checkpoint at the end of the last one came when they had left it.
 func TestReplicasForgetSumsThatNoCheckpointNeeds(t *testing.T) {
 	t.Parallel()
-	site := newPublicCluster(t, "c1").replicas[0].site
-	public, err := OpenPublic(publicOptions(site, newToy(), nil))
+	store := newPublicCluster(t, "c1").replicas[0].store
+	public, err := OpenPublic(publicOptions(store, newToy(), nil))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestReplicasForgetSumsThatNoCheckpointNeeds(t *testing.T) {
 		func() error { return public.Train(t.Context(), 0, func(Progress) {}) },
 	} {
 		checkpoint := jobs.Checkpoint{Phase: "pretrain", Commits: uint64(newest), Hash: jobs.Hash{1}, Size: 1}
-		if _, err := site.ProposeJob(jobs.NameCheckpoint{Job: publicJob, Checkpoint: checkpoint}); err != nil {
+		if _, err := store.ProposeJob(jobs.NameCheckpoint{Job: publicJob, Checkpoint: checkpoint}); err != nil {
 			t.Fatal(err)
 		}
 		if err := hear(); err != nil {
@@ -71,7 +71,7 @@ func TestPublicFilesGoWithTheirJob(t *testing.T) {
 		t.Helper()
 		for _, e := range entries {
 			c.onLeader(func(l *testReplica) error {
-				_, err := l.site.ProposeJob(e)
+				_, err := l.store.ProposeJob(e)
 				return err
 			})
 		}
@@ -94,10 +94,10 @@ func TestPublicFilesGoWithTheirJob(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
 		defer cancel()
 		for _, r := range c.replicas {
-			if err := r.until(ctx, func() bool { j, _ := r.site.Jobs().Job(publicJob); return j.State == state }); err != nil {
+			if err := r.until(ctx, func() bool { j, _ := r.store.Jobs().Job(publicJob); return j.State == state }); err != nil {
 				t.Fatal(err)
 			}
-			if err := r.site.SweepPublic(); err != nil {
+			if err := r.store.SweepPublic(); err != nil {
 				t.Fatal(err)
 			}
 			if n := r.publicFiles(publicJob); (n > 0) != there {
@@ -106,7 +106,7 @@ func TestPublicFilesGoWithTheirJob(t *testing.T) {
 		}
 	}
 	trainAll()
-	unknown, err := openFiles(c.replicas[0].site.replicas, "jobs/"+jobs.ID{77}.String()+"/pretrain")
+	unknown, err := openFiles(c.replicas[0].store.replicas, "jobs/"+jobs.ID{77}.String()+"/pretrain")
 	if err == nil {
 		_, err = unknown.sums.Put(stepLabel(1), publicSum{}.sections())
 	}
@@ -131,7 +131,7 @@ func TestPublicFilesGoWhenTheirJobIsForgotten(t *testing.T) {
 	propose := func(entries ...jobs.Entry) {
 		t.Helper()
 		for _, e := range entries {
-			if _, err := r.site.ProposeJob(e); err != nil {
+			if _, err := r.store.ProposeJob(e); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -145,7 +145,7 @@ func TestPublicFilesGoWhenTheirJobIsForgotten(t *testing.T) {
 	propose(jobs.Finish{Job: publicJob, Outcome: jobs.Failed, Text: "failed"})
 	sweep := func() {
 		t.Helper()
-		if err := r.site.SweepPublic(); err != nil {
+		if err := r.store.SweepPublic(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -157,7 +157,7 @@ func TestPublicFilesGoWhenTheirJobIsForgotten(t *testing.T) {
 		id := jobs.ID{1, byte(i)}
 		propose(jobs.Submit{Job: id, Name: "other", Kind: jobs.Pretrain, Public: true, Config: "toy", By: "op", Time: time.Now().Unix()}, jobs.StopJob{Job: id})
 	}
-	if _, ok := r.site.Jobs().Job(publicJob); ok {
+	if _, ok := r.store.Jobs().Job(publicJob); ok {
 		t.Fatal("the job is remembered")
 	}
 	sweep()

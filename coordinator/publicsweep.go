@@ -15,7 +15,7 @@ import (
 // was stopped goes on from them. A job counts as forgotten only if this process knew
 // it: a replica that was just started may not know the newest jobs yet. So the files of
 // a job that was forgotten while the replica was away stay. It is for one goroutine.
-func (s *Site) SweepPublic() error {
+func (s *Store) SweepPublic() error {
 	folders, err := os.ReadDir(filepath.Join(s.stateDir, "jobs"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -41,7 +41,7 @@ func (s *Site) SweepPublic() error {
 }
 
 // dropPublic empties the stores of a job's phases.
-func (s *Site) dropPublic(job string) error {
+func (s *Store) dropPublic(job string) error {
 	sums, err := filepath.Glob(filepath.Join(s.stateDir, filepath.FromSlash(job), "*", "sums"))
 	if err != nil {
 		return err

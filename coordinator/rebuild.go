@@ -96,7 +96,7 @@ func (s *privatePhase) commits() []commit {
 // current says that the ledger here is; else a checkpoint may be of a time that
 // it does not show yet.
 func (s *privatePhase) rebuild(ctx context.Context, current bool) (core.Mark, error) {
-	h := phaseHistory{view: s.phaseView(), commits: s.commits(), named: s.site.namedCheckpoints(s.c.run, s.Name)}
+	h := phaseHistory{view: s.phaseView(), commits: s.commits(), named: s.store.namedCheckpoints(s.c.run, s.Name)}
 	found, err := s.newestCheckpoint(ctx, h, current)
 	switch {
 	case err != nil:
@@ -109,7 +109,7 @@ func (s *privatePhase) rebuild(ctx context.Context, current bool) (core.Mark, er
 	}
 	at := found.content.Position
 	mark := at.mark()
-	if s.site.inCluster() && !slices.Contains(h.named, found.ref) {
+	if s.store.inCluster() && !slices.Contains(h.named, found.ref) {
 		// It may lie on this disk alone: whoever restores from another one counts the
 		// charges that may have followed on the last that a majority has.
 		mark = core.NoCheckpoint

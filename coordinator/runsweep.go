@@ -16,7 +16,7 @@ import (
 // here whose copy of the ledger knows the first one's end, and so all that it was
 // charged. The newest checkpoint on this disk stays therefore, and what was spent is in
 // it. It is for one goroutine.
-func (s *Site) SweepRuns() error {
+func (s *Store) SweepRuns() error {
 	runs := s.View().Runs
 	known := s.Jobs() // no older than the runs: whoever is not in it was forgotten
 	var saved ledger.View
@@ -48,7 +48,7 @@ func knowsEnd(v ledger.View, r ledger.RunView) bool {
 // over reports that nobody goes on with the run, and that what it released is kept
 // elsewhere. A job that failed or was stopped after its private phases needs their last
 // checkpoint when it is started again.
-func (s *Site) over(r ledger.RunView, known jobs.View) bool {
+func (s *Store) over(r ledger.RunView, known jobs.View) bool {
 	if r.Closed || !r.Complete() {
 		return r.Closed
 	}
@@ -62,7 +62,7 @@ func (s *Site) over(r ledger.RunView, known jobs.View) bool {
 
 // keptMark says, in a site without a cluster, that a complete run's results are in its
 // own folder: no job tells.
-func (s *Site) keptMark(run ledger.RunID) string {
+func (s *Store) keptMark(run ledger.RunID) string {
 	return filepath.Join(runFolder(s.stateDir, run), "kept")
 }
 
@@ -72,16 +72,16 @@ func (c *Coordinator) ResultsKept() {
 	if !c.ledger.alone() {
 		return // the job's end tells, and each replica looks for itself
 	}
-	err := checkpoint.WriteFile(c.site.keptMark(c.run), nil)
+	err := checkpoint.WriteFile(c.store.keptMark(c.run), nil)
 	if err == nil {
-		err = c.site.SweepRuns()
+		err = c.store.SweepRuns()
 	}
 	if err != nil {
 		c.log.Warn("checkpoints that no run needs are still here", "cause", err)
 	}
 }
 
-func (s *Site) holdsFiles(r ledger.RunView) bool {
+func (s *Store) holdsFiles(r ledger.RunView) bool {
 	for _, p := range r.Phases {
 		for _, store := range []string{"sums", "checkpoints"} {
 			if files, _ := os.ReadDir(filepath.Join(runFolder(s.stateDir, r.Admit.Run), p.Mechanism.Phase, store)); len(files) > 0 {
@@ -94,7 +94,7 @@ func (s *Site) holdsFiles(r ledger.RunView) bool {
 
 // savedBy is the ledger in the run's newest whole checkpoint here; it is empty if there is
 // none, or if one of an earlier phase's end is missing, without which nothing is restored.
-func (s *Site) savedBy(r ledger.RunView) (saved ledger.View) {
+func (s *Store) savedBy(r ledger.RunView) (saved ledger.View) {
 	for i, p := range slices.Backward(r.Phases) {
 		c, ok := s.newestWhole(r, p, func(Position) bool { return true })
 		if !ok {
@@ -113,7 +113,7 @@ func (s *Site) savedBy(r ledger.RunView) (saved ledger.View) {
 	return saved
 }
 
-func (s *Site) newestWhole(r ledger.RunView, p ledger.PhaseView, fits func(Position) bool) (c Checkpoint, ok bool) {
+func (s *Store) newestWhole(r ledger.RunView, p ledger.PhaseView, fits func(Position) bool) (c Checkpoint, ok bool) {
 	files, err := openPhaseFiles(s.replicas, r.Admit.Run, p.Mechanism.Phase)
 	if err != nil {
 		return c, false
@@ -130,7 +130,7 @@ func (s *Site) newestWhole(r ledger.RunView, p ledger.PhaseView, fits func(Posit
 }
 
 // dropRun removes a run's files, the newest last: their names say how far it was.
-func (s *Site) dropRun(r ledger.RunView) error {
+func (s *Store) dropRun(r ledger.RunView) error {
 	for _, p := range r.Phases {
 		files, err := openPhaseFiles(s.replicas, r.Admit.Run, p.Mechanism.Phase)
 		if err == nil {

@@ -104,11 +104,11 @@ func TestFilesGoWithTheirRun(t *testing.T) {
 	check("run 3 went on after run 7, and its end is in no other's checkpoint", 3, 7)
 
 	x.as(8).dies()
-	site, err := OpenSite(x.dir, nil)
+	store, err := OpenStore(x.dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(site.CloseRun(x.id.ID), site.Close()); err != nil {
+	if err := errors.Join(store.CloseRun(x.id.ID), store.Close()); err != nil {
 		t.Fatal(err)
 	}
 	x.as(9).mustRun()
@@ -142,17 +142,17 @@ func TestFilesGoWithTheirJob(t *testing.T) {
 	propose := func(entries ...jobs.Entry) {
 		t.Helper()
 		for _, e := range entries {
-			if _, err := r.site.ProposeJob(e); err != nil {
+			if _, err := r.store.ProposeJob(e); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	x := newTrial(t, nil, 2, 10)
-	x.dir, x.change = r.dir, func(o *Options) { o.Site = r.site }
+	x.dir, x.change = r.dir, func(o *Options) { o.Store = r.store }
 	carryOut := func(run byte, outcome jobs.Outcome) {
 		t.Helper()
 		id := jobs.ID{run}
-		if _, known := r.site.Jobs().Job(id); known {
+		if _, known := r.store.Jobs().Job(id); known {
 			propose(jobs.StartJob{Job: id})
 		} else {
 			propose(jobs.Submit{Job: id, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()})
@@ -163,7 +163,7 @@ func TestFilesGoWithTheirJob(t *testing.T) {
 	}
 	check := func(when string, want ...byte) {
 		t.Helper()
-		if err := r.site.SweepRuns(); err != nil {
+		if err := r.store.SweepRuns(); err != nil {
 			t.Fatal(err)
 		}
 		if got := holding(t, x.dir); !slices.Equal(got, want) {

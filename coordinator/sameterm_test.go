@@ -67,11 +67,11 @@ func TestALeaderKeepsTheWorkersThatStillLoad(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, seed(6), 4, "c1")
 	r := c.replicas[0]
-	r.site.replicas = &noMajorityOnce{Replicas: r.site.replicas}
+	r.store.replicas = &noMajorityOnce{Replicas: r.store.replicas}
 	crew := &loadingFleet{fakeFleet: newFleet("a", "b")}
 	x := newTrial(t, seed(6), 4, 10)
 	x.dir = r.dir
-	x.change = func(o *Options) { o.Site, o.Fleet = r.site, Only(crew) }
+	x.change = func(o *Options) { o.Store, o.Fleet = r.store, Only(crew) }
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	x.watch = func(p Progress) {
@@ -128,22 +128,22 @@ func TestADiskThatHangsEndsNoJob(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			x := newTrial(t, seed(6), 4, 10)
 			var hung atomic.Bool
-			site, err := openSite(x.dir, nil, func(s logStore) logStore { return hangingLog{s, hangs, &hung} })
+			store, err := openStore(x.dir, nil, func(s logStore) logStore { return hangingLog{s, hangs, &hung} })
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer site.Close()
-			site.ledger.single, site.ledger.timeout = false, hangingPatience // a cluster's first replica
+			defer store.Close()
+			store.ledger.single, store.ledger.timeout = false, hangingPatience // a cluster's first replica
 			job := jobs.ID(x.id.ID)
 			for _, e := range []jobs.Entry{
 				jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},
 				jobs.Begin{Job: job, Run: job},
 			} {
-				if _, err := site.ProposeJob(e); err != nil {
+				if _, err := store.ProposeJob(e); err != nil {
 					t.Fatal(err)
 				}
 			}
-			x.change = func(o *Options) { o.Site = site }
+			x.change = func(o *Options) { o.Store = store }
 			if err := x.process(t.Context()); err != nil {
 				t.Fatal(err)
 			}

@@ -105,7 +105,7 @@ func writeKey(stateDir string, run ledger.RunID, key []byte) (*secrets, error) {
 
 // AdoptSecret makes the secret of a joint run durable on a majority of a cluster's replicas,
 // before its job is submitted. Asking again with the same one is no error.
-func (s *Site) AdoptSecret(ctx context.Context, run jobs.ID, secret [32]byte) error {
+func (s *Store) AdoptSecret(ctx context.Context, run jobs.ID, secret [32]byte) error {
 	agreed, err := s.Agree(ctx, jobs.SecretPath(run), func() ([]byte, error) { return secret[:], nil })
 	defer clear(agreed)
 	if err == nil && subtle.ConstantTimeCompare(agreed, secret[:]) != 1 {

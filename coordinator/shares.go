@@ -48,7 +48,7 @@ func (s *privatePhase) recoverShare(open ledger.OpenPlan) ([]core.Event, error) 
 
 // storedShare reads the masked share that a charge's Send names.
 func (s *privatePhase) storedShare(phase string, charge ledger.ChargeID) ([]int32, error) {
-	files, err := openShares(s.site.replicas, s.c.run, phase)
+	files, err := openShares(s.store.replicas, s.c.run, phase)
 	if err != nil {
 		return nil, err
 	}

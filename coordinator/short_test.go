@@ -28,8 +28,8 @@ func TestAPhaseEndsShortOnAllReplicas(t *testing.T) {
 		start(r)
 	}
 	for deadline := time.After(2 * clusterPatience); ; {
-		changed := c.replicas[0].site.Watch()
-		if runs := c.replicas[0].site.View().Runs; len(runs) > 0 && runs[0].Complete() {
+		changed := c.replicas[0].store.Watch()
+		if runs := c.replicas[0].store.View().Runs; len(runs) > 0 && runs[0].Complete() {
 			break
 		}
 		select {
@@ -44,7 +44,7 @@ func TestAPhaseEndsShortOnAllReplicas(t *testing.T) {
 	}
 	c.finish()
 	for _, r := range c.replicas {
-		if p := r.site.View().Runs[0].Phases[1]; !p.Short() || !r.site.Jobs().HasNeed(ShortPhase) {
+		if p := r.store.View().Runs[0].Phases[1]; !p.Short() || !r.store.Jobs().HasNeed(ShortPhase) {
 			t.Errorf("replica %s ends with %+v", r.name, p)
 		}
 	}

@@ -75,7 +75,7 @@ func TestStoresThatCannotBeReadAreLeftAlone(t *testing.T) {
 	}
 	snapshot := func(then func(dir string)) func(string) {
 		return func(dir string) {
-			s, err := OpenSite(dir, nil)
+			s, err := OpenStore(dir, nil)
 			if err == nil {
 				err = errors.Join(s.Node().Snapshot(), s.Close())
 			}
@@ -114,7 +114,7 @@ func TestStoresThatCannotBeReadAreLeftAlone(t *testing.T) {
 			before := content(t, y.dir)
 			for what, open := range map[string]func() error{
 				"written": func() error {
-					s, err := OpenSite(y.dir, nil)
+					s, err := OpenStore(y.dir, nil)
 					if err == nil {
 						s.Close()
 					}

@@ -69,12 +69,12 @@ func TestBothModesWaitForAllCoordinators(t *testing.T) {
 	noisy := newTrial(t, nil, 2, 3)
 	noisy.id.ID = ledger.RunID{9}
 	open := func() error { // either may win an election, also after the restart
-		if _, leads := second.site.Leads(); leads {
-			_ = second.site.Node().TransferLeadership(first.site.Node().ID(), time.Second)
+		if _, leads := second.store.Leads(); leads {
+			_ = second.store.Node().TransferLeadership(first.store.Node().ID(), time.Second)
 		}
 		ctx, end := context.WithTimeout(t.Context(), 2*time.Second)
 		defer end()
-		c, err := Open(ctx, Options{StateDir: first.dir, Site: first.site, Run: noisy.id, Fleet: Only(noisy.fleet), Arithmetic: "toy"})
+		c, err := Open(ctx, Options{StateDir: first.dir, Store: first.store, Run: noisy.id, Fleet: Only(noisy.fleet), Arithmetic: "toy"})
 		if err == nil {
 			err = c.Close()
 		}
@@ -84,14 +84,14 @@ func TestBothModesWaitForAllCoordinators(t *testing.T) {
 		err := open()
 		return err != nil && strings.HasSuffix(err.Error(), "which does not know "+BothModes+": upgrade it first (this one runs dploda v0.3.0)")
 	})
-	if _, known := first.site.View().Run(noisy.id.ID); known || first.site.Jobs().HasNeed(BothModes) {
+	if _, known := first.store.View().Run(noisy.id.ID); known || first.store.Jobs().HasNeed(BothModes) {
 		t.Error("it was admitted")
 	}
 	second.kill()
 	second.program = first.program
 	second.open(false, second.port.Addr())
 	c.until("both know it", func() bool { return open() == nil })
-	if _, known := first.site.View().Run(noisy.id.ID); !known || !first.site.Jobs().HasNeed(BothModes) {
+	if _, known := first.store.View().Run(noisy.id.ID); !known || !first.store.Jobs().HasNeed(BothModes) {
 		t.Error("it was not admitted, or nobody would tell an early version")
 	}
 }

@@ -125,7 +125,7 @@ func (c *testCluster) until(what string, holds func() bool) {
 func (c *testCluster) need() (err error) {
 	c.t.Helper()
 	c.onLeader(func(l *testReplica) error {
-		err = l.site.Need(something)
+		err = l.store.Need(something)
 		if MayHaveMoved(err) {
 			return err
 		}
@@ -151,12 +151,12 @@ func TestWhatCameLaterWaitsForAll(t *testing.T) {
 		return err != nil && strings.HasPrefix(err.Error(), "coordinator c3 does not answer, and may run a version that does not know something that came later: start it, remove it with 'dploda replicas remove c3-")
 	})
 	for _, r := range c.replicas[:2] {
-		r.site.silenceLimit = time.Millisecond
+		r.store.silenceLimit = time.Millisecond
 	}
 	if err := c.need(); err != nil {
 		t.Fatalf("with one that is gone: %v", err)
 	}
-	if needs := c.replicas[0].site.Jobs().Needs; !slices.Equal(needs, []jobs.Need{{What: something, Version: "v0.3.0"}}) {
+	if needs := c.replicas[0].store.Jobs().Needs; !slices.Equal(needs, []jobs.Need{{What: something, Version: "v0.3.0"}}) {
 		t.Errorf("the cluster needs %v", needs)
 	}
 
@@ -166,7 +166,7 @@ func TestWhatCameLaterWaitsForAll(t *testing.T) {
 		return slices.Contains(c.replicas[0].port.RaftLayer().Refused(), why) || slices.Contains(c.replicas[1].port.RaftLayer().Refused(), why)
 	})
 	c.onLeader(func(l *testReplica) error {
-		_, err := l.site.ProposeJob(jobs.Meet{Worker: "w"})
+		_, err := l.store.ProposeJob(jobs.Meet{Worker: "w"})
 		return err
 	})
 	old.kill()
@@ -176,7 +176,7 @@ func TestWhatCameLaterWaitsForAll(t *testing.T) {
 
 	old.program = later
 	old.open(false, old.port.Addr())
-	c.until("c3 has caught up", func() bool { _, ok := old.site.Jobs().Workers["w"]; return ok })
+	c.until("c3 has caught up", func() bool { _, ok := old.store.Jobs().Workers["w"]; return ok })
 	old.kill()
 	old.program = earlier
 	port, err := peer.Listen(peer.Options{Listen: "127.0.0.1:0", Identity: old.id, Program: old.program})
@@ -197,9 +197,9 @@ func TestConnectionsEndWithWhatTheyLack(t *testing.T) {
 	t.Parallel()
 	c := newMixedCluster(t, nil, 4, later, later, earlier)
 	c.onLeader(func(l *testReplica) error { // as if c3 had said that it knows it
-		_, err := l.site.ProposeJob(jobs.Need{What: something, Version: "v0.3.0"})
+		_, err := l.store.ProposeJob(jobs.Need{What: something, Version: "v0.3.0"})
 		return errors.Join(err, func() error {
-			_, err := l.site.ProposeJob(jobs.Meet{Worker: "w"})
+			_, err := l.store.ProposeJob(jobs.Meet{Worker: "w"})
 			return err
 		}())
 	})

@@ -102,8 +102,8 @@ func (n *node) hear(ctx context.Context) map[raft.ServerID]*api.Status {
 	all := map[raft.ServerID]*api.Status{}
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	for _, server := range n.site.Node().Servers() {
-		if server.ID == n.site.Node().ID() || !server.Voter {
+	for _, server := range n.store.Node().Servers() {
+		if server.ID == n.store.Node().ID() || !server.Voter {
 			continue
 		}
 		asking.Go(func() {
@@ -126,7 +126,7 @@ func (n *node) hear(ctx context.Context) map[raft.ServerID]*api.Status {
 // carry the running job out if this one cannot.
 func (n *node) leadWhereItGoesOn(ctx context.Context) error {
 	for clock.Sleep(ctx, hearEvery) == nil {
-		if _, leads := n.site.Leads(); !leads {
+		if _, leads := n.store.Leads(); !leads {
 			n.heard.set(nil)
 			continue
 		}
@@ -138,15 +138,15 @@ func (n *node) leadWhereItGoesOn(ctx context.Context) error {
 			}
 		}
 		own := n.attempt.get()
-		j, running := n.site.Jobs().Job(own.Job)
+		j, running := n.store.Jobs().Job(own.Job)
 		if own.Lacks == "" || !running || j.State != jobs.Running {
 			continue
 		}
 		to, nobody, absent := successor(own.Job, heard)
-		switch _, spent := n.site.View().Run([16]byte(j.Run)); {
+		switch _, spent := n.store.View().Run([16]byte(j.Run)); {
 		case to != "":
 			n.log.Warn("another coordinator shall lead, which may have what the job needs", "coordinator", replica.Name(to), "lacks", own.Lacks)
-			if err := n.site.Node().TransferLeadership(to, handOver); err != nil {
+			if err := n.store.Node().TransferLeadership(to, handOver); err != nil {
 				n.log.Warn("the leadership could not be handed over", "cause", err)
 			}
 		case nobody && !((absent || own.Absent) && (spent || len(j.Checkpoints) > 0)):
@@ -208,7 +208,7 @@ func (n *node) imagesTurn() bool {
 	for _, folder := range n.o.Data {
 		look(folder)
 	}
-	for _, j := range n.site.Jobs().Jobs {
+	for _, j := range n.store.Jobs().Jobs {
 		if !j.State.Ended() {
 			look(n.imagesOf(j))
 		}
@@ -263,7 +263,7 @@ func unreadable(place string) error {
 // able is why this coordinator cannot carry out what runs, or could come; nil if it can.
 func (n *node) able() error {
 	own := n.attempt.get()
-	if j, ok := n.site.Jobs().Job(own.Job); ok && own.Lacks != "" && !j.State.Ended() {
+	if j, ok := n.store.Jobs().Job(own.Job); ok && own.Lacks != "" && !j.State.Ended() {
 		return fmt.Errorf("job %s cannot be carried out here: %s", own.Job.Short(), own.Lacks)
 	}
 	return n.missing()

@@ -55,9 +55,9 @@ func (n *node) serveAdmin(ctx context.Context) error {
 
 // measure fills in what is shown in numbers.
 func (n *node) measure(c *admin.Coordinator) {
-	node := n.site.Node()
+	node := n.store.Node()
 	stats := node.Stats()
-	_, c.Leader = n.site.Leads()
+	_, c.Leader = n.store.Leads()
 	c.Term, c.LastIndex, c.CommitIndex = stats.Term, stats.LastIndex, stats.CommitIndex
 	c.Replicas, c.ReplicasReachable = 0, 0
 	for _, s := range stats.Servers {
@@ -81,7 +81,7 @@ func (n *node) measure(c *admin.Coordinator) {
 	c.WorkersLost[admin.LostEvicted] = n.violations.Load()
 	c.BlobBytes = sizeOf(filepath.Join(n.o.State, "runs")) + sizeOf(filepath.Join(n.o.State, "jobs"))
 	c.BusViolations = n.violations.Load()
-	view := n.site.Jobs()
+	view := n.store.Jobs()
 	// The log tells no times: it is when this process first sees the name.
 	if j, ok := view.Job(view.Running); ok && len(j.Checkpoints) > 0 && j.Checkpoints[len(j.Checkpoints)-1] != n.newest {
 		n.newest, c.CheckpointAt = j.Checkpoints[len(j.Checkpoints)-1], time.Now()
@@ -91,7 +91,7 @@ func (n *node) measure(c *admin.Coordinator) {
 		c.Jobs[jobState(j.State)]++
 	}
 	c.Steps, c.Charges, c.Reserve, c.ReserveUsed = 0, 0, 0, 0
-	for _, r := range n.site.View().Runs {
+	for _, r := range n.store.View().Runs {
 		for _, p := range r.Phases {
 			c.Steps += uint64(p.Commits)
 			c.Charges += uint64(p.Charges)

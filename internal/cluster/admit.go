@@ -22,7 +22,7 @@ func (n *node) admit(q certs.Application) (certs.Admission, error) {
 	}
 	n.admitting.Lock()
 	defer n.admitting.Unlock()
-	view := n.site.Jobs()
+	view := n.store.Jobs()
 	answer, err := certs.Admit(n.o.authority, q, time.Now(), func(name string) bool { return nameTaken(view, name) })
 	switch {
 	case errors.As(err, new(certs.Refusal)): // not logged: anybody may ask, as often as they like

@@ -36,7 +36,7 @@ func blobName(stage string) string    { return "stages/" + stage }
 
 // publish replicates what a stage wrote, and records in the log that it is done.
 func (r *jobReplica) publish(ctx context.Context, folder *rundir.Folder, stage string, term uint64) error {
-	site := r.n.site
+	site := r.n.store
 	earlier, err := r.earlier(ctx)
 	if err != nil {
 		return err
@@ -61,7 +61,7 @@ func (r *jobReplica) publish(ctx context.Context, folder *rundir.Folder, stage s
 
 // earlier are the archives of the job's stages so far.
 func (r *jobReplica) earlier(ctx context.Context) (archives []io.Reader, err error) {
-	j, _ := r.n.site.Jobs().Job(r.j.Job)
+	j, _ := r.n.store.Jobs().Job(r.j.Job)
 	for _, f := range j.Files {
 		if stage, ok := strings.CutPrefix(f.Path, blobName("")); ok {
 			archive, err := r.n.archive(ctx, r.j.Job, stage, f)
@@ -198,17 +198,17 @@ func (r *chunkReader) Read(p []byte) (int, error) {
 // chunk asks the other replicas for one that is not whole here.
 func (n *node) chunk(ctx context.Context, id jobs.ID, stage string, hash [32]byte) ([]checkpoint.Section, error) {
 	ref := checkpoint.Ref{Label: stage, Hash: hash}
-	store, err := n.site.Replicas().Store(archivesOf(id))
+	store, err := n.store.Replicas().Store(archivesOf(id))
 	if err != nil {
 		return nil, err
 	}
 	if sections, err := store.Get(ref); err == nil {
 		return sections, nil
 	}
-	err = n.site.Replicas().Fetch(ctx, archivesOf(id), ref)
+	err = n.store.Replicas().Fetch(ctx, archivesOf(id), ref)
 	if errors.Is(err, blobs.ErrNotFound) && ctx.Err() == nil {
 		err = fmt.Errorf("the result of job %s is damaged or missing on the disk of coordinator %s, and %w: start the coordinators that are down, or restore %s from a backup", id.Short(), n.id.Name, blobs.ErrNotFound, store.Path(ref))
-		if j, _ := n.site.Jobs().Job(id); j.Kind.PostProcesses() {
+		if j, _ := n.store.Jobs().Job(id); j.Kind.PostProcesses() {
 			err = fmt.Errorf("%w; or compute it anew at no cost in ε, with 'dploda sample --again' or 'dploda retrain --again'", err)
 		}
 	}

@@ -19,24 +19,24 @@ import (
 
 // PutBlob implements api.Cluster.
 func (n *node) PutBlob(ctx context.Context, b []byte) error {
-	return n.ofLeader(n.site.PutPublic(ctx, b))
+	return n.ofLeader(n.store.PutPublic(ctx, b))
 }
 
 // HoldBlobs implements api.Cluster.
 func (n *node) HoldBlobs(ctx context.Context, hashes [][32]byte) ([]int, error) {
-	missing, err := n.site.HoldPublic(ctx, hashes)
+	missing, err := n.store.HoldPublic(ctx, hashes)
 	return missing, n.ofLeader(err)
 }
 
 // Blob implements api.Cluster.
 func (n *node) Blob(ctx context.Context, hash [32]byte) ([]byte, error) {
-	return n.site.FetchPublic(ctx, hash)
+	return n.store.FetchPublic(ctx, hash)
 }
 
 // ofLeader sends a client on that asked the wrong replica.
 func (n *node) ofLeader(err error) error {
 	if errors.Is(err, coordinator.ErrDeposed) {
-		if _, leads := n.site.Leads(); !leads {
+		if _, leads := n.store.Leads(); !leads {
 			return n.notLeader()
 		}
 	}
@@ -44,7 +44,7 @@ func (n *node) ofLeader(err error) error {
 }
 
 // replicas is a bases.Origin: this coordinator's disk, and the others'.
-type replicas struct{ site *coordinator.Site }
+type replicas struct{ site *coordinator.Store }
 
 func (r replicas) Manifest(ctx context.Context, base bases.Hash) ([]byte, error) {
 	return r.site.FetchPublic(ctx, base)
@@ -69,7 +69,7 @@ func (n *node) base(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	for missed := false; ; missed = true {
-		folder, err := n.baseCache().Folder(ctx, hash, replicas{n.site})
+		folder, err := n.baseCache().Folder(ctx, hash, replicas{n.store})
 		if err == nil || !errors.Is(err, blobs.ErrNotFound) {
 			if missed {
 				n.mended()
@@ -85,7 +85,7 @@ func (n *node) base(ctx context.Context, name string) (string, error) {
 
 // manifest says what a base consists of, if a replica in reach has it.
 func (n *node) manifest(ctx context.Context, base bases.Hash) (m bases.Manifest, err error) {
-	text, err := n.site.FetchPublic(ctx, base)
+	text, err := n.store.FetchPublic(ctx, base)
 	if err != nil {
 		return m, err
 	}
@@ -99,7 +99,7 @@ func (n *node) sweepBases(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, tryAgain) // jobs wait
 	defer cancel()
 	pieces, wanted := map[[32]byte]bool{}, map[bases.Hash]bool{}
-	for _, j := range n.site.Jobs().Jobs {
+	for _, j := range n.store.Jobs().Jobs {
 		for _, hash := range basesOf(j) {
 			complete := j.State == jobs.Completed
 			if complete && (j.Kind != jobs.Run || pieces[hash]) || wanted[hash] {
@@ -119,7 +119,7 @@ func (n *node) sweepBases(ctx context.Context) error {
 		}
 	}
 	return errors.Join(
-		n.site.KeepPublic(func(hash [32]byte) bool { return pieces[hash] }),
+		n.store.KeepPublic(func(hash [32]byte) bool { return pieces[hash] }),
 		n.baseCache().Keep(func(base bases.Hash) bool { return wanted[base] }))
 }
 

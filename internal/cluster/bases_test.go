@@ -49,7 +49,7 @@ func testKeepsBase(t *testing.T, kind jobs.Kind, text string) {
 	propose := func(entries ...jobs.Entry) {
 		t.Helper()
 		for _, e := range entries {
-			if _, err := n.site.ProposeJob(e); err != nil {
+			if _, err := n.store.ProposeJob(e); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -99,7 +99,7 @@ func natsHost(urls []string) (first string, err error) {
 // twoBuses is a note for the status if coordinators do not agree on where the
 // message bus is: workers find only one of them.
 func (n *node) twoBuses() (note string, found bool) {
-	for _, a := range n.site.Jobs().Replicas {
+	for _, a := range n.store.Jobs().Replicas {
 		if (a.Routes == "") != (len(n.o.NATS) > 0) {
 			return fmt.Sprintf("coordinator %s has the message bus at %s, and this one another: start all of them with the same --nats, or all without", a.Replica, a.Bus), true
 		}

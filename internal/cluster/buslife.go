@@ -57,7 +57,7 @@ func (n *node) newBus() (bus.Managed, error) {
 		return openSiteNATS(n)
 	}
 	var routes []string
-	for _, r := range n.site.Jobs().Replicas {
+	for _, r := range n.store.Jobs().Replicas {
 		gone := n.logged(r.Replica) != r.Port // it was moved, and dials this one when it has said so
 		if r.Replica != n.self.Replica && r.Routes != "" && !gone {
 			routes = append(routes, r.Routes)
@@ -132,8 +132,8 @@ func (n *node) keepOut(ctx context.Context, server bus.Managed) error {
 	out := map[string]bool{}
 	var joined map[string]jobs.Hash
 	for {
-		changed := n.site.Watch()
-		view := n.site.Jobs()
+		changed := n.store.Watch()
+		view := n.store.Jobs()
 		if !maps.Equal(joined, view.Workers) {
 			joined = view.Workers
 			keys := map[string]ed25519.PublicKey{}

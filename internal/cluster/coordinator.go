@@ -82,7 +82,7 @@ type node struct {
 	id     *certs.Identity
 	issuer *certs.Authority // of workers that join by token; nil if there is none here
 	port   *peer.Port
-	site   *coordinator.Site
+	store  *coordinator.Store
 	fleets *fleets
 	self   jobs.Announce
 
@@ -151,15 +151,15 @@ func ServeCoordinator(ctx context.Context, o CoordinatorOptions) error {
 			o.Init, n.o.Init = false, false
 		}
 	}
-	n.site, err = coordinator.OpenReplica(o.State, o.Log, coordinator.Cluster{Name: n.id.Name, Cluster: n.id.Cluster, Port: n.port, Init: o.Init, From: origin, Timings: o.Timings})
+	n.store, err = coordinator.OpenReplica(o.State, o.Log, coordinator.Cluster{Name: n.id.Name, Cluster: n.id.Cluster, Port: n.port, Init: o.Init, From: origin, Timings: o.Timings})
 	if err != nil {
 		return err
 	}
-	defer n.site.Close()
+	defer n.store.Close()
 	if err := statedir.KeepPlace(o.State); err != nil { // a full disk, for instance, which a coordinator outlives
 		n.log.Warn("a copy of --state could not be told from it", "cause", err)
 	}
-	n.self.Replica = string(n.site.Node().ID())
+	n.self.Replica = string(n.store.Node().ID())
 	if o.opened != nil {
 		o.opened(n)
 	}
@@ -274,7 +274,7 @@ func (n *node) run(ctx context.Context) error {
 	}
 	checks := newImageChecks(n)
 	mux := http.NewServeMux()
-	mux.Handle("/replica/", n.site.Handler())
+	mux.Handle("/replica/", n.store.Handler())
 	mux.HandleFunc(http.MethodPut+" "+progressRoute, n.takeProgress)
 	mux.Handle("/", n.inside(api.NewHandler(api.Options{
 		Cluster: n, From: peer.From, Refuse: n.superseded, Admit: n.admit, OwnLog: n.ownLog, Page: newPages(n).steady.Get, Now: time.Now, Log: n.log,
@@ -317,10 +317,10 @@ func (n *node) run(ctx context.Context) error {
 
 // giveUpLeadership hands over, if this coordinator leads and another can.
 func (n *node) giveUpLeadership() {
-	if _, leads := n.site.Leads(); !leads || len(n.site.Node().Servers()) < 2 {
+	if _, leads := n.store.Leads(); !leads || len(n.store.Node().Servers()) < 2 {
 		return
 	}
-	if err := n.site.Node().TransferLeadership("", handOver); err != nil {
+	if err := n.store.Node().TransferLeadership("", handOver); err != nil {
 		n.log.Warn("the leadership could not be handed over; the others will elect a leader", "cause", err)
 	}
 }
@@ -346,21 +346,21 @@ func (n *node) join(ctx context.Context) error {
 	var recent []string // the last few causes, which alternate during elections
 	since := time.Now()
 	for asked, idle := false, false; ; {
-		changed := n.site.Watch()
-		known := n.site.Jobs().Replicas
+		changed := n.store.Watch()
+		known := n.store.Jobs().Replicas
 		if slices.Contains(known, n.self) {
 			return nil
 		}
 		var err error
-		if _, leads := n.site.Leads(); leads {
+		if _, leads := n.store.Leads(); leads {
 			err = n.tellAll(ctx)
-		} else if first := n.o.Init && len(n.site.Node().Servers()) < 2; !first && !asked && (len(n.o.Join) > 0 || idle && len(n.others()) > 0) {
+		} else if first := n.o.Init && len(n.store.Node().Servers()) < 2; !first && !asked && (len(n.o.Join) > 0 || idle && len(n.others()) > 0) {
 			err = n.withoutLeader(n.ask(ctx))
 			asked = err == nil
-		} else if idle && len(n.o.Join) == 0 && len(n.site.Node().Servers()) == 0 {
+		} else if idle && len(n.o.Join) == 0 && len(n.store.Node().Servers()) == 0 {
 			err = errors.New("its log names no other coordinator: start it again with --join HOST:PORT of some")
 		}
-		leader, _ := n.site.Node().Leader()
+		leader, _ := n.store.Node().Leader()
 		if was := n.logged(n.self.Replica); leader == "" && was != "" && was != n.self.Port && time.Since(since) > strandedTime {
 			// Its own raft knows no leader either when the leader refuses it, and that answer must stand.
 			if _, led := n.membersByOthers(ctx); !led {
@@ -401,7 +401,7 @@ func (n *node) ask(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, joinRequest)
 	defer cancel()
 	r := api.NewReplica{ID: n.self.Replica, Name: n.id.Name, Address: n.self.Port, Bus: n.self.Bus, Routes: n.self.Routes}
-	for _, s := range n.site.Node().Servers() {
+	for _, s := range n.store.Node().Servers() {
 		r.Log = append(r.Log, string(s.ID))
 	}
 	return c.AddReplica(ctx, r)
@@ -412,10 +412,10 @@ func (n *node) tellAll(ctx context.Context) error {
 	if err := n.requireProofIfNew(ctx); err != nil {
 		return err
 	}
-	if err := n.site.Node().AddReplica(n.site.Node().ID(), raft.ServerAddress(n.self.Port), membership); err != nil {
+	if err := n.store.Node().AddReplica(n.store.Node().ID(), raft.ServerAddress(n.self.Port), membership); err != nil {
 		return err
 	}
-	_, err := n.site.ProposeJob(n.self)
+	_, err := n.store.ProposeJob(n.self)
 	return err
 }
 
@@ -427,7 +427,7 @@ func (n *node) toLeader(addresses []string) (*api.Client, error) {
 // others are the addresses of the other coordinators: as the log's own configuration has
 // them, which is known before anything else of the log.
 func (n *node) others() (addresses []string) {
-	for _, s := range n.site.Node().Servers() {
+	for _, s := range n.store.Node().Servers() {
 		if string(s.ID) != n.self.Replica {
 			addresses = append(addresses, string(s.Address))
 		}
@@ -438,12 +438,12 @@ func (n *node) others() (addresses []string) {
 // announced reports whether the cluster's log and state, as far as they are here, name this
 // coordinator where it is.
 func (n *node) announced() bool {
-	return slices.Contains(n.site.Jobs().Replicas, n.self) && n.logged(n.self.Replica) == n.self.Port
+	return slices.Contains(n.store.Jobs().Replicas, n.self) && n.logged(n.self.Replica) == n.self.Port
 }
 
 // logged is where the log's own configuration names a replica; empty if it does not.
 func (n *node) logged(id string) string {
-	for _, s := range n.site.Node().Servers() {
+	for _, s := range n.store.Node().Servers() {
 		if string(s.ID) == id {
 			return string(s.Address)
 		}
@@ -455,10 +455,10 @@ func (n *node) logged(id string) string {
 func (n *node) announce(ctx context.Context) error {
 	said := ""
 	for {
-		changed := n.site.Watch()
+		changed := n.store.Watch()
 		if !n.announced() {
 			var err error
-			if _, leads := n.site.Leads(); leads {
+			if _, leads := n.store.Leads(); leads {
 				err = n.tellAll(ctx)
 			} else {
 				err = n.ask(ctx)
@@ -491,8 +491,8 @@ func (n *node) alarm(worker, what string) {
 }
 
 func (n *node) recordEviction(worker, what string) error {
-	if _, leads := n.site.Leads(); leads {
-		_, err := n.site.ProposeJob(jobs.Evict{Worker: worker, Reason: sentence(errors.New(what))})
+	if _, leads := n.store.Leads(); leads {
+		_, err := n.store.ProposeJob(jobs.Evict{Worker: worker, Reason: sentence(errors.New(what))})
 		return err
 	}
 	c, err := n.toLeader(n.others())
@@ -507,7 +507,7 @@ func (n *node) recordEviction(worker, what string) error {
 // superseded says that another key has joined under this worker's name: with a token
 // for the name, which is an operator's word that the old one is no longer that worker.
 func (n *node) superseded(p certs.Peer) error {
-	key, joined := n.site.Jobs().Workers[p.Name]
+	key, joined := n.store.Jobs().Workers[p.Name]
 	if p.Role != certs.Worker || !joined || key == (jobs.Hash{}) || key == jobs.Hash(p.Key) {
 		return nil
 	}

@@ -24,13 +24,13 @@ import (
 // The node is what the API speaks for: it implements api.Cluster.
 var _ api.Cluster = (*node)(nil)
 
-func (n *node) View() jobs.View { return n.site.Jobs() }
+func (n *node) View() jobs.View { return n.store.Jobs() }
 
 func (n *node) Current(context.Context) error {
-	if _, leads := n.site.Leads(); !leads {
+	if _, leads := n.store.Leads(); !leads {
 		return n.notLeader()
 	}
-	if err := n.site.Barrier(); errors.Is(err, coordinator.ErrDeposed) {
+	if err := n.store.Barrier(); errors.Is(err, coordinator.ErrDeposed) {
 		return n.notLeader()
 	} else if err != nil {
 		return err
@@ -39,7 +39,7 @@ func (n *node) Current(context.Context) error {
 }
 
 func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
-	if _, leads := n.site.Leads(); !leads {
+	if _, leads := n.store.Leads(); !leads {
 		return n.notLeader()
 	}
 	if job, ok := e.(jobs.Submit); ok {
@@ -51,11 +51,11 @@ func (n *node) Propose(ctx context.Context, e jobs.Entry) error {
 		}
 	}
 	if token, ok := e.(jobs.AddToken); ok && token.SamplingOnly {
-		if err := n.change(ctx, func() error { return n.site.Need(samplingTokens) }); err != nil {
+		if err := n.change(ctx, func() error { return n.store.Need(samplingTokens) }); err != nil {
 			return err
 		}
 	}
-	answer, err := n.site.ProposeJob(e)
+	answer, err := n.store.ProposeJob(e)
 	switch {
 	case errors.Is(err, coordinator.ErrDeposed):
 		return n.notLeader()
@@ -73,7 +73,7 @@ func (n *node) allKnow(ctx context.Context, job jobs.Submit) error {
 		needs, err = append(needs, fileNeeds(m.Later())...), cmp.Or(err, lacking)
 	}
 	for _, what := range needs {
-		err = cmp.Or(err, n.site.Need(what))
+		err = cmp.Or(err, n.store.Need(what))
 	}
 	switch {
 	case errors.As(err, new(coordinator.Refusal)):
@@ -85,8 +85,8 @@ func (n *node) allKnow(ctx context.Context, job jobs.Submit) error {
 }
 
 func (n *node) notLeader() error {
-	id, address := n.site.Node().Leader()
-	if id == n.site.Node().ID() {
+	id, address := n.store.Node().Leader()
+	if id == n.store.Node().ID() {
 		address = "" // it does not know yet who leads in its place
 	}
 	return api.NotLeader{Leader: string(address)}
@@ -94,7 +94,7 @@ func (n *node) notLeader() error {
 
 func (n *node) File(ctx context.Context, id jobs.ID, f jobs.File) (io.ReadCloser, error) {
 	stage, ok := strings.CutSuffix(strings.TrimPrefix(f.Path, "share/"), ".tar")
-	j, _ := n.site.Jobs().Job(id)
+	j, _ := n.store.Jobs().Job(id)
 	blob, known := j.File(blobName(stage))
 	if !ok || !known {
 		return nil, fmt.Errorf("there is no file %s", f.Path)
@@ -126,11 +126,11 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 	if err := n.requireProofIfNew(ctx); err != nil {
 		return err
 	}
-	if err := n.site.Jobs().StaysOut(r.ID); err != nil {
+	if err := n.store.Jobs().StaysOut(r.ID); err != nil {
 		return api.Refused{Err: fmt.Errorf("%w%s", err, replica.InMachineFolder)}
 	}
 	// One that joined before and was stopped halfway names the replicas of an earlier time.
-	if len(r.Log) > 0 && !n.site.Node().Knows(r.Log) {
+	if len(r.Log) > 0 && !n.store.Node().Knows(r.Log) {
 		return api.Refused{Err: fmt.Errorf("coordinator %[1]s has another ledger than this cluster, and would lose it. Keep both folders, for either may be the only one that knows what was spent: "+
 			"if coordinator %[2]s began this cluster by mistake, start %[2]s with a new --state, with --join and without --init; if not, start %[1]s with a new one"+replica.InMachineFolder, r.Name, n.id.Name)}
 	}
@@ -142,13 +142,13 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 	if err := n.refuseTwin(ctx, r); err != nil {
 		return err
 	}
-	if err := n.site.Node().AddReplica(raft.ServerID(r.ID), raft.ServerAddress(r.Address), membership); err != nil {
+	if err := n.store.Node().AddReplica(raft.ServerID(r.ID), raft.ServerAddress(r.Address), membership); err != nil {
 		return n.membershipError(err)
 	}
 	if err := n.Propose(context.Background(), jobs.Announce{Replica: r.ID, Port: r.Address, Bus: r.Bus, Routes: r.Routes}); err != nil {
 		return err
 	}
-	for _, a := range n.site.Jobs().Replicas { // in whose place it is
+	for _, a := range n.store.Jobs().Replicas { // in whose place it is
 		if n.halfRemoved(a.Replica) {
 			if err := n.Propose(context.Background(), jobs.Forget{Replica: a.Replica}); err != nil {
 				return err
@@ -163,7 +163,7 @@ func (n *node) AddReplica(ctx context.Context, r api.NewReplica) error {
 func (n *node) refuseTwin(ctx context.Context, r api.NewReplica) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), statusRequest) // a client that gives up is no silence
 	defer cancel()
-	for _, s := range n.site.Node().Servers() {
+	for _, s := range n.store.Node().Servers() {
 		if replica.Name(s.ID) != r.Name || string(s.Address) == r.Address || s.Replaced {
 			continue
 		}
@@ -193,10 +193,10 @@ func (n *node) RemoveReplica(ctx context.Context, id string) error {
 	if err := n.Current(ctx); err != nil {
 		return err
 	}
-	if n.site.Jobs().StaysOut(id) != nil && n.logged(id) == "" {
+	if n.store.Jobs().StaysOut(id) != nil && n.logged(id) == "" {
 		return nil // asked again: the leader that removed it lost the lead before it could answer
 	}
-	if err := n.site.Node().RemoveReplica(raft.ServerID(id), membership); err != nil && !n.halfRemoved(id) {
+	if err := n.store.Node().RemoveReplica(raft.ServerID(id), membership); err != nil && !n.halfRemoved(id) {
 		return n.membershipError(err)
 	}
 	return n.Propose(context.Background(), jobs.Forget{Replica: id, ForGood: true})
@@ -205,22 +205,22 @@ func (n *node) RemoveReplica(ctx context.Context, id string) error {
 // halfRemoved reports whether the state still names a replica that the log has lost: another
 // one took its place, or who removed it died, or lost the lead, in between.
 func (n *node) halfRemoved(id string) bool {
-	return slices.ContainsFunc(n.site.Jobs().Replicas, func(a jobs.Announce) bool { return a.Replica == id }) &&
-		!slices.ContainsFunc(n.site.Node().Servers(), func(s replica.Server) bool { return string(s.ID) == id })
+	return slices.ContainsFunc(n.store.Jobs().Replicas, func(a jobs.Announce) bool { return a.Replica == id }) &&
+		!slices.ContainsFunc(n.store.Node().Servers(), func(s replica.Server) bool { return string(s.ID) == id })
 }
 
 func (n *node) TransferLeadership(_ context.Context, to string) error {
-	if _, leads := n.site.Leads(); !leads {
+	if _, leads := n.store.Leads(); !leads {
 		return n.notLeader()
 	}
-	return n.membershipError(n.site.Node().TransferLeadership(raft.ServerID(to), handOver))
+	return n.membershipError(n.store.Node().TransferLeadership(raft.ServerID(to), handOver))
 }
 
 func (n *node) Certify(worker string, key ed25519.PublicKey) (certs.Grant, error) {
 	if n.issuer == nil {
 		return certs.Grant{}, api.Refused{Err: fmt.Errorf("coordinator %s has no enroller beside its certificate and cannot admit workers by token; issue a certificate with 'dploda certs issue', in the role sampler if the token was for sampling only", n.id.Name)}
 	}
-	used := slices.DeleteFunc(n.site.Jobs().Tokens, func(t jobs.Token) bool { return t.UsedBy != worker || !key.Equal(ed25519.PublicKey(t.Key[:])) })
+	used := slices.DeleteFunc(n.store.Jobs().Tokens, func(t jobs.Token) bool { return t.UsedBy != worker || !key.Equal(ed25519.PublicKey(t.Key[:])) })
 	switch {
 	case len(used) == 0: // forgotten this moment: nobody knows what it allowed
 		return certs.Grant{}, api.Refused{Err: jobs.ErrNoToken}

@@ -83,7 +83,7 @@ func (f *fleets) note() string {
 }
 
 // allMove is nil once all coordinators can lead a job that others take over.
-func (f *fleets) allMove() error { return f.node.site.Need(otherKinds) }
+func (f *fleets) allMove() error { return f.node.store.Need(otherKinds) }
 
 // move closes the fleet of a job that other workers shall go on with. Whoever needs one asks
 // again, and gets theirs.
@@ -106,7 +106,7 @@ func (f *fleets) move(now time.Time) {
 }
 
 func (f *fleets) open(term uint64, key jobKey, kinds []string, b briefing) (fleet.Fleet, error) {
-	if now, leads := f.node.site.Leads(); f.closed || !leads || now != term {
+	if now, leads := f.node.store.Leads(); f.closed || !leads || now != term {
 		return nil, fmt.Errorf("%w: it has no workers in term %d", coordinator.ErrDeposed, term)
 	}
 	if f.current != nil && f.term == term && f.job == key {
@@ -116,7 +116,7 @@ func (f *fleets) open(term uint64, key jobKey, kinds []string, b briefing) (flee
 	server := f.node.server()
 	var others func() bool
 	if key == f.place.job && f.place.home.mixes {
-		others = func() bool { return f.node.site.Jobs().HasNeed(otherKinds) }
+		others = func() bool { return f.node.store.Jobs().HasNeed(otherKinds) }
 	}
 	opened, err := natsfleet.Open(natsfleet.Options{
 		OtherKinds: others, Lanes: func(kind string) int { lanes, _ := choice.Lanes(kind); return lanes },
@@ -150,8 +150,8 @@ func (f *fleets) close() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.closed = true
-	term, leads := f.node.site.Leads()
-	f.end(leads && f.term == term && len(f.node.site.Node().Servers()) == 1)
+	term, leads := f.node.store.Leads()
+	f.end(leads && f.term == term && len(f.node.store.Node().Servers()) == 1)
 }
 
 // drop ends what there is on a bus that has ended.
@@ -166,7 +166,7 @@ func (f *fleets) drop() {
 func (f *fleets) renew() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	term, leads := f.node.site.Leads()
+	term, leads := f.node.store.Leads()
 	f.end(leads && f.term == term)
 }
 
@@ -174,20 +174,20 @@ func (f *fleets) renew() {
 // asked for them since this coordinator leads, because it reads its images. Without the lobby
 // no worker would reach the leader meanwhile, and it would hand over.
 func (f *fleets) idle() bool {
-	_, computes := f.node.site.SessionTurned()
-	return f.node.site.Jobs().Running == [16]byte{} || f.current == nil && !computes
+	_, computes := f.node.store.SessionTurned()
+	return f.node.store.Jobs().Running == [16]byte{} || f.current == nil && !computes
 }
 
 // watch opens the lobby when this coordinator leads and needs no worker yet, and ends
 // what there is when it does not lead any more.
 func (f *fleets) watch(ctx context.Context) error {
 	for {
-		changed := f.node.site.Watch()
-		term, leads := f.node.site.Leads()
+		changed := f.node.store.Watch()
+		term, leads := f.node.store.Leads()
 		f.mu.Lock()
 		if leads && term != f.led {
 			f.led = term
-			f.node.jobLog(f.node.site.Jobs().Running).Info("this coordinator leads", "term", term)
+			f.node.jobLog(f.node.store.Jobs().Running).Info("this coordinator leads", "term", term)
 		}
 		stale := f.current != nil && (!leads || f.term != term)
 		if stale {

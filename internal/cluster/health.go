@@ -54,7 +54,7 @@ func (n *node) checkReadiness(h *admin.Health) {
 		return nil
 	})
 	h.Check("certificate", unexpired(n.id))
-	h.Check("ledger", n.site.Node().Trouble)
+	h.Check("ledger", n.store.Node().Trouble)
 	h.Check("log", func() error {
 		n.health.mu.Lock()
 		defer n.health.mu.Unlock()
@@ -132,11 +132,11 @@ func keepPinging(ctx context.Context, h *admin.Health, loops []turning) {
 // raftTurns: its loop answers, and the state machine, which takes what is committed
 // or at least some of it.
 func (n *node) raftTurns() bool {
-	if n.site.Node().Turns(turnTime) != nil {
+	if n.store.Node().Turns(turnTime) != nil {
 		return false
 	}
-	stats := n.site.Node().Stats()
-	_ = n.site.Jobs()
+	stats := n.store.Node().Stats()
+	_ = n.store.Jobs()
 	n.health.mu.Lock()
 	defer n.health.mu.Unlock()
 	n.health.behind = stats.AppliedIndex < n.health.commit
@@ -167,7 +167,7 @@ func (n *node) busTurns() bool {
 }
 
 func (n *node) phaseTurns() bool {
-	at, running := n.site.SessionTurned()
+	at, running := n.store.SessionTurned()
 	return !running || time.Since(at) < phaseRecent
 }
 
@@ -210,14 +210,14 @@ func longLedger(entries int) (note string, long bool) {
 // roomNeeded is enough for the next checkpoint, which holds the ledger, the learner's state,
 // whose size the log tells, and the parameters once more.
 func (n *node) roomNeeded() uint64 {
-	view := n.site.Jobs()
+	view := n.store.Jobs()
 	most := int64(0)
 	if j, ok := view.Job(view.Running); ok {
 		for _, c := range j.Checkpoints {
 			most = max(most, c.Size)
 		}
 	}
-	return leastRoom + 2*uint64(most) + ledgerSize(n.site.View().Entries)
+	return leastRoom + 2*uint64(most) + ledgerSize(n.store.View().Entries)
 }
 
 // diskReady returns an error if a file cannot be written to dir, or so many bytes.

@@ -232,7 +232,7 @@ func TestStatusWarnsOfAFollowersDisk(t *testing.T) {
 	s, nodes := threeCoordinators(t)
 	s.eventually("the leader tells of a follower's disk", func() bool {
 		for _, n := range nodes {
-			if _, leads := n.site.Leads(); !leads {
+			if _, leads := n.store.Leads(); !leads {
 				full := diskReady(n.o.State, 1<<62)
 				n.health.mu.Lock()
 				n.health.disk = full // as if the last probe had found it

@@ -57,7 +57,7 @@ func newImageChecks(n *node) *imageChecks {
 func (c *imageChecks) poll(_ context.Context, q api.ImageCheckRequest) (api.ImageCheck, error) {
 	queue := c.own
 	if q.Key == (jobs.Hash{}) {
-		if _, leads := c.n.site.Leads(); !leads {
+		if _, leads := c.n.store.Leads(); !leads {
 			return api.ImageCheck{}, c.n.notLeader()
 		}
 		queue = c.queue
@@ -158,7 +158,7 @@ func (c *imageChecks) checkAll(ctx context.Context, q api.ImageCheckRequest) (al
 
 // askCoordinators returns an answer with one node for each coordinator, this one's first.
 func (c *imageChecks) askCoordinators(ctx context.Context, q api.ImageCheckRequest) []api.ImageCheck {
-	others := slices.DeleteFunc(c.n.site.Node().Servers(), func(s replica.Server) bool { return s.ID == c.n.site.Node().ID() })
+	others := slices.DeleteFunc(c.n.store.Node().Servers(), func(s replica.Server) bool { return s.ID == c.n.store.Node().ID() })
 	answers := make([]api.ImageCheck, 1+len(others))
 	var asking sync.WaitGroup
 	for i, s := range others {

@@ -121,7 +121,7 @@ func (l *jobLogs) Close() error { return nil }
 
 // next brings what has come since it was called last.
 func (l *jobLogs) next() error {
-	over := l.n.site.Jobs().Over(l.id)
+	over := l.n.store.Jobs().Over(l.id)
 	came, until, more := l.gather()
 	came = append(l.later, came...)
 	slices.SortStableFunc(came, func(a, b logLine) int { return a.at.Compare(b.at) })
@@ -158,7 +158,7 @@ type logLine struct {
 func (l *jobLogs) gather() (came []logLine, until time.Time, more bool) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
-	for _, r := range l.n.site.Jobs().Replicas {
+	for _, r := range l.n.store.Jobs().Replicas {
 		own := l.of[r.Replica]
 		if own == nil {
 			own = &ownLog{}

@@ -23,11 +23,11 @@ type jobReplica struct {
 	briefing briefing           // but for its job
 }
 
-func (r *jobReplica) Site() *coordinator.Site { return r.n.site }
-func (r *jobReplica) RunID() [16]byte         { return r.j.Job }
+func (r *jobReplica) Store() *coordinator.Store { return r.n.store }
+func (r *jobReplica) RunID() [16]byte           { return r.j.Job }
 
 func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, error) {
-	return r.n.site.Agree(r.ctx, path.Join("jobs", r.j.Job.String(), path.Base(name)), func() ([]byte, error) {
+	return r.n.store.Agree(r.ctx, path.Join("jobs", r.j.Job.String(), path.Base(name)), func() ([]byte, error) {
 		content, err := make()
 		if err != nil {
 			r.n.attempt.ready() // the images and the base are there: what fails now would fail elsewhere, too
@@ -40,13 +40,13 @@ func (r *jobReplica) Agree(name string, make func() ([]byte, error)) ([]byte, er
 func (r *jobReplica) Kind() (string, error) {
 	for {
 		workers := r.n.fleets.members()
-		if r.n.site.Lacks(severalKinds) {
+		if r.n.store.Lacks(severalKinds) {
 			workers = asHeardEarlier(workers)
 		}
 		if kind, settled := commonKind(workers, time.Now()); settled {
 			return kind, nil
 		}
-		term, _ := r.n.site.Leads()
+		term, _ := r.n.store.Leads()
 		if _, err := r.n.fleets.lobby(term); err != nil {
 			return "", err
 		}
@@ -64,7 +64,7 @@ func (r *jobReplica) KnowsMechanisms(classCounts bool) bool {
 			return false
 		}
 	}
-	return !r.n.site.Lacks(headroom)
+	return !r.n.store.Lacks(headroom)
 }
 
 // KnowsUnitCoins reports whether all coordinators and workers select a guide's units by all their images.
@@ -74,7 +74,7 @@ func (r *jobReplica) KnowsUnitCoins() bool {
 			return false
 		}
 	}
-	return !r.n.site.Lacks(unitCoins)
+	return !r.n.store.Lacks(unitCoins)
 }
 
 // KeepOut is called before Fleet, with why a worker must not join the job.
@@ -89,11 +89,11 @@ func (r *jobReplica) Fleet(kinds []string, job []byte) func(term uint64) (fleet.
 	briefing.job = job
 	return func(term uint64) (fleet.Fleet, error) {
 		if term == 0 {
-			term, _ = r.n.site.Leads()
+			term, _ = r.n.store.Leads()
 		}
 		home, now := r.home, kinds
 		home.kinds = kinds
-		if last := r.n.site.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
+		if last := r.n.store.ComputedOn(r.j.Job); !home.declared && !home.mixes && !home.fixed && len(last) == 1 {
 			now = last // where the last leader has brought it
 		}
 		return r.n.fleets.of(term, jobKey(r.j.Job), home, now, briefing)
@@ -107,12 +107,12 @@ func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage stri
 		r.entered(stage)
 	}
 	for again := firstRetry; ; again = min(2*again, tryAgain) {
-		changed := r.n.site.Watch()
-		j, _ := r.n.site.Jobs().Job(r.j.Job)
+		changed := r.n.store.Watch()
+		j, _ := r.n.store.Jobs().Job(r.j.Job)
 		if f, ok := j.File(blobName(stage)); ok {
 			return r.adopt(ctx, folder, stage, f)
 		}
-		if term, leads := r.n.site.Leads(); leads {
+		if term, leads := r.n.store.Leads(); leads {
 			err := r.lead(ctx, folder, stage, term, do)
 			if err == nil {
 				continue
@@ -134,15 +134,15 @@ func (r *jobReplica) Once(ctx context.Context, folder *rundir.Folder, stage stri
 // lead carries the stage out here, while this replica leads, and publishes what
 // it wrote.
 func (r *jobReplica) lead(ctx context.Context, folder *rundir.Folder, stage string, term uint64, do func(context.Context) error) error {
-	if err := r.n.site.Barrier(); err != nil {
+	if err := r.n.store.Barrier(); err != nil {
 		return err
 	}
-	j, _ := r.n.site.Jobs().Job(r.j.Job)
+	j, _ := r.n.store.Jobs().Job(r.j.Job)
 	if _, done := j.File(blobName(stage)); done {
 		return nil // the barrier told of it, and others may have adopted it
 	}
 	if !folder.Done(stage) {
-		work, stop := r.n.site.WhileLeading(ctx, term)
+		work, stop := r.n.store.WhileLeading(ctx, term)
 		err := do(work)
 		deposed := work.Err() != nil && ctx.Err() == nil
 		stop()

@@ -33,8 +33,8 @@ const sweepEvery = 10 * time.Minute
 func (n *node) work(ctx context.Context) error {
 	swept := time.Now() // one that was just started may not know the newest jobs
 	for ctx.Err() == nil {
-		changed := n.site.Watch()
-		view := n.site.Jobs()
+		changed := n.store.Watch()
+		view := n.store.Jobs()
 		if j, ok := view.Job(view.Running); ok {
 			n.sweepJobs() // it may need the room
 			n.carryOut(ctx, j)
@@ -49,7 +49,7 @@ func (n *node) work(ctx context.Context) error {
 			}
 			swept = time.Now()
 		}
-		if _, leads := n.site.Leads(); leads && len(view.Queue) > 0 {
+		if _, leads := n.store.Leads(); leads && len(view.Queue) > 0 {
 			err := n.begin(view)
 			if err == nil || errors.Is(err, coordinator.ErrDeposed) {
 				continue
@@ -67,20 +67,20 @@ func (n *node) work(ctx context.Context) error {
 
 // follows reports whether this replica hears of jobs: it leads, or knows who does.
 func (n *node) follows() bool {
-	leader, _ := n.site.Node().Leader()
+	leader, _ := n.store.Node().Leader()
 	return leader != ""
 }
 
 // sweepJobs removes the checkpoints of jobs that are over.
 func (n *node) sweepJobs() {
-	if err := errors.Join(n.site.SweepPublic(), n.site.SweepRuns(), n.sweepParts()); err != nil {
+	if err := errors.Join(n.store.SweepPublic(), n.store.SweepRuns(), n.sweepParts()); err != nil {
 		n.log.Warn("checkpoints that no job needs are still here", "cause", err)
 	}
 }
 
 // sweepParts removes the partial results of complete jobs.
 func (n *node) sweepParts() (err error) {
-	for _, j := range n.site.Jobs().Jobs {
+	for _, j := range n.store.Jobs().Jobs {
 		if j.State == jobs.Completed {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(n.folder(j.Job), rundir.PartsFolder)))
 		}
@@ -98,7 +98,7 @@ func (n *node) begin(view jobs.View) error {
 	if j.Kind == jobs.Run {
 		e.Run = j.Job
 	}
-	_, err := n.site.ProposeJob(e)
+	_, err := n.store.ProposeJob(e)
 	return err
 }
 
@@ -126,7 +126,7 @@ func (n *node) carryOut(parent context.Context, j jobs.Job) {
 	})
 	n.show(nil)
 	switch {
-	case parent.Err() != nil || n.site.Jobs().Over(j.Job):
+	case parent.Err() != nil || n.store.Jobs().Over(j.Job):
 	case err == nil:
 		n.finish(parent, j.Job, jobs.Complete, text)
 	case ctx.Err() != nil: // it was to be stopped, or others have ended it
@@ -136,7 +136,7 @@ func (n *node) carryOut(parent context.Context, j jobs.Job) {
 		if errors.Is(err, statedir.ErrSecondBudget) {
 			n.attempt.ready() // so that the job fails, instead of moving to a coordinator that cannot see that ledger
 		}
-		_, leads := n.site.Leads()
+		_, leads := n.store.Leads()
 		passes := ofThisMachine(err) || endsNow(server)
 		if lacks := !passes && n.attempt.failed(sentence(err), unreadable(n.imagesOf(j)) != nil); leads && !passes && !lacks {
 			n.finish(parent, j.Job, jobs.Failed, sentence(fmt.Errorf("coordinator %s: %w", n.id.Name, err)))
@@ -175,10 +175,10 @@ func sentence(err error) string {
 // replica leads, when it is to be stopped.
 func (n *node) cancelWhenOver(ctx context.Context, cancel func(), id jobs.ID) {
 	for {
-		changed := n.site.Watch()
-		view := n.site.Jobs()
+		changed := n.store.Watch()
+		view := n.store.Jobs()
 		j, _ := view.Job(id)
-		_, leads := n.site.Leads()
+		_, leads := n.store.Leads()
 		if view.Over(id) || leads && j.State == jobs.Stopping {
 			cancel()
 			return
@@ -196,18 +196,18 @@ func (n *node) cancelWhenOver(ctx context.Context, cancel func(), id jobs.ID) {
 // it out. One that was stopping and is not has ended meanwhile and was started again.
 func (n *node) finish(ctx context.Context, id jobs.ID, outcome jobs.Outcome, text string) {
 	for {
-		changed := n.site.Watch()
-		view := n.site.Jobs()
+		changed := n.store.Watch()
+		view := n.store.Jobs()
 		j, _ := view.Job(id)
 		if view.Over(id) || outcome == jobs.Stopped && j.State != jobs.Stopping {
 			return
 		}
-		_, leads := n.site.Leads()
+		_, leads := n.store.Leads()
 		if !leads && outcome == jobs.Failed {
 			return
 		}
 		if leads {
-			_, err := n.site.ProposeJob(jobs.Finish{Job: id, Outcome: outcome, Text: text})
+			_, err := n.store.ProposeJob(jobs.Finish{Job: id, Outcome: outcome, Text: text})
 			if err == nil {
 				return
 			}

@@ -31,7 +31,7 @@ const unitCoins = "a guide that selects units by all their images"
 
 // thisProgram is what a coordinator tells the others of its program. Config keys are known by
 // themselves; name here whatever else a cluster's log may hold that release 0.1.0 could
-// not read, and ask coordinator.Site.Need for it before it is written.
+// not read, and ask coordinator.Store.Need for it before it is written.
 func thisProgram() *peer.Introduction {
 	knows := slices.Concat([]string{coordinator.BothModes, coordinator.ShortPhase, coordinator.ParallelPhase, coordinator.JointRun, otherKinds, severalKinds, npzLabels, guideFormat(config.TokenFormat), guideFormat(config.Format), proofRequired, headroom, unitCoins, chunkedArchives, sampleJobs, samplingTokens}, fileNeeds(bases.LaterFiles), keyNeeds(jobs.Run, keysOf("", reflect.TypeFor[config.RunSpec]())),
 		keyNeeds(jobs.Pretrain, keysOf("", reflect.TypeFor[config.PretrainSpec]())), []string{rundir.KnowsEncoderSettings})

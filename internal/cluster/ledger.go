@@ -13,11 +13,11 @@ import (
 )
 
 // Ledger implements api.Cluster.
-func (n *node) Ledger() []byte { return n.site.Export() }
+func (n *node) Ledger() []byte { return n.store.Export() }
 
 // Began reports whether the ledger knows the run, by this config.
 func (n *node) Began(run jobs.ID, config jobs.Hash) bool {
-	return n.site.Began(run, config)
+	return n.store.Began(run, config)
 }
 
 // Register implements api.Cluster. Limit and order are computed here, not by who
@@ -25,13 +25,13 @@ func (n *node) Began(run jobs.ID, config jobs.Hash) bool {
 func (n *node) Register(ctx context.Context, d api.NewDomain) error {
 	spec := statedir.DomainSpec(d)
 	return n.change(ctx, func() error {
-		if spec.IsRegistered(n.site.View()) {
+		if spec.IsRegistered(n.store.View()) {
 			return nil // asked again
 		}
-		if err := spec.Register(n.site); err != nil {
+		if err := spec.Register(n.store); err != nil {
 			return err
 		}
-		_ = n.site.KeyTags(ctx) // else the first job does, or says what is wrong
+		_ = n.store.KeyTags(ctx) // else the first job does, or says what is wrong
 		return nil
 	})
 }
@@ -40,10 +40,10 @@ func (n *node) Register(ctx context.Context, d api.NewDomain) error {
 func (n *node) Revise(ctx context.Context, name string, r api.Revision) error {
 	revision := statedir.Revision{Domain: name, Epsilon: r.Epsilon, Reason: r.Reason}
 	return n.change(ctx, func() error {
-		if revision.IsLast(n.site.View()) {
+		if revision.IsLast(n.store.View()) {
 			return nil // asked again
 		}
-		return revision.Propose(n.site)
+		return revision.Propose(n.store)
 	})
 }
 
@@ -55,10 +55,10 @@ func (n *node) CloseRun(ctx context.Context, id string) error {
 		return api.Refused{Err: err}
 	}
 	return n.change(ctx, func() error {
-		if view := n.site.Jobs(); view.Running == [16]byte(run) {
+		if view := n.store.Jobs(); view.Running == [16]byte(run) {
 			return api.Refused{Err: fmt.Errorf("job %s runs; stop it before its run is closed, with 'dploda stop %s'", view.Running.Short(), view.Running.Short())}
 		}
-		return n.site.CloseRun(run)
+		return n.store.CloseRun(run)
 	})
 }
 

@@ -17,7 +17,7 @@ const restoreHelps = "only a restored checkpoint helps: see 'dploda checkpoint r
 // majorityLost says that too few replicas of this ledger are left for anybody ever to lead; nil
 // where they may be.
 func (n *node) majorityLost() error {
-	forgotten, lasting := n.site.Node().Forgotten()
+	forgotten, lasting := n.store.Node().Forgotten()
 	if !lasting {
 		return nil
 	}
@@ -31,7 +31,7 @@ func (n *node) majorityLost() error {
 
 // withoutLeader says to one that asks to join with an empty folder for whom it waits.
 func (n *node) withoutLeader(err error) error {
-	if !errors.As(err, new(api.NotLeader)) || len(n.site.Node().Servers()) > 0 {
+	if !errors.As(err, new(api.NotLeader)) || len(n.store.Node().Servers()) > 0 {
 		return err
 	}
 	return fmt.Errorf("%w. This one's state folder is empty: it joins once a majority of the coordinators runs that have the ledger. If too few of these have kept their disks, %s", err, restoreHelps)

@@ -153,7 +153,7 @@ func TestTheSitesNATSEndsAndComesBack(t *testing.T) {
 		jobs.AddToken{Token: jobs.Hash{1}, Worker: "w1", By: "op", Time: now, Expires: now + 60},
 		jobs.UseToken{Token: jobs.Hash{1}, Worker: "w1", Key: jobs.Hash{2}, Time: now},
 	} {
-		if answer, err := lead.site.ProposeJob(e); err != nil || answer.Err != nil {
+		if answer, err := lead.store.ProposeJob(e); err != nil || answer.Err != nil {
 			t.Fatal(err, answer.Err)
 		}
 	}

@@ -43,11 +43,11 @@ func newNode(t *testing.T) (*node, *certs.Authority) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.port.Close() })
-	if n.site, err = coordinator.OpenReplica(n.o.State, n.log, coordinator.Cluster{Name: "c1", Port: n.port, Init: true}); err != nil {
+	if n.store, err = coordinator.OpenReplica(n.o.State, n.log, coordinator.Cluster{Name: "c1", Port: n.port, Init: true}); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { n.site.Close() })
-	if err := n.site.Node().Lead(testPatience); err != nil {
+	t.Cleanup(func() { n.store.Close() })
+	if err := n.store.Node().Lead(testPatience); err != nil {
 		t.Fatal(err)
 	}
 	server, err := bus.Start(bus.Options{Run: id.Cluster, Identity: id, Listen: n.o.Bus, Logger: n.log, Alarm: n.alarm})
@@ -76,14 +76,14 @@ func TestJoiningEndsWithAllThatCameBefore(t *testing.T) {
 	t.Parallel()
 	n, _ := newNode(t)
 	before := jobs.Announce{Replica: "c0-1", Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
-	if _, err := n.site.ProposeJob(before); err != nil {
+	if _, err := n.store.ProposeJob(before); err != nil {
 		t.Fatal(err)
 	}
-	n.self = jobs.Announce{Replica: string(n.site.Node().ID()), Port: "127.0.0.1:4", Bus: "127.0.0.1:5", Routes: "127.0.0.1:6"}
+	n.self = jobs.Announce{Replica: string(n.store.Node().ID()), Port: "127.0.0.1:4", Bus: "127.0.0.1:5", Routes: "127.0.0.1:6"}
 	if err := n.join(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if known := n.site.Jobs().Replicas; !slices.Equal(known, []jobs.Announce{before, n.self}) {
+	if known := n.store.Jobs().Replicas; !slices.Equal(known, []jobs.Announce{before, n.self}) {
 		t.Errorf("it joined knowing of %v", known)
 	}
 }
@@ -118,7 +118,7 @@ func TestEvictedWorkersStayOut(t *testing.T) {
 		return func() { cancel(); group.Wait() }
 	}
 	propose := func(e jobs.Entry) {
-		if _, err := n.site.ProposeJob(e); err != nil {
+		if _, err := n.store.ProposeJob(e); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -155,7 +155,7 @@ func TestAlarmsAreRecorded(t *testing.T) {
 	t.Parallel()
 	n, _ := newNode(t)
 	n.alarm("w9", "Publish Violation - \x00 Subject \"x\"\n")
-	if reason := n.site.Jobs().Evicted["w9"]; reason != `Publish Violation - Subject "x"` {
+	if reason := n.store.Jobs().Evicted["w9"]; reason != `Publish Violation - Subject "x"` {
 		t.Errorf("the reason is %q", reason)
 	}
 }
@@ -185,7 +185,7 @@ func TestAJobThatWasStoppedAndStartedAgainIsCarriedOut(t *testing.T) {
 		jobs.Begin{Job: job, Run: job}, jobs.StopJob{Job: job},
 		jobs.Finish{Job: job, Outcome: jobs.Stopped, Text: "by another"}, jobs.StartJob{Job: job}, jobs.Begin{Job: job, Run: job},
 	} {
-		if _, err := n.site.ProposeJob(e); err != nil {
+		if _, err := n.store.ProposeJob(e); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -200,7 +200,7 @@ func TestAJobThatWasStoppedAndStartedAgainIsCarriedOut(t *testing.T) {
 func TestChangesOfReplicasAreRefused(t *testing.T) {
 	t.Parallel()
 	n, _ := newNode(t)
-	self := string(n.site.Node().ID())
+	self := string(n.store.Node().ID())
 	for want, err := range map[string]error{
 		"that of coordinator c1 is " + self: n.RemoveReplica(t.Context(), "c1"),
 		"is " + self:                        n.TransferLeadership(t.Context(), "c1"),
@@ -214,8 +214,8 @@ func TestChangesOfReplicasAreRefused(t *testing.T) {
 	}
 	// One that the log lost, and the state has not heard of it.
 	gone := jobs.Announce{Replica: "c2-01234567", Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
-	if err := errors.Join(n.Propose(t.Context(), gone), n.RemoveReplica(t.Context(), gone.Replica)); err != nil || len(n.site.Jobs().Replicas) > 0 {
-		t.Errorf("%v, and %+v stay", err, n.site.Jobs().Replicas)
+	if err := errors.Join(n.Propose(t.Context(), gone), n.RemoveReplica(t.Context(), gone.Replica)); err != nil || len(n.store.Jobs().Replicas) > 0 {
+		t.Errorf("%v, and %+v stay", err, n.store.Jobs().Replicas)
 	}
 	// Its machine starts again: what is left of its log does not say that it was removed.
 	err := n.AddReplica(t.Context(), api.NewReplica{ID: gone.Replica, Name: "c2", Address: gone.Port, Bus: gone.Bus, Routes: gone.Routes})
@@ -228,7 +228,7 @@ func TestChangesOfReplicasAreRefused(t *testing.T) {
 func TestFleetsAreOfTheTermThatOneLeads(t *testing.T) {
 	t.Parallel()
 	n, _ := newNode(t)
-	term, _ := n.site.Leads()
+	term, _ := n.store.Leads()
 	for _, other := range []uint64{term - 1, term + 1} {
 		if _, err := n.fleets.lobby(other); !errors.Is(err, coordinator.ErrDeposed) {
 			t.Errorf("term %d of %d: %v", other, term, err)
@@ -243,7 +243,7 @@ func TestFleetsAreOfTheTermThatOneLeads(t *testing.T) {
 func TestNoFleetOpensAfterClose(t *testing.T) {
 	t.Parallel()
 	n, _ := newNode(t)
-	term, _ := n.site.Leads()
+	term, _ := n.store.Leads()
 	n.fleets.close()
 	if _, err := n.fleets.lobby(term); !errors.Is(err, coordinator.ErrDeposed) || n.fleets.now() != nil {
 		t.Errorf("a fleet was opened that nobody closes: %v", err)
@@ -287,7 +287,7 @@ func newJobReplica(t *testing.T) (*jobReplica, *rundir.Folder) {
 		jobs.Submit{Job: job, Name: "toy", Kind: jobs.Run, Config: "toy", By: "op", Time: time.Now().Unix()},
 		jobs.Begin{Job: job, Run: job},
 	} {
-		if _, err := n.site.ProposeJob(e); err != nil {
+		if _, err := n.store.ProposeJob(e); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -318,7 +318,7 @@ func TestAStageThatWasDoneBeforeIsPublishedWhole(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	j, _ := p.n.site.Jobs().Job(p.j.Job)
+	j, _ := p.n.store.Jobs().Job(p.j.Job)
 	f, _ := j.File(blobName("sample"))
 	archive, err := p.n.archive(context.Background(), p.j.Job, "sample", f)
 	if err != nil {
@@ -409,7 +409,7 @@ func TestWorkersWaitWhileAJobReadsItsImages(t *testing.T) {
 		return n.fleets.current
 	}
 	eventually(t, "workers may come", func() bool { return there() != (*natsfleet.Fleet)(nil) })
-	term, _ := n.site.Leads()
+	term, _ := n.store.Leads()
 	own, err := n.fleets.of(term, jobKey(job), home{kinds: []string{"toy"}}, []string{"toy"}, briefing{job: []byte("toy")})
 	if err != nil {
 		t.Fatal(err)

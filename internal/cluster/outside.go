@@ -40,7 +40,7 @@ func (n *node) watchMembership(ctx context.Context) error {
 		case !known: // nobody leads, or nobody is reached: what it knows is all there is
 		case slices.ContainsFunc(others, func(r api.Replica) bool { return r.ID == n.self.Replica }):
 			n.outside.Store(nil)
-		case !out && n.site.Node().Knows([]string{n.self.Replica}): // else it has not joined yet
+		case !out && n.store.Node().Knows([]string{n.self.Replica}): // else it has not joined yet
 			err := n.leftOut(others)
 			n.log.Error("this coordinator is no part of the cluster any more, and refuses clients", "cause", err)
 			n.outside.Store(&err)

@@ -42,7 +42,7 @@ func (p *pages) make(path string, at time.Time) ([]byte, error) {
 	}
 	v := page.View{Name: "cluster " + p.n.id.Cluster, Cluster: true}
 	if one {
-		j, err := p.n.site.Jobs().Find(id)
+		j, err := p.n.store.Jobs().Find(id)
 		if err != nil {
 			return nil, errNoPage
 		}
@@ -76,7 +76,7 @@ func (p *pages) job(v *page.View, j jobs.Job) (err error) {
 		shown := &v.Run.Progress
 		shown.Stage, shown.Done, shown.Total, shown.Unit, shown.Waiting = at.Stage, at.Done, at.Total, at.Unit, at.Waiting
 	}
-	spent, err := p.ledger.Runs(p.n.site.View(), j.Run)
+	spent, err := p.ledger.Runs(p.n.store.View(), j.Run)
 	if err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func (p *pages) job(v *page.View, j jobs.Job) (err error) {
 // run is what this coordinator sees of a job now, or has in its folder.
 func (p *pages) run(j jobs.Job) (*page.Run, error) {
 	p.n.mu.Lock()
-	watched, running := p.n.watched, p.n.site.Jobs().Running == j.Job
+	watched, running := p.n.watched, p.n.store.Jobs().Running == j.Job
 	p.n.mu.Unlock()
 	if running && watched != nil {
 		return watched.Look()
@@ -134,14 +134,14 @@ const mostEnded = 20
 
 // all fills in what is known of the cluster.
 func (p *pages) all(v *page.View) (err error) {
-	s, view := p.n.Status(), p.n.site.Jobs()
+	s, view := p.n.Status(), p.n.store.Jobs()
 	if j, ok := view.Job(view.Running); ok {
 		if err := p.job(v, j); err != nil {
 			return err
 		}
 	}
 	v.Trouble = append(s.Actions(), s.Notes...)
-	if v.Domains, err = p.ledger.Domains(p.n.site.View()); err != nil {
+	if v.Domains, err = p.ledger.Domains(p.n.store.View()); err != nil {
 		return err
 	}
 	if v.Jobs, err = p.jobs(view); err != nil {
@@ -182,7 +182,7 @@ func (p *pages) jobs(view jobs.View) ([]page.Job, error) {
 		}
 		shown, runs = append(shown, j), append(runs, j.Run)
 	}
-	spent, err := p.ledger.Runs(p.n.site.View(), runs...)
+	spent, err := p.ledger.Runs(p.n.store.View(), runs...)
 	if err != nil {
 		return nil, err
 	}

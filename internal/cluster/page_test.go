@@ -25,7 +25,7 @@ func TestPagesOfAClusterAndItsJobs(t *testing.T) {
 	propose := func(entries ...jobs.Entry) {
 		t.Helper()
 		for _, e := range entries {
-			if _, err := n.site.ProposeJob(e); err != nil {
+			if _, err := n.store.ProposeJob(e); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -37,7 +37,7 @@ func TestPagesOfAClusterAndItsJobs(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	n.self = jobs.Announce{Replica: string(n.site.Node().ID()), Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
+	n.self = jobs.Announce{Replica: string(n.store.Node().ID()), Port: "127.0.0.1:1", Bus: "127.0.0.1:2", Routes: "127.0.0.1:3"}
 	propose(n.self)
 	var ids []jobs.ID
 	for i, name := range []string{"good", "bad", "now", "later"} {

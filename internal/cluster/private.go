@@ -22,7 +22,7 @@ import (
 func (n *node) tendPrivate(ctx context.Context) error {
 	said := ""
 	for {
-		changed := n.site.Watch()
+		changed := n.store.Watch()
 		notes, err := n.tendOnce(ctx)
 		n.mu.Lock()
 		n.secrets = notes
@@ -50,17 +50,17 @@ func (n *node) tendPrivate(ctx context.Context) error {
 
 // tendOnce returns what a person should know of secrets that are still somewhere.
 func (n *node) tendOnce(ctx context.Context) (notes []string, err error) {
-	over, err := n.site.SweepKeys()
+	over, err := n.store.SweepKeys()
 	if err != nil {
 		return []string{"the secret of a run that is over could not be destroyed: " + err.Error()}, err
 	}
-	view := n.site.Jobs()
+	view := n.store.Jobs()
 	for _, run := range over {
 		if d := (jobs.Destroyed{Run: run, Replica: n.self.Replica}); isDue(view, d) {
 			err = errors.Join(err, n.tellDestroyed(ctx, d))
 		}
 	}
-	return n.undestroyed(over), errors.Join(err, n.site.Gather(ctx))
+	return n.undestroyed(over), errors.Join(err, n.store.Gather(ctx))
 }
 
 // isDue reports that the cluster waits for this word.
@@ -71,8 +71,8 @@ func isDue(view jobs.View, d jobs.Destroyed) bool {
 
 // tellDestroyed proposes d, or asks the leader to.
 func (n *node) tellDestroyed(ctx context.Context, d jobs.Destroyed) error {
-	if _, leads := n.site.Leads(); leads {
-		_, err := n.site.ProposeJob(d)
+	if _, leads := n.store.Leads(); leads {
+		_, err := n.store.ProposeJob(d)
 		return err
 	}
 	c, err := n.toLeader(n.others())
@@ -87,10 +87,10 @@ func (n *node) tellDestroyed(ctx context.Context, d jobs.Destroyed) error {
 // undestroyed says, on the leader, which replicas may hold secrets of runs that are
 // over: they were away when these ended, or could not destroy them.
 func (n *node) undestroyed(over []jobs.ID) (notes []string) {
-	if _, leads := n.site.Leads(); !leads {
+	if _, leads := n.store.Leads(); !leads {
 		return nil
 	}
-	view, servers := n.site.Jobs(), n.site.Node().Servers()
+	view, servers := n.store.Jobs(), n.store.Node().Servers()
 	runs := map[string][]string{} // by who may hold their secrets
 	for _, run := range over {
 		var names []string
@@ -119,7 +119,7 @@ func (n *node) AdoptSecret(ctx context.Context, job jobs.ID, secret [32]byte) er
 	if err := n.Current(ctx); err != nil {
 		return err
 	}
-	err := n.site.AdoptSecret(ctx, job, secret)
+	err := n.store.AdoptSecret(ctx, job, secret)
 	if errors.As(err, new(coordinator.Refusal)) {
 		return api.Refused{Err: err}
 	}

@@ -17,7 +17,7 @@ import (
 func openSite(t *testing.T, run ledger.RunID) (dir string) {
 	t.Helper()
 	dir = t.TempDir()
-	site, err := coordinator.OpenSite(dir, nil)
+	site, err := coordinator.OpenStore(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -48,7 +48,7 @@ func (n *node) show(p *api.Progress) {
 
 // learn takes in progress that is not this coordinator's own.
 func (n *node) learn(p api.Progress) {
-	if p.Job != n.site.Jobs().Running {
+	if p.Job != n.store.Jobs().Running {
 		return
 	}
 	n.mu.Lock()
@@ -71,7 +71,7 @@ func (n *node) catchesUp() bool {
 // recall takes in from the ledger how far a job's private phases came, for a coordinator that
 // has just started.
 func (n *node) recall(j jobs.Job) {
-	view := n.site.View()
+	view := n.store.View()
 	run, _ := view.Run([16]byte(j.Run))
 	for i, phase := range slices.Backward(run.Phases) {
 		if phase.Charges == 0 {
@@ -124,15 +124,15 @@ const (
 func (n *node) shareProgress(ctx context.Context, p api.Progress) {
 	p.Waiting, p.Rate, p.Left = "", 0, 0 // these are this coordinator's alone
 	body, err := json.Marshal(p)
-	if _, leads := n.site.Leads(); !leads || err != nil {
+	if _, leads := n.store.Leads(); !leads || err != nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, shareTime)
 	defer cancel()
 	var sending sync.WaitGroup
 	defer sending.Wait()
-	for _, server := range n.site.Node().Servers() {
-		if last, _ := n.shared.Load(server.ID); server.ID == n.site.Node().ID() || !server.Reachable || last == string(body) {
+	for _, server := range n.store.Node().Servers() {
+		if last, _ := n.shared.Load(server.ID); server.ID == n.store.Node().ID() || !server.Reachable || last == string(body) {
 			continue
 		}
 		sending.Go(func() {
@@ -204,11 +204,11 @@ func (o *observer) order() int {
 
 func (o *observer) Stage(name string) {
 	log := o.n.log
-	if _, leads := o.n.site.Leads(); leads { // the others follow
+	if _, leads := o.n.store.Leads(); leads { // the others follow
 		log = o.n.jobLog(o.j.Job)
 	}
 	log.Info("stage", "job", o.j.Job.Short(), "stage", name)
-	run, _ := o.n.site.View().Run([16]byte(o.j.Job))
+	run, _ := o.n.store.View().Run([16]byte(o.j.Job))
 	for i, p := range run.Phases {
 		if p.Mechanism.Phase == name {
 			o.mu.Lock()

@@ -23,11 +23,11 @@ func (r *jobReplica) RequireProof(challenge []byte, digest [32]byte) {
 }
 
 // proofOptional reports that an earlier release began this cluster, and nobody has turned the proof on.
-func (n *node) proofOptional() bool { return !n.site.Jobs().HasNeed(proofRequired) }
+func (n *node) proofOptional() bool { return !n.store.Jobs().HasNeed(proofRequired) }
 
 // requireProof turns the proof on, also for the job that runs.
 func (n *node) requireProof(ctx context.Context) error {
-	if err := n.change(ctx, func() error { return n.site.Need(proofRequired) }); err != nil {
+	if err := n.change(ctx, func() error { return n.store.Need(proofRequired) }); err != nil {
 		return err
 	}
 	n.fleets.recheck()
@@ -38,9 +38,9 @@ func (n *node) requireProof(ctx context.Context) error {
 // leaves a new cluster that looks like an old one.
 func (n *node) requireProofIfNew(ctx context.Context) error {
 	return n.change(ctx, func() error {
-		if len(n.site.Jobs().Replicas) > 0 || !slices.Contains(n.port.RaftLayer().Self().Knows, proofRequired) {
+		if len(n.store.Jobs().Replicas) > 0 || !slices.Contains(n.port.RaftLayer().Self().Knows, proofRequired) {
 			return nil
 		}
-		return n.site.Need(proofRequired)
+		return n.store.Need(proofRequired)
 	})
 }

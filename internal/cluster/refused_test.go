@@ -333,7 +333,7 @@ func TestCoordinatorsThatDoNotFit(t *testing.T) {
 	})
 	n := <-again
 	s.eventually("the one that it was is forgotten", func() bool {
-		known := n.site.Jobs().Replicas
+		known := n.store.Jobs().Replicas
 		return len(known) == 3 && slices.Contains(known, n.self)
 	})
 }

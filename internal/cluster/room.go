@@ -23,14 +23,14 @@ func ofThisMachine(err error) bool {
 func (n *node) tryLater(ctx context.Context, id jobs.ID, needsRoom bool) {
 	n.fleets.renew()
 	for {
-		if _, leads := n.site.Leads(); leads && needsRoom {
+		if _, leads := n.store.Leads(); leads && needsRoom {
 			n.giveUpLeadership()
 		}
 		n.restFrom(ctx, id)
 		if ctx.Err() != nil {
 			return
 		}
-		if j, _ := n.site.Jobs().Job(id); j.State.Ended() || !needsRoom {
+		if j, _ := n.store.Jobs().Job(id); j.State.Ended() || !needsRoom {
 			return
 		}
 		err := diskReady(n.o.State, leastRoom+sizeOf(filepath.Join(n.o.State, "runs", id.String())))
@@ -47,8 +47,8 @@ func (n *node) restFrom(ctx context.Context, id jobs.ID) {
 	ctx, cancel := context.WithTimeout(ctx, tryAgain)
 	defer cancel()
 	for {
-		changed := n.site.Watch()
-		if n.site.Jobs().Over(id) {
+		changed := n.store.Watch()
+		if n.store.Jobs().Over(id) {
 			return
 		}
 		select {

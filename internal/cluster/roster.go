@@ -152,11 +152,11 @@ func (n *node) keepRoster(ctx context.Context) error {
 		if now := n.roster.encode(); !bytes.Equal(now, saved) && disk.Replace(path, now, 0o600) == nil { // else the next round tries
 			saved = now
 		}
-		if _, leads := n.site.Leads(); leads {
-			n.roster.lost(n.workersStatus(n.site.Jobs()), time.Now())
+		if _, leads := n.store.Leads(); leads {
+			n.roster.lost(n.workersStatus(n.store.Jobs()), time.Now())
 			continue
 		}
-		_, leader := n.site.Node().Leader()
+		_, leader := n.store.Node().Leader()
 		c, err := n.toLeader([]string{string(leader)})
 		if err != nil {
 			continue // nobody leads

@@ -12,7 +12,7 @@ import (
 // leaderRouted reports whether messages pass between this server of the bus and that of
 // the leader. While this replica knows of none, a majority shows as much.
 func (n *node) leaderRouted() bool {
-	leader, _ := n.site.Node().Leader()
+	leader, _ := n.store.Node().Leader()
 	if leader == "" {
 		return n.busRouted() == nil
 	}
@@ -29,7 +29,7 @@ func (n *node) busRouted() error {
 	}
 	heard, now := server.Heard(), time.Now()
 	voters, routed := 0, 0
-	for _, s := range n.site.Node().Servers() {
+	for _, s := range n.store.Node().Servers() {
 		if !s.Voter {
 			continue
 		}

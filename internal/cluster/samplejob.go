@@ -71,7 +71,7 @@ func (n *node) checkSampling(job jobs.Submit) error {
 }
 
 func (n *node) sourceOf(spec *config.SampleJob) (jobs.Job, *config.RunSpec, error) {
-	source, err := n.site.Jobs().CompleteRun(spec.Job)
+	source, err := n.store.Jobs().CompleteRun(spec.Job)
 	if err != nil {
 		return source, nil, err
 	}

@@ -40,7 +40,7 @@ func writeSummary(t *page.Tracker, share string, planned int) error {
 
 // summary is empty for a job that is unfinished, drew nothing or is of an earlier release.
 func (n *node) summary(ctx context.Context, id jobs.ID) (s sampleSummary, _ error) {
-	j, _ := n.site.Jobs().Job(id)
+	j, _ := n.store.Jobs().Job(id)
 	f, ok := j.File(archiveName(rundir.StageSample))
 	if !ok {
 		return s, nil

@@ -48,7 +48,7 @@ func TestASamplingJobTellsTheTruthOfItsResult(t *testing.T) {
 	}
 
 	// Of three chunks, the damaged one is met only while an answer is under way.
-	store := must(n.site.Replicas().Store(archivesOf(short.Job)))
+	store := must(n.store.Replicas().Store(archivesOf(short.Job)))
 	w := &chunkWriter{limit: 1, split: func() error { return nil }, put: func(sections ...checkpoint.Section) (checkpoint.Ref, error) { return store.Put("long", sections) }}
 	for b := range byte(3) {
 		must(w.Write([]byte{b}))

@@ -24,7 +24,7 @@ func trusted(workers []natsfleet.Member) []natsfleet.Member {
 
 // usefulWorkers leaves out those that may not compute what the running job is at.
 func (n *node) usefulWorkers() []natsfleet.Member {
-	view := n.site.Jobs()
+	view := n.store.Jobs()
 	j, runs := view.Job(view.Running)
 	return slices.DeleteFunc(n.fleets.everyone(), func(m natsfleet.Member) bool { return m.Standby && runs && !j.Kind.PostProcesses() })
 }

@@ -16,14 +16,14 @@ import (
 )
 
 func (n *node) Status() api.Status {
-	leader, _ := n.site.Node().Leader()
-	view := n.site.Jobs()
-	s := api.Status{Cluster: n.id.Cluster, Replica: n.id.Name, Leader: replica.Name(leader), Term: n.site.Node().Term(), Workers: n.workersStatus(view), Machines: n.o.authority != ""}
+	leader, _ := n.store.Node().Leader()
+	view := n.store.Jobs()
+	s := api.Status{Cluster: n.id.Cluster, Replica: n.id.Name, Leader: replica.Name(leader), Term: n.store.Node().Term(), Workers: n.workersStatus(view), Machines: n.o.authority != ""}
 	quorum := n.replicasStatus(&s, leader, view)
 	if len(n.o.NATS) > 0 {
 		s.Bus = n.o.NATS
 	}
-	if _, leads := n.site.Leads(); leads {
+	if _, leads := n.store.Leads(); leads {
 		s.Lost = n.roster.lost(s.Workers, time.Now())
 		s.Away = n.roster.away(s)
 		if len(s.Away) == 0 && n.onlySamplers() {
@@ -50,8 +50,8 @@ func (n *node) Status() api.Status {
 // write, as far as this coordinator knows.
 func (n *node) replicasStatus(s *api.Status, leader raft.ServerID, view jobs.View) (quorum bool) {
 	s.Replicas, s.Bus = []api.Replica{}, []string{}
-	raftNode := n.site.Node()
-	_, leads := n.site.Leads()
+	raftNode := n.store.Node()
+	_, leads := n.store.Leads()
 	voters, taking := 0, 0 // those that take what the leader writes
 	for _, server := range raftNode.Servers() {
 		r := api.Replica{ID: string(server.ID), Name: replica.Name(server.ID), Address: string(server.Address), Role: api.RoleUnkn}
@@ -151,7 +151,7 @@ func (n *node) workersStatus(view jobs.View) []api.Worker {
 
 // reserve is that of a job's run; nil if the ledger has none.
 func (n *node) reserve(j jobs.Job) *api.Reserve {
-	run, ok := n.site.View().Run([16]byte(j.Run))
+	run, ok := n.store.View().Run([16]byte(j.Run))
 	if !ok {
 		return nil
 	}
@@ -168,7 +168,7 @@ func (n *node) ownNotes() (notes []string) {
 	if note := n.fleets.note(); note != "" {
 		notes = append(notes, note)
 	}
-	if note, long := longLedger(n.site.View().Entries); long {
+	if note, long := longLedger(n.store.View().Entries); long {
 		notes = append(notes, note)
 	}
 	if note, found := n.twoBuses(); found {
@@ -177,7 +177,7 @@ func (n *node) ownNotes() (notes []string) {
 	if err := n.diskTrouble(); err != nil {
 		notes = append(notes, fmt.Sprintf("coordinator %s has trouble with its disk: %s", n.id.Name, sentence(err)))
 	}
-	if err := n.site.Node().Trouble(); err != nil {
+	if err := n.store.Node().Trouble(); err != nil {
 		notes = append(notes, fmt.Sprintf("coordinator %s cannot write its ledger, and takes no part until it can: %s", n.id.Name, sentence(err)))
 	}
 	missing := n.missing()

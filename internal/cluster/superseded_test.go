@@ -67,10 +67,10 @@ func TestSupersededWorkersStayOut(t *testing.T) {
 	now := time.Now().Unix()
 	join := func(token jobs.Hash, name string) error {
 		t.Helper()
-		if _, err := n.site.ProposeJob(jobs.AddToken{Token: token, Worker: name, By: "op", Time: now, Expires: now + 60}); err != nil {
+		if _, err := n.store.ProposeJob(jobs.AddToken{Token: token, Worker: name, By: "op", Time: now, Expires: now + 60}); err != nil {
 			t.Fatal(err)
 		}
-		_, err := n.site.ProposeJob(jobs.UseToken{Token: token, Worker: "w1", Key: jobs.Hash(young.Key), Time: now})
+		_, err := n.store.ProposeJob(jobs.UseToken{Token: token, Worker: "w1", Key: jobs.Hash(young.Key), Time: now})
 		return err
 	}
 	if err := join(jobs.Hash{1}, ""); err == nil || !strings.Contains(err.Error(), "there is another worker w1") {

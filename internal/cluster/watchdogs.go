@@ -25,7 +25,7 @@ const hungTime = 10 * time.Second
 // watchDisk hands the leadership over when the disk hangs.
 func (n *node) watchDisk(ctx context.Context) error {
 	for clock.Sleep(ctx, watchEvery) == nil {
-		if _, leads := n.site.Leads(); leads && n.diskHangs(hungTime) {
+		if _, leads := n.store.Leads(); leads && n.diskHangs(hungTime) {
 			n.log.Warn("the disk of --state takes no file in time: another coordinator shall lead")
 			n.giveUpLeadership()
 			_ = clock.Sleep(ctx, hungTime)
@@ -44,7 +44,7 @@ const noRouteTime = 4 * time.Second
 func (n *node) watchRoutes(ctx context.Context) error {
 	since := time.Now()
 	for clock.Sleep(ctx, watchEvery) == nil {
-		_, leads := n.site.Leads()
+		_, leads := n.store.Leads()
 		if n.server().Resumed() && !leads {
 			n.server().SendAway() // they come back at once; what was lost would be awaited for an hour
 		}
@@ -78,14 +78,14 @@ func (n *node) watchWorkers(ctx context.Context) error {
 		if n.busRouted() == nil && n.onlySamplers() { // they show that workers can reach this leader
 			wait = longestNoWorkerTime
 		}
-		switch _, leads := n.site.Leads(); {
+		switch _, leads := n.store.Leads(); {
 		case n.reachedByWorkers():
 			backoff, since = noWorkerTime, time.Now()
-		case !leads || n.site.Jobs().Running == [16]byte{}:
+		case !leads || n.store.Jobs().Running == [16]byte{}:
 			since = time.Now()
 		case time.Since(since) >= wait:
 			backoff, since = min(2*backoff, longestNoWorkerTime), time.Now()
-			if len(n.site.Node().Servers()) > 1 {
+			if len(n.store.Node().Servers()) > 1 {
 				n.log.Warn("no worker reaches this coordinator: another one shall lead")
 				n.giveUpLeadership()
 			}

@@ -54,8 +54,8 @@ type Sharer interface {
 // them carry the same run out: each reads the images and holds the optimizer's
 // state, so that any can go on as the leader at once.
 type Replica interface {
-	// Site is the replicated ledger.
-	Site() *coordinator.Site
+	// Store is the replicated ledger.
+	Store() *coordinator.Store
 	// RunID is the run's, the same on all replicas.
 	RunID() [16]byte
 	// Agree returns a private file of the run folder as all replicas have it; the

@@ -110,7 +110,7 @@ func (t *clusterTraining) carryOut(ctx context.Context) error {
 		return err
 	}
 	public, err := coordinator.OpenPublic(coordinator.PublicOptions{
-		Site: t.opts.Replica.Site(), Job: t.opts.Replica.RunID(), Phase: phasePretrain, Steps: len(t.rates), Dim: len(t.weights), Parts: parts, PartsOn: t.partsOn,
+		Store: t.opts.Replica.Store(), Job: t.opts.Replica.RunID(), Phase: phasePretrain, Steps: len(t.rates), Dim: len(t.weights), Parts: parts, PartsOn: t.partsOn,
 		Learner: pretrainLearner{t.pretrainer}, Fleet: t.opts.Replica.Fleet([]string{identity.Kind}, job), Logger: t.log,
 		Tags: tagsOf(t.spec, t.opts.Data),
 	})

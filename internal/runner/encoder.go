@@ -11,7 +11,7 @@ import (
 // encoderSettings are what a new run records of its encoder beside the hash. In the middle of an
 // upgrade it records none, since earlier coordinators would refuse the adapter.
 func (r *run) encoderSettings() string {
-	if r.Encoder == nil || r.opts.Replica != nil && r.opts.Replica.Site().Lacks(rundir.KnowsEncoderSettings) {
+	if r.Encoder == nil || r.opts.Replica != nil && r.opts.Replica.Store().Lacks(rundir.KnowsEncoderSettings) {
 		return ""
 	}
 	return r.Encoder.Settings()

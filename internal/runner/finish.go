@@ -28,7 +28,7 @@ var errFinish = errors.New("the sampling is to end early")
 func (r *run) finishing() bool {
 	asked := r.opts.Finish != nil && r.opts.Finish()
 	if replica := r.opts.Replica; replica != nil {
-		_, asked = replica.Site().Jobs().AgreedOn(crew.FinishMark(replica.RunID()))
+		_, asked = replica.Store().Jobs().AgreedOn(crew.FinishMark(replica.RunID()))
 	}
 	return asked && !r.folder.Done(rundir.StageSample)
 }

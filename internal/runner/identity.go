@@ -140,7 +140,7 @@ func (r *run) makeIdentity() ([]byte, error) {
 		// A run of which no identity is agreed on and that the ledger knows was begun
 		// elsewhere, on images that nothing here could be held against.
 		id := ledger.RunID(r.opts.Replica.RunID())
-		if _, known := r.opts.Replica.Site().View().Run(id); known {
+		if _, known := r.opts.Replica.Store().View().Run(id); known {
 			return nil, fmt.Errorf("run %s was begun before this cluster, and its folder was not carried into it (--from-run), so that its images and units cannot be told: begin a new run, and give back what this one reserved with 'dploda ledger close %[1]s'", id)
 		}
 	}

@@ -92,7 +92,7 @@ func (r *run) begun() bool {
 	if r.opts.Replica == nil {
 		return disk.Exists(r.opts.Out, identityFile)
 	}
-	_, known := r.opts.Replica.Site().View().Run(ledger.RunID(r.opts.Replica.RunID()))
+	_, known := r.opts.Replica.Store().View().Run(ledger.RunID(r.opts.Replica.RunID()))
 	return known
 }
 

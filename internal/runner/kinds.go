@@ -62,7 +62,7 @@ func (r *run) kinds() []string {
 func (r *run) drawnOn() string {
 	kinds := r.kinds()
 	if r.opts.Replica != nil {
-		kinds = r.opts.Replica.Site().ComputedOn(r.identity.RunID)
+		kinds = r.opts.Replica.Store().ComputedOn(r.identity.RunID)
 	}
 	if len(kinds) != 1 || r.Spec.Sites != nil { // all sites have the same file
 		return ""
@@ -120,7 +120,7 @@ func (r *run) retake(ctx context.Context, arithmetic string) error {
 	}
 	for _, kind := range kinds { // its name alone tells all
 		note := func() ([]byte, error) { return []byte(kind), nil }
-		if _, err := r.opts.Replica.Site().Agree(ctx, path.Join(r.retakenFolder(), kind), note); err != nil {
+		if _, err := r.opts.Replica.Store().Agree(ctx, path.Join(r.retakenFolder(), kind), note); err != nil {
 			return err
 		}
 	}
@@ -137,7 +137,7 @@ func (r *run) retaken() []string {
 	if r.opts.Replica == nil {
 		return kinds
 	}
-	for _, a := range r.opts.Replica.Site().Jobs().Agreed {
+	for _, a := range r.opts.Replica.Store().Jobs().Agreed {
 		if path.Dir(a.Path) == r.retakenFolder() {
 			kinds = ledger.AddKinds(kinds, path.Base(a.Path))
 		}

@@ -35,7 +35,7 @@ func (r *run) onceOnCluster(ctx context.Context, stage string, do func(context.C
 	if timed, ok := r.obs.(*stageLog); ok {
 		timed.end() // a follower begins no stage while it waits
 	}
-	site := r.opts.Replica.Site()
+	site := r.opts.Replica.Store()
 	replicas, where := site.Replicas(), path.Join("jobs", jobs.ID(r.opts.Replica.RunID()).String(), rundir.PartsFolder, stage)
 	local, err := replicas.Store(where)
 	if err != nil {

@@ -13,7 +13,7 @@ func (r *run) refuseSecondBudget() error {
 		return nil
 	}
 	if replica := r.opts.Replica; replica != nil {
-		if _, admitted := replica.Site().View().Run(ledger.RunID(replica.RunID())); admitted {
+		if _, admitted := replica.Store().View().Run(ledger.RunID(replica.RunID())); admitted {
 			return nil
 		}
 	}

@@ -184,14 +184,14 @@ func (r *run) openCoordinator(ctx context.Context, f func(term uint64) (fleet.Fl
 	if err != nil {
 		return nil, err
 	}
-	var site *coordinator.Site
+	var site *coordinator.Store
 	if r.opts.Replica != nil {
-		site = r.opts.Replica.Site()
+		site = r.opts.Replica.Store()
 	} else if err := statedir.RefuseCopy(state); err != nil {
 		return nil, err
 	}
 	c, err := coordinator.Open(ctx, coordinator.Options{
-		StateDir: state, Site: site, Resume: r.folder.Done(rundir.MarkAdmitted), Keep: r.keepIdentity, Fleet: f, Arithmetic: r.arithmetic(), Kinds: r.kindSpeeds(), Retake: r.retake, TestSeed: r.opts.TestSeed,
+		StateDir: state, Store: site, Resume: r.folder.Done(rundir.MarkAdmitted), Keep: r.keepIdentity, Fleet: f, Arithmetic: r.arithmetic(), Kinds: r.kindSpeeds(), Retake: r.retake, TestSeed: r.opts.TestSeed,
 		Run: coordinator.RunIdentity{
 			ID: ledger.RunID(r.identity.RunID), Domain: r.Spec.Privacy.Domain, Public: r.Spec.Data.Public, Unit: r.LedgerUnit(), Adjacency: r.LedgerAdjacency(),
 			Spec: ledger.Hash(hash), Budget: b, Phases: r.Mechanisms, Declared: int64(r.Spec.Data.NominalSize),

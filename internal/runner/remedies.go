@@ -79,7 +79,7 @@ func (r *run) remedyForBudget(err error, state string) error {
 		return err
 	}
 	if r.opts.Replica != nil {
-		return withEarlierRuns(err, r.opts.Replica.Site().View(), r.Plan)
+		return withEarlierRuns(err, r.opts.Replica.Store().View(), r.Plan)
 	}
 	view, parent := siteLedger(state), filepath.Dir(filepath.Clean(r.opts.Out))
 	neighbours, _ := os.ReadDir(parent) // without them, the ledger alone is asked

@@ -89,7 +89,7 @@ func (r *run) term() uint64 {
 	if r.opts.Replica == nil {
 		return 0
 	}
-	return r.opts.Replica.Site().Node().Term()
+	return r.opts.Replica.Store().Node().Term()
 }
 
 // history is how long the run took, and what it survived.

@@ -81,22 +81,22 @@ func RegisterDomain(state string, s DomainSpec) (*privacy.Domain, error) {
 	if err := (Others{State: dir}).RefuseDomain(s.Name); err != nil {
 		return nil, err
 	}
-	return changeDomain(state, s.Name, func(site *coordinator.Site) error {
-		if err := s.Register(site); err != nil {
+	return changeDomain(state, s.Name, func(store *coordinator.Store) error {
+		if err := s.Register(store); err != nil {
 			return err
 		}
-		_ = site.KeyTags(context.Background()) // else the first run does, or says what is wrong
+		_ = store.KeyTags(context.Background()) // else the first run does, or says what is wrong
 		return nil
 	})
 }
 
 // Register registers the domain in a ledger.
-func (s DomainSpec) Register(site *coordinator.Site) error {
+func (s DomainSpec) Register(store *coordinator.Store) error {
 	e, err := s.entry()
 	if err != nil {
 		return terminal.Usage(err)
 	}
-	return site.Propose(func(prev ledger.Hash) ledger.Entry {
+	return store.Propose(func(prev ledger.Hash) ledger.Entry {
 		e.Prev = prev
 		return e
 	})
@@ -132,17 +132,17 @@ func ReviseDomain(state string, r Revision) (*privacy.Domain, error) {
 	if err := r.check(); err != nil {
 		return nil, err
 	}
-	return changeDomain(state, r.Domain, func(site *coordinator.Site) error {
-		if _, ok := site.View().Domain(r.Domain); !ok {
+	return changeDomain(state, r.Domain, func(store *coordinator.Store) error {
+		if _, ok := store.View().Domain(r.Domain); !ok {
 			return noDomain(r.Domain, state)
 		}
-		return r.Propose(site)
+		return r.Propose(store)
 	})
 }
 
 // Propose brings the raise into a ledger.
-func (r Revision) Propose(site *coordinator.Site) error {
-	d, ok := site.View().Domain(r.Domain)
+func (r Revision) Propose(store *coordinator.Store) error {
+	d, ok := store.View().Domain(r.Domain)
 	if !ok {
 		return terminal.Usage(noDomain(r.Domain, "the ledger"))
 	}
@@ -153,7 +153,7 @@ func (r Revision) Propose(site *coordinator.Site) error {
 	if err != nil {
 		return terminal.Usage(err)
 	}
-	return site.Propose(func(prev ledger.Hash) ledger.Entry {
+	return store.Propose(func(prev ledger.Hash) ledger.Entry {
 		return ledger.Revise{Prev: prev, Domain: r.Domain, Budget: b, Limit: domain.Limit(b, d.Register.Order), Reason: r.Reason}
 	})
 }
@@ -168,20 +168,20 @@ func (r Revision) IsLast(view ledger.View) bool {
 	return last.Budget.Epsilon() == r.Epsilon && last.Reason == r.Reason
 }
 
-func changeDomain(state, name string, change func(*coordinator.Site) error) (*privacy.Domain, error) {
+func changeDomain(state, name string, change func(*coordinator.Store) error) (*privacy.Domain, error) {
 	dir, err := Dir(state)
 	if err != nil {
 		return nil, err
 	}
-	site, err := openSite(dir)
+	store, err := openSite(dir)
 	if err != nil {
 		return nil, err
 	}
-	defer site.Close()
-	if err := change(site); err != nil {
+	defer store.Close()
+	if err := change(store); err != nil {
 		return nil, err
 	}
-	view := site.View()
+	view := store.View()
 	d, _ := view.Domain(name)
 	return privacy.ShowDomain(view, d)
 }

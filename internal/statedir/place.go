@@ -58,16 +58,16 @@ func KeepPlace(dir string) error {
 }
 
 // openSite opens the ledger in a state folder, to write to it.
-func openSite(dir string) (*coordinator.Site, error) {
+func openSite(dir string) (*coordinator.Store, error) {
 	if err := RefuseCopy(dir); err != nil {
 		return nil, err
 	}
-	site, err := coordinator.OpenSite(dir, nil)
+	store, err := coordinator.OpenStore(dir, nil)
 	if err != nil {
 		return nil, err
 	}
 	if err := KeepPlace(dir); err != nil {
-		return nil, errors.Join(err, site.Close())
+		return nil, errors.Join(err, store.Close())
 	}
-	return site, nil
+	return store, nil
 }

@@ -54,12 +54,12 @@ func Restore(b *Bundle, stateDir string, lost Lost, reason string) ([]Counted, e
 }
 
 func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted, error) {
-	site, err := coordinator.OpenSite(dir, nil)
+	store, err := coordinator.OpenStore(dir, nil)
 	if err != nil {
 		return nil, err
 	}
-	counted, events, err := b.ledger(site, counts, reason)
-	if err := errors.Join(err, site.Close()); err != nil {
+	counted, events, err := b.ledger(store, counts, reason)
+	if err := errors.Join(err, store.Close()); err != nil {
 		return nil, err
 	}
 	if err := b.checkpoints(dir, events); err != nil {
@@ -77,22 +77,22 @@ func (b *Bundle) fill(dir string, counts []phaseCount, reason string) ([]Counted
 // ledger proposes every entry again, then what was lost: of the run as counted,
 // and of every other run that is not at its end all that it may still be charged,
 // for nothing here says how far it went.
-func (b *Bundle) ledger(site *coordinator.Site, counts []phaseCount, reason string) (counted []Counted, events [][]byte, err error) {
+func (b *Bundle) ledger(store *coordinator.Store, counts []phaseCount, reason string) (counted []Counted, events [][]byte, err error) {
 	for i, raw := range b.Checkpoint.Events {
 		e, err := ledger.Decode(raw)
 		if err == nil {
-			err = site.Propose(func(ledger.Hash) ledger.Entry { return e })
+			err = store.Propose(func(ledger.Hash) ledger.Entry { return e })
 		}
 		if err != nil {
 			return nil, nil, fmt.Errorf("entry %d of the checkpoint's ledger cannot be written: %w", i+1, err)
 		}
 	}
-	if site.View().Head != b.View.Head {
+	if store.View().Head != b.View.Head {
 		return nil, nil, errors.New("the restored ledger is not the checkpoint's")
 	}
 	events = b.Checkpoint.Events
 	write := func(run ledger.RunID, incarnation ledger.Incarnation, c phaseCount) error {
-		return site.Propose(func(prev ledger.Hash) ledger.Entry {
+		return store.Propose(func(prev ledger.Hash) ledger.Entry {
 			e := ledger.Restore{Run: run, Prev: prev, Phase: c.phase, Charges: uint64(c.charges), Incarnation: incarnation, Reason: reason}
 			if raw, err := ledger.Encode(e); err == nil {
 				events = append(events[:len(events):len(events)], raw)
@@ -114,7 +114,7 @@ func (b *Bundle) ledger(site *coordinator.Site, counts []phaseCount, reason stri
 				return nil, nil, err
 			}
 		}
-		now, _ := site.View().Run(r.Admit.Run)
+		now, _ := store.View().Run(r.Admit.Run)
 		for _, c := range todo {
 			for _, p := range now.Phases {
 				if p.Mechanism.Phase == c.phase {
@@ -123,7 +123,7 @@ func (b *Bundle) ledger(site *coordinator.Site, counts []phaseCount, reason stri
 			}
 		}
 	}
-	if site.View().Head != ledger.HashOf(events[len(events)-1]) {
+	if store.View().Head != ledger.HashOf(events[len(events)-1]) {
 		return nil, nil, errors.New("the restored ledger does not end as it was written")
 	}
 	return counted, events, nil

@@ -405,7 +405,7 @@ func TestAStateInUseIsNotSalvaged(t *testing.T) {
 	if _, err := Restore(newCluster(t).export(), dir, Lost{}, "lost"); err != nil {
 		t.Fatal(err)
 	}
-	site, err := coordinator.OpenSite(dir, nil)
+	site, err := coordinator.OpenStore(dir, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,9 +16,9 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
-// Site is the ledger in a state folder, open for what belongs to no running
+// Store is the ledger in a state folder, open for what belongs to no running
 // run: data domains, and runs that are given up. One process at a time has it.
-type Site struct {
+type Store struct {
 	stateDir     string
 	lock         *disk.Lock
 	ledger       *raftLedger
@@ -34,16 +34,16 @@ type Site struct {
 	publicStarts atomic.Uint64
 }
 
-// OpenSite locks the state folder and recovers its ledger; it makes both if they
+// OpenStore locks the state folder and recovers its ledger; it makes both if they
 // are not there.
-func OpenSite(stateDir string, logger *slog.Logger) (*Site, error) {
+func OpenStore(stateDir string, logger *slog.Logger) (*Store, error) {
 	if logger == nil {
 		logger = slog.New(slog.DiscardHandler)
 	}
-	return openSite(stateDir, logger, nil)
+	return openStore(stateDir, logger, nil)
 }
 
-func openSite(stateDir string, logger *slog.Logger, wrap func(logStore) logStore) (*Site, error) {
+func openStore(stateDir string, logger *slog.Logger, wrap func(logStore) logStore) (*Store, error) {
 	if err := errors.Join(refuseReplica(stateDir), refusePartial(stateDir), RefuseCarried(stateDir), refuseLost(stateDir)); err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func refuseLost(stateDir string) error {
 }
 
 // openFolder locks the state folder and opens its ledger.
-func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logStore, cluster *Cluster, replicas Replicas) (*Site, error) {
+func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logStore, cluster *Cluster, replicas Replicas) (*Store, error) {
 	if err := disk.MakePrivate(stateDir); err != nil {
 		return nil, fmt.Errorf("the state folder %s cannot be made; choose another with --state: %w", stateDir, err)
 	}
@@ -84,18 +84,18 @@ func openFolder(stateDir string, logger *slog.Logger, wrap func(logStore) logSto
 	if err != nil {
 		return nil, errors.Join(err, held.Close())
 	}
-	return &Site{stateDir: stateDir, lock: held, ledger: l, replicas: replicas, log: logger}, nil
+	return &Store{stateDir: stateDir, lock: held, ledger: l, replicas: replicas, log: logger}, nil
 }
 
 // inCluster reports whether the ledger is a cluster's, be it of one replica so far.
-func (s *Site) inCluster() bool { return !s.ledger.alone() }
+func (s *Store) inCluster() bool { return !s.ledger.alone() }
 
 // View returns what the ledger knows.
-func (s *Site) View() ledger.View { return s.ledger.fsm.view() }
+func (s *Store) View() ledger.View { return s.ledger.fsm.view() }
 
 // Propose proposes what make builds on the ledger's head. The error is a Refusal,
 // ErrDeposed, or says that the entry may or may not be in the ledger.
-func (s *Site) Propose(make func(prev ledger.Hash) ledger.Entry) error {
+func (s *Store) Propose(make func(prev ledger.Hash) ledger.Entry) error {
 	answer, err := s.ledger.propose(make)
 	if err == nil && answer.Err != nil {
 		err = Refusal{answer.Err}
@@ -109,10 +109,10 @@ type Refusal struct{ error }
 func (r Refusal) Unwrap() error { return r.error }
 
 // Export is the ledger as one file's content; see ledger.Import.
-func (s *Site) Export() []byte { return ledger.Export(s.ledger.fsm.events()) }
+func (s *Store) Export() []byte { return ledger.Export(s.ledger.fsm.events()) }
 
 // CloseRun ends a run for ever and destroys its secret.
-func (s *Site) CloseRun(id ledger.RunID) error {
+func (s *Store) CloseRun(id ledger.RunID) error {
 	if r, ok := s.ledger.fsm.run(id); !ok || !r.Closed {
 		if err := s.Propose(func(prev ledger.Hash) ledger.Entry { return ledger.Close{Run: id, Prev: prev} }); err != nil {
 			return err
@@ -122,7 +122,7 @@ func (s *Site) CloseRun(id ledger.RunID) error {
 }
 
 // Close stops the ledger and frees the state folder.
-func (s *Site) Close() error {
+func (s *Store) Close() error {
 	if s.files != nil {
 		s.files.Close()
 	}
@@ -131,4 +131,4 @@ func (s *Site) Close() error {
 
 // SessionTurned reports whether a phase is being carried out here, and the last heartbeat of its
 // loop: one every two seconds while it waits, and one after each thing that it does.
-func (s *Site) SessionTurned() (at time.Time, running bool) { return s.heartbeat.Last() }
+func (s *Store) SessionTurned() (at time.Time, running bool) { return s.heartbeat.Last() }
