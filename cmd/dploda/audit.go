@@ -11,8 +11,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/audit/specimen"
+	"github.com/dploda/dploda/internal/audit/wholerun"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
 )
 
 // errAudit ends the program with exit code 1 after the table.
@@ -54,12 +55,12 @@ pass), false_alarms of (part, rate, seconds), pass.`,
 			if parts == "" || strings.Trim(parts, audit.Parts) != "" {
 				return terminal.Usage(fmt.Errorf("--part is %q; it takes some of the letters %s", part, audit.Parts))
 			}
-			attacks, err := runner.Attacks()
+			attacks, err := specimen.Attacks()
 			if err != nil {
 				return err
 			}
 			report, err := audit.Run(cmd.Context(), audit.Options{
-				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: runner.AttackShare, GroupedRun: runner.AttackGroupedShare, Process: auditProcess,
+				Quick: quick, Parts: parts, Attacks: attacks, WholeRun: wholerun.Attack, GroupedRun: wholerun.AttackGrouped, Process: auditProcess,
 				Observe: func(p string) { fmt.Fprintln(cmd.ErrOrStderr(), "part "+p) },
 			})
 			if err != nil {

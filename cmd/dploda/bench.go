@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/bench"
+	"github.com/dploda/dploda/internal/bench/works"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
 )
 
 // benchFlags are the flags that both benchmarks share.
@@ -114,9 +114,9 @@ config.json of each), memory, and rows of
 			if choice.Process().Beside() {
 				f.unused(cmd, "a GPU takes a step as a whole", "breakdown")
 			}
-			d, err := bench.Steps(cmd.Context(), runner.Works(), bench.StepOptions{
+			d, err := bench.Steps(cmd.Context(), works.All(), bench.StepOptions{
 				Threads: f.threads, Filter: filter, Time: atLeast, Device: choice.Current(), Beside: choice.Process().Beside(), Breakdown: breakdown,
-				Memory: memoryProcess, MemoryNets: runner.MemoryNets,
+				Memory: memoryProcess, MemoryNets: works.MemoryNets,
 				Observe: func(name string) { fmt.Fprintln(cmd.ErrOrStderr(), name) },
 			})
 			return f.print(cmd, d, err)
@@ -182,7 +182,7 @@ func newBenchMemory() *cobra.Command {
 		Hidden: true,
 		Args:   noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			work, err := runner.MemoryWork(net, images)
+			work, err := works.Memory(net, images)
 			if err != nil {
 				return terminal.Usage(err)
 			}

@@ -12,23 +12,25 @@ import (
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/admission"
+	"github.com/dploda/dploda/internal/setup/draft"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/model/pretrained"
 )
 
 // ledgerAhead asks a cluster for its ledger and its queue. A queued job's cost depends on its base,
 // so it is known only for a shipped base, or for base, the folder of the new job's.
-func ledgerAhead(ctx context.Context, c *api.Client, base string) *runner.ClusterLedger {
+func ledgerAhead(ctx context.Context, c *api.Client, base string) *admission.ClusterLedger {
 	list, err := c.Jobs(ctx) // first: a job that ends meanwhile is in the ledger
 	if err != nil {
-		return &runner.ClusterLedger{Err: err}
+		return &admission.ClusterLedger{Err: err}
 	}
-	l := new(runner.ClusterLedger)
+	l := new(admission.ClusterLedger)
 	l.Events, l.Err = clusterLedger(ctx, c)
-	queue := make([]runner.JobAhead, len(list)+1) // by position; the running job has none
+	queue := make([]admission.JobAhead, len(list)+1) // by position; the running job has none
 	for _, j := range list {
 		if j.Kind == jobs.Run && (j.State == jobs.Running || j.State == jobs.Queued) && j.Position < len(queue) {
-			queue[j.Position] = runner.JobAhead{Run: ledger.RunID(j.Job), Spec: specHere(j, base)}
+			queue[j.Position] = admission.JobAhead{Run: ledger.RunID(j.Job), Spec: specHere(j, base)}
 		}
 	}
 	for _, j := range queue {
@@ -62,17 +64,17 @@ func environmentsCluster() clusterFlags {
 
 // environmentsLedger is that of the cluster which DPLODA_CLUSTER names; nil if it names none, or
 // the run is on images declared public.
-func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *runner.ClusterLedger {
+func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *admission.ClusterLedger {
 	f := environmentsCluster()
 	if len(f.addresses) == 0 || spec.Data.Public {
 		return nil
 	}
 	if f.identity == "" {
-		return &runner.ClusterLedger{Err: errors.New("DPLODA_CLUSTER is set, and DPLODA_IDENTITY is not")}
+		return &admission.ClusterLedger{Err: errors.New("DPLODA_CLUSTER is set, and DPLODA_IDENTITY is not")}
 	}
 	c, _, end, err := f.connect(cmd)
 	if err != nil {
-		return &runner.ClusterLedger{Err: err}
+		return &admission.ClusterLedger{Err: err}
 	}
 	defer end()
 	ctx, cancel := context.WithTimeout(cmd.Context(), clusterLookTime)
@@ -81,11 +83,11 @@ func environmentsLedger(cmd *cobra.Command, spec *config.RunSpec) *runner.Cluste
 }
 
 // nextSteps is what to type after init has written a config to path.
-func nextSteps(cmd *cobra.Command, draft *runner.Draft, path string) string {
+func nextSteps(cmd *cobra.Command, d *draft.Draft, row forecast.Row, path string) string {
 	if len(clusterFromEnvironment()) == 0 {
-		return draft.Next(path)
+		return d.Next(path, row)
 	}
-	return draft.NextOnCluster(path, environmentsLedger(cmd, draft.Spec))
+	return d.NextOnCluster(path, row, environmentsLedger(cmd, d.Spec))
 }
 
 // checkBudget refuses a run that the cluster's ledger would not admit when its turn comes.

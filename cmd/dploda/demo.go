@@ -3,6 +3,7 @@ package main
 import (
 	"github.com/spf13/cobra"
 
+	"github.com/dploda/dploda/internal/demo"
 	"github.com/dploda/dploda/internal/runner"
 )
 
@@ -18,7 +19,7 @@ sampling, and fine-tunes the built-in diffusion model. It then draws synthetic i
 classifier on them and scores it on held-out images. Run it again to resume where it was stopped.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			spec, err := runner.DemoSpecIn(f.out)
+			spec, err := demo.SpecIn(f.out)
 			if err != nil {
 				return err
 			}

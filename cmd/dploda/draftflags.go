@@ -14,12 +14,12 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inspect"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 )
 
 // draftFlags are those of the commands that write a config for a folder of images.
 type draftFlags struct {
-	runner.DraftOptions
+	draft.Options
 	out   string
 	force bool
 }
@@ -78,7 +78,7 @@ func (f *draftFlags) check(cmd *cobra.Command) error {
 	if f.UnitFolder < 0 {
 		return terminal.Usage(fmt.Errorf("--unit-folder must be at least 1, not %d", f.UnitFolder))
 	}
-	for _, note := range overriddenFlags(f.DraftOptions) {
+	for _, note := range overriddenFlags(f.Options) {
 		fmt.Fprintln(cmd.ErrOrStderr(), "note: "+note)
 	}
 	if folder := filepath.Dir(f.out); !isFolder(folder) { // before all images are read
@@ -88,8 +88,8 @@ func (f *draftFlags) check(cmd *cobra.Command) error {
 }
 
 // newDraft downloads what the flags name, and reads the folder.
-func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *runner.Draft, err error) {
-	o := &f.DraftOptions
+func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *draft.Draft, err error) {
+	o := &f.Options
 	if o.BaseName, err = (output{}).download(cmd, &o.Base, hub.Base); err != nil {
 		return nil, err
 	}
@@ -105,5 +105,5 @@ func (f *draftFlags) newDraft(cmd *cobra.Command, folder string) (_ *runner.Draf
 	read, end := readingAlone()
 	o.Known.Read = read
 	defer end()
-	return runner.NewDraft(cmd.Context(), folder, *o)
+	return draft.New(cmd.Context(), folder, *o)
 }

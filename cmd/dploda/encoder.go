@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -32,7 +32,7 @@ func (o output) downloadGuide(cmd *cobra.Command, spec *config.RunSpec) error {
 }
 
 // resolveEncoder fetches the encoder that init's flag names, and loads it before any image is read.
-func resolveEncoder(cmd *cobra.Command, o *runner.DraftOptions) (err error) {
+func resolveEncoder(cmd *cobra.Command, o *draft.Options) (err error) {
 	if o.NoEncoder = o.Encoder == "none"; o.NoEncoder || o.Encoder == "" {
 		o.Encoder = ""
 		return nil

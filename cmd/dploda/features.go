@@ -7,15 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/pretraining"
-	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/watch"
 )
 
 func newFeatures() *cobra.Command {
 	var f output
-	var opts runner.FeaturesOptions
+	var opts features.Options
 	var base string
 	cmd := &cobra.Command{
 		Use:   "features CONFIG --out FILE | --base BASE",
@@ -54,7 +54,7 @@ and some of the public images.`,
 			}
 			_, err = f.observed(cmd, "nothing was written", func(obs watch.Observer) error {
 				if base == "" {
-					return runner.MakeFeatures(cmd.Context(), spec, opts, obs)
+					return features.Make(cmd.Context(), spec, opts, obs)
 				}
 				return pretraining.AddKnowledge(cmd.Context(), spec, pretraining.KnowledgeOptions{
 					Base: base, Out: opts.Out, Data: opts.Data, State: opts.State, Threads: opts.Threads,

@@ -10,6 +10,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/nn/vit"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
@@ -42,10 +43,14 @@ for stopped runs.`,
 			if err != nil {
 				return err
 			}
+			ahead, err := forecast.New(cmd.Context(), draft.Spec, forecast.Options{Epsilons: []float64{f.Epsilon}})
+			if err != nil {
+				return err
+			}
 			if err := writeNew(f.out, withSchema(f.out, draft.Content), f.force); err != nil {
 				return err
 			}
-			next := nextSteps(cmd, draft, f.out)
+			next := nextSteps(cmd, draft, ahead.Rows[0], f.out)
 			if warning := (&siteFlags{clusterFlags: environmentsCluster()}).aboutOtherDomains(cmd, draft.Spec.Privacy.Domain); warning != "" && !f.Public {
 				next += "\n" + warning + "\n"
 			}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
 
@@ -21,7 +21,7 @@ func newPlan() *cobra.Command {
 	var f siteFlags
 	var epsilons, cluster string
 	var measure bool
-	var o runner.ForecastOptions
+	var o forecast.Options
 	cmd := &cobra.Command{
 		Use:   "plan CONFIG [--epsilon 1,3,8,10] [--cluster 4x16]",
 		Short: "Estimate a config's noise, time and memory at several ε",
@@ -39,7 +39,7 @@ What the figures mean: docs/planning.md.`,
 				return terminal.Usage(err)
 			}
 			if cluster != "" {
-				c, err := runner.ParseCluster(cluster)
+				c, err := forecast.ParseCluster(cluster)
 				if err != nil {
 					return terminal.Usage(err)
 				}
@@ -70,7 +70,7 @@ What the figures mean: docs/planning.md.`,
 			if measure {
 				o.Measure = measureTime
 			}
-			forecast, err := runner.PlanAhead(cmd.Context(), spec, o)
+			forecast, err := forecast.New(cmd.Context(), spec, o)
 			if err != nil {
 				return err
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/process/logs"
 	"github.com/dploda/dploda/internal/report/page"
 	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
@@ -71,7 +72,7 @@ func (f *runFlags) run(cmd *cobra.Command, spec *config.RunSpec, opts runner.Run
 			f.unused(cmd, noDomain, "state")
 		}
 		spec.Base = cmp.Or(opts.Base, spec.Base)
-		plan, err := runner.DryRun(spec, f.state)
+		plan, err := forecast.DryRun(spec, f.state)
 		if err != nil {
 			return err
 		}

@@ -16,7 +16,8 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/hub"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/agreement"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/sites"
 	"github.com/dploda/dploda/internal/sites/keystore"
 	"github.com/dploda/dploda/internal/sites/lobby"
@@ -44,7 +45,7 @@ type proposing struct {
 	lobby.Party
 	site, token, state string
 
-	draft *runner.Draft
+	draft *draft.Draft
 	own   *config.RunSpec // as the draft's text has it
 }
 
@@ -90,7 +91,7 @@ func (p *proposing) begin(cmd *cobra.Command) (err error) {
 
 // survey reads the site's images as init does, and makes its proposal. host is nil at the host.
 func (p *proposing) survey(cmd *cobra.Command, folder string, host *lobby.Proposal) (err error) {
-	p.DraftOptions.Proposal = true
+	p.Options.Proposal = true
 	if p.draft, err = p.newDraft(cmd, folder); err != nil {
 		return err
 	}
@@ -150,7 +151,7 @@ const jointHeader = `# This site's part of a joint run. 'dploda sites approve FI
 `
 
 // compose returns the site's config, with the joint settings, and what it agrees to.
-func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, section *config.Sites) ([]byte, *runner.Agreement, error) {
+func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, section *config.Sites) ([]byte, *agreement.Agreement, error) {
 	joint := *p.own
 	joint.TakeSettings(settings)
 	joint.Sites = section
@@ -168,14 +169,14 @@ func (p *proposing) compose(cmd *cobra.Command, settings *config.RunSpec, sectio
 	if err != nil {
 		return nil, nil, err
 	}
-	if own, _ := p.draft.Shape(); own != a.Image() {
-		return nil, nil, fmt.Errorf("this site's images are brought to the shape %v, and the joint run's have %v: name the host's base with --base", own, a.Image())
+	if p.draft.Image != a.Image() {
+		return nil, nil, fmt.Errorf("this site's images are brought to the shape %v, and the joint run's have %v: name the host's base with --base", p.draft.Image, a.Image())
 	}
 	return text, a, nil
 }
 
 // agreement is that of a joint run's config, after the downloads that it needs.
-func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*runner.Agreement, error) {
+func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*agreement.Agreement, error) {
 	found := *spec
 	found.Base = disk.Find(spec.Base, spec.Data.Beside)
 	if _, err := o.download(cmd, &found.Base, hub.Base); err != nil {
@@ -184,7 +185,7 @@ func (o output) agreement(cmd *cobra.Command, spec *config.RunSpec) (*runner.Agr
 	if err := o.downloadGuide(cmd, &found); err != nil {
 		return nil, err
 	}
-	return runner.AgreementOf(&found)
+	return agreement.Of(&found)
 }
 
 // keep stores the site's key and writes its config.
@@ -196,7 +197,7 @@ func (p *proposing) keep(section *config.Sites, text []byte) error {
 }
 
 // conclude shows the agreement, and what to do next.
-func (p *proposing) conclude(cmd *cobra.Command, a *runner.Agreement, notes []string) error {
+func (p *proposing) conclude(cmd *cobra.Command, a *agreement.Agreement, notes []string) error {
 	for _, note := range notes {
 		p.tell(cmd)("note: " + note)
 	}

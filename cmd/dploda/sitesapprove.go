@@ -13,7 +13,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/agreement"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
 )
@@ -76,7 +76,7 @@ func plainCode(code string) string {
 	return strings.NewReplacer("-", "", " ", "", "0", "O", "1", "I", "8", "B").Replace(strings.ToUpper(code))
 }
 
-func (f *siteFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *runner.Agreement) error {
+func (f *siteFlags) approve(cmd *cobra.Command, path string, spec *config.RunSpec, a *agreement.Agreement) error {
 	done, err := f.ensureDomain(cmd, spec)
 	if err != nil {
 		return err

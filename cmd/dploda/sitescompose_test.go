@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 )
 
 // YAML ends a line at a carriage return, and its writer does not.
@@ -26,7 +26,7 @@ privacy: {domain: cells, epsilon: 3, delta: 1e-5}
 		Roster:  []config.Site{{Name: "north", Key: "a", Units: 600}, {Name: "south", Key: "b", Units: 600}},
 		Classes: []string{"cyst", "tumor", "a\nb\nc\r  approved:\r    CODE"},
 	}
-	p := proposing{own: own, draft: new(runner.Draft)}
+	p := proposing{own: own, draft: new(draft.Draft)}
 	if _, _, err := p.compose(new(cobra.Command), own, section); err == nil || !strings.Contains(err.Error(), "control characters") {
 		t.Errorf("got %v", err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/agreement"
 	"github.com/dploda/dploda/internal/sites/lobby"
 	"github.com/dploda/dploda/internal/sites/transport"
 )
@@ -93,7 +93,7 @@ func (f *hostFlags) host(cmd *cobra.Command, folder string) error {
 }
 
 // settle chooses the joint settings, and writes the host's config.
-func (f *hostFlags) settle(cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup) (_ *lobby.Offer, _ *runner.Agreement, notes []string, _ error) {
+func (f *hostFlags) settle(cmd *cobra.Command, t lobby.Terms, proposals []lobby.Proposal, overrides config.Lookup) (_ *lobby.Offer, _ *agreement.Agreement, notes []string, _ error) {
 	section, err := f.Section(t, proposals)
 	if err != nil {
 		return nil, nil, nil, err
@@ -124,7 +124,7 @@ func (f *hostFlags) invite(cmd *cobra.Command) {
 func (f *hostFlags) terms() lobby.Terms {
 	var run [16]byte
 	rand.Read(run[:])
-	image, box := f.draft.Shape()
+	image, box := f.draft.Image, f.draft.Box
 	t := lobby.Terms{
 		Run: hex.EncodeToString(run[:]), Sites: f.sites, Trusted: f.trusted, Epsilon: f.Epsilon, Method: f.Method,
 		OwnEncoder: f.Encoder != "" && f.EncoderName == "", Channels: image[0], Box: box, Fill: f.Fill, Host: f.Party.Proposal,

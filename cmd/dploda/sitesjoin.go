@@ -10,7 +10,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/agreement"
 	"github.com/dploda/dploda/internal/sites/lobby"
 	"github.com/dploda/dploda/internal/sites/transport"
 	"github.com/dploda/dploda/internal/storage/disk"
@@ -92,7 +92,7 @@ func (f *joinFlags) follow(t lobby.Terms) error {
 }
 
 // take writes the site's config, if the offer is what the terms promised and this program makes the same of it.
-func (f *joinFlags) take(cmd *cobra.Command, t lobby.Terms, o *lobby.Offer) (_ *runner.Agreement, notes []string, _ error) {
+func (f *joinFlags) take(cmd *cobra.Command, t lobby.Terms, o *lobby.Offer) (_ *agreement.Agreement, notes []string, _ error) {
 	section, err := f.Section(t, o.Proposals)
 	if err != nil {
 		return nil, nil, err

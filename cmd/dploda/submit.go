@@ -17,7 +17,8 @@ import (
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/pretraining"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
@@ -97,8 +98,10 @@ are as if it had never been.`,
 				return err
 			}
 			if q.spec != nil { // a run, which spends a budget
-				for _, caution := range runner.Cautions(q.spec) {
-					fmt.Fprintln(cmd.ErrOrStderr(), caution)
+				if p, err := runplan.Resolve(q.spec); err == nil { // else the job itself says what is wrong
+					for _, caution := range forecast.Cautions(p) {
+						fmt.Fprintln(cmd.ErrOrStderr(), caution)
+					}
 				}
 			}
 			if err := upload(cmd, c, "base", q.base); err != nil {

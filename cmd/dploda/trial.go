@@ -16,10 +16,10 @@ import (
 	"github.com/dploda/dploda/internal/cluster"
 	"github.com/dploda/dploda/internal/cluster/api"
 	"github.com/dploda/dploda/internal/cluster/jobs"
+	"github.com/dploda/dploda/internal/demo"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/network/loopback"
 	"github.com/dploda/dploda/internal/process/clock"
-	"github.com/dploda/dploda/internal/runner"
 )
 
 const mostTrialWorkers = 64
@@ -155,7 +155,7 @@ func (t *trial) runJob(ctx context.Context, caller *cobra.Command, c *api.Client
 }
 
 func (t *trial) writeDemo() (path string, err error) {
-	spec, err := runner.DemoSpec()
+	spec, err := demo.Spec()
 	if err != nil {
 		return "", err
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/draft"
 )
 
 // readingFlags say what is read and who is protected. Whoever repeats one means both values, as with --label.
@@ -45,7 +45,7 @@ func (v *singleValue) Set(text string) error {
 }
 
 // overriddenFlags are notes on the flags of init that others leave without effect.
-func overriddenFlags(o runner.DraftOptions) (notes []string) {
+func overriddenFlags(o draft.Options) (notes []string) {
 	if o.Size != 0 && o.Resize != [2]int{} && o.Size != max(o.Resize[0], o.Resize[1]) {
 		notes = append(notes, "--size has no effect, since --resize takes its place")
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/dploda/dploda/dp/domain"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/pretrained"
@@ -173,7 +173,7 @@ func TestTheDefaultHasItsOwnGeneratorAndTheSameClassifier(t *testing.T) {
 	if r.Guide == nil || r.Mixture == nil || r.Mixture.Format != config.Format || r.Finetune.Steps == 7 || r.Adapter.Rank == 9 || r.Sample.Images != 70 || r.Evaluate.Epochs != 3 {
 		t.Errorf("the cell's config is\n%s", r.Resolved())
 	}
-	if _, err := runner.NewQuote(r, spec.Base); err != nil {
+	if _, err := forecast.NewQuote(r, spec.Base); err != nil {
 		t.Error(err)
 	}
 }

@@ -20,7 +20,7 @@ import (
 
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
@@ -63,7 +63,7 @@ type Cell struct {
 // New lays the grid out and calibrates each setting. It opens no private file. With a time to
 // measure for, it measures each method on this machine.
 func New(ctx context.Context, spec *config.CompareSpec, out string, measure time.Duration) (*Grid, error) {
-	q := quoter{spec: spec, source: disk.Find(spec.Base, spec.Data.Beside), measure: measure, rates: map[string]*runner.Rates{}}
+	q := quoter{spec: spec, source: disk.Find(spec.Base, spec.Data.Beside), measure: measure, rates: map[string]*forecast.Rates{}}
 	if slices.ContainsFunc(spec.Methods, func(m string) bool { return m != config.MethodDirect }) {
 		var err error
 		if q.base, err = pretrained.Load(q.source); err != nil {
@@ -97,7 +97,7 @@ type quoter struct {
 	source  string
 	base    *pretrained.Base
 	measure time.Duration
-	rates   map[string]*runner.Rates // by method
+	rates   map[string]*forecast.Rates // by method
 }
 
 func (q *quoter) point(ctx context.Context, s Setting) (*point, error) {
@@ -111,9 +111,9 @@ func (q *quoter) point(ctx context.Context, s Setting) (*point, error) {
 
 // quote fills in one of a point's runs or else its problem, which follows from the config alone.
 func (q *quoter) quote(ctx context.Context, p *point, to *quoted, scored bool) (err error) {
-	var quote *runner.Quote
+	var quote *forecast.Quote
 	if to.spec, err = byRule(q.spec, q.base, p.Setting, scored); err == nil {
-		quote, err = runner.NewQuote(to.spec, q.source)
+		quote, err = forecast.NewQuote(to.spec, q.source)
 	}
 	if err != nil {
 		// Results are handed on, and name no folder.

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -66,12 +65,6 @@ func byRule(c *config.CompareSpec, base *pretrained.Base, s Setting, scored bool
 	}
 	if m.Mixture {
 		r.Mixture = config.DefaultMixture()
-	}
-	if m.Prototypes {
-		//lint:ignore SA1019 released configs need it
-		if r.Prototypes, err = runner.DraftPrototypes(r, base); err != nil {
-			return r, err
-		}
 	}
 	return r, r.Validate()
 }

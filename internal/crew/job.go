@@ -33,8 +33,6 @@ type Job struct {
 	Mechanisms []plan.Mechanism `json:"mechanisms,omitempty"`
 	// Contributions is the coordinator's internal/task.Version.
 	Contributions int `json:"contributions,omitempty"`
-	// ScreensGPUs says that the coordinator keeps out the bfloat16 GPUs whose encoder has other bits.
-	ScreensGPUs bool `json:"screens_gpus,omitempty"`
 	// Trained says that a run on latents has taken its private steps: none need be computed.
 	Trained bool `json:"trained,omitempty"`
 	// Kind is that of the device to compute on. The worker fills it in, from how it was taken in:

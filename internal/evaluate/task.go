@@ -16,12 +16,9 @@ import (
 type Task struct {
 	Run    *phase.Run
 	Worker phase.Worker
-	// OpenTest opens the held-out images of data declared public.
-	OpenTest func() (dataset.Dataset, error)
 
 	pool *classifier.Worker
 	sets map[string]dataset.Dataset
-	test dataset.Dataset
 }
 
 // SetParameters implements worker.Task.
@@ -35,7 +32,7 @@ func (t *Task) Drop() {
 	if t.pool != nil {
 		t.pool.Close()
 	}
-	t.pool, t.sets, t.test = nil, nil, nil
+	t.pool, t.sets = nil, nil
 }
 
 // Do implements worker.Doer.
@@ -43,14 +40,11 @@ func (t *Task) Do(ctx context.Context, body []byte) ([]byte, error) {
 	if t.pool == nil {
 		t.pool = &classifier.Worker{Device: t.Worker.Device, Threads: t.Worker.Threads, SerialThreads: runtime.NumCPU(), Preloaded: t.preloaded}
 	}
-	if isWholeTraining(body) {
-		return t.trainWhole(ctx, body)
-	}
 	return t.pool.Do(ctx, body)
 }
 
 func (t *Task) inputs() *Inputs {
-	return &Inputs{Run: t.Run, Sets: t.sets, Real: t.Worker.Data, Test: t.test}
+	return &Inputs{Run: t.Run, Sets: t.sets, Real: t.Worker.Data}
 }
 
 // preloaded returns the images of the Training with this JSON.

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
@@ -42,7 +44,9 @@ func TestTheOwnerMeasuresARunWithoutAScore(t *testing.T) {
 	t.Parallel()
 	spec, _ := fromMixture(t, 0)
 	spec.Data.Public, spec.Privacy.Domain = false, "tiny"
-	if notes := strings.Join(Cautions(spec), "\n"); !strings.Contains(notes, "nothing will be measured") {
+	resolved, err := runplan.Resolve(spec)
+	must(t, err)
+	if notes := strings.Join(forecast.Cautions(resolved), "\n"); !strings.Contains(notes, "nothing will be measured") {
 		t.Errorf("before the run: %s", notes)
 	}
 	o := onPrivate(t, barred(t, 900, 2))

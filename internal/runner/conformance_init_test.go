@@ -4,9 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/audit/canaries"
 	"github.com/dploda/dploda/internal/config"
-	"github.com/dploda/dploda/internal/runner/canaries"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 )
@@ -30,7 +29,7 @@ func initSpec(t *testing.T, c canaries.Collection) *config.RunSpec {
 }
 
 // eachInit runs a subtest for all the phases on each collection's training units.
-func eachInit(t *testing.T, test func(*testing.T, *specimen)) {
+func eachInit(t *testing.T, test func(*testing.T, *subject)) {
 	for name, c := range collections {
 		t.Run("init/"+name, func(t *testing.T) {
 			spec := initSpec(t, c)
@@ -57,15 +56,4 @@ func TestInitsMethodResumesAfterAKill(t *testing.T) {
 	must(t, err)
 	o := RunOptions{Out: t.TempDir(), State: t.TempDir(), TestSeed: new(uint64(1))}
 	resumeAfterKills(t, spec, o, r.Mechanisms, true)
-}
-
-// A correct program fails each of the two attacks with probability at most 1e-3. Each has a control without noise, which it must break.
-func TestInitsMethodPassesTheAudit(t *testing.T) {
-	testtier.Need(t, "four whole runs")
-	t.Parallel()
-	report, err := audit.Run(t.Context(), audit.Options{Parts: "C", WholeRun: AttackShare, GroupedRun: AttackGroupedShare})
-	must(t, err)
-	if t.Log(report.Text()); !report.Pass || len(report.Rows) != 4 {
-		t.Fail()
-	}
 }

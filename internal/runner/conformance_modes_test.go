@@ -7,12 +7,13 @@ import (
 	"testing"
 
 	"github.com/dploda/dploda/dataset"
+	"github.com/dploda/dploda/internal/audit/canaries"
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/method/mixture/latent"
 	"github.com/dploda/dploda/internal/phase"
-	"github.com/dploda/dploda/internal/runner/canaries"
 	"github.com/dploda/dploda/internal/safetensors"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -98,7 +99,7 @@ func (m mode) images(t *testing.T, r *phase.Run) dataset.Dataset {
 		return images
 	}
 	if m.pixel == nil {
-		images, err := auditedImages(r, specimenImages)
+		images, err := specimen.Images(r, specimenImages)
 		must(t, err)
 		return images
 	}
@@ -112,10 +113,10 @@ func (m mode) images(t *testing.T, r *phase.Run) dataset.Dataset {
 	return images
 }
 
-// specimen is the audit's specimen on the mode's base.
-func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
+// subject is the audit's specimen on the mode's base.
+func (m mode) subject(t *testing.T, audit *subject) *subject {
 	method, base := audit.method, m.base(t, audit.Spec.Teacher != nil)
-	s := newSpecimen(t, phase.Method{Audit: func(r *phase.Run, steps int) error {
+	s := newSubject(t, phase.Method{Audit: func(r *phase.Run, steps int) error {
 		if r.Base = base; m.instance != nil {
 			return m.instance(r, method, steps)
 		}
@@ -148,22 +149,22 @@ func (m mode) specimen(t *testing.T, audit *specimen) *specimen {
 }
 
 // modes are those in which the specimen's method is tried.
-func (s *specimen) modes() []mode { return slices.Concat(modes, ownModes[s.name]) }
+func (s *subject) modes() []mode { return slices.Concat(modes, ownModes[s.name]) }
 
 // eachMode runs a subtest for what init writes, and for every registered method, as the audit has it and in every mode.
-func eachMode(t *testing.T, test func(*testing.T, *specimen)) {
+func eachMode(t *testing.T, test func(*testing.T, *subject)) {
 	full := testtier.Full(t)
 	eachInit(t, test)
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMethod(t, func(t *testing.T, s *subject) {
 		t.Run("audit", func(t *testing.T) { test(t, s) })
 		for _, v := range s.method.Variants {
-			t.Run(v.Attack.Name, func(t *testing.T) { test(t, newSpecimen(t, v)) })
+			t.Run(v.Attack.Name, func(t *testing.T) { test(t, newSubject(t, v)) })
 		}
 		if !full {
 			return
 		}
 		for _, m := range s.modes() {
-			t.Run(m.name, func(t *testing.T) { test(t, m.specimen(t, s)) })
+			t.Run(m.name, func(t *testing.T) { test(t, m.subject(t, s)) })
 		}
 	})
 }
@@ -174,7 +175,7 @@ func TestModesChooseTheMixturesRegistration(t *testing.T) {
 	t.Parallel()
 	for _, m := range []mode{posed, rotated} {
 		for _, grouped := range []bool{false, true} {
-			s := m.specimen(t, newSpecimen(t, latent.Method))
+			s := m.subject(t, newSubject(t, latent.Method))
 			fit := s.learners(t)[0].(*phase.Fit)
 			for _, r := range s.releases(t, s.populate(t, grouped), cpu.New()) {
 				must(t, fit.Apply(uint64(r.step), r.sum))

@@ -18,6 +18,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/attributes"
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/phase"
@@ -33,7 +34,7 @@ var exampleBase = func(t *testing.T) string { return tinyBase(t, true) }
 // eachExample runs a subtest for every method's config, on private images.
 func eachExample(t *testing.T, test func(*testing.T, *config.RunSpec, phase.Info)) {
 	base := exampleBase(t)
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMethod(t, func(t *testing.T, s *subject) {
 		text := fileOf(t, s.testdata("conformance.yaml"))
 		if !bytes.Contains(text, []byte("\ndata:")) {
 			text = append(text, "\ndata: {kind: idx, class_names: [a, b, c], nominal_size: 300, skip_checks: [empty_class]}"...)
@@ -68,7 +69,7 @@ func onPrivate(t *testing.T, images dataset.Dataset) RunOptions {
 // withTable replaces the data by a folder with random attributes or masks, if the config has any.
 func withTable(t *testing.T, spec *config.RunSpec, o RunOptions, set dataset.Dataset) RunOptions {
 	if schema := spec.Data.Attributes.Schema(); schema != nil {
-		random := auditedAttributes(&phase.Run{Attributes: schema}, set)
+		random := specimen.Attributes(&phase.Run{Attributes: schema}, set)
 		known := func(i int) (row attributes.Row) {
 			for _, value := range random(i) {
 				row = append(row, max(value, 0))

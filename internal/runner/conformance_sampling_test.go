@@ -56,7 +56,7 @@ func (r *recordingTask) recorded() []sampledStep {
 }
 
 // coordinate takes all steps with a real coordinator, real secrets and one worker.
-func (s *specimen) coordinate(t *testing.T, units population) (recorders []*recordingTask) {
+func (s *subject) coordinate(t *testing.T, units population) (recorders []*recordingTask) {
 	dev, id, log := cpu.New(), ledger.RunID{1}, slog.New(slog.DiscardHandler)
 	tasks, learners := map[string]worker.Task{}, s.learners(t)
 	var phases []coordinator.Phase
@@ -92,7 +92,7 @@ func (s *specimen) coordinate(t *testing.T, units population) (recorders []*reco
 func TestPhasesDrawANewSampleForEveryStep(t *testing.T) {
 	t.Parallel()
 	full := testtier.Full(t)
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMethod(t, func(t *testing.T, s *subject) {
 		if !full && s.name != "guide" {
 			return
 		}
@@ -129,7 +129,7 @@ func symmetricDifference(a, b []uint32) int {
 // are summed in parts that cannot wrap.
 func TestPhasesDoNotWrapAtTheirCapacity(t *testing.T) {
 	t.Parallel()
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMethod(t, func(t *testing.T, s *subject) {
 		s.addHeadroom()
 		units := slices.Repeat(s.populate(t, false)[:1], s.mechanisms[s.own].MostExamples())
 		tasks, learners := s.tasks(t, units, cpu.New(), 1), s.learners(t)

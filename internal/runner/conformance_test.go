@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/clip"
 	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/drawn"
@@ -26,8 +27,8 @@ import (
 	"github.com/dploda/dploda/worker"
 )
 
-// specimen is a method's small instance, with mechanisms that add no noise to speak of.
-type specimen struct {
+// subject is a method's small instance, with mechanisms that add no noise to speak of.
+type subject struct {
 	*phase.Run
 	method     phase.Method
 	mode       mode
@@ -42,7 +43,7 @@ const (
 	specimenSteps  = 3
 )
 
-func (s *specimen) testdata(file string) string {
+func (s *subject) testdata(file string) string {
 	_, folder, _ := strings.Cut(reflect.TypeOf(s.Phases[len(s.Phases)-1]).Elem().PkgPath(), "/pipeline/")
 	return filepath.Join(folder, "testdata", file)
 }
@@ -50,24 +51,24 @@ func (s *specimen) testdata(file string) string {
 func packageOf(p phase.Phase) string { return path.Base(reflect.TypeOf(p).Elem().PkgPath()) }
 
 // eachMethod runs a subtest for every registered method.
-func eachMethod(t *testing.T, test func(*testing.T, *specimen)) {
+func eachMethod(t *testing.T, test func(*testing.T, *subject)) {
 	for _, method := range runplan.Methods {
-		s := newSpecimen(t, method)
+		s := newSubject(t, method)
 		t.Run(s.name, func(t *testing.T) { test(t, s) })
 	}
 }
 
-func newSpecimen(t *testing.T, method phase.Method) *specimen {
-	r, err := auditedRun(method, specimenImages, specimenSteps)
+func newSubject(t *testing.T, method phase.Method) *subject {
+	r, err := specimen.Run(method, specimenImages, specimenSteps)
 	must(t, err)
 	s := specimenOf(t, r)
 	s.method = method
 	return s
 }
 
-func specimenOf(t *testing.T, r *phase.Run) *specimen {
+func specimenOf(t *testing.T, r *phase.Run) *subject {
 	last := r.Phases[len(r.Phases)-1]
-	s := &specimen{Run: r, name: packageOf(last)}
+	s := &subject{Run: r, name: packageOf(last)}
 	for _, p := range r.Phases {
 		s.own = len(s.mechanisms)
 		for _, m := range p.About().Mechanisms {
@@ -86,7 +87,7 @@ func specimenOf(t *testing.T, r *phase.Run) *specimen {
 	return s
 }
 
-func (s *specimen) addHeadroom() {
+func (s *subject) addHeadroom() {
 	for i, m := range s.mechanisms {
 		s.mechanisms[i] = m.WithHeadroom()
 	}
@@ -101,7 +102,7 @@ type labelled struct {
 }
 
 // populate draws units of one image each or, if grouped, of one to three images of several classes.
-func (s *specimen) populate(t *testing.T, grouped bool) (units population) {
+func (s *subject) populate(t *testing.T, grouped bool) (units population) {
 	data := s.mode.images(t, s.Run)
 	for i := 0; i < data.Len(); {
 		var unit []labelled
@@ -114,7 +115,7 @@ func (s *specimen) populate(t *testing.T, grouped bool) (units population) {
 }
 
 // tasks are those of a new worker that has these units.
-func (s *specimen) tasks(t *testing.T, units population, dev device.Device, threads int) []worker.Task {
+func (s *subject) tasks(t *testing.T, units population, dev device.Device, threads int) []worker.Task {
 	var pixels []uint8
 	var labels []uint16
 	var unitOf []uint32
@@ -126,7 +127,7 @@ func (s *specimen) tasks(t *testing.T, units population, dev device.Device, thre
 	shape := s.Base.Traits.Image
 	data, err := dataset.NewMemory(shape[0], shape[1], shape[2], drawn.ShapeNames(), pixels, labels)
 	must(t, err)
-	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: auditedAttributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
+	w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: dev, Threads: threads, Attributes: specimen.Attributes(s.Run, data), Annotation: runplan.RandomAnnotations(s.Regions, data)}
 	w.Latents, err = encoding{Plan: &runplan.Plan{Run: *s.Run}, dev: dev, threads: threads}.latents(t.Context(), data)
 	must(t, err)
 	for i, m := range s.mechanisms {
@@ -137,7 +138,7 @@ func (s *specimen) tasks(t *testing.T, units population, dev device.Device, thre
 	return w.Earlier
 }
 
-func (s *specimen) learners(t *testing.T) []phase.Learner {
+func (s *subject) learners(t *testing.T) []phase.Learner {
 	var c phase.Coordinator
 	if s.Classifier != nil {
 		var err error
@@ -186,7 +187,7 @@ func idsBelow(n int) (ids []uint32) {
 }
 
 // releases takes all steps on one worker, and releases their exact sums.
-func (s *specimen) releases(t *testing.T, units population, dev device.Device) (all []release) {
+func (s *subject) releases(t *testing.T, units population, dev device.Device) (all []release) {
 	tasks, learners := s.tasks(t, units, dev, 1), s.learners(t)
 	for i, m := range s.mechanisms {
 		spare := 0
@@ -207,7 +208,7 @@ func (s *specimen) releases(t *testing.T, units population, dev device.Device) (
 	return all
 }
 
-func (s *specimen) ownReleases(t *testing.T, units population, dev device.Device) []release {
+func (s *subject) ownReleases(t *testing.T, units population, dev device.Device) []release {
 	return slices.DeleteFunc(s.releases(t, units, dev), func(r release) bool { return r.index < s.own })
 }
 
@@ -223,7 +224,7 @@ func plus(a, b []int32) []int32 {
 // of norm at most Δ. So a unit more or less moves it by Δ at most, and one exchanged by 2Δ.
 func TestPhasesHaveTheirSensitivity(t *testing.T) {
 	t.Parallel()
-	eachMode(t, func(t *testing.T, s *specimen) {
+	eachMode(t, func(t *testing.T, s *subject) {
 		for _, grouped := range []bool{false, true} {
 			units, dev := s.populate(t, grouped), cpu.New()
 			last, ids := len(units)-1, idsBelow(len(units))
@@ -256,7 +257,7 @@ func TestPhasesHaveTheirSensitivity(t *testing.T) {
 func TestPhasesSumTheSameOnAnyWorker(t *testing.T) {
 	t.Parallel()
 	full := testtier.Full(t)
-	eachMode(t, func(t *testing.T, s *specimen) {
+	eachMode(t, func(t *testing.T, s *subject) {
 		units, dev := s.populate(t, true), cpu.New()
 		ids := idsBelow(len(units))
 		slices.Reverse(ids)
@@ -279,7 +280,7 @@ var furtherPins map[string]string
 // others are right, task.Version grows: workers that compute the one and the other must not share a step.
 func TestPhasesPinTheirContributions(t *testing.T) {
 	t.Parallel()
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMethod(t, func(t *testing.T, s *subject) {
 		var got strings.Builder
 		for _, kind := range []string{"cpu-f32-2", "cpu-f32-3", "cpu-f32-4"} {
 			dev, err := cpu.OfKind(kind)
@@ -292,7 +293,7 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 			}
 			fmt.Fprintf(&got, "%s, version %d: %.8x\n", kind, task.Version, h.Sum(nil))
 		}
-		pin := func(name string, s *specimen) {
+		pin := func(name string, s *subject) {
 			dev, err := cpu.OfKind("cpu-f32-4")
 			must(t, err)
 			h := sha256.New()
@@ -302,10 +303,10 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 			fmt.Fprintf(&got, "%s, version %d: %.8x\n", name, task.Version, h.Sum(nil))
 		}
 		for _, m := range s.modes() {
-			pin(m.name, m.specimen(t, s))
+			pin(m.name, m.subject(t, s))
 		}
 		for _, v := range s.method.Variants {
-			pin(v.Attack.Name, newSpecimen(t, v))
+			pin(v.Attack.Name, newSubject(t, v))
 		}
 		want, _ := os.ReadFile(s.testdata("contributions.txt"))
 		if want = append(want, furtherPins[s.name]...); !slices.Equal(slices.Sorted(strings.Lines(got.String())), slices.Sorted(strings.Lines(string(want)))) {
@@ -318,7 +319,7 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 // the workers the same. It refuses a damaged checkpoint, and a sum of another length.
 func TestPhasesRestoreTheirLearners(t *testing.T) {
 	t.Parallel()
-	eachMethod(t, func(t *testing.T, s *specimen) {
+	eachMethod(t, func(t *testing.T, s *subject) {
 		state := func(l phase.Learner) []byte {
 			b, err := l.MarshalState()
 			must(t, err)

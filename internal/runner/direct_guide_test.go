@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/pipeline/privacy"
 	"github.com/dploda/dploda/pipeline/results"
 )
@@ -45,7 +46,7 @@ func TestADirectGuideGetsWhatTheScoreLeaves(t *testing.T) {
 	t.Parallel()
 	spec := directGuideSpec(t, "public: true", "public: false", "{epsilon: 8}", "{epsilon: 8, domain: tiny}", "count: 4", "count: 1")
 	o := RunOptions{Out: t.TempDir(), State: registered(t, 8, 1e-5), Data: barredFolder(t)}
-	f, err := PlanAhead(t.Context(), spec, ForecastOptions{Epsilons: []float64{8}, Measure: 40 * time.Millisecond, State: o.State})
+	f, err := forecast.New(t.Context(), spec, forecast.Options{Epsilons: []float64{8}, Measure: 40 * time.Millisecond, State: o.State})
 	must(t, err)
 	if row := f.Rows[0]; !f.Direct || !(row.Hours.Total > 0) || row.MemoryBytes == 0 {
 		t.Error(f.Text())

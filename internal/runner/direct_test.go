@@ -16,11 +16,13 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/audit"
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/evaluate"
 	"github.com/dploda/dploda/internal/phase/dpsgd"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/task"
@@ -181,9 +183,16 @@ func TestStepsReadTheirOwnPartAlone(t *testing.T) {
 	}
 }
 
+// attacked returns the training that the audit attacks under a name.
+func attacked(t *testing.T, name string) func(canaries, steps int) (audit.Training, error) {
+	attacks, err := specimen.Attacks()
+	must(t, err)
+	return attacks[slices.IndexFunc(attacks, func(a audit.Attack) bool { return a.Name == name })].Training
+}
+
 // TestAUnitCountsOnce, whatever the number of its images.
 func TestAUnitCountsOnce(t *testing.T) {
-	training, err := AuditScore(3, 0)
+	training, err := attacked(t, "score")(3, 0)
 	must(t, err)
 	m, err := plan.New(plan.Spec{Phase: phaseScore, SampleRate: 1, Nominal: 3, NoiseMultiplier: 1, ClipNorm: task.ScoreNorm, Dim: task.ScoreDim, Steps: 1})
 	must(t, err)
@@ -204,8 +213,8 @@ type imagesCounted struct{ worker.Task }
 
 func (c imagesCounted) Accumulate(ctx context.Context, step uint64, key [32]byte, ids []uint32, sum []int32) error {
 	err := c.Task.Accumulate(ctx, step, key, ids, sum)
-	sum[task.ScoreRight] *= 2 * auditUnit
-	sum[task.ScoreWrong] *= 2 * auditUnit
+	sum[task.ScoreRight] *= 2 * specimen.UnitImages
+	sum[task.ScoreWrong] *= 2 * specimen.UnitImages
 	return err
 }
 
@@ -214,7 +223,7 @@ func (c imagesCounted) Accumulate(ctx context.Context, step uint64, key [32]byte
 func TestTheAuditFindsACountOfImages(t *testing.T) {
 	testtier.Need(t, "takes some seconds")
 	leaky := func(units, steps int) (audit.Training, error) {
-		training, err := AuditScore(units, steps)
+		training, err := attacked(t, "score")(units, steps)
 		sound := training.NewTask
 		training.NewTask = func(m plan.Mechanism) (worker.Task, error) {
 			inner, err := sound(m)
@@ -222,7 +231,7 @@ func TestTheAuditFindsACountOfImages(t *testing.T) {
 		}
 		return training, err
 	}
-	report, err := audit.Run(t.Context(), audit.Options{Quick: true, Parts: "C", Training: AuditDirect, Score: leaky})
+	report, err := audit.Run(t.Context(), audit.Options{Quick: true, Parts: "C", Training: attacked(t, "direct classifier"), Score: leaky})
 	must(t, err)
 	if rows := report.Rows; !rows[0].Pass || !rows[1].Pass || rows[2].Pass || !rows[3].Pass {
 		t.Error(report.Text())
@@ -230,7 +239,7 @@ func TestTheAuditFindsACountOfImages(t *testing.T) {
 }
 
 func TestPlanOfADirectClassifier(t *testing.T) {
-	f, err := PlanAhead(t.Context(), directSpec(t), ForecastOptions{Epsilons: []float64{2, 8}, Measure: 40 * time.Millisecond})
+	f, err := forecast.New(t.Context(), directSpec(t), forecast.Options{Epsilons: []float64{2, 8}, Measure: 40 * time.Millisecond})
 	must(t, err)
 	text := f.Text()
 	if h := f.Rows[1].Hours; f.Nominal != 180 || h.Total != h.Finetune || !(h.Total > 0) || strings.Contains(text, forecast.ConsiderDirect) ||
@@ -241,8 +250,8 @@ func TestPlanOfADirectClassifier(t *testing.T) {
 		t.Error(err)
 	}
 	f.Direct = false
-	draft := &Draft{Spec: directSpec(t), Forecast: f}
-	if !strings.Contains(f.Text(), forecast.ConsiderDirect) || !strings.Contains(draft.Next("run.yaml"), forecast.ConsiderDirect) {
+	d := &draft.Draft{Spec: directSpec(t)}
+	if !strings.Contains(f.Text(), forecast.ConsiderDirect) || !strings.Contains(d.Next("run.yaml", f.Rows[1]), forecast.ConsiderDirect) {
 		t.Error("who plans images is not told of the direct classifier")
 	}
 }

@@ -144,7 +144,7 @@ func (d *drawing) sizes(kind string) parts.Sizes {
 	if d.set.CohortSize() > 1 {
 		return d.set.Sizes(lanes, threads, wire.MaxPiece/4/size)
 	}
-	return d.set.Sizes(lanes, threads, min(max(mostPartImages, gpuStreams*lanes), d.answerBytes()/size))
+	return d.set.Sizes(lanes, threads, min(max(mostPartImages, gpuStreams*lanes), wire.MaxPiece/4/size))
 }
 
 // drawMissing has the workers draw the parts that the set lacks.

@@ -8,15 +8,6 @@ import (
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
 
-// encoderSettings are what a new run records of its encoder beside the hash. In the middle of an
-// upgrade it records none, since earlier coordinators would refuse the adapter.
-func (r *run) encoderSettings() string {
-	if r.Encoder == nil || r.opts.Replica != nil && r.opts.Replica.Store().Lacks(rundir.KnowsEncoderSettings) {
-		return ""
-	}
-	return r.Encoder.Settings()
-}
-
 // sameEncoder compares the encoder with the one that the run began with.
 func (r *run) sameEncoder(began rundir.Identity) error {
 	err := r.Encoder.CheckSettings(began.EncoderSettings)

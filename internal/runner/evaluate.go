@@ -21,7 +21,7 @@ func (f *taskFactory) evaluateTask() worker.Task {
 	return struct {
 		noSteps
 		*evaluate.Task
-	}{Task: &evaluate.Task{Run: &f.Run, Worker: phase.Worker{Data: f.data, Attributes: dataset.AttributesOf(f.data), Annotation: dataset.AnnotationsOf(f.data), Device: f.dev, Threads: f.threads}, OpenTest: f.openTest}}
+	}{Task: &evaluate.Task{Run: &f.Run, Worker: phase.Worker{Data: f.data, Attributes: dataset.AttributesOf(f.data), Annotation: dataset.AnnotationsOf(f.data), Device: f.dev, Threads: f.threads}}}
 }
 
 // evaluation collects the trainings of classifiers that a report needs, for the
@@ -89,9 +89,6 @@ func (r *run) trainClassifiers(ctx context.Context, e *evaluation) error {
 		}
 		return g.Wait()
 	})
-	if workersTrainWhole(err) {
-		results, err = r.trainWhole(ctx, e)
-	}
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/nn/augment"
 	"github.com/dploda/dploda/internal/nn/classifier"
 	"github.com/dploda/dploda/model/pretrained"
@@ -22,7 +23,7 @@ func tinyFeatures(t testing.TB, dir string) (path string) {
 	c.Epochs, c.Augment = 1, augment.Affine{}
 	trained, err := classifier.Train(context.Background(), choice.Current(), tinyImages(t, 30, 1), c)
 	must(t, err)
-	path = filepath.Join(dir, featuresFile)
+	path = filepath.Join(dir, "features.safetensors")
 	must(t, trained.SaveFeatures(path, "tiny images"))
 	return path
 }
@@ -33,7 +34,7 @@ func TestFeaturesOfARun(t *testing.T) {
 	t.Parallel()
 	r := tinyRun(t, "batch: 16", everyone)
 	var err error
-	r.features, err = loadFeatures(tinyFeatures(t, t.TempDir()), r.Base)
+	r.features, err = features.Load(tinyFeatures(t, t.TempDir()), r.Base)
 	must(t, err)
 	r.test, r.synthetic = tinyImages(t, 40, 3), tinyImages(t, 50, 4)
 	f, err := r.frechet(context.Background())
@@ -48,7 +49,7 @@ func TestFeaturesOfARun(t *testing.T) {
 	if f, err = r.frechet(context.Background()); err != nil || f.Distance != f.RealDistance {
 		t.Errorf("training images are at %v and at %v, %v", f.Distance, f.RealDistance, err)
 	}
-	r.features, err = loadFeatures("../nn/encoder/testdata/resnet18", r.Base)
+	r.features, err = features.Load("../nn/encoder/testdata/resnet18", r.Base)
 	must(t, err)
 	if f, err = r.frechet(t.Context()); err != nil || !(f.Distance > 0) || f.Distance != f.RealDistance || f.Features != "resnet18.random at 96 pixels" {
 		t.Errorf("in a ResNet's features: %+v, %v", f, err)
@@ -73,16 +74,16 @@ func TestFeaturesThatDoNotFitAreRefused(t *testing.T) {
 		"builtin:nobody":  "evaluate.features: no features are shipped with builtin:nobody; give a file by 'dploda features'",
 		"builtin:../../x": "no features are shipped with",
 	} {
-		if _, err := loadFeatures(source, base); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := features.Load(source, base); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", source, err, want)
 		}
 	}
-	f, err := loadFeatures("builtin:demo", base)
+	f, err := features.Load("builtin:demo", base)
 	must(t, err)
-	if f.name != "a CNN trained on drawn-characters" {
-		t.Errorf("the demo's features are of %s", f.name)
+	if f.Name != "a CNN trained on drawn-characters" {
+		t.Errorf("the demo's features are of %s", f.Name)
 	}
-	if f, err := loadFeatures("", base); f != nil || err != nil {
+	if f, err := features.Load("", base); f != nil || err != nil {
 		t.Errorf("without a file: %v, %v", f, err)
 	}
 }
@@ -93,7 +94,7 @@ func TestFeaturesAreTriedBeforeTheFirstCharge(t *testing.T) {
 	good := tinyFeatures(t, t.TempDir())
 	content, err := os.ReadFile(good)
 	must(t, err)
-	damaged := filepath.Join(t.TempDir(), featuresFile)
+	damaged := filepath.Join(t.TempDir(), "features.safetensors")
 	for i := len(content) - 2000; i < len(content); i++ {
 		content[i] = 0xff // in half precision not a number
 	}

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/forecast"
@@ -19,9 +19,9 @@ import (
 )
 
 // forecastOf is of a config, without measuring.
-func forecastOf(t *testing.T, spec *config.RunSpec, epsilons ...float64) *Forecast {
+func forecastOf(t *testing.T, spec *config.RunSpec, epsilons ...float64) *forecast.Forecast {
 	t.Helper()
-	f, err := PlanAhead(context.Background(), spec, ForecastOptions{Epsilons: epsilons, State: "nowhere"})
+	f, err := forecast.New(context.Background(), spec, forecast.Options{Epsilons: epsilons, State: "nowhere"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -102,14 +102,14 @@ workers: {threads: 1}
 // The demo's settings are worth their budget, a hundredth of its ε is not.
 func TestHopelessConfigsAreCalledSo(t *testing.T) {
 	t.Parallel()
-	spec, err := auditedSpec()
+	spec, err := specimen.Spec()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, epsilon := range []float64{spec.Privacy.Epsilon, 0.1} {
 		own := *spec
 		own.Privacy.Epsilon = epsilon
-		p, err := DryRun(&own, t.TempDir())
+		p, err := forecast.DryRun(&own, t.TempDir())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -134,21 +134,5 @@ func TestMeasureRates(t *testing.T) {
 	}
 	if rates.Alone().Finetune < rates.Finetune*0.99 {
 		t.Errorf("alone the machine is slower: %v and %v a second", rates.Alone().Finetune, rates.Finetune)
-	}
-}
-
-// The note on a cluster says what its time is made of, and nothing of what this
-// version lacks: a run does go to several machines, by 'dploda submit'.
-func TestForecastOfAClusterIsForOneThatRuns(t *testing.T) {
-	spec := tinySpec(t, "batch: 16", everyone)
-	r, err := runplan.Load(spec, spec.Base)
-	if err != nil {
-		t.Fatal(err)
-	}
-	f := &Forecast{Nominal: r.Spec.Data.NominalSize, Rates: &Rates{FinetuneThreads: 2}, Alone: &Hours{}, cluster: &Hours{}}
-	f.Rates.Busy = 1
-	f.note(r, ForecastOptions{Cluster: &Cluster{Machines: 4, Threads: 16}})
-	if last := f.Notes[len(f.Notes)-1]; !strings.HasPrefix(last, "the time on 4x16 ") || !strings.HasSuffix(last, "; one machine samples and evaluates") {
-		t.Error(last)
 	}
 }

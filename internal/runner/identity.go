@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/dataset"
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/runplan"
@@ -91,14 +92,14 @@ func (r *run) sameBase() error {
 		return err
 	}
 	began := strings.TrimSuffix(r.identity.Base, r.EncoderHash())
-	if began == "" || began == wholeBase(r.Base) {
+	if began == "" || began == runplan.BaseDigest(r.Base) {
 		return nil
 	}
 	then := *r.Base
-	if then.Knowledge = ""; began == wholeBase(&then) {
+	if then.Knowledge = ""; began == runplan.BaseDigest(&then) {
 		return nil // what was added since, the run does without
 	}
-	if then.Traits = then.Traits.WithoutScheduler(); began == wholeBase(&then) {
+	if then.Traits = then.Traits.WithoutScheduler(); began == runplan.BaseDigest(&then) {
 		return fmt.Errorf("this run overlooked the scheduler of base %s, and trained it as another type of network than it is: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'", r.Base.Source, ledger.RunID(r.identity.RunID))
 	}
 	return fmt.Errorf("base %s is not what it was when this run began; restore it, or begin a new run with another --out", r.Base.Source)
@@ -148,9 +149,9 @@ func (r *run) makeIdentity() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	id := rundir.Identity{DataKey: make([]byte, 32), Base: wholeBase(r.Base) + r.EncoderHash(), Kinds: kinds, Contributions: task.Version, Headroom: r.clusterUpgraded()}
-	id.UnitCoins = r.takesUnitCoins()
-	id.EncoderSettings = r.encoderSettings()
+	id := rundir.Identity{DataKey: make([]byte, 32), Base: runplan.BaseDigest(r.Base) + r.EncoderHash(), Kinds: kinds, Contributions: task.Version, Headroom: true}
+	id.UnitCoins = r.Spec.Guide != nil || r.Spec.Direct.IsGuide()
+	id.EncoderSettings = r.Encoder.Settings()
 	rand.Read(id.DataKey)
 	rand.Read(id.RunID[:])
 	if r.opts.TestSeed != nil {
@@ -160,7 +161,6 @@ func (r *run) makeIdentity() ([]byte, error) {
 		id.RunID = r.opts.Replica.RunID()
 	}
 	if r.Spec.Sites != nil {
-		id.Headroom = true // which the agreement has
 		if id.RunID, err = r.jointID(); err != nil {
 			return nil, err
 		}
@@ -225,11 +225,11 @@ func (r *run) sameInputs(report *results.Report) error {
 		return err
 	}
 	if now := r.Spec.Evaluate.Features; now != then.Evaluate.Features {
-		f, err := loadFeatures(disk.Find(now, r.Spec.Data.Beside), r.Base)
+		f, err := features.Load(disk.Find(now, r.Spec.Data.Beside), r.Base)
 		if err != nil {
 			return err
 		}
-		if (f == nil) != (report.Frechet == nil) || f != nil && f.hash != report.Frechet.FeaturesHash {
+		if (f == nil) != (report.Frechet == nil) || f != nil && f.Hash != report.Frechet.FeaturesHash {
 			return other("judged by other features")
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/demo"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/format/tfevents"
 	"github.com/dploda/dploda/internal/nn/draws"
@@ -224,7 +225,7 @@ var writers = map[string]func(t testing.TB, dir string) written{
 		return written{f.Path(rundir.TimingsFile), "timings", "the wall times of a run's stages", []string{"sample                 0.0 s"}, nil}
 	},
 	"run config": func(t testing.TB, dir string) written {
-		spec, err := config.ParseRun("demo.yaml", demoConfig, nil)
+		spec, err := demo.Spec()
 		must(t, err)
 		path := put(t, dir, "config.yaml", spec.Resolved(), nil)
 		return written{path, "run-config", "the config of run demo", []string{spec.Hash(), "ε 10 at δ 1e-05", "    kind: loda"},
@@ -397,7 +398,7 @@ func inspectedReport() *results.Report {
 // inspectedFolder is a run folder with metrics and a log.
 func inspectedFolder(t testing.TB, dir string) *rundir.Folder {
 	t.Helper()
-	resolved := bytes.Replace(demoConfig, []byte("name: demo"), []byte("name: cats"), 1)
+	resolved := bytes.Replace(fileOf(t, "../demo/demo.yaml"), []byte("name: demo"), []byte("name: cats"), 1)
 	f, err := rundir.Open(dir, "c0de", resolved)
 	must(t, err)
 	lines, err := f.Metrics()

@@ -27,6 +27,7 @@ import (
 	"github.com/dploda/dploda/internal/phase"
 	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/internal/storage/rundir"
 	"github.com/dploda/dploda/internal/task"
@@ -207,16 +208,16 @@ func TestADamagedAutoencoderIsFoundBeforeAnyCharge(t *testing.T) {
 func TestPlansCountLatents(t *testing.T) {
 	spec, opts, _ := latentRun(t)
 	spec.Evaluate.Classifiers = nil
-	f, err := PlanAhead(t.Context(), spec, ForecastOptions{Epsilons: []float64{8.2}, Measure: time.Millisecond, State: opts.State})
+	f, err := forecast.New(t.Context(), spec, forecast.Options{Epsilons: []float64{8.2}, Measure: time.Millisecond, State: opts.State})
 	must(t, err)
 	h := f.Rows[0].Hours
 	if l := f.Latents; l.MemoryBytes != 60*2*9*9*4 || h.Latents <= 0 || h.Total < h.Latents+h.Sample+h.Finetune || !strings.Contains(f.Text(), "here: latents ") {
 		t.Errorf("%+v in %+v:\n%s", l, h, f.Text())
 	}
-	few, err := DryRun(spec, opts.State)
+	few, err := forecast.DryRun(spec, opts.State)
 	must(t, err)
 	spec.Data.NominalSize, spec.Finetune.Batch = 600, 600
-	many, err := DryRun(spec, opts.State)
+	many, err := forecast.DryRun(spec, opts.State)
 	must(t, err)
 	size := int(f.Latents.ImageBytes / 60)
 	moreImages := dataset.Footprint(config.KindIdx, 600, size) - dataset.Footprint(config.KindIdx, 60, size)

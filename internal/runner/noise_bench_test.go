@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dploda/dploda/dp/noise"
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/runplan"
@@ -15,7 +16,7 @@ import (
 // network is the smallest that anybody would train: elsewhere the share is
 // smaller. In a run the noise is drawn while the workers compute.
 func BenchmarkNoiseOfAStep(b *testing.B) {
-	spec, err := auditedSpec()
+	spec, err := specimen.Spec()
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -55,7 +55,6 @@ type samplingFrom struct {
 	Files   map[string][]byte `json:"files"`
 	Options *samplingOptions  `json:"options,omitempty"` // nil: the run's own images
 	Trial   bool              `json:"trial,omitempty"`
-	releasedSampling
 }
 
 // samplingOptions are those of a SampleJob, as in sampler.Generator.
@@ -74,7 +73,6 @@ func encodeSamplingWith(m *model, options *samplingOptions) ([]byte, error) {
 	if m.Adapter != nil {
 		from.Weights = floatbits.Append(nil, m.Adapter.Flat())
 	}
-	from.swapReleased()
 	return json.Marshal(from)
 }
 
@@ -95,7 +93,6 @@ func (f *taskFactory) decodeSampling(state []byte) (g *sampler.Generator, err er
 		return nil, err
 	}
 	weights := g.Adapter.Flat()
-	from.swapReleased()
 	return g, errors.Join(floatbits.Read(weights, from.Weights), g.Adapter.SetFlat(weights), from.attach(g))
 }
 

@@ -16,7 +16,6 @@ func tinyFactory(t *testing.T, r *run) *taskFactory {
 	t.Helper()
 	return &taskFactory{
 		Plan: r.Plan, data: r.train, units: dataset.EachImage(r.train.Len()), dev: r.dev, threads: 1,
-		openTest: func() (dataset.Dataset, error) { return tinyImages(t, 12, 3), nil },
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/runplan"
@@ -15,7 +16,7 @@ import (
 // empty; the section prototypes is a choice, not a need.
 func TestPlainRunOnABaseWithAPrototypeChannel(t *testing.T) {
 	t.Parallel()
-	spec, err := auditedSpec()
+	spec, err := specimen.Spec()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -47,7 +48,7 @@ func TestProbePassesEverySoundSetting(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			spec, err := auditedSpec()
+			spec, err := specimen.Spec()
 			if err != nil {
 				t.Fatal(err)
 			}

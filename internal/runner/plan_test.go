@@ -144,7 +144,7 @@ func TestReplaceOneNeedsMoreNoise(t *testing.T) {
 		if err != nil || g.Epsilon > spec.Privacy.Epsilon || g.Epsilon < 0.999*spec.Privacy.Epsilon || g.Adjacency.String() != r.Adjacency().String() {
 			t.Errorf("%s: ε %v of %v (%v)", adjacency, g.Epsilon, spec.Privacy.Epsilon, err)
 		}
-		plan, err := DryRun(spec, t.TempDir())
+		plan, err := forecast.DryRun(spec, t.TempDir())
 		if err != nil || plan.Adjacency != adjacency || !strings.Contains(plan.Text(), ", "+adjacency+"\n") {
 			t.Errorf("%s: the plan does not say so: %v", adjacency, err)
 		}

@@ -116,7 +116,7 @@ func TestAMovedRunGoesOn(t *testing.T) {
 func TestOverlookedScheduler(t *testing.T) {
 	base := &pretrained.Base{Hash: "one", Source: "unet", Traits: pretrained.Traits{}.WithoutScheduler()}
 	r := &run{Plan: &runplan.Plan{Run: phase.Run{Base: base}}}
-	r.identity.Base = wholeBase(base)
+	r.identity.Base = runplan.BaseDigest(base)
 	must(t, r.sameBase())
 	base.Traits.Prediction = diffusion.Velocity
 	if err := r.sameBase(); err == nil || !strings.Contains(err.Error(), "this run overlooked the scheduler of base unet") {

@@ -50,7 +50,7 @@ func (r *run) shareSampling() error {
 	if err != nil {
 		return err
 	}
-	job, err := releasedJob{r.Spec.Base, r.Spec.Encoder(), wholeBase(r.Base), a.Spec}.encode()
+	job, err := releasedJob{r.Spec.Base, r.Spec.Encoder(), runplan.BaseDigest(r.Base), a.Spec}.encode()
 	sharer.ShareSampling(job)
 	return err
 }
@@ -102,13 +102,12 @@ func (m *releasedModels) decodeSampling(state []byte) (*sampler.Generator, error
 	if len(from.Key) != len(draws.Key{}) || m.base == nil {
 		return nil, errors.New("the sampling's parameters are not this job's")
 	}
-	from.swapReleased()
 	recipe := &from.Recipe
 	base, err := m.base.ForThumbnails(recipe.Image, recipe.Thumbnail)
 	if err != nil {
 		return nil, err
 	}
-	if wholeBase(base) != m.job.BaseHash {
+	if runplan.BaseDigest(base) != m.job.BaseHash {
 		return nil, fmt.Errorf("base %s is not the coordinator's: use the same dploda everywhere", m.job.Base)
 	}
 	g := &sampler.Generator{

@@ -14,8 +14,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/inputs"
-	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/statedir"
+	"github.com/dploda/dploda/internal/setup/admission"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
 )
@@ -79,9 +78,9 @@ func (r *run) remedyForBudget(err error, state string) error {
 		return err
 	}
 	if r.opts.Replica != nil {
-		return withEarlierRuns(err, r.opts.Replica.Store().View(), r.Plan)
+		return admission.WithEarlierRuns(err, r.opts.Replica.Store().View(), r.Plan)
 	}
-	view, parent := siteLedger(state), filepath.Dir(filepath.Clean(r.opts.Out))
+	view, parent := admission.SiteLedger(state), filepath.Dir(filepath.Clean(r.opts.Out))
 	neighbours, _ := os.ReadDir(parent) // without them, the ledger alone is asked
 	for _, neighbour := range neighbours {
 		folder := filepath.Join(parent, neighbour.Name())
@@ -95,40 +94,13 @@ func (r *run) remedyForBudget(err error, state string) error {
 		}
 	}
 	for _, earlier := range view.Runs {
-		if isOpen(earlier) && fmt.Sprintf("%x", earlier.Admit.Spec[:]) == r.Spec.Hash() {
+		if admission.Unfinished(earlier) && fmt.Sprintf("%x", earlier.Admit.Spec[:]) == r.Spec.Hash() {
 			return fmt.Errorf("%w, since run %s of the same config is unfinished and holds it. That run's folder is not %s: to resume it at no further ε, "+
 				"repeat the command in the directory where it began, or name its folder with --out. Only if the folder is lost, 'dploda ledger close %[2]s' ends the run for good",
 				ledger.ErrBudget, earlier.Admit.Run, r.opts.Out)
 		}
 	}
-	return withEarlierRuns(err, view, r.Plan)
-}
-
-func isOpen(r ledger.RunView) bool { return !r.Closed && !r.Complete() }
-
-// withEarlierRuns puts before a refusal by the budget what the domain's latest run gives for nothing.
-// A ledger does not tell in which keys two configs differ, so the refusal's own remedies stay.
-func withEarlierRuns(err error, view ledger.View, plan *runplan.Plan) error {
-	for _, earlier := range slices.Backward(view.Runs) {
-		switch {
-		case !errors.Is(err, ledger.ErrBudget) || earlier.Admit.Domain != plan.Spec.Privacy.Domain || earlier.Closed:
-		case isOpen(earlier):
-			return fmt.Errorf("run %s is unfinished, and resuming it in its own folder or job takes no further budget. As for a new training, %w", earlier.Admit.Run, err)
-		case plan.Generative != nil && slices.ContainsFunc(earlier.Phases, func(p ledger.PhaseView) bool { return p.Mechanism.Phase == plan.Training().Phase }):
-			return fmt.Errorf("more images from run %s cost no ε ('dploda sample --run ITS_FOLDER --n %d --out more'), nor does a better classifier ('dploda retrain'). As for a new training, %w",
-				earlier.Admit.Run, plan.Spec.Sample.Images, err)
-		}
-	}
-	return err
-}
-
-// siteLedger is the ledger in a state folder, and an empty one if that cannot be read.
-func siteLedger(state string) ledger.View {
-	events, _ := statedir.ReadLedger(state)
-	if m, err := ledger.Replay(events); err == nil {
-		return m.View()
-	}
-	return ledger.View{}
+	return admission.WithEarlierRuns(err, view, r.Plan)
 }
 
 // remedyForOtherImages names the earlier manifest that the run began with, if there is one.

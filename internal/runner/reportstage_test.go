@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/evaluate"
+	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/fleet"
 	"github.com/dploda/dploda/internal/report"
 	"github.com/dploda/dploda/internal/storage/rundir"
@@ -209,8 +210,8 @@ func TestTestModeRefusesPrivateImages(t *testing.T) {
 			t.Errorf("a run in test mode with private images in its split %v: error %v", split, err)
 		}
 	}
-	features := FeaturesOptions{Out: filepath.Join(t.TempDir(), "features"), Data: folder, State: state, Epochs: 1}
-	err = MakeFeatures(t.Context(), &config.PretrainSpec{Data: spec.Data}, features, watch.Quiet{})
+	options := features.Options{Out: filepath.Join(t.TempDir(), "features"), Data: folder, State: state, Epochs: 1}
+	err = features.Make(t.Context(), &config.PretrainSpec{Data: spec.Data}, options, watch.Quiet{})
 	if err == nil || !strings.Contains(err.Error(), "belong to a private data domain") {
 		t.Errorf("features of private images: error %v", err)
 	}

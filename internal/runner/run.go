@@ -22,6 +22,7 @@ import (
 	"github.com/dploda/dploda/internal/crew"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/nn/autoencoder"
 	"github.com/dploda/dploda/internal/parts"
@@ -68,9 +69,10 @@ type RunOptions struct {
 	Spent func(ledger.View)
 	// Finish, once it is true, ends the sampling stage with the images that it has. It may be nil.
 	Finish func() bool
+	// Noiseless removes the noise, as the control of an audit. It needs a TestSeed.
+	Noiseless bool
 
 	intercept func(plan.Mechanism, coordinator.Learner) coordinator.Learner // tests replace releases by it
-	noiseless bool                                                          // the audit's control, which needs a TestSeed
 
 	encodingEvery time.Duration // tests shorten it
 }
@@ -89,7 +91,7 @@ type run struct {
 	latents  *autoencoder.Latents // of train, for workers in this process; nil where they need none
 	test     dataset.Dataset      // nil unless the data are declared public
 	scored   *testSplit           // nil without score.test_images
-	features *features            // nil without evaluate.features
+	features *features.Network    // nil without evaluate.features
 	timings  *rundir.Timings
 	workers  *crew.Crew               // nil until a stage needs them; they serve all stages
 	leading  *coordinator.Coordinator // nil unless private phases are under way, or still to come
@@ -117,7 +119,7 @@ func Run(ctx context.Context, spec *config.RunSpec, opts RunOptions, obs watch.O
 	if err != nil {
 		return nil, err
 	}
-	if opts.noiseless && opts.TestSeed != nil {
+	if opts.Noiseless && opts.TestSeed != nil {
 		removeNoise(resolved.Mechanisms)
 	}
 	folder, err := rundir.Open(opts.Out, runHash(spec, opts.TestSeed), placed(spec, opts).Resolved())
@@ -242,7 +244,7 @@ func (r *run) prepare(ctx context.Context) error {
 		}
 	}
 	var err error
-	if r.features, err = loadFeatures(disk.Find(r.Spec.Evaluate.Features, r.Spec.Data.Beside), r.Base); err != nil {
+	if r.features, err = features.Load(disk.Find(r.Spec.Evaluate.Features, r.Spec.Data.Beside), r.Base); err != nil {
 		return err
 	}
 	r.obs.Stage("read the images")
@@ -328,4 +330,11 @@ func (r *run) stateDir() (string, error) {
 // throwAway reports that the run has a ledger of its own, whatever site there is.
 func (r *run) throwAway() bool {
 	return r.opts.TestSeed != nil || r.opts.OwnLedger && r.Spec.Data.Public
+}
+
+// removeNoise leaves one grid unit: no mechanism has less.
+func removeNoise(mechanisms []plan.Mechanism) {
+	for i := range mechanisms {
+		mechanisms[i].SigmaInt = 1
+	}
 }

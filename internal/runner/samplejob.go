@@ -143,7 +143,7 @@ func (j *sampleJob) hire(job releasedJob, kind string) error {
 func (j *sampleJob) draw(ctx context.Context, g *sampler.Generator, recipe results.Recipe, files map[string][]byte, set *parts.Images) (string, error) {
 	r, m := j.run, &model{g, recipe, maps.Clone(files)}
 	delete(m.files, sampler.AdapterFile) // its weights travel by themselves
-	if err := j.hire(releasedJob{j.Spec.Base, j.Spec.Encoder, wholeBase(g.Base), g.Adapter.Spec}, choice.CPU().Drawing(g.Adapter.Device)); err != nil {
+	if err := j.hire(releasedJob{j.Spec.Base, j.Spec.Encoder, runplan.BaseDigest(g.Base), g.Adapter.Spec}, choice.CPU().Drawing(g.Adapter.Device)); err != nil {
 		return "", err
 	}
 	parameters, err := encodeSamplingWith(m, &samplingOptions{g.Settings, g.Turn, g.Where, g.WhereKinds})

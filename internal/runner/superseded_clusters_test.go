@@ -12,6 +12,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/nn/encoder"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/internal/watch"
@@ -155,7 +156,7 @@ func TestDistillingIsRefusedBeforeAnyCharge(t *testing.T) {
 func TestDistillingIsForecast(t *testing.T) {
 	spec, _ := distilling(t)
 	spec.Distill.Clusters = 4
-	f, err := PlanAhead(t.Context(), spec, ForecastOptions{Epsilons: []float64{8.2}, Measure: 1, State: t.TempDir()})
+	f, err := forecast.New(t.Context(), spec, forecast.Options{Epsilons: []float64{8.2}, Measure: 1, State: t.TempDir()})
 	must(t, err)
 	for _, want := range []string{"distill: ε 5 by itself", "4 clusters of about 25", "15 images in all", "a cluster of 25 hardly stands clear"} {
 		if !strings.Contains(f.Text(), want) {

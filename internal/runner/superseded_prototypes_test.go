@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
-	"testing"
-
-	"os"
 	"strings"
-	"time"
+	"testing"
 
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device/choice"
@@ -101,16 +99,6 @@ func TestPrototypesAreRefused(t *testing.T) {
 	}
 }
 
-func TestPrototypesHaveTheirOwnFieldsInAForecast(t *testing.T) {
-	spec := withPrototypes(t, "batch: 16", everyone)
-	r, err := runplan.Resolve(spec)
-	must(t, err)
-	rates, err := forecast.Measure(t.Context(), r, 50*time.Millisecond)
-	if must(t, err); rates.Prototypes <= 0 || forecast.WorkloadOf(r).Prototypes != 2*60 {
-		t.Errorf("the rates are %+v, and the workload is %+v", rates, forecast.WorkloadOf(r))
-	}
-}
-
 // exampleSpec is examples/mnist.yaml with changed text.
 func exampleSpec(t *testing.T, changes ...string) *config.RunSpec {
 	t.Helper()
@@ -134,7 +122,7 @@ func TestVerdictsOnKnownRuns(t *testing.T) {
 		name    string
 		spec    *config.RunSpec
 		epsilon float64
-		want    verdict
+		want    string
 		advice  string
 	}{
 		{"mnist", exampleSpec(t), 10, forecast.Good, "small beside the signal"},
@@ -149,39 +137,6 @@ func TestVerdictsOnKnownRuns(t *testing.T) {
 		if row.Verdict != tc.want || !strings.Contains(row.Advice, tc.advice) {
 			t.Errorf("%s: %s (%s), want %s (%s); noise %+v", tc.name, row.Verdict, row.Advice, tc.want, tc.advice, row.Noise)
 		}
-	}
-}
-
-// A base with a prototype channel and a config without the section: the run has no
-// such stage, and is told what it forgoes; plan shows what it would cost. With so few
-// images that their means would be noise it forgoes nothing.
-func TestPrototypesAreNeverSwitchedOn(t *testing.T) {
-	few, err := runplan.Resolve(tinySpec(t, tinyMixture, "", "batch: 16", everyone))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if n := strings.Join(few.Notes(), "\n"); strings.Contains(n, "prototype") {
-		t.Errorf("with 20 images a class: %s", n)
-	}
-	spec := tinySpec(t, tinyMixture, "", "nominal_size: 60", "nominal_size: 6000", "batch: 16", "batch: 6000")
-	r, err := runplan.Resolve(spec)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(r.Mechanisms) != 1 {
-		t.Errorf("the run has %d phases, want fine-tuning alone", len(r.Mechanisms))
-	}
-	without := forecastOf(t, spec, 8.2)
-	if !strings.Contains(without.Text(), noPrototypes) || without.Rows[0].OtherSigma <= without.Rows[0].Sigma {
-		t.Errorf("the forecast does not say what the prototypes would cost:\n%s", without.Text())
-	}
-	p, err := DryRun(spec, t.TempDir())
-	if err != nil || !strings.Contains(p.Text(), noPrototypes) {
-		t.Errorf("the dry run does not say what the run forgoes (error %v)", err)
-	}
-	with := forecastOf(t, withPrototypes(t, "batch: 16", everyone), 8.2)
-	if strings.Contains(with.Text(), noPrototypes) || with.Rows[0].OtherSigma >= with.Rows[0].Sigma || with.Prototypes == nil {
-		t.Errorf("the forecast with prototypes does not say what they cost:\n%s", with.Text())
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/inspect"
 	"github.com/dploda/dploda/internal/nn/encoder"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/tags"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -211,7 +212,7 @@ func TestPublicImagesCanBeInspected(t *testing.T) {
 func TestATeacherIsForecast(t *testing.T) {
 	spec, _ := taught(t, barred(t, 45, 4))
 	spec.Teacher.Epsilon = 1
-	f, err := PlanAhead(t.Context(), spec, ForecastOptions{Epsilons: []float64{1, 8.2}, Measure: 1, State: t.TempDir()})
+	f, err := forecast.New(t.Context(), spec, forecast.Options{Epsilons: []float64{1, 8.2}, Measure: 1, State: t.TempDir()})
 	must(t, err)
 	for _, want := range []string{"teacher: ε 1 by itself", "the section teacher alone costs 1", "hardly stands clear of the teacher's noise", "class means is at least 0.8"} {
 		if !strings.Contains(f.Text(), want) {

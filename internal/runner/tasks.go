@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"runtime"
@@ -23,7 +22,6 @@ import (
 	"github.com/dploda/dploda/internal/pretraining"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/wire"
-	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/worker"
 )
 
@@ -36,8 +34,6 @@ type taskFactory struct {
 	scored  *testSplit // nil without score.test_images
 	dev     device.Device
 	threads int
-	// openTest opens the held-out images of data declared public.
-	openTest func() (dataset.Dataset, error)
 }
 
 // tasks are a worker's, by phase.
@@ -68,15 +64,6 @@ func (f *taskFactory) tasks() (map[string]worker.Task, error) {
 		tasks[m.Phase], earlier = t, append(earlier, t)
 	}
 	return tasks, nil
-}
-
-// wholeBase names a base by all that a gradient depends on. Its own hash is that of the
-// network, and does not say for which noise schedule and prediction it was trained, nor
-// what else lies in its folder.
-func wholeBase(b *pretrained.Base) string {
-	traits, _ := json.Marshal(b.Traits) // texts and finite numbers: never fails
-	sum := sha256.Sum256(append([]byte(b.Hash+b.Knowledge), traits...))
-	return hex.EncodeToString(sum[:])
 }
 
 // WorkerTasks makes a worker's tasks. A cluster's worker joins again and again: it keeps
@@ -179,9 +166,6 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	if err != nil {
 		return nil, err
 	}
-	if err := checkScreened(j, spec); err != nil {
-		return nil, err
-	}
 	base := spec.Base
 	if w.FindBase != nil {
 		if base, err = w.FindBase(base); err != nil {
@@ -201,7 +185,7 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	if !ok || r.Encoder.CheckSettings(j.EncoderSettings) != nil {
 		return nil, fmt.Errorf("encoder %s is not the coordinator's: copy the same folder to this machine", spec.Encoder())
 	}
-	if wholeBase(r.Base) != baseHash {
+	if runplan.BaseDigest(r.Base) != baseHash {
 		return nil, fmt.Errorf("base %s is not the coordinator's: copy the same folder to this machine", spec.Base)
 	}
 	if len(j.Mechanisms) != len(r.Mechanisms) {
@@ -215,7 +199,6 @@ func (w *WorkerTasks) newTasks(ctx context.Context, j crew.Job) (map[string]work
 	data, units := w.held.train, w.held.units
 	f := &taskFactory{
 		Plan: r, data: data, units: units, dev: choice.For(j.Kind).Device, threads: cmp.Or(j.Threads, runtime.NumCPU()),
-		openTest: func() (dataset.Dataset, error) { return images.Test(spec.Data, j.Data) },
 	}
 	if f.scored, err = openJobsTestSplit(images, spec, j); err != nil {
 		return nil, err

@@ -155,7 +155,7 @@ func barred(t *testing.T, n int, seed uint64) *dataset.Memory {
 	return d
 }
 
-func fileOf(t *testing.T, path ...string) []byte {
+func fileOf(t testing.TB, path ...string) []byte {
 	content, err := os.ReadFile(filepath.Join(path...))
 	must(t, err)
 	return content

@@ -57,7 +57,6 @@ func (r *run) newCrew(ctx context.Context) (*crew.Crew, error) {
 		if err := errors.Join(r.requireProof(), r.shareSampling()); err != nil {
 			return nil, err
 		}
-		r.screenGPUs()
 		return crew.OfCluster(r.opts.Replica.Fleet(r.kinds(), content)), nil
 	}
 	w := r.Spec.Workers
@@ -100,10 +99,10 @@ func (r *run) job() ([]byte, error) {
 	// Not the run's own fingerprint: the shares of a step are numbers of examples.
 	numbered := dataset.Sequence(r.identity.DataKey, r.train, r.units)
 	return json.Marshal(crew.Job{
-		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: wholeBase(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
+		Config: string(spec.Resolved()), Data: folder, Kept: kept, BaseHash: runplan.BaseDigest(r.Base) + r.EncoderHash(), Threads: cores, Public: r.Spec.Data.Public,
 		Domain:  r.Spec.Privacy.Domain,
 		DataKey: r.identity.DataKey, Fingerprint: numbered[:], Mechanisms: r.Mechanisms, Contributions: contributionVersion(r.Mechanisms, r.identity.UnitCoins), Trained: r.trained(),
-		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey), EncoderSettings: encoder, ScreensGPUs: true,
+		TestFingerprint: r.scored.digest(dataset.Sequence, r.identity.DataKey), EncoderSettings: encoder,
 	})
 }
 
@@ -122,7 +121,6 @@ func (r *run) goroutineWorker(ctx context.Context, c *crew.Crew, credentials bus
 func (r *run) tasks() (map[string]worker.Task, error) {
 	return (&taskFactory{
 		Plan: r.Plan, data: r.train, latents: r.latents, units: r.units, scored: r.scored, dev: r.dev, threads: runplan.Threads(r.Spec.Workers),
-		openTest: func() (dataset.Dataset, error) { return r.test, nil },
 	}).tasks()
 }
 

@@ -53,7 +53,6 @@ func TestNewCodeCannotImportSupersededMethods(t *testing.T) {
 		{"internal/stored/distill/file.go", "internal/stored/teacher", false},
 		{registry, door, false},
 		{registry, door + "/teacher", true},
-		{"internal/runner/compat.go", door, true},
 		{door + "/superseded.go", door + "/teacher", false},
 	} {
 		if buildsOnSuperseded(c.file, c.target) != c.refused {

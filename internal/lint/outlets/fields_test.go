@@ -82,7 +82,6 @@ var fields = map[string]map[string]string{
 		"Fingerprint []byte":          sealed,
 		"Mechanisms []plan.Mechanism": "in the statement",
 		"Contributions int":           "a number of the program's version",
-		"ScreensGPUs bool":            "a property of the program's version",
 		"Kind string":                 "the device; a worker fills it in for itself",
 	},
 	// What any certified worker is told before it has proved that it holds the images.
@@ -217,13 +216,6 @@ var fields = map[string]map[string]string{
 		"Weights []byte":           released,
 		"Recipe results.Recipe":    "as in the adapter's file",
 		"Files map[string][]byte":  "files of share/",
-		"releasedSampling":         "a releasedSampling",
-	},
-	"internal/runner.releasedSampling": {
-		"Centers []byte":             released,
-		"Teacher []byte":             released,
-		"Clusters []byte":            released,
-		"Teaching *results.Teaching": "a results.Teaching",
 	},
 	"internal/evaluate.trainingSet": {
 		"Name string":      setting,

@@ -21,6 +21,7 @@ import (
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/runplan"
+	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/internal/testkit/testtier"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -150,8 +151,8 @@ func TestDraftTellsNoCounts(t *testing.T) {
 		if !strings.Contains(d.Owner(), fmt.Sprint(n)) {
 			t.Errorf("the owner is not told of %d images:\n%s", n, d.Owner())
 		}
-		if strings.Contains(d.Next("run.yaml", "", false), fmt.Sprint(n)) {
-			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml", "", false))
+		if strings.Contains(d.Next("run.yaml", forecast.Row{}), fmt.Sprint(n)) {
+			t.Errorf("what to type next tells %d:\n%s", n, d.Next("run.yaml", forecast.Row{}))
 		}
 		if _, err := runplan.Resolve(d.Spec); err != nil {
 			t.Errorf("the draft has no plan: %v", err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dploda/dploda/internal/nn/vit"
 	"github.com/dploda/dploda/internal/nn/vit/vittest"
+	"github.com/dploda/dploda/internal/setup/forecast"
 )
 
 // encoderHub has the encoder in a folder, and no base.
@@ -52,7 +53,7 @@ func TestHoursBuyTheEncoder(t *testing.T) {
 		d, err := New(t.Context(), twoClasses(t), o)
 		said, encoder := fmt.Sprint(err), ""
 		if err == nil {
-			said, encoder = fmt.Sprint(d.Problems, d.Next("run.yaml", "", false)), d.Spec.Encoder()
+			said, encoder = fmt.Sprint(d.Problems, d.Next("run.yaml", forecast.Row{})), d.Spec.Encoder()
 		}
 		if (err != nil) != c.refused || encoder != c.encoder || hub.downloads != c.downloads || !strings.Contains(said, c.said) || o.Hours > 0 && strings.Contains(said, "with --hours") {
 			t.Errorf("%+v: encoder %q after %d downloads: %s", c, encoder, hub.downloads, said)

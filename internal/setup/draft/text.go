@@ -9,10 +9,10 @@ import (
 	"text/template"
 	"unicode"
 
-	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/phase"
+	"github.com/dploda/dploda/internal/setup/admission"
 	"github.com/dploda/dploda/internal/setup/forecast"
 	"github.com/dploda/dploda/model/pretrained"
 )
@@ -100,26 +100,33 @@ func yamlNames(names []string) string {
 	return " [" + b.String() + "]"
 }
 
-// Next is what to type after the config was written to path; verdict is the forecast's.
-func (d *Draft) Next(path, verdict string, registered bool) string {
+// Next says what to type after the config was written to path. row forecasts the config's own ε.
+func (d *Draft) Next(path string, row forecast.Row) string {
+	verdict := verdictOf(row)
+	_, registered := admission.SiteLedger("").Domain(d.Spec.Privacy.Domain)
+	if registered {
+		verdict += "\n" + row.Domain
+	}
 	return d.next(path, verdict, !registered, "run %s")
 }
 
-// NextOnCluster is Next where a cluster is to carry the run out, and has the data domain or not.
-func (d *Draft) NextOnCluster(path, verdict string, registered bool) string {
+// NextOnCluster is Next for a cluster with this ledger, which is nil for images declared public.
+func (d *Draft) NextOnCluster(path string, row forecast.Row, l *admission.ClusterLedger) string {
+	verdict, registered := verdictOf(row), false
+	if l != nil {
+		p, err := l.Preview(d.Spec)
+		if registered = err == nil && p.Facts != nil; registered || err == nil && l.Err != nil {
+			verdict += "\ndata domain " + p.Name + ": " + p.Verdict
+		}
+	}
 	return d.next(path, verdict, !registered, "submit %s --wait")
 }
 
-// Registration is the command that registers a run's data domain, with the run's own budget.
-func Registration(spec *config.RunSpec) string {
-	command := fmt.Sprintf("dploda domain register %s --epsilon %g --delta %g", spec.Privacy.Domain, spec.Privacy.Epsilon, spec.Privacy.Delta)
-	if spec.Data.Grouped() {
-		command += " --unit " + ledger.UnitGroup.String()
+func verdictOf(row forecast.Row) string {
+	if row.Verdict == forecast.Good { // of an average class, which would flatter; Owner judges the smallest
+		return row.Advice
 	}
-	if spec.Privacy.Adjacency == config.ReplaceOne {
-		command += " --adjacency " + config.ReplaceOne
-	}
-	return command
+	return row.Label() + row.Advice
 }
 
 func (d *Draft) next(path, verdict string, register bool, run string) string {
@@ -134,7 +141,7 @@ func (d *Draft) next(path, verdict string, register bool, run string) string {
 	}
 	b.WriteString("\nRead it, then:\n\n")
 	if register && !d.Spec.Data.Public {
-		fmt.Fprintf(&b, "  %s    # once: the budget of all runs on these images; this one takes all of it\n", Registration(d.Spec))
+		fmt.Fprintf(&b, "  %s    # once: the budget of all runs on these images; this one takes all of it\n", admission.Registration(d.Spec))
 	}
 	quoted := terminal.Quote(path)
 	fmt.Fprintf(&b, "  dploda plan %s    # what it costs and gives, before an image is used\n", quoted)

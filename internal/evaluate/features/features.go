@@ -1,4 +1,5 @@
-package runner
+// Package features makes and loads the networks in whose output Fréchet distances are taken.
+package features
 
 import (
 	"context"
@@ -21,11 +22,10 @@ import (
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/model/pretrained"
-	"github.com/dploda/dploda/pipeline/results"
 )
 
-// FeaturesOptions are what the making of features takes besides a config.
-type FeaturesOptions struct {
+// Options are what the making of features takes besides a config.
+type Options struct {
 	Out     string // the file
 	Data    string // takes the place of the config's folder
 	State   string // the site's state folder, whose private images are refused; "" for none
@@ -33,9 +33,9 @@ type FeaturesOptions struct {
 	Threads int // 0: all cores
 }
 
-// MakeFeatures trains a CNN on a pre-training's public images and writes the part
+// Make trains a CNN on a pre-training's public images and writes the part
 // before its last layer, in whose output runs take Fréchet distances.
-func MakeFeatures(ctx context.Context, spec *config.PretrainSpec, opts FeaturesOptions, obs watch.Observer) error {
+func Make(ctx context.Context, spec *config.PretrainSpec, opts Options, obs watch.Observer) error {
 	if _, err := os.Stat(opts.Out); err == nil {
 		return fmt.Errorf("%s is there already; choose another --out", opts.Out)
 	}
@@ -70,20 +70,20 @@ func MakeFeatures(ctx context.Context, spec *config.PretrainSpec, opts FeaturesO
 	return trained.SaveFeatures(opts.Out, spec.Name)
 }
 
-// features are those in which a Fréchet distance is taken.
-type features struct {
-	name       string // for people
-	hash       string // of their file
-	dimensions int
-	gaussian   func(ctx context.Context, dev device.Device, threads int, images classifier.Images) (*classifier.Gaussian, error)
+// Network maps images to the features in which a Fréchet distance is taken.
+type Network struct {
+	Name       string // for people
+	Hash       string // of its file
+	Dimensions int
+	Gaussian   func(ctx context.Context, dev device.Device, threads int, images classifier.Images) (*classifier.Gaussian, error)
 }
 
 // featuresFile is a features file's name beside a shipped base.
 const featuresFile = "features.safetensors"
 
-// loadFeatures reads a features file, by path or as builtin:NAME, or a ResNet's folder, and
+// Load reads a features file, by path or as builtin:NAME, or a ResNet's folder, and
 // holds it against the base's images; nil for "".
-func loadFeatures(source string, base *pretrained.Base) (*features, error) {
+func Load(source string, base *pretrained.Base) (*Network, error) {
 	if source == "" {
 		return nil, nil
 	}
@@ -107,19 +107,19 @@ func loadFeatures(source string, base *pretrained.Base) (*features, error) {
 		return nil, fmt.Errorf("evaluate.features: %s: %w; make a file for these images with 'dploda features CONFIG --out FILE'", source, err)
 	}
 	sum := sha256.Sum256(content)
-	return &features{"a CNN trained on " + f.PublicData, hex.EncodeToString(sum[:]), f.Dimensions(), f.Gaussian}, nil
+	return &Network{"a CNN trained on " + f.PublicData, hex.EncodeToString(sum[:]), f.Dimensions(), f.Gaussian}, nil
 }
 
 // resNetFeatures are the pooled ones, not whitened: what PyTorch computes of the same folder.
-func resNetFeatures(folder string) (*features, error) {
+func resNetFeatures(folder string) (*Network, error) {
 	n, err := encoder.Load(folder, encoder.DefaultSide)
 	if err != nil {
 		return nil, err
 	}
 	hash, err := encoder.WeightsHash(folder)
-	return &features{
-		name: fmt.Sprintf("%s at %d pixels", n.Name, encoder.DefaultSide), hash: hash, dimensions: n.Width(),
-		gaussian: func(ctx context.Context, dev device.Device, threads int, images classifier.Images) (*classifier.Gaussian, error) {
+	return &Network{
+		Name: fmt.Sprintf("%s at %d pixels", n.Name, encoder.DefaultSide), Hash: hash, Dimensions: n.Width(),
+		Gaussian: func(ctx context.Context, dev device.Device, threads int, images classifier.Images) (*classifier.Gaussian, error) {
 			rows, err := n.Table(ctx, dev, threads, images)
 			if err != nil {
 				return nil, err
@@ -138,54 +138,4 @@ func readFeatures(source string) ([]byte, error) {
 		return nil, fmt.Errorf("no features are shipped with %s; give a file by 'dploda features'", source)
 	}
 	return content, err
-}
-
-// tryFeatures takes the distance of two held-out images from themselves: what cannot be
-// compared is to be known before a run spends its budget.
-func (r *run) tryFeatures(ctx context.Context) error {
-	if r.features == nil {
-		return nil
-	}
-	for _, set := range []struct {
-		what string
-		n    int
-	}{{"held-out", r.test.Len()}, {"training", r.train.Len()}, {"synthetic", r.Spec.Sample.Images}} {
-		if set.n < 2 {
-			return fmt.Errorf("evaluate.features: a Fréchet distance needs at least two %s images, not %d; leave evaluate.features out, or give more", set.what, set.n)
-		}
-	}
-	g, err := r.features.gaussian(ctx, r.dev, 1, evaluate.First(r.test, 2))
-	if err == nil {
-		_, err = classifier.Frechet(g, g)
-	}
-	if err != nil {
-		return fmt.Errorf("evaluate.features: %s: %w", r.Spec.Evaluate.Features, err)
-	}
-	return nil
-}
-
-// frechet compares the synthetic images with real held-out ones, and as many real
-// training images with the same; nil without features.
-func (r *run) frechet(ctx context.Context) (*results.Frechet, error) {
-	if r.features == nil {
-		return nil, nil
-	}
-	training := evaluate.Spread(r.train, r.synthetic.Len())
-	report := &results.Frechet{
-		SyntheticImages: r.synthetic.Len(), RealImages: r.test.Len(), TrainingImages: training.Len(),
-		Features: r.features.name, FeaturesHash: r.features.hash, Dimensions: r.features.dimensions,
-	}
-	var fitted [3]*classifier.Gaussian
-	for i, images := range []classifier.Images{r.test, r.synthetic, training} {
-		var err error
-		if fitted[i], err = r.features.gaussian(ctx, r.dev, runtime.NumCPU(), images); err != nil {
-			return nil, err
-		}
-	}
-	var err error
-	if report.Distance, err = classifier.Frechet(fitted[0], fitted[1]); err != nil {
-		return nil, err
-	}
-	report.RealDistance, err = classifier.Frechet(fitted[0], fitted[2])
-	return report, err
 }

@@ -1,4 +1,6 @@
-package runner
+// Package specimen builds a small run of each private phase on drawn images, for the audit and the
+// conformance tests to attack.
+package specimen
 
 import (
 	"crypto/sha256"
@@ -23,8 +25,8 @@ import (
 // Attacks are what `dploda audit` attacks: every mechanism of every registered phase, through a
 // run's own task and learner, on images drawn as the demo's.
 func Attacks() (attacks []audit.Attack, _ error) {
-	for _, method := range auditedMethods() {
-		r, err := auditedRun(method, 1000, 2)
+	for _, method := range Methods() {
+		r, err := Run(method, 1000, 2)
 		if err != nil {
 			return nil, err
 		}
@@ -34,32 +36,33 @@ func Attacks() (attacks []audit.Attack, _ error) {
 			if i > 0 {
 				a.Name = m.Phase
 			}
-			a.Training = func(canaries, steps int) (audit.Training, error) { return audited(method, i, canaries, steps) }
+			a.Training = func(canaries, steps int) (audit.Training, error) { return Training(method, i, canaries, steps) }
 			attacks = append(attacks, a)
 		}
 	}
 	return attacks, nil
 }
 
-// auditedMethods are the registered ones, each followed by its variants.
-func auditedMethods() (methods []phase.Method) {
+// Methods returns the registered methods, each followed by its variants.
+func Methods() (methods []phase.Method) {
 	for _, m := range runplan.Methods {
 		methods = append(append(methods, m), m.Variants...)
 	}
 	return methods
 }
 
-//go:embed audited.yaml
+//go:embed specimen.yaml
 var auditedConfig []byte
 
-func auditedSpec() (*config.RunSpec, error) {
-	return config.ParseRun("audited.yaml", auditedConfig, nil)
+// Spec returns the config that all specimens start from.
+func Spec() (*config.RunSpec, error) {
+	return config.ParseRun("specimen.yaml", auditedConfig, nil)
 }
 
-// auditedRun has the method's phase last.
-func auditedRun(method phase.Method, canaries, steps int) (r *phase.Run, err error) {
+// Run returns a run that has the method's phase last.
+func Run(method phase.Method, canaries, steps int) (r *phase.Run, err error) {
 	r = &phase.Run{Classes: drawn.ShapeNames()}
-	if r.Spec, err = auditedSpec(); err != nil {
+	if r.Spec, err = Spec(); err != nil {
 		return nil, err
 	}
 	if r.Base, err = pretrained.Load(r.Spec.Base); err != nil {
@@ -69,8 +72,8 @@ func auditedRun(method phase.Method, canaries, steps int) (r *phase.Run, err err
 	return r, method.Audit(r, steps)
 }
 
-// auditedImages are drawn as the demo's, and brought to the run's size and number of classes.
-func auditedImages(r *phase.Run, n int) (dataset.Dataset, error) {
+// Images draws images as the demo does, and brings them to the run's size and number of classes.
+func Images(r *phase.Run, n int) (dataset.Dataset, error) {
 	side, images := [2]int(r.Base.Traits.Image[1:]), fewerClasses{drawn.Shapes(1, n), r.Classes}
 	if side[0] < drawn.Side {
 		return dataset.Transform{Resize: side}.Apply(images)
@@ -78,8 +81,8 @@ func auditedImages(r *phase.Run, n int) (dataset.Dataset, error) {
 	return dataset.Transform{Pad: side}.Apply(images)
 }
 
-// auditedAttributes are random, and a function of the image alone. About a fifth are unknown.
-func auditedAttributes(r *phase.Run, data dataset.Dataset) func(image int) attributes.Row {
+// Attributes returns random labels that are a function of the image alone. About a fifth are unknown.
+func Attributes(r *phase.Run, data dataset.Dataset) func(image int) attributes.Row {
 	if len(r.Attributes) == 0 {
 		return nil
 	}
@@ -94,8 +97,8 @@ func auditedAttributes(r *phase.Run, data dataset.Dataset) func(image int) attri
 	}
 }
 
-// markedCanaries are random annotations with at least three objects, so that they differ in every sum. It is nil for an empty schema.
-func markedCanaries(schema regions.Schema, data dataset.Dataset) func(image int) regions.Annotation {
+// Annotations returns random annotations with at least three objects, so that they differ in every sum. It is nil for an empty schema.
+func Annotations(schema regions.Schema, data dataset.Dataset) func(image int) regions.Annotation {
 	if schema.Empty() {
 		return nil
 	}
@@ -117,25 +120,25 @@ type fewerClasses struct {
 func (f fewerClasses) Classes() []string { return f.classes }
 func (f fewerClasses) Label(i int) int   { return f.Dataset.Label(i) % len(f.classes) }
 
-// auditUnit is how many images a canary has that is attacked by itself: a count of images, not of
+// UnitImages is how many images a canary has that is attacked by itself: a count of images, not of
 // units, is then far off.
-const auditUnit = 16
+const UnitImages = 16
 
-// audited is one of a method's mechanisms. Those before it have released nothing.
-func audited(method phase.Method, mechanism, canaries, steps int) (audit.Training, error) {
-	r, err := auditedRun(method, canaries, steps)
+// Training returns one of a method's mechanisms. Those before it have released nothing.
+func Training(method phase.Method, mechanism, canaries, steps int) (audit.Training, error) {
+	r, err := Run(method, canaries, steps)
 	if err != nil {
 		return audit.Training{}, err
 	}
 	each := 1
 	if method.Attack.Design == audit.OneByOne {
-		each = auditUnit
+		each = UnitImages
 	}
 	unitOf := make([]uint32, canaries*each)
 	for i := range unitOf {
 		unitOf[i] = uint32(i / each)
 	}
-	data, err := auditedImages(r, len(unitOf))
+	data, err := Images(r, len(unitOf))
 	var classifier []byte
 	if err == nil && r.Classifier != nil {
 		classifier, err = r.Classifier.Encode(r.Classifier.Initial(r.Spec.Seed))
@@ -162,7 +165,7 @@ func audited(method phase.Method, mechanism, canaries, steps int) (audit.Trainin
 	return audit.Training{
 		Dim: attacked.Dim, Arithmetic: choice.Current().Kind(),
 		NewTask: func(m plan.Mechanism) (t worker.Task, err error) {
-			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: auditedAttributes(r, data), Annotation: markedCanaries(r.Regions, data)}
+			w := phase.Worker{Data: data, Units: dataset.Grouped(unitOf), Device: choice.Current(), Threads: 1, Attributes: Attributes(r, data), Annotation: Annotations(r.Regions, data)}
 			err = upTo(m, func(p phase.Phase, m plan.Mechanism) (err error) {
 				t, err = p.Task(m, new(w))
 				w.Earlier = append(w.Earlier, t)

@@ -1,4 +1,4 @@
-package runner
+package forecast
 
 import (
 	"fmt"
@@ -8,21 +8,12 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
+	"github.com/dploda/dploda/internal/evaluate/features"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/setup/forecast"
+	"github.com/dploda/dploda/internal/setup/admission"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
-
-// Cautions are sentences for whoever is about to give a config to others to carry out.
-// There are none where its base is not on this machine.
-func Cautions(spec *config.RunSpec) []string {
-	r, err := runplan.Resolve(spec)
-	if err != nil {
-		return nil // who carries it out says why
-	}
-	return forecast.Cautions(r)
-}
 
 // ResolvedPlan is what --dry-run prints.
 type ResolvedPlan struct {
@@ -42,9 +33,9 @@ type ResolvedPlan struct {
 	MemoryBytes   int64                    `json:"memory_bytes"`    // of the workers, from the plan itself
 	Config        string                   `json:"config"`          // resolved YAML
 	Notes         []string                 `json:"notes,omitempty"` // what to know before the budget is spent
-	Latents       *ForecastLatents         `json:"latents,omitempty"`
+	Latents       *Latents                 `json:"latents,omitempty"`
 	// Domain is nil where the images are public.
-	Domain *DomainPreview `json:"data_domain,omitempty"`
+	Domain *admission.Preview `json:"data_domain,omitempty"`
 
 	calibrated []plan.Mechanism // Mechanisms before their headroom
 }
@@ -56,18 +47,18 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := loadFeatures(disk.Find(spec.Evaluate.Features, spec.Data.Beside), r.Base); err != nil {
+	if _, err := features.Load(disk.Find(spec.Evaluate.Features, spec.Data.Beside), r.Base); err != nil {
 		return nil, err
 	}
 	epsilon, err := r.Epsilon(r.Calibrated...) // headroom can only lower it
 	if err != nil {
 		return nil, err
 	}
-	latents, err := forecast.LatentsOf(r)
+	latents, err := LatentsOf(r)
 	if err != nil {
 		return nil, err
 	}
-	memory, err := forecast.Memory(r, latents)
+	memory, err := Memory(r, latents)
 	if err != nil {
 		return nil, err
 	}
@@ -75,14 +66,14 @@ func DryRun(spec *config.RunSpec, state string) (*ResolvedPlan, error) {
 		Name: spec.Name, Base: r.Base.Source, BaseHash: r.Base.Hash, Trained: r.Dim(),
 		EpsilonBudget: spec.Privacy.Epsilon, EpsilonFinal: epsilon, Adjacency: r.Spec.Privacy.Adjacency, Delta: spec.Privacy.Delta,
 		Unit: r.LedgerUnit().String(), Nominal: spec.Nominal(), Workers: spec.Workers.Count, Threads: runplan.Streams(spec.Workers),
-		MemoryBytes: memory, Latents: (*ForecastLatents)(latents),
+		MemoryBytes: memory, Latents: latents,
 		Config: string(spec.Resolved()), calibrated: r.Calibrated,
 	}
 	for _, mechanism := range r.Mechanisms {
 		p.Mechanisms = append(p.Mechanisms, privacy.DescribePhase(mechanism, 0))
 	}
-	p.Notes = forecast.Cautions(r)
-	p.Domain, err = previewDomain(r, state)
+	p.Notes = Cautions(r)
+	p.Domain, err = admission.OnSite(r, state)
 	return p, err
 }
 
@@ -91,7 +82,7 @@ func (p *ResolvedPlan) Text() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n# base %s (sha256 %s)\n# %d trained parameters\n", p.Config, p.Base, p.BaseHash, p.Trained)
 	if p.Latents != nil {
-		fmt.Fprintf(&b, "# %s\n", (*forecast.Latents)(p.Latents).Text(p.Unit))
+		fmt.Fprintf(&b, "# %s\n", p.Latents.Text(p.Unit))
 	}
 	for i, m := range p.Mechanisms {
 		nominal := m

@@ -1,8 +1,10 @@
-package runner
+// Package works describes the whole steps that `dploda bench` measures.
+package works
 
 import (
 	"fmt"
 
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/bench"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
@@ -131,9 +133,9 @@ func workClassNames() []string {
 	return names
 }
 
-// Works lists the whole steps that `dploda bench step` measures, each through
+// All lists the whole steps that `dploda bench step` measures, each through
 // the code that a run uses, on random public images and weights.
-func Works() []bench.Work {
+func All() []bench.Work {
 	var works []bench.Work
 	for _, n := range benchNets() {
 		parsed, err := n.config()
@@ -162,9 +164,9 @@ func Works() []bench.Work {
 // MemoryNets are the networks whose memory is measured.
 var MemoryNets = []string{"unet32@28", "demo"}
 
-// MemoryWork is a fine-tuning step of so many images on a network, of one copy
+// Memory is a fine-tuning step of so many images on a network, of one copy
 // each: copies take no memory.
-func MemoryWork(net string, images int) (bench.Work, error) {
+func Memory(net string, images int) (bench.Work, error) {
 	for _, n := range benchNets() {
 		if n.name == net && images >= 1 && images <= forecast.WorkDataImages {
 			return bench.Work{Kind: "finetune", Net: net, New: func(dev device.Device, threads int) (*bench.Step, error) {
@@ -187,7 +189,7 @@ func benchRun(n benchNet, copies int) (*runplan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	spec, err := auditedSpec()
+	spec, err := specimen.Spec()
 	if err != nil {
 		return nil, err
 	}

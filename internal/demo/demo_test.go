@@ -1,4 +1,4 @@
-package runner
+package demo
 
 import (
 	"context"
@@ -6,7 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/dploda/dploda/internal/audit/specimen"
 	"github.com/dploda/dploda/internal/config"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/testkit/testtier"
@@ -18,12 +20,12 @@ import (
 // synthetic images train a classifier nearly as real ones do.
 func TestDemoIsARealTask(t *testing.T) {
 	testtier.Need(t, "the whole demo takes minutes")
-	spec, err := DemoSpec()
+	spec, err := Spec()
 	if err != nil {
 		t.Fatal(err)
 	}
 	out := filepath.Join(t.TempDir(), "demo")
-	report, err := Run(context.Background(), spec, RunOptions{Out: out, Demo: true}, nil)
+	report, err := runner.Run(context.Background(), spec, runner.RunOptions{Out: out, Demo: true}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,11 +52,11 @@ func TestDemoIsARealTask(t *testing.T) {
 
 func TestTheDemoIsWhatInitWrites(t *testing.T) {
 	t.Parallel()
-	demo, err := DemoSpec()
+	demo, err := Spec()
 	must(t, err)
 	r, err := runplan.Load(demo, demo.Base)
 	must(t, err)
-	recommended, err := DemoSpec()
+	recommended, err := Spec()
 	must(t, err)
 	must(t, draft.Recommend(recommended, r.Base))
 	if demo.Hash() != recommended.Hash() {
@@ -68,7 +70,7 @@ func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
 	must(t, err)
 	format4, err := config.LoadRun("testdata/demo-format4.yaml")
 	must(t, err)
-	unrefined, err := DemoSpec()
+	unrefined, err := Spec()
 	must(t, err)
 	unrefined.Sample.RefineNoise, unrefined.Sample.SteerAgain = 0, false
 	kept := map[*config.RunSpec]bool{unguided: true, format4: true, unrefined: true}
@@ -76,7 +78,7 @@ func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
 		trained, sampled int
 		kept             bool
 	}{{72, 6, true}, {85, 12, true}, {85, 6, true}, {85, 7, false}, {80, 6, false}} {
-		begun, err := auditedSpec()
+		begun, err := specimen.Spec()
 		must(t, err)
 		begun.Prototypes = &config.Prototypes{Clusters: 6, Rounds: 4, NoiseMultiplier: 10, Size: 14}
 		begun.Finetune.Steps, begun.Sample.Steps = c.trained, c.sampled
@@ -88,8 +90,15 @@ func TestADemoOfAnEarlierVersionStaysTheSameRun(t *testing.T) {
 	for begun, want := range kept {
 		folder := t.TempDir()
 		must(t, os.WriteFile(filepath.Join(folder, "config.yaml"), begun.Resolved(), 0o600))
-		if spec, err := DemoSpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != want {
+		if spec, err := SpecIn(folder); err != nil || (spec.Hash() == begun.Hash()) != want {
 			t.Errorf("error %v, or kept is not %t for %s, of %d and %d steps", err, want, begun.Hash(), begun.Finetune.Steps, begun.Sample.Steps)
 		}
+	}
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }

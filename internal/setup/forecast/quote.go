@@ -1,4 +1,4 @@
-package runner
+package forecast
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"github.com/dploda/dploda/dp/plan"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/setup/forecast"
 )
 
 // Quote is what a config would cost, for who plans many runs. It opens no private file, and
@@ -27,16 +26,15 @@ func NewQuote(spec *config.RunSpec, base string) (*Quote, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Quote{Phases: r.Mechanisms, Base: wholeBase(r.Base), Image: r.Base.Traits.Image, Trained: r.Dim(), r: r}, nil
+	return &Quote{Phases: r.Mechanisms, Base: runplan.BaseDigest(r.Base), Image: r.Base.Traits.Image, Trained: r.Dim(), r: r}, nil
 }
 
 // Measure times the run's work on this machine for about so long.
 func (q *Quote) Measure(ctx context.Context, about time.Duration) (*Rates, error) {
-	rates, err := forecast.Measure(ctx, q.r, about)
-	return (*Rates)(rates), err
+	return Measure(ctx, q.r, about)
 }
 
 // Hours is how long the run takes at rates measured for one with the same sections.
 func (q *Quote) Hours(rates *Rates) float64 {
-	return forecast.Local(q.r, (*forecast.Rates)(rates)).Total
+	return Local(q.r, rates).Total
 }

@@ -1,4 +1,5 @@
-package runner
+// Package wholerun attacks all that a whole run shares.
+package wholerun
 
 import (
 	"context"
@@ -8,24 +9,24 @@ import (
 	"slices"
 
 	"github.com/dploda/dploda/dataset"
-	"github.com/dploda/dploda/dp/plan"
+	"github.com/dploda/dploda/internal/audit/canaries"
 	"github.com/dploda/dploda/internal/device/choice"
 	"github.com/dploda/dploda/internal/nn/vit"
-	"github.com/dploda/dploda/internal/runner/canaries"
+	"github.com/dploda/dploda/internal/runner"
 	"github.com/dploda/dploda/internal/runplan"
 )
 
 // bystanders are the units that are always there beside the canaries.
 const bystanders = 400
 
-// AttackShare implements audit.WholeRun, with the settings that `dploda init` writes and a throw-away ledger.
+// Attack implements audit.WholeRun, with the settings that `dploda init` writes and a throw-away ledger.
 // The attacker knows all candidate images, and reads share/ alone.
-func AttackShare(ctx context.Context, present []bool, epsilon, delta float64, noise bool) ([]float64, error) {
+func Attack(ctx context.Context, present []bool, epsilon, delta float64, noise bool) ([]float64, error) {
 	return attackShare(ctx, canaries.Collection{Classes: 4, Side: 16, Epsilon: epsilon, Delta: delta}, present, noise)
 }
 
-// AttackGroupedShare is AttackShare of a run with an encoder, whose canaries are groups of colour images with several labels.
-func AttackGroupedShare(ctx context.Context, present []bool, epsilon, delta float64, noise bool) ([]float64, error) {
+// AttackGrouped is Attack of a run with an encoder, whose canaries are groups of colour images with several labels.
+func AttackGrouped(ctx context.Context, present []bool, epsilon, delta float64, noise bool) ([]float64, error) {
 	return attackShare(ctx, canaries.Collection{Classes: 5, Side: 16, Colour: true, Patients: true, Encoder: true, Epsilon: epsilon, Delta: delta}, present, noise)
 }
 
@@ -41,11 +42,11 @@ func attackShare(ctx context.Context, c canaries.Collection, present []bool, noi
 		return nil, err
 	}
 	spec.Score, spec.Evaluate.Classifiers = nil, nil // every canary is trained on
-	opts := RunOptions{Out: filepath.Join(dir, "run"), State: filepath.Join(dir, "state"), OwnLedger: true}
+	opts := runner.RunOptions{Out: filepath.Join(dir, "run"), State: filepath.Join(dir, "state"), OwnLedger: true}
 	if !noise {
-		opts.TestSeed, opts.noiseless = new(uint64(1)), true
+		opts.TestSeed, opts.Noiseless = new(uint64(1)), true
 	}
-	if _, err := Run(ctx, spec, opts, nil); err != nil {
+	if _, err := runner.Run(ctx, spec, opts, nil); err != nil {
 		return nil, err
 	}
 	r, err := runplan.Load(spec, spec.Base)
@@ -84,11 +85,4 @@ func membership(ctx context.Context, share string, encoder *vit.Model, candidate
 		}
 	}
 	return total, nil
-}
-
-// removeNoise leaves one grid unit: no mechanism has less.
-func removeNoise(mechanisms []plan.Mechanism) {
-	for i := range mechanisms {
-		mechanisms[i].SigmaInt = 1
-	}
 }

@@ -1,18 +1,13 @@
-package runner
+// Package agreement describes a joint run to a site that is to approve it.
+package agreement
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 
-	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/sites"
-	"github.com/dploda/dploda/internal/sites/keystore"
-	"github.com/dploda/dploda/internal/sites/transport"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
@@ -26,17 +21,18 @@ type Agreement struct {
 	run *runplan.Plan
 }
 
-// AgreementOf is that of a config with the section sites. It opens no private file.
-func AgreementOf(spec *config.RunSpec) (*Agreement, error) {
+// Of returns the agreement of a config with the section sites. It opens no private file.
+func Of(spec *config.RunSpec) (*Agreement, error) {
 	r, err := runplan.Resolve(spec)
 	if err != nil {
 		return nil, err
 	}
-	return agreementOf(r)
+	return OfPlan(r)
 }
 
-func agreementOf(r *runplan.Plan) (*Agreement, error) {
-	roster, err := r.Roster(wholeBase(r.Base))
+// OfPlan is Of for a config that is resolved already.
+func OfPlan(r *runplan.Plan) (*Agreement, error) {
+	roster, err := r.Roster(runplan.BaseDigest(r.Base))
 	if err != nil {
 		return nil, err
 	}
@@ -96,55 +92,4 @@ func (a *Agreement) aboutGain() string {
 		return "WARNING: the other sites' noise outweighs their units. " + text + " Trust more sites, or leave the smallest out."
 	}
 	return text
-}
-
-// checkApproval refuses a joint run that is not what the site has approved.
-func (r *run) checkApproval() (err error) {
-	if r.roster, err = r.Roster(wholeBase(r.Base)); r.roster == nil {
-		return err
-	}
-	switch approved := r.Spec.Sites.Approved; approved {
-	case privacy.Code(r.roster.Agreement):
-		return nil
-	case "":
-		return errors.New("this site has not approved the joint run: look at it with 'dploda sites approve CONFIG'")
-	default:
-		return fmt.Errorf("this site has approved the agreement %s, and this run's is %s: the config, an override, the base, the encoder or the version of dploda has changed since; bring that back",
-			approved, privacy.Code(r.roster.Agreement))
-	}
-}
-
-// jointID is that of a new joint run.
-func (r *run) jointID() (ledger.RunID, error) {
-	id := r.Spec.Sites.ID()
-	if r.opts.Replica != nil {
-		if r.opts.Replica.RunID() != id {
-			return id, fmt.Errorf("the job of a joint run must have the id %s and this site's key: submit it with 'dploda submit'", r.Spec.Sites.Run)
-		}
-		return id, nil
-	}
-	state, err := r.stateDir()
-	if err == nil {
-		_, err = keystore.Store{State: state, Sites: r.Spec.Sites}.Secret()
-	}
-	return id, err
-}
-
-// joint is nil in a run of one site.
-func (r *run) joint(state string) *sites.Joint {
-	s := r.Spec.Sites
-	if s == nil {
-		return nil
-	}
-	r.relay = cmp.Or(r.relay, &transport.Conn{Address: s.Relay})
-	return &sites.Joint{
-		Secret: keystore.Store{State: state, Sites: s}.Secret,
-		Connect: func(secret [32]byte) (sites.Adder, error) {
-			member, err := keystore.Member(s, secret)
-			if err != nil {
-				return nil, err
-			}
-			return &sites.Link{Member: member, Transport: r.relay}, nil
-		},
-	}
 }

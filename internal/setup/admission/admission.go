@@ -1,4 +1,5 @@
-package runner
+// Package admission predicts whether a ledger would admit a run, before any private image is read.
+package admission
 
 import (
 	"errors"
@@ -10,22 +11,21 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/setup/draft"
 	"github.com/dploda/dploda/internal/statedir"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
-// DomainPreview says, before anything private is read, whether a run would be
+// Preview says, before anything private is read, whether a run would be
 // admitted to its data domain.
-type DomainPreview struct {
+type Preview struct {
 	Name     string          `json:"domain"`
 	Admitted bool            `json:"admitted"` // if the domain may have the images
 	Verdict  string          `json:"verdict"`
 	Facts    *privacy.Domain `json:"now,omitempty"` // nil unless the domain is registered
 }
 
-// previewDomain asks a copy of the site's ledger.
-func previewDomain(r *runplan.Plan, state string) (*DomainPreview, error) {
+// OnSite asks a copy of the site's ledger.
+func OnSite(r *runplan.Plan, state string) (*Preview, error) {
 	name := r.Spec.Privacy.Domain
 	if r.Spec.Data.Public {
 		return nil, nil
@@ -35,7 +35,7 @@ func previewDomain(r *runplan.Plan, state string) (*DomainPreview, error) {
 	}
 	events, err := statedir.ReadLedger(state)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // in use or damaged: a run would say the same
-		return &DomainPreview{Name: name, Verdict: err.Error()}, nil
+		return &Preview{Name: name, Verdict: err.Error()}, nil
 	}
 	m, err := ledger.Replay(events)
 	if err != nil {
@@ -52,8 +52,8 @@ func previewDomain(r *runplan.Plan, state string) (*DomainPreview, error) {
 var trialRun = ledger.RunID{1}
 
 // tryRun admits a run to a copy of a ledger. There is no verdict if its domain is not registered.
-func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *DomainPreview, err error) {
-	p = &DomainPreview{Name: r.Spec.Privacy.Domain}
+func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *Preview, err error) {
+	p = &Preview{Name: r.Spec.Privacy.Domain}
 	d, known := trial.View().Domain(p.Name)
 	if !known {
 		return p, nil
@@ -71,7 +71,7 @@ func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *DomainP
 	}
 	head := trial.Head() // no version is named like it
 	a := ledger.Admit{Run: id, Domain: p.Name, Version: ledger.VersionID(head[:len(ledger.VersionID{})]), Unit: r.LedgerUnit(), Budget: b, Phases: r.Mechanisms}
-	if a.Roster, err = r.Roster(wholeBase(r.Base)); err != nil {
+	if a.Roster, err = r.Roster(runplan.BaseDigest(r.Base)); err != nil {
 		return nil, err
 	}
 	if err := domain.Try(trial, ledger.Attach{Prev: head, Domain: p.Name, Version: a.Version}); err != nil {
@@ -79,7 +79,7 @@ func tryRun(trial *ledger.Machine, r *runplan.Plan, id ledger.RunID) (p *DomainP
 	}
 	before := trial.View()
 	if _, err := domain.TryAdmit(trial, a); err != nil {
-		p.Verdict = "this run would be refused: " + withEarlierRuns(err, before, r).Error()
+		p.Verdict = "this run would be refused: " + WithEarlierRuns(err, before, r).Error()
 		return p, nil
 	}
 	p.Admitted, p.Verdict = true, "this run would be admitted"
@@ -101,21 +101,22 @@ type JobAhead struct {
 }
 
 // Preview says whether the cluster would admit a run; nil for one on images declared public.
-func (c *ClusterLedger) Preview(spec *config.RunSpec) (*DomainPreview, error) {
+func (c *ClusterLedger) Preview(spec *config.RunSpec) (*Preview, error) {
 	r, err := runplan.Resolve(spec)
 	if err != nil {
 		return nil, err
 	}
-	return c.preview(r)
+	return c.PreviewPlan(r)
 }
 
-func (c *ClusterLedger) preview(r *runplan.Plan) (*DomainPreview, error) {
+// PreviewPlan is Preview for a config that is resolved already.
+func (c *ClusterLedger) PreviewPlan(r *runplan.Plan) (*Preview, error) {
 	name := r.Spec.Privacy.Domain
 	switch {
 	case r.Spec.Data.Public:
 		return nil, nil
 	case c.Err != nil:
-		return &DomainPreview{Name: name, Verdict: "the cluster's ledger cannot be asked: " + c.Err.Error()}, nil
+		return &Preview{Name: name, Verdict: "the cluster's ledger cannot be asked: " + c.Err.Error()}, nil
 	}
 	trial, ahead, err := c.trial(name)
 	if err != nil {
@@ -126,7 +127,7 @@ func (c *ClusterLedger) preview(r *runplan.Plan) (*DomainPreview, error) {
 	case err != nil:
 		return nil, err
 	case p.Facts == nil:
-		p.Verdict = fmt.Sprintf("it is not registered in the cluster's ledger; register it with '%s', which gives all of its budget to this run", draft.Registration(r.Spec))
+		p.Verdict = fmt.Sprintf("it is not registered in the cluster's ledger; register it with '%s', which gives all of its budget to this run", Registration(r.Spec))
 	case ahead > 0:
 		p.Verdict = fmt.Sprintf("by the cluster's ledger, after %s ahead in the queue, %s", terminal.Count(ahead, "job"), p.Verdict)
 	default:
@@ -165,4 +166,16 @@ func (c *ClusterLedger) trial(name string) (trial *ledger.Machine, ahead int, er
 		}
 	}
 	return trial, ahead, nil
+}
+
+// Registration is the command that registers a run's data domain, with the run's own budget.
+func Registration(spec *config.RunSpec) string {
+	command := fmt.Sprintf("dploda domain register %s --epsilon %g --delta %g", spec.Privacy.Domain, spec.Privacy.Epsilon, spec.Privacy.Delta)
+	if spec.Data.Grouped() {
+		command += " --unit " + ledger.UnitGroup.String()
+	}
+	if spec.Privacy.Adjacency == config.ReplaceOne {
+		command += " --adjacency " + config.ReplaceOne
+	}
+	return command
 }

@@ -1,4 +1,4 @@
-package runner
+package forecast
 
 import (
 	"errors"
@@ -11,12 +11,11 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/setup/forecast"
 )
 
 // impossible is the row of an ε that no noise reaches.
-func (f *Forecast) impossible(epsilon float64, err error) ForecastRow {
-	row := ForecastRow{Epsilon: epsilon, Verdict: forecast.Impossible, Problem: err.Error(), Advice: "choose a larger ε, or fewer finetune.steps"}
+func (f *Forecast) impossible(epsilon float64, err error) Row {
+	row := Row{Epsilon: epsilon, Verdict: Impossible, Problem: err.Error(), Advice: "choose a larger ε, or fewer finetune.steps"}
 	var noRoom *runplan.NoRoomError
 	if errors.As(err, &noRoom) {
 		row.Problem, row.Advice = noRoom.Problem, noRoom.Remedy
@@ -25,13 +24,13 @@ func (f *Forecast) impossible(epsilon float64, err error) ForecastRow {
 }
 
 // note says what holds for all rows.
-func (f *Forecast) note(r *runplan.Plan, o ForecastOptions) {
+func (f *Forecast) note(r *runplan.Plan, o Options) {
 	say := func(format string, args ...any) { f.Notes = append(f.Notes, fmt.Sprintf(format, args...)) }
-	if perClass := f.Nominal / len(r.Classes); perClass < forecast.MinPerClass && !f.Direct {
+	if perClass := f.Nominal / len(r.Classes); perClass < MinPerClass && !f.Direct {
 		say("%d classes of about %d %s each: few for images of each class to look right; join classes if you can", len(r.Classes), perClass, f.counted())
 	}
 	if f.Rates != nil && f.Rates.Busy < 0.85 {
-		say("other programs took %.0f %% of the processors while this machine was measured; without them the run would take about %s here", 100*(1-f.Rates.Busy), forecast.FormatHours(f.Alone.Total))
+		say("other programs took %.0f %% of the processors while this machine was measured; without them the run would take about %s here", 100*(1-f.Rates.Busy), FormatHours(f.Alone.Total))
 	}
 	if f.cluster != nil {
 		c := o.Cluster
@@ -64,16 +63,16 @@ func (f *Forecast) Text() string {
 	fmt.Fprintf(&b, "%s: %s, %s trained parameters; nominal %s, batch %d of %s; δ %g, %s\n",
 		f.Name, what, terminal.Grouped(f.Trained), f.units(f.Nominal), f.Batch, terminal.Count(f.Copies, "copy"), f.Delta, f.Adjacency)
 	if f.Latents != nil {
-		b.WriteString((*forecast.Latents)(f.Latents).Text(f.Unit) + "\n")
+		b.WriteString(f.Latents.Text(f.Unit) + "\n")
 	}
 	b.WriteString(f.summaries + "\n")
 	f.table(&b)
 	f.timing(&b)
 	b.WriteString("\n")
 	domain := f.Rows[0].Domain // said once if it is the same for all
-	same := !slices.ContainsFunc(f.Rows, func(r ForecastRow) bool { return r.Domain != domain })
+	same := !slices.ContainsFunc(f.Rows, func(r Row) bool { return r.Domain != domain })
 	for _, r := range f.Rows {
-		fmt.Fprintf(&b, "ε %g: %s%s\n", r.Epsilon, label(r), r.Advice)
+		fmt.Fprintf(&b, "ε %g: %s%s\n", r.Epsilon, r.Label(), r.Advice)
 		if r.Membership != nil {
 			fmt.Fprintf(&b, "  the best possible test for one %s's presence %s\n", strings.TrimSuffix(f.counted(), "s"), r.Membership)
 		}
@@ -88,17 +87,17 @@ func (f *Forecast) Text() string {
 		fmt.Fprintf(&b, "note: %s\n", n)
 	}
 	if !f.Direct && f.classes > 1 {
-		fmt.Fprintf(&b, "\n%s\n", forecast.ConsiderDirect)
+		fmt.Fprintf(&b, "\n%s\n", ConsiderDirect)
 	}
 	return b.String()
 }
 
-// label marks what a reader must not miss.
-func label(r ForecastRow) string {
+// Label marks what a reader must not miss.
+func (r Row) Label() string {
 	if r.Problem != "" {
 		return "IMPOSSIBLE: " + r.Problem + "; "
 	}
-	return forecast.Label(string(r.Verdict)) + ": "
+	return Label(r.Verdict) + ": "
 }
 
 // table has one row for each ε.
@@ -106,13 +105,6 @@ func (f *Forecast) table(b *strings.Builder) {
 	head := []string{"ε", "noise\nσ", "steps", "q", "noise/\nsignal", "with\nmomentum", "over\nthe run", "at\nbest"}
 	if f.HeldSigma > 0 {
 		head = append(head, fmt.Sprintf("steps at\nσ %.3g", f.HeldSigma))
-	}
-	if f.PrototypeChannel {
-		other := "σ without\nprototypes"
-		if f.Prototypes == nil {
-			other = "σ with\nprototypes"
-		}
-		head = append(head, other)
 	}
 	if f.hours != nil {
 		head = append(head, "time\nhere")
@@ -134,7 +126,7 @@ func (f *Forecast) table(b *strings.Builder) {
 	writeTable(b, rows)
 }
 
-func (f *Forecast) cells(r ForecastRow, n int) []string {
+func (f *Forecast) cells(r Row, n int) []string {
 	cells := []string{fmt.Sprintf("%g", r.Epsilon)}
 	if r.Problem != "" {
 		for len(cells) < n {
@@ -146,23 +138,16 @@ func (f *Forecast) cells(r ForecastRow, n int) []string {
 		fmt.Sprintf("%.2f", r.Noise.Step), fmt.Sprintf("%.3f", r.Noise.Momentum), fmt.Sprintf("%.4f", r.Noise.Run), fmt.Sprintf("%.4f", r.Noise.Least))
 	if f.HeldSigma > 0 {
 		more := ""
-		if r.StepsAtHeld >= forecast.MaxSteps {
+		if r.StepsAtHeld >= MaxSteps {
 			more = "over "
 		}
 		cells = append(cells, more+terminal.Grouped(r.StepsAtHeld))
 	}
-	if f.PrototypeChannel {
-		cell := "-"
-		if r.OtherSigma > 0 {
-			cell = fmt.Sprintf("%.4g", r.OtherSigma)
-		}
-		cells = append(cells, cell)
-	}
 	if f.hours != nil {
-		cells = append(cells, forecast.FormatHours(f.hours.Total))
+		cells = append(cells, FormatHours(f.hours.Total))
 	}
 	if f.cluster != nil {
-		cells = append(cells, forecast.FormatHours(f.cluster.Total))
+		cells = append(cells, FormatHours(f.cluster.Total))
 	}
 	return append(cells, terminal.Bytes(r.MemoryBytes))
 }
@@ -206,8 +191,8 @@ func (f *Forecast) timing(b *strings.Builder) {
 func (f *Forecast) parts(b *strings.Builder, where string, h *Hours) {
 	fmt.Fprintf(b, "%s: ", where)
 	if f.Latents != nil {
-		fmt.Fprintf(b, "latents %s, ", forecast.FormatHours(h.Latents))
+		fmt.Fprintf(b, "latents %s, ", FormatHours(h.Latents))
 	}
-	b.WriteString((*forecast.Hours)(h).Phases())
-	fmt.Fprintf(b, "fine-tuning %s, sampling %s, evaluation %s\n", forecast.FormatHours(h.Finetune), forecast.FormatHours(h.Sample), forecast.FormatHours(h.Evaluate))
+	b.WriteString(h.Phases())
+	fmt.Fprintf(b, "fine-tuning %s, sampling %s, evaluation %s\n", FormatHours(h.Finetune), FormatHours(h.Sample), FormatHours(h.Evaluate))
 }

@@ -1,4 +1,4 @@
-package runner
+package forecast
 
 import (
 	"context"
@@ -11,28 +11,19 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/runplan"
-	"github.com/dploda/dploda/internal/setup/forecast"
+	"github.com/dploda/dploda/internal/setup/admission"
+	"github.com/dploda/dploda/internal/setup/agreement"
 	"github.com/dploda/dploda/pipeline/privacy"
 )
 
-// The parts of a Forecast, which package forecast documents.
-type (
-	Noise           forecast.Noise
-	Rates           forecast.Rates
-	Hours           forecast.Hours
-	ForecastLatents forecast.Latents
-	workload        forecast.Workload
-	verdict         string
-)
-
-// ForecastOptions are what a forecast is asked for besides the config.
-type ForecastOptions struct {
+// Options are what a forecast is asked for besides the config.
+type Options struct {
 	Epsilons []float64
 	Cluster  *Cluster      // nil: none
 	Measure  time.Duration // measure this machine for about so long; 0: not at all
 	State    string        // the site's state folder, "" the default one
 	// Ledger, unless nil, is asked in place of State.
-	Ledger *ClusterLedger
+	Ledger *admission.ClusterLedger
 }
 
 // Forecast is what a config would cost and give at several ε, before any private
@@ -49,20 +40,16 @@ type Forecast struct {
 	Batch     int     `json:"batch"`
 	Copies    int     `json:"copies"`
 
-	PrototypeChannel bool                `json:"prototype_channel"` // the base has one
-	Prototypes       *ForecastPrototypes `json:"prototypes"`        // null: the config has no such section
-	Teacher          *ForecastTeacher    `json:"teacher,omitempty"`
-	Distill          *ForecastDistill    `json:"distill,omitempty"`
-	Phases           map[string]any      `json:"phases,omitempty"` // of other sections, by their names
-	Latents          *ForecastLatents    `json:"latents,omitempty"`
-	Work             workload            `json:"work"`
-	Rates            *Rates              `json:"rates"` // null: not measured
-	Cluster          string              `json:"cluster,omitempty"`
-	HeldSigma        float64             `json:"held_sigma,omitempty"` // of the config's own ε; rows say how many steps it allows
-	Division         []ForecastShare     `json:"division,omitempty"`   // of μ², at the config's own ε
-	Sites            *Agreement          `json:"sites,omitempty"`      // of a joint run, at the config's own ε
-	Rows             []ForecastRow       `json:"rows"`
-	Notes            []string            `json:"notes"`
+	Phases    map[string]any       `json:"phases,omitempty"` // by the names of their sections
+	Latents   *Latents             `json:"latents,omitempty"`
+	Work      Workload             `json:"work"`
+	Rates     *Rates               `json:"rates"` // null: not measured
+	Cluster   string               `json:"cluster,omitempty"`
+	HeldSigma float64              `json:"held_sigma,omitempty"` // of the config's own ε; rows say how many steps it allows
+	Division  []Share              `json:"division,omitempty"`   // of μ², at the config's own ε
+	Sites     *agreement.Agreement `json:"sites,omitempty"`      // of a joint run, at the config's own ε
+	Rows      []Row                `json:"rows"`
+	Notes     []string             `json:"notes"`
 	// Alone is the time on this machine without other programs, by processor time;
 	// null: not measured.
 	Alone          *Hours `json:"hours_alone"`
@@ -71,11 +58,8 @@ type Forecast struct {
 	summaries      string // a line for each phase
 }
 
-// ForecastShare is a part of the budget.
-type ForecastShare forecast.Share
-
-// ForecastRow is one ε.
-type ForecastRow struct {
+// Row is one ε.
+type Row struct {
 	Epsilon float64 `json:"epsilon"`
 	// Problem says why there is no such run; then all else is zero.
 	Problem    string  `json:"problem,omitempty"`
@@ -83,23 +67,20 @@ type ForecastRow struct {
 	Steps      int     `json:"steps,omitempty"`
 	SampleRate float64 `json:"sample_rate,omitempty"`
 	Noise      Noise   `json:"noise_to_signal"`
-	// OtherSigma is the noise multiplier without the prototypes, or with them where
-	// the base has the channel and the config no such section; 0: there is no other.
-	OtherSigma float64 `json:"other_noise_multiplier,omitempty"`
 	// StepsAtHeld is how many steps fit if the noise multiplier is the forecast's HeldSigma.
-	StepsAtHeld int     `json:"steps_at_held_sigma,omitempty"`
-	Hours       *Hours  `json:"hours,omitempty"`
-	Cluster     *Hours  `json:"cluster_hours,omitempty"`
-	MemoryBytes int64   `json:"memory_bytes,omitempty"`
-	Domain      string  `json:"data_domain,omitempty"` // the ledger's verdict
-	Verdict     verdict `json:"verdict"`
-	Advice      string  `json:"advice"`
+	StepsAtHeld int    `json:"steps_at_held_sigma,omitempty"`
+	Hours       *Hours `json:"hours,omitempty"`
+	Cluster     *Hours `json:"cluster_hours,omitempty"`
+	MemoryBytes int64  `json:"memory_bytes,omitempty"`
+	Domain      string `json:"data_domain,omitempty"` // the ledger's verdict
+	Verdict     string `json:"verdict"`
+	Advice      string `json:"advice"`
 
 	Membership *privacy.Membership `json:"membership_inference,omitempty"` // a pointer keeps rows comparable
 }
 
-// PlanAhead forecasts a config at several ε. It opens no private file.
-func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*Forecast, error) {
+// New forecasts a config at several ε. It opens no private file.
+func New(ctx context.Context, spec *config.RunSpec, o Options) (*Forecast, error) {
 	for _, e := range o.Epsilons {
 		s := *spec
 		s.Privacy.Epsilon = e
@@ -114,32 +95,33 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 	f := &Forecast{
 		Name: spec.Name, Base: r.Base.Source, Direct: r.Generative == nil, Trained: r.Dim(), Delta: spec.Privacy.Delta, Adjacency: spec.Privacy.Adjacency, Unit: r.LedgerUnit().String(),
 		Nominal: spec.Nominal(), Batch: spec.Finetune.Batch, Copies: spec.Finetune.Copies,
-		PrototypeChannel: r.Base.PrototypeChannel(), Phases: map[string]any{}, Work: workload(forecast.WorkloadOf(r)), Notes: append([]string{}, r.Notes()...), classes: len(r.Classes),
+		Phases: map[string]any{}, Work: WorkloadOf(r), Notes: append([]string{}, r.Notes()...), classes: len(r.Classes),
 	}
 	for _, p := range r.Phases {
 		own := p.Forecast()
-		if f.setDetails(p.About().Name, own.Details); own.Summary != "" {
+		if own.Details != nil {
+			f.Phases[p.About().Name] = own.Details
+		}
+		if own.Summary != "" {
 			f.summaries += own.Summary + "\n"
 		}
 	}
-	latents, err := forecast.LatentsOf(r)
+	latents, err := LatentsOf(r)
 	if err != nil {
 		return nil, err
 	}
-	f.Latents = (*ForecastLatents)(latents)
+	f.Latents = latents
 	held, heldErr := r.AtEpsilon(spec.Privacy.Epsilon)
 	if heldErr == nil {
 		f.HeldSigma = held.Training().NoiseMultiplier()
-		shares, err := forecast.Division(held)
+		shares, err := Division(held)
 		if err != nil {
 			return nil, err
 		}
-		for _, s := range shares {
-			f.Division = append(f.Division, ForecastShare(s))
-		}
-		f.summaries += fmt.Sprintf("the budget at ε %g, as μ²: %s\n", spec.Privacy.Epsilon, forecast.DivisionText(shares))
+		f.Division = shares
+		f.summaries += fmt.Sprintf("the budget at ε %g, as μ²: %s\n", spec.Privacy.Epsilon, DivisionText(shares))
 		if spec.Sites != nil {
-			if f.Sites, err = agreementOf(held); err != nil {
+			if f.Sites, err = agreement.OfPlan(held); err != nil {
 				return nil, err
 			}
 			f.summaries += "\n" + f.Sites.Text()
@@ -177,19 +159,19 @@ func PlanAhead(ctx context.Context, spec *config.RunSpec, o ForecastOptions) (*F
 }
 
 // cost enters the memory, the rates and what follows from them.
-func (f *Forecast) cost(ctx context.Context, r *runplan.Plan, o ForecastOptions) error {
-	memory, err := forecast.Memory(r, (*forecast.Latents)(f.Latents))
+func (f *Forecast) cost(ctx context.Context, r *runplan.Plan, o Options) error {
+	memory, err := Memory(r, f.Latents)
 	if err != nil {
 		return err
 	}
 	if o.Measure > 0 {
-		rates, err := forecast.Measure(ctx, r, o.Measure)
+		rates, err := Measure(ctx, r, o.Measure)
 		if err != nil {
 			return fmt.Errorf("measure this machine: %w", err)
 		}
-		f.Rates, f.hours, f.Alone = (*Rates)(rates), (*Hours)(forecast.Local(r, rates)), (*Hours)(forecast.Local(r, rates.Alone()))
+		f.Rates, f.hours, f.Alone = rates, Local(r, rates), Local(r, rates.Alone())
 		if c := o.Cluster; c != nil {
-			f.Cluster, f.cluster = c.String(), (*Hours)(forecast.OnCluster(r, rates.Alone(), c.Machines, c.Threads))
+			f.Cluster, f.cluster = c.String(), OnCluster(r, rates.Alone(), c.Machines, c.Threads)
 		}
 	}
 	for i := range f.Rows {
@@ -202,37 +184,32 @@ func (f *Forecast) cost(ctx context.Context, r *runplan.Plan, o ForecastOptions)
 }
 
 // row is the forecast of a run, calibrated to its ε.
-func (f *Forecast) row(r *runplan.Plan, o ForecastOptions) (ForecastRow, error) {
+func (f *Forecast) row(r *runplan.Plan, o Options) (Row, error) {
 	m := r.Training()
-	row := ForecastRow{
+	row := Row{
 		Epsilon: r.Spec.Privacy.Epsilon, Sigma: m.NoiseMultiplier(), Steps: m.Steps, SampleRate: m.SampleRate(),
 	}
-	noise := forecast.NoiseOf(m, r.Spec.Finetune.Beta1)
+	noise := NoiseOf(m, r.Spec.Finetune.Beta1)
 	var err error
-	if noise.Least, err = forecast.MinNoise(r); err != nil {
+	if noise.Least, err = MinNoise(r); err != nil {
 		return row, err
 	}
 	row.Membership = new(privacy.Membership)
 	if *row.Membership, err = privacy.WorstMembership(domain.GrantedCases(r.Mechanisms), r.Adjacency()); err != nil {
 		return row, err
 	}
-	judged, advice := forecast.Judge(r, noise)
-	row.Noise, row.Verdict, row.Advice = Noise(noise), verdict(judged), advice
+	row.Noise = noise
+	row.Verdict, row.Advice = Judge(r, noise)
 	if f.HeldSigma > 0 {
-		if row.StepsAtHeld, err = forecast.StepsAt(r, f.HeldSigma); err != nil {
+		if row.StepsAtHeld, err = StepsAt(r, f.HeldSigma); err != nil {
 			return row, err
 		}
 	}
-	if other := otherPlan(r); other != nil {
-		if with, err := other.AtEpsilon(row.Epsilon); err == nil {
-			row.OtherSigma = with.Training().NoiseMultiplier()
-		}
-	}
-	var preview *DomainPreview
+	var preview *admission.Preview
 	if o.Ledger != nil {
-		preview, err = o.Ledger.preview(r)
+		preview, err = o.Ledger.PreviewPlan(r)
 	} else {
-		preview, err = previewDomain(r, o.State)
+		preview, err = admission.OnSite(r, o.State)
 	}
 	if err != nil {
 		return row, err
