@@ -26,7 +26,7 @@ type labelled struct {
 	labels []uint16
 	// names are those of the labels, where the data have some.
 	names   []string
-	anySide bool // OpenIdx takes images beyond maxSide
+	anySide bool // idx files may hold images beyond maxSide
 }
 
 // picture is image i.

@@ -95,7 +95,7 @@ func (g Grouping) of(r roster) (*Units, error) {
 			labels[image] = uint32(ofFile[file])
 		}
 		sliced := Grouped(labels)
-		u.images, u.starts, u.spelled = sliced.images, sliced.starts, nil
+		u.images, u.starts = sliced.images, sliced.starts
 	}
 	return u, nil
 }
@@ -184,7 +184,7 @@ func byFolder(r roster, level int) (*Units, error) {
 		if bad := badUnitName(name); bad != "" {
 			return nil, errors.New("a folder that data.unit_folder makes a unit has a name that cannot be one: " + bad)
 		}
-		c.add(i, i, name, path.Base(folder))
+		c.add(i, i, name)
 		folders[folder] = true
 	}
 	u := c.units()
@@ -212,7 +212,7 @@ func byPattern(r roster, pattern string) (*Units, error) {
 	for i, file := range r.names {
 		switch name := table.Clean(p.Match(file)); {
 		case badUnitName(name) == "":
-			c.add(i, i, name, name)
+			c.add(i, i, name)
 		case !r.unsure:
 			return nil, fmt.Errorf("some images have names that do not match data.unit_pattern %q, and so no unit: rename them, name them in data.ignore, or change the pattern, which must cover the extension too", pattern)
 		}

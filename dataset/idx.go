@@ -23,17 +23,6 @@ const (
 func (s Split) images() string { return string(s) + "-images-idx3-ubyte" }
 func (s Split) labels() string { return string(s) + "-labels-idx1-ubyte" }
 
-// OpenIdx reads one split of a folder with MNIST's file names, plain or .gz. Labels must lie in
-// 0 to len(classes)-1. With nil classes the labels that occur are the classes, in ascending order
-// and named by their number. That tells which labels occur: it is for public data.
-func OpenIdx(folder string, split Split, classes []string) (*Memory, error) {
-	o, err := Source{Kind: KindIdx, Folder: folder, Classes: classes}.openArrays(split)
-	if err != nil {
-		return nil, err
-	}
-	return o.Memory, nil
-}
-
 // idxFiles are those of a split.
 func (p arrayFolder) idxFiles(split Split) (images, labels []string, err error) {
 	image, err1 := p.plainOrGzip(split.images())

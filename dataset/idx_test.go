@@ -65,7 +65,7 @@ func TestOpenIdx(t *testing.T) {
 		"plain":   folder(t, twoImages, twoLabels),
 		"gzipped": folder(t, gzipped(twoImages), gzipped(twoLabels)),
 	} {
-		m, err := OpenIdx(dir, Train, ab)
+		m, err := openIdx(dir, Train, ab)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -104,13 +104,13 @@ func TestOpenIdxRefuses(t *testing.T) {
 		{"negative label", twoImages, idxFile(0x0b, []uint32{2}, 0, 0, 0xff, 0xff), "DIR/train-labels-idx1-ubyte.gz has labels that are negative"},
 	} {
 		dir := folder(t, c.images, c.labels)
-		_, err := OpenIdx(dir, Train, ab)
+		_, err := openIdx(dir, Train, ab)
 		if err == nil || strings.ReplaceAll(err.Error(), dir, "DIR") != c.want {
 			t.Errorf("%s:\n got %v\nwant %s", c.name, err, c.want)
 		}
 	}
 	dir := t.TempDir()
-	_, err := OpenIdx(dir, Train, ab)
+	_, err := openIdx(dir, Train, ab)
 	if want := "the data folder " + dir + " has neither train-images-idx3-ubyte nor train-images-idx3-ubyte.gz"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
@@ -119,7 +119,7 @@ func TestOpenIdxRefuses(t *testing.T) {
 // TestANegativeLabelIsNoClass: where no classes are declared, the labels make them.
 func TestANegativeLabelIsNoClass(t *testing.T) {
 	dir := folder(t, twoImages, idxFile(0x0b, []uint32{2}, 0, 0, 0xff, 0xff))
-	if m, err := OpenIdx(dir, Train, nil); err == nil {
+	if m, err := openIdx(dir, Train, nil); err == nil {
 		t.Errorf("the classes %v", m.Classes())
 	}
 	if found, err := Survey(dir); err == nil {
@@ -192,7 +192,7 @@ func TestWriteIdxRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	m, err := OpenIdx(dir, Test, d.Classes())
+	m, err := openIdx(dir, Test, d.Classes())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -211,7 +211,7 @@ func TestMNIST(t *testing.T) {
 		t.Skip("DPLODA_DATA names no folder with mnist/")
 	}
 	digits := []string{"0", "1", "2", "3", "4", "5", "6", "7", "8", "9"}
-	m, err := OpenIdx(filepath.Join(data, "mnist"), Test, digits)
+	m, err := openIdx(filepath.Join(data, "mnist"), Test, digits)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -259,4 +259,12 @@ func FuzzDecodeIdx(f *testing.F) {
 			t.Fatalf("%d labels for dimensions %v", len(labels), x.Shape)
 		}
 	})
+}
+
+func openIdx(folder string, split Split, classes []string) (*Memory, error) {
+	o, err := Source{Kind: KindIdx, Folder: folder, Classes: classes}.Open(split)
+	if err != nil {
+		return nil, err
+	}
+	return o.Memory, nil
 }

@@ -53,13 +53,13 @@ func eachImage[T any](l *layout.Listing, progress func(done, of int), read func(
 
 // readThrough returns what is cached of a file's images or else what is computed of them, with the
 // file's ID, from which sliceID derives those under which they may be cached.
-func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, naive bool, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
+func readThrough[T any](key cacheKey, l *layout.Listing, f datadir.File, s Slices, cached func(cache.ID) (T, bool), compute func(codec.Image) (T, error)) (all []T, id cache.ID, err error) {
 	file, err := l.OpenFile(f)
 	if err != nil {
 		return nil, id, err
 	}
 	defer file.Close()
-	in, err := codec.Input{File: file, Naive: naive}.WithHeader(l.FS, f.Path)
+	in, err := codec.Input{File: file}.WithHeader(l.FS, f.Path)
 	if err != nil {
 		return nil, id, err
 	}
@@ -129,12 +129,12 @@ type imageCache struct {
 }
 
 func (s Source) openCache(l *layout.Listing, split Split) *imageCache {
-	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, s.FirstFormats, s.quirks, split}))
+	key := cacheKey(fmt.Sprintf("%#v", []any{l.Where, s.Layout, s.Transform, split}))
 	return &imageCache{source: s, key: key, mark: keyMark(s.Kept.Key), before: s.Kept.file(key).OpenImages(), entries: make([]cache.Entry, 0, len(l.Images))}
 }
 
 func (c *imageCache) decode(l *layout.Listing, f datadir.File) []decoded {
-	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.source.has(naiveScans), c.find, func(p codec.Image) (decoded, error) { return c.source.transformed(f, p) })
+	all, id, err := readThrough(c.key, l, f, c.source.Layout.Slices, c.find, c.source.transformed)
 	if err != nil {
 		return []decoded{{err: err}}
 	}

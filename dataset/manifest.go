@@ -127,7 +127,7 @@ func byManifest(r roster) (*Units, error) {
 	for i, name := range r.names {
 		switch e := byFile[name]; {
 		case badUnitName(e.Unit) == "":
-			c.add(i, e.Line, e.Unit, e.Unit)
+			c.add(i, e.Line, e.Unit)
 		case !r.unsure:
 			return nil, fmt.Errorf("the manifest %s has images without a unit: give every image one in the table of units; then %s", r.source.Layout.Manifest, layout.RenewManifest)
 		}

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 
@@ -38,34 +37,6 @@ func TestHeaderAndImageFiles(t *testing.T) {
 	files["a/1.mat"] = nil
 	if _, err := scansIn(t, files).Open(Train); err == nil || !strings.Contains(err.Error(), "a .mat file") {
 		t.Error(err)
-	}
-}
-
-// TestScansAsEarlierReleasesReadThem: stored runs find their pixels, and ledgers their volumes.
-func TestScansAsEarlierReleasesReadThem(t *testing.T) {
-	key := []byte("key")
-	for name, images := range map[string]int{"nifti without codes": 5, "nifti rgb vector": 5, "tiff imagej calibrated": 4, "tiff truncated": 1} {
-		o, err := scansIn(t, map[string][]byte{"a/1": volumeNamed(t, name).file}).Open(Train)
-		if err != nil {
-			t.Fatal(name, err)
-		}
-		then := o.Earlier()
-		if then == nil || then.Len() != images || then.Len() == o.Len() && bytes.Equal(then.Image(0), o.Image(0)) {
-			t.Fatalf("%s was read as now", name)
-		}
-		like, err := Likenesses(key, o)
-		if err != nil || !slices.ContainsFunc(tagsOf(t, key, then), func(tag [16]byte) bool { return slices.Contains(like, tag) }) {
-			t.Errorf("%s passes for a new volume: %v", name, err)
-		}
-	}
-	s := scansIn(t, map[string][]byte{"a/1": volumeNamed(t, "tiff ZCYX").file})
-	if then, err := s.OpenEarlier(Train); err != nil || then.Len() != 4 {
-		t.Errorf("channels were slices: %v", err)
-	}
-	s = scansIn(t, map[string][]byte{"a/1": volumeNamed(t, "tiff imagej").file, "a/2": volumeNamed(t, "tiff bigtiff").file, "a/3": volumeNamed(t, "tiff ZCYX").file, "a/4": volumeNamed(t, "tiff ZCYX").file})
-	s.LeaveOut = true
-	if o, err := s.Open(Train); err != nil || o.Len() != 8 || o.Earlier().Len() != 12 {
-		t.Errorf("other files were left out: %v", err)
 	}
 }
 

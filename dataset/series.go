@@ -106,7 +106,7 @@ func (g Grouping) ofFiles(r roster) (*Units, error) {
 			labels[i] = uint32(unitOf[i]) // which is at most i
 		}
 		joined := Grouped(labels)
-		u.images, u.starts, u.spelled = joined.images, joined.starts, nil
+		u.images, u.starts = joined.images, joined.starts
 	}
 	return u, nil
 }

@@ -106,10 +106,6 @@ func TestASeriesIsOneVolumeAndOneUnit(t *testing.T) {
 	if foreseen, err := (Grouping{}).Foresee(*o.source); err != nil || foreseen.Len() != 3 {
 		t.Errorf("foreseen: %v, %v", foreseen, err)
 	}
-	then := o.Earlier()
-	if u, err := (Grouping{}).Of(then); err != nil || u.Len() != 18 || then.Earlier() != nil {
-		t.Errorf("stored runs had a unit for each file: %v, %v", u, err)
-	}
 }
 
 func TestAReusedSeriesUIDMovesNobodyElse(t *testing.T) {
@@ -143,7 +139,6 @@ func TestASeriesIsKnownByOtherSlices(t *testing.T) {
 	}
 }
 
-// A stopped run goes on with the scouts that release 0.6.0 kept.
 func TestScoutsByTheirDescriptions(t *testing.T) {
 	files := map[string][]byte{}
 	for i, description := range []string{"T2 ax", "Skeletal Survey", "Bloc", "SURVEY", "WIP Survey", "WIP_SURVEY_MST", "WIP loc"} {
@@ -153,7 +148,7 @@ func TestScoutsByTheirDescriptions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := fmt.Sprint(o.Names, o.Earlier().Len(), o.Earlier().Earlier() == nil), "[a/0.dcm a/1.dcm a/2.dcm] 6 true"; got != want {
+	if got, want := fmt.Sprint(o.Names), "[a/0.dcm a/1.dcm a/2.dcm]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -41,13 +41,9 @@ type Source struct {
 	// LeaveOut leaves out the files that cannot be used, each for itself, where
 	// Open refuses them otherwise.
 	LeaveOut bool
-	// FirstFormats also leaves out all but PNG and JPEG files, as data.corrupt does.
-	FirstFormats bool
-	Kept         Kept // of KindFolder
+	Kept     Kept // of KindFolder
 	// Read, unless it is nil, is told how many files of KindFolder have been read, and of how many.
 	Read func(done, of int)
-
-	quirks quirks
 }
 
 // Opened is a data set in memory with what its owner may want to know of it.
@@ -260,7 +256,6 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 		if annotations, err = annotation.Open(*s.Annotations, s.layout(), s.Folder); err != nil {
 			return nil, err
 		}
-		annotations.Literal = s.has(literalMarks)
 		defer annotations.Close()
 	}
 	o, b := &Opened{doubts: survey.Doubts(l), root: l.Root}, builder{transform: s.Transform}
@@ -346,25 +341,16 @@ func (s Source) decodeListing(split Split, list func() (*layout.Listing, error))
 // selectDICOM takes the files out of a listing that are skipped, or none of the declared slices.
 func (s Source) selectDICOM(o *Opened, l *layout.Listing) {
 	files := dicomFiles(l)
-	for i, f := range files {
-		if s.has(usualScouts) {
-			files[i].Kind = cmp.Or(f.UsualKind, f.Kind)
-		}
-	}
 	o.doubts = append(o.doubts, aboutSkipped(files, s.Layout.SkipDICOM)...)
-	if o.dicom, o.skipped = skipKinds(l, files, s.Layout.SkipDICOM); !s.has(noSeries) {
-		o.series = seriesOf(o.dicom)
-		o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
-	}
+	o.dicom, o.skipped = skipKinds(l, files, s.Layout.SkipDICOM)
+	o.series = seriesOf(o.dicom)
+	o.passedOver = pickSlices(l, o.series, s.Layout.Slices)
 }
 
 func isRare(flags uint8) bool { return flags&flagRare != 0 }
 
 // transformed is what is made of the image in a file.
-func (s Source) transformed(f datadir.File, p codec.Image) (d decoded, err error) {
-	if p, err = s.asRead(f.Path, p); err != nil {
-		return d, err
-	}
+func (s Source) transformed(p codec.Image) (d decoded, err error) {
 	if d.Entry.Grid = p.Grid(); p.Orientation != 0 {
 		d.Flags |= flagUnrotated
 	}
@@ -489,15 +475,13 @@ func (s Source) withFile(l *layout.Listing, path string, use func(codec.Image)) 
 		return err
 	}
 	defer file.Close()
-	in, err := codec.Input{File: file, Naive: s.has(naiveScans)}.WithHeader(l.FS, path)
+	in, err := codec.Input{File: file}.WithHeader(l.FS, path)
 	if err != nil {
 		return err
 	}
-	_, err = codec.UseSlices(in, codec.Slices(s.Layout.Slices), func(p codec.Image) (_ any, err error) {
-		if p, err = s.asRead(path, p); err == nil {
-			use(p)
-		}
-		return nil, err
+	_, err = codec.UseSlices(in, codec.Slices(s.Layout.Slices), func(p codec.Image) (any, error) {
+		use(p)
+		return nil, nil
 	})
 	return err
 }

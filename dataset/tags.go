@@ -38,9 +38,9 @@ func Tags(key []byte, sets ...Dataset) ([][16]byte, error) {
 
 // Likenesses are, in ascending order, the tags of each image as it is and as other programs may
 // have saved it: turned, since they lay photographs as the camera was held or upright and forget to
-// say which, and the bytes of a grey one as the lower or the upper halves of 16 bits. One that
-// earlier releases misread also has the tag that they gave it. A blank image has none: it is
-// nobody's, and so ties no two collections together.
+// say which, and the bytes of a grey one as the lower or the upper halves of 16 bits. One with a rare
+// feature also has the tag of its codec.Image.Uncorrected pixels, by which stored domains know it.
+// A blank image has none: it is nobody's, and so ties no two collections together.
 func Likenesses(key []byte, sets ...Dataset) ([][16]byte, error) {
 	var tags [][16]byte
 	for _, d := range sets {

@@ -55,7 +55,7 @@ func (g Grouping) readTestTables(r roster, files []string) (*Units, error) {
 		}
 		for image := range r.n {
 			if name := u.nameOf(image); name != "" {
-				c.add(image, image, name, name)
+				c.add(image, image, name)
 			}
 		}
 	}

@@ -73,7 +73,7 @@ func (a *npy) collectUnits(c *collector) error {
 			if badUnitName(name) != "" {
 				return invalid
 			}
-			c.add(c.given, c.given, name, name)
+			c.add(c.given, c.given, name)
 		}
 		return nil
 	})

@@ -8,18 +8,16 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"golang.org/x/text/unicode/norm"
-
 	"github.com/dploda/dploda/dataset/internal/table"
 	"github.com/dploda/dploda/internal/display/terminal"
 )
 
 // collector gathers the units of images by their names.
 type collector struct {
-	labels, spelled []uint32 // of each image: its unit, and what it would be by exact spelling
-	known, exact    map[string]uint32
-	names           []namedUnit
-	given           int // how many images have a unit
+	labels []uint32 // the unit of each image
+	known  map[string]uint32
+	names  []namedUnit
+	given  int // how many images have a unit
 }
 
 // namedUnit is a unit and the first two places that name it: lines of a file, or images.
@@ -31,16 +29,15 @@ type namedUnit struct {
 const noUnit = ^uint32(0)
 
 func newCollector(n int) *collector {
-	c := &collector{labels: make([]uint32, n), spelled: make([]uint32, n), known: map[string]uint32{}, exact: map[string]uint32{}}
+	c := &collector{labels: make([]uint32, n), known: map[string]uint32{}}
 	for i := range n {
-		c.labels[i], c.spelled[i] = noUnit, noUnit
+		c.labels[i] = noUnit
 	}
 	return c
 }
 
-// add gives an image the unit of a name, which stands somewhere as text. It is false if the
-// image has another one.
-func (c *collector) add(image, place int, name, text string) bool {
+// add gives an image the unit of a name. It returns false if the image has another one.
+func (c *collector) add(image, place int, name string) bool {
 	label, ok := c.known[name]
 	if c.labels[image] != noUnit {
 		return ok && c.labels[image] == label
@@ -54,13 +51,7 @@ func (c *collector) add(image, place int, name, text string) bool {
 	if unit := &c.names[label]; len(unit.places) < 2 {
 		unit.places = append(unit.places, place)
 	}
-	spelling := norm.NFC.String(text)
-	exact, ok := c.exact[spelling]
-	if !ok {
-		exact = uint32(len(c.exact))
-		c.exact[spelling] = exact
-	}
-	c.labels[image], c.spelled[image] = label, exact
+	c.labels[image] = label
 	return true
 }
 
@@ -75,9 +66,6 @@ func (c *collector) units() *Units {
 		return c.names[c.labels[file]].name
 	}
 	u.declared = true
-	if len(c.exact) > len(c.known) {
-		u.spelled = Grouped(slices.DeleteFunc(c.spelled, without))
-	}
 	return u
 }
 

@@ -19,16 +19,6 @@ import (
 	"github.com/dploda/dploda/dataset/internal/table"
 )
 
-// OpenUnits reads a unit file for a data set of n images, which it names by their indices,
-// from 0 in the order in which the data set is read, in a column image.
-func OpenUnits(path string, n int) (*Units, error) {
-	return Grouping{File: path}.of(roster{n: n})
-}
-
-// OpenNamedUnits is OpenUnits for the images of a folder, which the file names by their
-// paths there. Rows of other files count for nothing.
-func OpenNamedUnits(path string, o *Opened) (*Units, error) { return Grouping{File: path}.Of(o) }
-
 // read reads the unit file. Its errors are fixed sentences behind the file's name and line.
 func (g Grouping) read(r roster) (*Units, error) {
 	var mount archive.Options
@@ -285,7 +275,7 @@ func (c *collector) take(row claim) (problem string) {
 		return bad
 	case table.Rounded(name):
 		return unitsRounded
-	case !c.add(row.image, row.line, name, row.unit):
+	case !c.add(row.image, row.line, name):
 		return unitsTwice
 	}
 	return ""

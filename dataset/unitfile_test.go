@@ -21,7 +21,7 @@ import (
 	"github.com/dploda/dploda/dataset/internal/testfiles/workbook"
 )
 
-// readUnits is OpenUnits for a file's content.
+// readUnits reads a unit file's content.
 func readUnits(content string, n int) (*Units, error) {
 	return Grouping{File: "f.csv"}.parse(strings.NewReader(content), roster{n: n})
 }
@@ -72,7 +72,7 @@ func TestReadUnits(t *testing.T) {
 }
 
 // TestOnePersonIsOneUnit: names that look the same are one unit, whatever characters that
-// nobody sees are in them. A run that earlier versions began had several: Spelled has them.
+// nobody sees are in them.
 func TestOnePersonIsOneUnit(t *testing.T) {
 	for _, spelling := range []string{
 		"Zoe\u0308 Süd", "Zoë\u00a0Süd", "Zoë\u2009Süd", "Zoë Süd\u200b", "\u200bZoë Süd", "Zoë S\u00adüd", "Zoë\u2060 Süd", "\ufeffZoë Süd",
@@ -81,10 +81,6 @@ func TestOnePersonIsOneUnit(t *testing.T) {
 		u, err := readUnits("image,unit\n0,Zoë Süd\n1,\""+spelling+"\"\n2,Zoe Sud\n", 3)
 		if err != nil || u.Len() != 2 || len(u.remarks) > 0 {
 			t.Errorf("%+q: %v, %v", spelling, u, err)
-			continue
-		}
-		if old := u.Spelled(); spelling != "Zoe\u0308 Süd" && (old == nil || old.Len() != 3) || spelling == "Zoe\u0308 Süd" && old != nil {
-			t.Errorf("%+q: by spelling %v", spelling, old)
 		}
 	}
 }
@@ -176,14 +172,14 @@ func TestReadUnitsRefuses(t *testing.T) {
 		}
 	}
 	path := filepath.Join(t.TempDir(), "patients.csv")
-	_, err := OpenUnits(path, 2)
+	_, err := Grouping{File: path}.of(roster{n: 2})
 	if want := "there is no unit file " + path + ": data.units names one, within the data folder or beside the config"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}
 	if err := os.WriteFile(path, []byte("image,unit\n1,a\n0,a\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if u, err := OpenUnits(path, 2); err != nil || u.Len() != 1 {
+	if u, err := (Grouping{File: path}).of(roster{n: 2}); err != nil || u.Len() != 1 {
 		t.Errorf("%v, %v", u, err)
 	}
 }

@@ -9,15 +9,10 @@ type Units struct {
 	starts []uint32 // of each unit in images, and the end of the last
 
 	declared bool                  // by a Grouping
-	spelled  *Units                // by names as they are spelled, where that makes others
 	remarks  []string              // what their owner should look at
 	conflict error                 // for CheckNeighbours
 	nameOf   func(file int) string // a file's unit, for Grouping.Names alone
 }
-
-// Spelled are the units as they are if names that look the same but are stored otherwise are
-// several, as earlier versions took them; nil if that makes no difference.
-func (u *Units) Spelled() *Units { return u.spelled }
 
 // Remarks are what the owner of the images should look at, since names may hide that two
 // units are one person, or that one is several.

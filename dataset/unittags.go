@@ -75,7 +75,7 @@ func byTag(r roster, keyword string) (*Units, error) {
 	for i, f := range files {
 		switch name := unitTags[which].of(f); {
 		case badUnitName(name) == "":
-			c.add(i, i, name, name)
+			c.add(i, i, name)
 		case !r.unsure:
 			return nil, fmt.Errorf("there are images that are no DICOM files, or whose %s is empty or no text, so that data.unit_tag names no unit for them: move them away, or say whose each image is with data.unit_folder or data.units", keyword)
 		}

@@ -76,8 +76,7 @@ type Data struct {
 	// Unusable says what becomes of image files that cannot be used: refuse, as without it, or
 	// leave_out, each for itself.
 	Unusable string `yaml:"unusable,omitempty"` // folder
-	// Corrupt is the first release's name for Unusable. Its leave_out also skips all formats but PNG and JPEG, so that old
-	// runs resume with the same images.
+	// Corrupt is another name for Unusable, which stored configs have.
 	Corrupt string `yaml:"corrupt,omitempty"`
 
 	// TrainImages is the number of training images of a drawn set.

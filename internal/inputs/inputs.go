@@ -16,6 +16,7 @@ import (
 	"github.com/dploda/dploda/internal/display/terminal"
 	"github.com/dploda/dploda/internal/drawn"
 	"github.com/dploda/dploda/internal/storage/disk"
+	"github.com/dploda/dploda/internal/stored/misread"
 )
 
 // Train opens the images to train on. folder, if given, takes the place of
@@ -61,14 +62,19 @@ func (r Reader) openFiles(d config.Data, folder string, split dataset.Split) (da
 		return nil, err
 	}
 	s := Source(d, folder)
-	opened, err := r.open(s, split)
+	s.Kept = r.Kept
+	s.Read = r.Read
+	opened, err := s.Open(split)
 	if err != nil && d.Manifest != "" { // what it says of a file may have been corrected since
 		err = cmp.Or(s.CheckConflicts(split), err)
 	}
-	switch {
-	case err == nil:
+	if err == nil {
 		return opened, nil
-	case d.Public:
+	}
+	if r.Begun {
+		err = fmt.Errorf("%w. %s", err, misread.Remedy)
+	}
+	if d.Public {
 		return nil, err
 	}
 	if unread := Unread(folder); unread != nil {
@@ -90,7 +96,6 @@ func Source(d config.Data, folder string) dataset.Source {
 			Slices: dataset.Slices(d.Slices), SkipDICOM: d.SkipDICOM, Manifest: ManifestFile(d, folder),
 		},
 		Transform: transform(d.Transform), LeaveOut: d.Unusable == config.FilesLeaveOut || d.Corrupt == config.FilesLeaveOut,
-		FirstFormats: d.Corrupt == config.FilesLeaveOut,
 	}
 }
 

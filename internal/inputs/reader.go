@@ -9,7 +9,7 @@ import (
 type Reader struct {
 	Kept dataset.Kept       // where images are kept that were decoded
 	Read func(done, of int) // is told how many files have been read; nil: nobody is
-	// Begun says that a fingerprint will fix the images; see Matching.
+	// Begun says that a fingerprint will fix the images.
 	Begun bool
 }
 

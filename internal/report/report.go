@@ -30,8 +30,6 @@ type Run struct {
 	ID       ledger.RunID
 	Ledger   ledger.View
 	TestMode bool
-	// EarlierUnits says that the units follow an earlier release's rule, so the statement must not name today's.
-	EarlierUnits bool
 }
 
 // New holds what is known before anything is judged.
@@ -147,9 +145,7 @@ func (r *Run) WriteStatement(g *sampler.Generator, retaken []string) (*privacy.S
 		s.Base.Autoencoder = &privacy.StatementAutoencoder{SHA256: a.Hash, PublicData: a.TrainedOn()}
 	}
 	s.Settings = r.declaredPublic()
-	if !r.EarlierUnits {
-		s.UnitRule = r.Spec.Data.UnitRule()
-	}
+	s.UnitRule = r.Spec.Data.UnitRule()
 	s.EarlierAdapters = r.Base.Traits.PrivateRuns()
 	if r.Spec.Partial() {
 		s.OfShare(r.Spec.DataShare)

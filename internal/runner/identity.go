@@ -17,11 +17,11 @@ import (
 	"github.com/dploda/dploda/dp/ledger"
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/evaluate/features"
-	"github.com/dploda/dploda/internal/inputs"
 	"github.com/dploda/dploda/internal/network/hub"
 	"github.com/dploda/dploda/internal/runplan"
 	"github.com/dploda/dploda/internal/storage/disk"
 	"github.com/dploda/dploda/internal/storage/rundir"
+	"github.com/dploda/dploda/internal/stored/misread"
 	"github.com/dploda/dploda/internal/task"
 	"github.com/dploda/dploda/model/pretrained"
 	"github.com/dploda/dploda/pipeline/results"
@@ -55,13 +55,12 @@ func (r *run) loadIdentity() error {
 		return err
 	}
 	if !r.sameImages() {
-		if spelled := r.units.Spelled(); spelled != nil && r.beganWith(r.train, spelled) {
-			return fmt.Errorf("this run counted people as several units whose names differ only in characters that nobody sees, or as 17 and 17.0 do; they are one now, as they should have been: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close %s'", ledger.RunID(r.identity.RunID))
-		}
+		what := "the images, or their units,"
 		if r.Spec.Data.Annotations != nil {
-			return fmt.Errorf("the images, their masks or boxes, or their units, are not those that this run began with; %s", r.remedyForOtherImages())
+			what = "the images, their masks or boxes, or their units,"
 		}
-		return fmt.Errorf("the images, or their units, are not those that this run began with; %s", r.remedyForOtherImages())
+		return fmt.Errorf("%s are not those that this run began with; %s. %s",
+			what, r.remedyForOtherImages(), misread.Remedy)
 	}
 	return nil
 }
@@ -72,18 +71,10 @@ func (r *run) beganWith(images dataset.Dataset, units *dataset.Units) bool {
 	return string(then[:]) == string(r.identity.Fingerprint)
 }
 
-// sameImages reports that the run began with today's images. If it began with what an earlier
-// release decoded of their files, it takes those.
-func (r *run) sameImages() (same bool) {
-	today := r.units.Len()
-	r.train, r.units, same = inputs.Matching(r.Spec.Data, r.opts.Data, r.train, r.units, r.beganWith)
-	r.earlierUnits = r.earlierUnits || r.units.Len() != today
-	if same {
-		r.scored, same = r.scored.matching(r.Spec.Data, r.opts.Data, func(s *testSplit) bool {
-			return bytes.Equal(s.digest(dataset.Fingerprint, r.identity.DataKey), r.identity.TestFingerprint)
-		})
-	}
-	return same
+// sameImages reports whether the run began with today's training and test images.
+func (r *run) sameImages() bool {
+	test := r.scored.digest(dataset.Fingerprint, r.identity.DataKey)
+	return r.beganWith(r.train, r.units) && bytes.Equal(test, r.identity.TestFingerprint)
 }
 
 // sameBase holds the base against the one that the run began with.

@@ -73,8 +73,7 @@ func (w *WorkerTasks) Digests(challenge []byte, inquiry bool) ([][32]byte, error
 	return w.held.digests, err
 }
 
-// readChallenged reads the images of a challenge. It digests each way of decoding them, because
-// a run that an earlier release began keeps that release's pixels.
+// readChallenged reads the images of a challenge.
 func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
 	spec, err := c.Spec()
 	if err != nil {
@@ -92,13 +91,7 @@ func (w *WorkerTasks) readChallenged(c crew.Challenge) (heldImages, error) {
 	if err != nil {
 		return heldImages{}, err
 	}
-	inputs.Matching(data, folder, held.train, held.units, func(d dataset.Dataset, u *dataset.Units) bool {
-		held.scored.matching(data, folder, func(scored *testSplit) bool {
-			held.digests = append(held.digests, challengeDigest(c.Key, d, u, scored))
-			return false
-		})
-		return false
-	})
+	held.digests = [][32]byte{challengeDigest(c.Key, held.train, held.units, held.scored)}
 	return held, nil
 }
 
@@ -111,10 +104,8 @@ func (w *WorkerTasks) holdImages(reader inputs.Reader, data config.Data, j crew.
 			return err
 		}
 	}
-	held.train, held.units, held.matched = inputs.Matching(data, j.Data, held.train, held.units, func(d dataset.Dataset, u *dataset.Units) bool {
-		got := dataset.Sequence(j.DataKey, d, u)
-		return string(got[:]) == string(j.Fingerprint)
-	})
+	got := dataset.Sequence(j.DataKey, held.train, held.units)
+	held.matched = string(got[:]) == string(j.Fingerprint)
 	if !held.matched {
 		return fmt.Errorf("this worker's images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
 	}

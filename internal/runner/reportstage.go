@@ -31,7 +31,7 @@ func (r *run) reportStage(ctx context.Context, m *model) (*results.Report, error
 	if err != nil {
 		return nil, err
 	}
-	out := &report.Run{Plan: r.Plan, Folder: r.folder, ID: ledger.RunID(r.identity.RunID), Ledger: view, TestMode: r.opts.TestSeed != nil, EarlierUnits: r.earlierUnits}
+	out := &report.Run{Plan: r.Plan, Folder: r.folder, ID: ledger.RunID(r.identity.RunID), Ledger: view, TestMode: r.opts.TestSeed != nil}
 	rep := out.New(r.dev.Kind())
 	outcome := phase.Outcome{Report: rep, Test: r.test, Folder: r.folder, Device: r.dev, Observer: r.obs}
 	if m != nil {

@@ -101,8 +101,6 @@ type run struct {
 	broken   context.CancelCauseFunc
 	partial  *parts.Store // of the stage under way: see once
 	resumed  bool         // a sampling found images of an earlier attempt
-	// earlierUnits says that the release which began the run grouped its images otherwise than today's rule does.
-	earlierUnits bool
 	// synthetic is nil until this process has drawn them, or read them back.
 	synthetic dataset.Dataset
 }

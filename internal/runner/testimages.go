@@ -47,17 +47,6 @@ func (s *testSplit) digest(hash func([]byte, dataset.Dataset, *dataset.Units) [3
 	return sum[:]
 }
 
-// matching is inputs.Matching for a test split, which may be nil.
-func (s *testSplit) matching(d config.Data, folder string, matches func(*testSplit) bool) (*testSplit, bool) {
-	if s == nil {
-		return nil, matches(nil)
-	}
-	images, units, ok := inputs.Matching(d, folder, s.images, s.units, func(images dataset.Dataset, units *dataset.Units) bool {
-		return matches(&testSplit{images, units})
-	})
-	return &testSplit{images, units}, ok
-}
-
 // openJobsTestSplit is openTestSplit on a worker, which must number the units as the coordinator does.
 func openJobsTestSplit(reader inputs.Reader, spec *config.RunSpec, j crew.Job) (*testSplit, error) {
 	reader.Begun = true
@@ -65,8 +54,7 @@ func openJobsTestSplit(reader inputs.Reader, spec *config.RunSpec, j crew.Job) (
 	if err != nil {
 		return nil, err
 	}
-	s, ok := s.matching(spec.Data, j.Data, func(s *testSplit) bool { return bytes.Equal(s.digest(dataset.Sequence, j.DataKey), j.TestFingerprint) })
-	if !ok {
+	if !bytes.Equal(s.digest(dataset.Sequence, j.DataKey), j.TestFingerprint) {
 		return nil, errors.New("this worker's test images or their units are not the coordinator's: every worker must read the same data, in files of the same names")
 	}
 	return s, nil

@@ -99,8 +99,7 @@ func TestTheOwnerIsToldOfALargeDelta(t *testing.T) {
 	}
 }
 
-// TestARunThatCountedAPersonTwice does not go on: earlier versions took names that differ in
-// characters that nobody sees for several units. Its owner learns what to do.
+// TestARunThatCountedAPersonTwice does not go on: its units are not those of today. Its owner learns what to do.
 func TestARunThatCountedAPersonTwice(t *testing.T) {
 	r := tinyRun(t)
 	var file strings.Builder
@@ -113,7 +112,7 @@ func TestARunThatCountedAPersonTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 	var err error
-	if r.units, err = dataset.OpenUnits(path, 60); err != nil || r.units.Len() != 12 {
+	if r.units, err = (dataset.Grouping{File: path}).Of(r.train); err != nil || r.units.Len() != 12 {
 		t.Fatal(r.units, err)
 	}
 	if r.folder, err = rundir.Open(t.TempDir(), "a config", nil); err != nil {
@@ -126,8 +125,7 @@ func TestARunThatCountedAPersonTwice(t *testing.T) {
 		want  string
 	}{
 		{r.units, ""},
-		{r.units.Spelled(), "characters that nobody sees, or as 17 and 17.0 do; they are one now, as they should have been: begin a new run with another --out, and give back what this one reserved with 'dploda ledger close ab000000000000000000000000000000'"},
-		{dataset.EachImage(60), "restore the data folder"},
+		{dataset.EachImage(60), "finish it with release 0.8.0"},
 	} {
 		print := dataset.Fingerprint(r.identity.DataKey, r.train, began.units)
 		r.identity.Fingerprint = print[:]

@@ -94,7 +94,7 @@ func TestInspectRealImages(t *testing.T) {
 		t.Skip("looks at MNIST and Fashion-MNIST: set DPLODA_DATA to a folder with mnist/ and fashion-mnist/")
 	}
 	for _, name := range []string{"mnist", "fashion-mnist"} {
-		images, err := dataset.OpenIdx(filepath.Join(data, name), dataset.Test, nil)
+		images, err := dataset.Source{Kind: dataset.KindIdx, Folder: filepath.Join(data, name)}.Open(dataset.Test)
 		if err != nil {
 			t.Fatal(err)
 		}

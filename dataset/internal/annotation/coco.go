@@ -34,13 +34,13 @@ func (s scalar) number() float32 {
 
 // cocoEntry is an element of any of a COCO file's three lists.
 type cocoEntry struct {
-	ID, Name, Height, Width, IsCrowd scalar
-	FileName                         scalar `json:"file_name"`
-	ImageID                          scalar `json:"image_id"`
-	CategoryID                       scalar `json:"category_id"`
-	Mode                             scalar `json:"bbox_mode"` // Detectron2's
-	Rotation, Area                   scalar
-	BBox, Segmentation, Attributes   json.RawMessage
+	ID, Name, Height, Width        scalar
+	FileName                       scalar `json:"file_name"`
+	ImageID                        scalar `json:"image_id"`
+	CategoryID                     scalar `json:"category_id"`
+	Mode                           scalar `json:"bbox_mode"` // Detectron2's
+	Rotation, Area                 scalar
+	BBox, Segmentation, Attributes json.RawMessage
 }
 
 // readCOCO takes the lists in any order. Ids tie the entries of different images together, so what is
@@ -53,13 +53,8 @@ func (r *Reader) readCOCO(c *collection, file string) error {
 	if err := table.CheckJSON(text); err != nil {
 		return fmt.Errorf("cannot be read: %w", err)
 	}
-	images, objects, categories, recoded := map[string]*record{}, map[string]*record{}, map[string]string{}, !r.Literal && !utf8.Valid(text)
-	id := func(s scalar) string {
-		if r.Literal {
-			return string(s)
-		}
-		return table.ClassName(string(s)) // pandas writes 1.0
-	}
+	images, objects, categories, recoded := map[string]*record{}, map[string]*record{}, map[string]string{}, !utf8.Valid(text)
+	id := func(s scalar) string { return table.ClassName(string(s)) } // pandas writes 1.0
 	err = eachEntry(text, func(list string, e cocoEntry) error {
 		if recoded && strings.ContainsRune(string(e.Name+e.FileName+e.ID+e.ImageID+e.CategoryID), utf8.RuneError) {
 			return errNotUTF8
@@ -74,8 +69,6 @@ func (r *Reader) readCOCO(c *collection, file string) error {
 			image, added := c.record(string(e.FileName))
 			if other := images[key]; key == "" || other != nil && other != image {
 				return errors.New("has no id of its own: number the images anew")
-			} else if !added && r.Literal {
-				image.fail(errTwice)
 			} else if !added && other == nil {
 				image.conflict = errTwice
 			}
@@ -162,7 +155,7 @@ var (
 )
 
 func (m *Marks) addCOCO(e cocoEntry, category string) error {
-	s := shape{value: category, crowd: m.literal && (e.IsCrowd == "1" || e.IsCrowd == "true")}
+	s := shape{value: category}
 	var box []scalar
 	boxed := json.Unmarshal(e.BBox, &box) == nil && len(box) == 4
 	for i := 0; boxed && i < 4; i++ {
@@ -170,7 +163,7 @@ func (m *Marks) addCOCO(e cocoEntry, category string) error {
 	}
 	form := Size
 	switch mode := strings.TrimPrefix(string(e.Mode), "BoxMode."); {
-	case m.literal || slices.Contains([]string{"", "1", "XYWH_ABS"}, mode):
+	case slices.Contains([]string{"", "1", "XYWH_ABS"}, mode):
 	case mode == "0" || mode == "XYXY_ABS":
 		form = Corners
 	default:
@@ -191,7 +184,7 @@ func (m *Marks) addCOCO(e cocoEntry, category string) error {
 	}
 	var cvat struct{ Rotation scalar }
 	_ = json.Unmarshal(e.Attributes, &cvat) // other tools have other attributes
-	if !s.outlined() && !m.literal {
+	if !s.outlined() {
 		s.degrees = cmp.Or(cvat.Rotation.number(), e.Rotation.number())
 	}
 	return m.add(s)
@@ -210,10 +203,10 @@ func (m *Marks) outline(s *shape, segmentation []byte) error {
 		s.polygons = [][]float32{flat}
 	case json.Unmarshal(segmentation, &s.polygons) != nil:
 		return errors.New("has a segmentation that is neither polygons nor a run-length encoding: export it again")
-	case !m.literal && !slices.ContainsFunc(s.polygons, func(p []float32) bool { return len(p) != 2 }): // a list of points
+	case !slices.ContainsFunc(s.polygons, func(p []float32) bool { return len(p) != 2 }): // a list of points
 		s.polygons = [][]float32{slices.Concat(s.polygons...)}
 	}
-	if s.polygons = slices.DeleteFunc(s.polygons, func(p []float32) bool { return len(p) == 0 || !m.literal && len(p)%2 == 0 && isLine(p) }); len(s.polygons) == 0 {
+	if s.polygons = slices.DeleteFunc(s.polygons, func(p []float32) bool { return len(p) == 0 || len(p)%2 == 0 && isLine(p) }); len(s.polygons) == 0 {
 		s.polygons = nil
 	}
 	return nil

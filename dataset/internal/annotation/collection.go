@@ -51,7 +51,7 @@ func (c *collection) record(spelt string) (_ *record, added bool) {
 	ending := strings.ToLower(name[len(Stem(name)):])
 	name = norm.NFC.String(Stem(name))
 	if r := c.byName[name]; r != nil {
-		if r.ending = cmp.Or(r.ending, ending); ending != "" && ending != r.ending && !c.empty.literal {
+		if r.ending = cmp.Or(r.ending, ending); ending != "" && ending != r.ending {
 			r.conflict = errTwice
 		}
 		return r, false

@@ -18,7 +18,6 @@ type Marks struct {
 	h, w int    // of the image, as the files state it; 0: they do not
 	// relative says that coordinates are fractions of the image's sides.
 	relative bool
-	literal  bool // Reader.Literal
 	shapes   []shape
 	vertices int
 	masks    []mask
@@ -35,7 +34,6 @@ type shape struct {
 	polygons [][]float32 // x, y, x, y and so on
 	runs     []uint32    // COCO's: down the columns, outside first
 	degrees  float32     // by which the box is rotated about its centre, clockwise
-	crowd    bool
 	// cornersByArea tells a survey that its stated area is that of its numbers taken for corners.
 	cornersByArea bool
 }
@@ -63,7 +61,7 @@ func (m *Marks) add(s shape) error {
 		s.box = boundsOf(slices.Concat(s.polygons...))
 	}
 	switch {
-	case !m.literal && s.polygons == nil && max(s.box[0], s.box[1], s.box[2], s.box[3]) <= 0: // zeros or -1 stand for no box
+	case s.polygons == nil && max(s.box[0], s.box[1], s.box[2], s.box[3]) <= 0: // zeros or -1 stand for no box
 		return nil
 	case len(m.shapes) == regions.MaxObjects:
 		return errObjects
@@ -195,7 +193,7 @@ func (m *Marks) fit(g codec.Grid, unturned bool) (h, w int, err error) {
 	if g.Depth > 1 && m.shapes != nil {
 		return 0, 0, m.fault(errors.New("does not say to which slices of the volume it belongs: export a volume of masks"))
 	}
-	if !m.literal && !m.relative && m.fractional() {
+	if !m.relative && m.fractional() {
 		return 0, 0, m.fault(errors.New("has coordinates in fractions from 0 to 1, where others have pixels: multiply them by the image's sides"))
 	}
 	// Tools round, count from 1, and let outlines cross the border a little.

@@ -32,7 +32,7 @@ func (r *Reader) readMask(m *Marks, image, file string) error {
 		})
 		return err
 	})
-	if err == nil && k.grid.Axes != 0 && !m.literal {
+	if err == nil && k.grid.Axes != 0 {
 		err = r.checkSpace(image, file)
 	}
 	if err != nil {

@@ -46,7 +46,7 @@ func (r *Reader) Annotate(m Marks, g codec.Grid, n int, lying bool, frame func(h
 func (r *Reader) boxes(m Marks, h, w, turn int, f Frame) (objects []regions.Object) {
 	for _, s := range m.shapes {
 		label, b := r.kinds.names[s.value], m.fractions(s.box, h, w)
-		if label == 0 || s.crowd {
+		if label == 0 {
 			continue
 		}
 		for axis, side := range []int{w, h} { // at least a pixel, within the image

@@ -30,10 +30,6 @@ const (
 
 // A Reader finds and parses annotations in a data folder. It is safe for concurrent use.
 type Reader struct {
-	// Literal takes coordinates at face value and refuses less: it ignores rotation and stated conventions, keeps
-	// shapes without an area, drops crowds from boxes, and reads only the first of several shared files.
-	Literal bool
-
 	spec    Spec
 	format  format
 	dir     datadir.Dir
@@ -118,7 +114,7 @@ func (r *Reader) Locate(image string) (l Location, _ error) {
 	for i, p := range r.places {
 		at, ok := p.of(stem)
 		switch {
-		case !ok || l.Files != nil && (r.Literal || at == "" || p.Images != r.places[l.Places[0]].Images):
+		case !ok || l.Files != nil && (at == "" || p.Images != r.places[l.Places[0]].Images):
 		case at == "":
 			return l, nil
 		case r.format.shared != nil:
@@ -205,7 +201,7 @@ func (r *Reader) Read(image string) (Marks, error) {
 }
 
 func (r *Reader) newMarks() Marks {
-	return Marks{literal: r.Literal, relative: r.spec.Relative || r.spec.Columns.Relative || r.spec.Format == YOLO}
+	return Marks{relative: r.spec.Relative || r.spec.Columns.Relative || r.spec.Format == YOLO}
 }
 
 // open refuses a pipe, which would wait for its writer.

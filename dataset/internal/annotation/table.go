@@ -67,9 +67,9 @@ func (m *Marks) addRow(c Columns, line int, cell func(column string) string) err
 		return nil
 	}
 	kinds := []string{cell(c.Kind)}
-	if items, ok := cells.Literal(kinds[0]); ok && !m.literal && len(c.Box) == 1 {
+	if items, ok := cells.Literal(kinds[0]); ok && len(c.Box) == 1 {
 		kinds = items
-	} else if !m.literal {
+	} else {
 		kinds = slices.Repeat(kinds, len(numbers)/4)
 	}
 	const wrong = "has no four numbers for each box in line %d: correct them"

@@ -49,7 +49,7 @@ func (r *Reader) readVOC(m *Marks, _, name string) error {
 	guessed := false
 	if !utf8.ValidString(text) {
 		decoder := charmap.Windows1252.NewDecoder()
-		if found := declaredEncoding.FindStringSubmatch(text); !m.literal {
+		if found := declaredEncoding.FindStringSubmatch(text); true {
 			guessed = true
 			if found != nil && !strings.HasPrefix(strings.ToLower(found[1]), "utf") {
 				if e, err := htmlindex.Get(found[1]); err == nil {
@@ -85,15 +85,15 @@ func (r *Reader) readVOC(m *Marks, _, name string) error {
 }
 
 func (m *Marks) addVOC(o vocObject) error {
-	s, cells, rotated := shape{value: tidy(o.Name)}, []string{o.Left, o.Top, o.Right, o.Bottom}, o.Rotated != nil && !m.literal
+	s, cells, rotated := shape{value: tidy(o.Name)}, []string{o.Left, o.Top, o.Right, o.Bottom}, o.Rotated != nil
 	if b := o.Rotated; rotated {
 		cells, s.degrees = []string{b.X, b.Y, b.W, b.H}, b.Radians.number()*180/math.Pi
 	}
-	if o.Angle.number() != 0 && !m.literal {
+	if o.Angle.number() != 0 {
 		return errors.New("has an angle of rotation in an unknown unit: write it in radians, within robndbox")
 	}
 	for _, a := range o.Attributes {
-		if a.Name == "rotation" && !m.literal {
+		if a.Name == "rotation" {
 			s.degrees = scalar(a.Value).number()
 		}
 	}
@@ -105,7 +105,7 @@ func (m *Marks) addVOC(o vocObject) error {
 	}
 	if rotated {
 		s.box = boxOf(Centre, s.box)
-	} else if m.literal || !m.relative && !inFractions(s.box) {
+	} else if !m.relative && !inFractions(s.box) {
 		s.box[0], s.box[1] = s.box[0]-1, s.box[1]-1
 	}
 	return m.add(s)

@@ -30,7 +30,7 @@ func (r *Reader) readYOLO(m *Marks, _, file string) error {
 			continue
 		case len(v) < 5 || !(v[0] >= 0 && v[0] < 1<<20) || !whole(v[0]):
 			return fmt.Errorf("has no class number with a box or a polygon in line %d: correct it", number)
-		case len(v) == 6 && !m.literal && (v[5] < 0 || v[5] > 1 && !whole(v[5])):
+		case len(v) == 6 && (v[5] < 0 || v[5] > 1 && !whole(v[5])):
 			return fmt.Errorf("has a sixth number in line %d that may be a rotation: write the four corners of such boxes", number)
 		}
 		s := shape{value: strconv.Itoa(int(v[0])), box: boxOf(Centre, [4]float32(v[1:]))}

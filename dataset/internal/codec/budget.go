@@ -49,7 +49,6 @@ type lease struct {
 	bytes  int64
 	volume bool // the file may be one
 	arena  *arena
-	naive  bool // Input.Naive
 }
 
 func (m *lease) maxBytes() int {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The kinds of files in an exported study. Configs name them, so a file that changes its kind keeps Tags.UsualKind.
+// The kinds of files in an exported study. Configs name them.
 const (
 	Acquired         = "acquired"
 	SecondaryCapture = "secondary_capture"

@@ -14,12 +14,10 @@ type Tags struct {
 	Frames                           int // 0: it holds no image
 	Number                           int // InstanceNumber
 	// Normal is that of the image's plane, and Depth the image's position along it; zero if unknown.
-	Normal [3]float64
-	Depth  float64
-	Kind   string // one of Kinds
-	// UsualKind is Kind if only the usual descriptions mark a scout, where that differs.
-	UsualKind string
-	BurnedIn  bool // BurnedInAnnotation
+	Normal   [3]float64
+	Depth    float64
+	Kind     string // one of Kinds
+	BurnedIn bool   // BurnedInAnnotation
 }
 
 // tagsHead is as much of a file as usually holds its Tags.
@@ -51,7 +49,7 @@ func ReadTags(file io.Reader) (Tags, error) {
 	t := Tags{Patient: text(dicomPatientID), Study: text(dicomStudyUID), Series: text(dicomSeriesUID), Instance: text(dicomInstanceUID)}
 	t.Kind, t.BurnedIn = f.kind(), f.burnedIn()
 	if (t.Kind == Acquired || t.Kind == SecondaryCapture) && f.unusualLocalizer() {
-		t.Kind, t.UsualKind = Localizer, t.Kind
+		t.Kind = Localizer
 	}
 	t.Number, _ = strconv.Atoi(text(dicomNumber))
 	if frames, _ := strconv.Atoi(dicomText(f.facts[dicomFrames])); f.has(dicomRows) {

@@ -27,8 +27,6 @@ type Image struct {
 	Volume *[sha256.Size]byte
 	// Indices are those of each pixel in the file's palette; nil without one.
 	Indices []uint8
-	// Basic says that the file is a PNG file, or a JPEG file of 8 bits in grey or colour.
-	Basic bool
 	// Uncorrected decodes the file without the handling of a rare feature that it has; nil: it has none.
 	// Ledgers may know the image by those pixels.
 	Uncorrected func() (Image, error)
@@ -108,7 +106,7 @@ func (l *Levels) Value(sample int) float64 { return float64(l.Slope*float64(samp
 
 // undecodable is Image.Uncorrected of a file that cannot be read at all without its rare feature.
 func undecodable() (Image, error) {
-	return Image{}, errors.New("could not be read by the version that this run began with")
+	return Image{}, errors.New("cannot be decoded without its rare feature")
 }
 
 // Decode reads an image file of untrusted bytes, whatever its name ends with.
@@ -131,7 +129,7 @@ func useIn[T any](a *arena, in Input, use func(Image) (T, error)) (none T, err e
 	if in.Header != nil {
 		return none, needsSlices("is " + niftiName)
 	}
-	m := lease{arena: a, naive: in.Naive}
+	m := lease{arena: a}
 	defer m.release()
 	content, err := readFile(in.File, &m)
 	if err != nil {

@@ -14,18 +14,12 @@ type Input struct {
 	File io.Reader
 	// Header is the .hdr file of NIfTI or Analyze 7.5, if File holds the voxels alone.
 	Header []byte
-	// Naive ignores what TIFF descriptions, NIfTI intents and .hdr files say, refuses BigTIFF, and
-	// does not mirror a volume without an orientation.
-	Naive bool
 }
 
 var voxelFile = regexp.MustCompile(`^(.*)\.(img|IMG)(\.gz|\.GZ|)$`)
 
 // WithHeader adds the .hdr file that lies beside an .img file of this name, if there is one.
 func (in Input) WithHeader(files fs.FS, name string) (_ Input, err error) {
-	if in.Naive {
-		return in, nil
-	}
 	stem, header, packed := pairOf(files, name)
 	if in.Header = header; header == nil {
 		return in, nil

@@ -131,7 +131,6 @@ func (s jpegFacts) oriented(decoded image.Image, a *arena) (p Image) {
 	} else {
 		p = fromImage(decoded)
 	}
-	p.Basic = s.components < 4
 	if s.filled {
 		return p.unrotated(s.orientation)
 	}

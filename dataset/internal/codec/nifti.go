@@ -22,7 +22,7 @@ var nifti1Magic = strings.Repeat("?", 344) + "n+1\x00"
 
 // refuseNIfTI is the decoder where no slices are declared.
 func refuseNIfTI(content []byte, m *lease) (Image, error) {
-	if _, _, err := openNIfTI(bufio.NewReader(bytes.NewReader(content)), nil, m.naive); err != nil {
+	if _, _, err := openNIfTI(bufio.NewReader(bytes.NewReader(content)), nil); err != nil {
 		return Image{}, err
 	}
 	return Image{}, needsSlices("is " + niftiName)
@@ -31,7 +31,7 @@ func refuseNIfTI(content []byte, m *lease) (Image, error) {
 // readNIfTI keeps the declared slices of a file's first volume. However it is stored, they lie as
 // radiologists view them: the front or the top is up, and the patient's right or front is on the left.
 func readNIfTI(file *bufio.Reader, header []byte, s Slices, m *lease) (volume, error) {
-	h, voxels, err := openNIfTI(file, header, m.naive)
+	h, voxels, err := openNIfTI(file, header)
 	if err != nil {
 		return volume{}, err
 	}

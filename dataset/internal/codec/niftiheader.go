@@ -87,7 +87,7 @@ func isAnalyze(header []byte) bool {
 }
 
 // openNIfTI reads the header of a plain or gzipped file, unless it is given, and returns a reader at the first voxel.
-func openNIfTI(file *bufio.Reader, head []byte, naive bool) (h niftiHeader, voxels *bufio.Reader, err error) {
+func openNIfTI(file *bufio.Reader, head []byte) (h niftiHeader, voxels *bufio.Reader, err error) {
 	paired := head != nil
 	if !paired {
 		if magic, _ := file.Peek(len(gzipMagic)); string(magic) == gzipMagic {
@@ -136,7 +136,7 @@ func openNIfTI(file *bufio.Reader, head []byte, naive bool) (h niftiHeader, voxe
 	if size > maxVoxelBytes {
 		return h, nil, fmt.Errorf("has more than %d GiB of voxels", maxVoxelBytes>>30)
 	}
-	if intent := field(v.codeType, v.intent, 0); h.series && !naive && !analyze {
+	if intent := field(v.codeType, v.intent, 0); h.series && !analyze {
 		h.rgb = volumes == 3 && h.voxel.kind != 'c' && (intent == intentRGB || intent == intentVector && h.voxel == numberType{'u', 1})
 		if !h.rgb && (components > 1 || slices.Contains([]float64{intentDisplacement, intentVector, intentRGB, intentRGBA}, intent)) {
 			return h, nil, errors.New("is a NIfTI volume of vectors that are not RGB: save one component or channel")
@@ -161,7 +161,7 @@ func openNIfTI(file *bufio.Reader, head []byte, naive bool) (h niftiHeader, voxe
 		for w, d := range h.directions {
 			h.affine[w] = [4]float64{d[0] * number(v.pixdim, 1), d[1] * number(v.pixdim, 2), d[2] * number(v.pixdim, 3), number(v.quatern, 3+w)}
 		}
-	} else if !naive { // as Analyze and nibabel have it, x runs to the left
+	} else { // as Analyze and nibabel have it, x runs to the left
 		h.directions, h.unoriented = [3][3]float64{{-1, 0, 0}, {0, 1, 0}, {0, 0, 1}}, true
 	}
 	if !paired {

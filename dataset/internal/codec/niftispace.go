@@ -10,7 +10,7 @@ type Space struct{ h niftiHeader }
 
 // SpaceOf reads a file's header. ok is false for other formats.
 func SpaceOf(in Input) (_ Space, ok bool) {
-	h, _, err := openNIfTI(bufio.NewReader(in.File), in.Header, false)
+	h, _, err := openNIfTI(bufio.NewReader(in.File), in.Header)
 	return Space{h}, err == nil
 }
 

@@ -32,7 +32,6 @@ func decodePNG(content []byte, mem *lease) (Image, error) {
 			exif = data
 		}
 	}
-	p.Basic = true
 	return p.unrotated(exifOrientation(exif)), nil
 }
 

@@ -206,9 +206,9 @@ func readTIFF(content []byte, mem *lease) (Image, error) {
 		return Image{}, errors.New("is a camera's raw file, or holds a preview alone: convert it to PNG")
 	case first.number(order, tiffPhotometric) == 5:
 		return Image{}, errors.New("is a TIFF file in the inks of a printer: save it as RGB")
-	case first.number(order, tiffPlanar) == 2 && (first.number(order, tiffSamples) > 1 || mem.naive):
+	case first.number(order, tiffPlanar) == 2 && first.number(order, tiffSamples) > 1:
 		return Image{}, errors.New("is a TIFF file with a plane for each channel: save it with the channels of a pixel together (planar configuration 1)")
-	case first.number(order, tiffPhotometric) != 2 && first.number(order, tiffSamples) > 1 && first.number(order, tiffCompression) != 7 && !mem.naive:
+	case first.number(order, tiffPhotometric) != 2 && first.number(order, tiffSamples) > 1 && first.number(order, tiffCompression) != 7:
 		return Image{}, errors.New("is a TIFF file with several channels that are not RGB: save one channel, or convert it to RGB")
 	case severalPictures(content, order, first):
 		return Image{}, needsSlices("holds several pictures")

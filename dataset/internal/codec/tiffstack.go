@@ -22,29 +22,24 @@ type tiffFile struct {
 	layout  stackLayout
 }
 
-func openTIFF(content []byte, m *lease) (f tiffFile, err error) {
+func openTIFF(content []byte) (f tiffFile, err error) {
 	if len(content) < 8 {
 		return f, errTruncated
 	}
 	if content[2] == '+' || content[3] == '+' {
-		if m.naive {
-			return f, errors.New("is a BigTIFF file")
-		}
 		if content, err = fromBigTIFF(content); err != nil {
 			return f, err
 		}
 	}
 	f.content = content
-	if f.order, f.first = tiffHeader(content); m.naive {
-		return f, nil
-	}
+	f.order, f.first = tiffHeader(content)
 	f.layout, err = layoutOfStack(content, f.order, f.first)
 	return f, err
 }
 
 // decodeTIFF reads a file of one picture. It changes content.
 func decodeTIFF(content []byte, m *lease) (Image, error) {
-	f, err := openTIFF(content, m)
+	f, err := openTIFF(content)
 	if err != nil {
 		return Image{}, err
 	}
@@ -56,9 +51,7 @@ func decodeTIFF(content []byte, m *lease) (Image, error) {
 
 // decode reads the page that the header points to.
 func (f tiffFile) decode(m *lease) (Image, error) {
-	if !m.naive {
-		sortEntries(f.content)
-	}
+	sortEntries(f.content)
 	p, err := decodePage(f.content, m)
 	if c := f.layout.calibration; err == nil && c != nil && p.Levels == PlainLevels {
 		p.Levels = c
@@ -68,7 +61,7 @@ func (f tiffFile) decode(m *lease) (Image, error) {
 
 // tiffVolume is the planes of a file, without thumbnails and masks. It changes content.
 func tiffVolume(content []byte, m *lease) (volume, error) {
-	f, err := openTIFF(content, m)
+	f, err := openTIFF(content)
 	if err != nil {
 		return volume{}, err
 	}

@@ -46,7 +46,7 @@ func UseSlices[T any](in Input, s Slices, use func(Image) (T, error)) ([]T, erro
 		one, err := Use(in, use)
 		return []T{one}, err
 	}
-	m := lease{volume: true, naive: in.Naive}
+	m := lease{volume: true}
 	defer m.release()
 	v, err := openVolume(bufio.NewReader(in.File), in.Header, s, &m)
 	if err != nil {

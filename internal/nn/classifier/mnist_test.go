@@ -22,7 +22,7 @@ func TestNetworksOnMNIST(t *testing.T) {
 		t.Skip("trains on MNIST: set DPLODA_DATA to a folder with mnist/")
 	}
 	open := func(split dataset.Split, n int) *subset {
-		d, err := dataset.OpenIdx(filepath.Join(folder, "mnist"), split, nil)
+		d, err := dataset.Source{Kind: dataset.KindIdx, Folder: filepath.Join(folder, "mnist")}.Open(split)
 		if err != nil {
 			t.Fatal(err)
 		}
