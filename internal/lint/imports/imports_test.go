@@ -154,7 +154,7 @@ var layers = map[string][]string{
 	"internal/runner":  {"RUN", "dp", "internal/audit", "MODELS", "LIBRARIES", "checkpoint", "dataset", "COORDINATOR", "WORKERS", "ringallreduce"},
 	// ... out of parts that know no run.
 	"internal/watch":    {},
-	"internal/inputs":   {"internal/drawn", "internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
+	"internal/inputs":   {"internal/stored/misread", "internal/drawn", "internal/attributes", "internal/regions", "internal/storage/tags", "internal/display/owner", "dataset", "internal/config", "internal/storage/disk", "internal/display/terminal"},
 	"pipeline/privacy":  {"dp", "internal/storage/disk", "internal/display/terminal"}, // a function of the ledger
 	"pipeline/results":  {"pipeline/privacy", "MODELS", "internal/display/charts", "internal/config", "internal/regions", "internal/storage/disk", "internal/format/images", "internal/display/terminal"},
 	"internal/crew":     {"COORDINATOR", "WORKERS", "dp/plan", "LIBRARIES"},                   // workers; not of what
