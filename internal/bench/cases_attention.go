@@ -77,7 +77,7 @@ func (t tokens) cases() []kernelCase {
 		t.product("scores", t.scores(), values, values, square),
 		t.product("mix", t.rows(), square, values, values),
 		t.product("mix of the scores' columns", t.columns(), square, values, values),
-		t.softmax("forward", 2, func(s, _ []float32) { kernel.SoftmaxBase2(s, t.count(), t.count(), t.row(), 0.125) }),
+		t.softmax("forward", 2, func(s, _ []float32) { kernel.Softmax(s, t.count(), t.count(), t.row(), 0.125) }),
 		t.softmax("backward", 3, func(s, p []float32) {
 			kernel.SoftmaxBackward(s, p, t.count(), t.count(), t.row(), 0.125)
 		}),

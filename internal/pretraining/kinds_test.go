@@ -13,6 +13,7 @@ import (
 	"github.com/dploda/dploda/internal/config"
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/device/cpu"
 )
 
 // renamed is a processor of another kind.
@@ -49,7 +50,10 @@ func TestAPretrainingGoesOnOnAnotherKind(t *testing.T) {
 	}
 	before := choice.Process()
 	defer choice.Use(before)
-	const old = "cpu-f32-2"
+	const old = "cpu-i16-1"
+	if !slices.Contains(cpu.Kinds(), old) {
+		t.Skip("this processor has no int16 type")
+	}
 	choice.Use(choice.For(old))
 	train(1)
 	choice.Use(before)

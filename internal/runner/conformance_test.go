@@ -282,7 +282,7 @@ func TestPhasesPinTheirContributions(t *testing.T) {
 	t.Parallel()
 	eachMethod(t, func(t *testing.T, s *subject) {
 		var got strings.Builder
-		for _, kind := range []string{"cpu-f32-2", "cpu-f32-3", "cpu-f32-4"} {
+		for _, kind := range []string{"cpu-f32-4"} {
 			dev, err := cpu.OfKind(kind)
 			must(t, err)
 			h := sha256.New()

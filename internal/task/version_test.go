@@ -14,7 +14,7 @@ import (
 // Where another one is right, Version grows with it: workers that compute the one and the
 // other must not share a step.
 func TestVersionNamesTheContributions(t *testing.T) {
-	for kind, want := range map[string]string{"cpu-f32-2": "4: 13b73430d6320f6b", "cpu-f32-3": "4: 13b73430d6320f6b", "cpu-f32-4": "4: 38bd70f1e96337cb"} {
+	for kind, want := range map[string]string{"cpu-f32-4": "4: 38bd70f1e96337cb"} {
 		if got := contributionsOn(t, kind); got != want {
 			t.Errorf("the contributions of this version on %s are %s, not %s", kind, got, want)
 		}

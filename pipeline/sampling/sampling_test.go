@@ -15,6 +15,7 @@ import (
 
 	"github.com/dploda/dploda/checkpoint"
 	"github.com/dploda/dploda/internal/device/choice"
+	"github.com/dploda/dploda/internal/device/cpu"
 	"github.com/dploda/dploda/internal/format/images"
 	"github.com/dploda/dploda/internal/watch"
 	"github.com/dploda/dploda/pipeline/results"
@@ -84,21 +85,17 @@ func TestSampleGoesOn(t *testing.T) {
 	}
 }
 
-// TestSampleKeepsItsKind: that which the adapter names, and that of a folder that was begun.
+// TestSampleKeepsItsKind draws on the device type that the adapter names, or on its successor.
 func TestSampleKeepsItsKind(t *testing.T) {
 	t.Parallel()
-	const old = "cpu-f32-2"
 	opts := tinyShare(t, asLoDA, true).options(t, 2)
 	m, err := openShared(opts.Files)
 	must(t, err)
-	begun, err := m.plan(opts, choice.For(old).Device)
-	must(t, err)
-	must(t, os.MkdirAll(opts.Out, 0o755))
-	must(t, begun.Save(opts.Out))
-	if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != old {
-		t.Errorf("a folder that was begun: %+v, %v", report, err)
+	cases := map[string]string{"cpu-f32-2": "cpu-f32-4", "cpu-f32-4": "cpu-f32-4", "": "cpu-f32-4"}
+	if slices.Contains(cpu.Kinds(), "cpu-i16-1") {
+		cases["cpu-i16-1"] = "cpu-i16-1"
 	}
-	for named, want := range map[string]string{old: old, "cpu-f32-4": "cpu-f32-4", "": "cpu-f32-3"} {
+	for named, want := range cases {
 		m.adapter.Device, opts.Out = named, filepath.Join(t.TempDir(), "out")
 		must(t, m.adapter.Save(filepath.Join(m.share, AdapterFile)))
 		if report, err := Sample(t.Context(), opts, nil); err != nil || report.Arithmetic != want {

@@ -25,7 +25,6 @@ func (t *arm64) emit() {
 		}
 	}
 	t.planes()
-	t.winograd()
 	for _, k := range tileKernels {
 		t.transform(k)
 	}
@@ -49,11 +48,6 @@ func (t *arm64) next(register, label string) {
 // field loads a field of the argument.
 func (t *arm64) field(arguments, field, register string) {
 	t.p("MOVD %s_%s(R0), %s", arguments, field, register)
-}
-
-// element loads element i of an array field of the argument.
-func (t *arm64) element(arguments, field string, i int, register string) {
-	t.p("MOVD (%s_%s+%d)(R0), %s", arguments, field, 8*i, register)
 }
 
 // load and store move a register's 16 bytes.

@@ -101,33 +101,6 @@ func (t *arm64) siluPlanes() {
 	}
 	backward("opSiLUBackward", "siluBackward", false)
 	backward("opSiLUBackwardAdd", "siluBackwardAdd", true)
-	// affine sets y to the normalised pixel, before SiLU.
-	affine := func(p *neonPlane, x, v, y vec, off int) {
-		p.get(xPixel, off, x)
-		p.vector(0, v)
-		p.do("fsub", x, x, v)
-		p.vector(1, v)
-		p.vector(2, y)
-		p.do("fmla", y, x, v)
-	}
-	t.plane(neonStream{op: "opAffineSiLU", name: "affineSiLU", size: 2, open: func(p *neonPlane) (func(u, off int), func()) {
-		exp, x, v, y := p.expSetup(), p.wide(), p.wide(), p.wide()
-		return func(_, off int) {
-			affine(p, x, v, y, off)
-			exp.silu(y)
-			p.put(y, dPixel, off)
-		}, nil
-	}})
-	t.plane(neonStream{op: "opAffineSiLUBackward", name: "affineSiLUBackward", size: 2, open: func(p *neonPlane) (func(u, off int), func()) {
-		exp, x, v, y := p.expSetup(), p.wide(), p.wide(), p.wide()
-		return func(_, off int) {
-			affine(p, x, v, y, off)
-			exp.siluSlope(y)
-			p.get(yPixel, off, x)
-			p.do("fmul", y, x, y)
-			p.put(y, dPixel, off)
-		}, nil
-	}})
 }
 
 func (t *arm64) tanhPlanes() {
@@ -219,10 +192,6 @@ func (t *arm64) softmax() {
 		})
 	}
 	rows("opSoftmax", "softmax", func(p *neonPlane, pass func(label string, pixel func())) {
-		e := p.expSetup()
-		forward(p, pass, e.exp, e.c["one"], e.a)
-	})
-	rows("opSoftmaxBase2", "softmaxBase2", func(p *neonPlane, pass func(label string, pixel func())) {
 		e := p.exp2Setup(1)
 		forward(p, pass, func(x vec) {
 			e.parts(x)

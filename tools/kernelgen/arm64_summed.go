@@ -8,7 +8,6 @@ func (t *arm64) summed() {
 		t.summedProduct(rows)
 	}
 	t.transpose()
-	t.winogradGradient()
 }
 
 // summedProduct writes tiles of rows by one group of 16 output channels. A register holds
@@ -114,51 +113,5 @@ func (t *arm64) transpose() {
 	t.p("ADD %s, %s", srcStep, src)
 	t.p("ADD %s, %s", dstStep, dst)
 	t.next(n, "square")
-	t.end()
-}
-
-// winogradGradient writes A y Aᵀ, a register of the square at a time. Register 4r+c holds
-// column c of row r of A y.
-func (t *arm64) winogradGradient() {
-	const src, dst, n, row = "R1", "R2", "R3", 8
-	const odd, free = 24, 25
-	t.open("winogradGradient", "winogradGradient", key{})
-	t.field("winogradGradientArgs", "src", src)
-	t.field("winogradGradientArgs", "dst", dst)
-	t.winogradSetup("winogradGradientArgs")
-	t.p("MOVD $64, %s", n)
-	// inner sets the four inner values of A y; the outer ones are y[0] and y[3].
-	inner := func(y, to [4]int) {
-		t.op("fadd", to[1], y[0], y[2])
-		t.op("fadd", odd, y[1], y[3])
-		t.op("fadd", to[0], to[1], odd)
-		t.op("fsub", to[1], to[1], odd)
-		t.op("mov", to[2], y[0])
-		t.fmlaElement(to[2], y[2], factors, four)
-		t.op("mov", odd, y[1])
-		t.fmlaElement(odd, y[3], factors, four)
-		t.op("mov", to[3], to[2])
-		t.fmlaElement(to[2], odd, factors, two)
-		t.fmlsElement(to[3], odd, factors, two)
-	}
-	t.label("next")
-	for c := range 4 {
-		y := [4]int{c, free, free + 1, 20 + c}
-		for r, v := range y {
-			t.load(src, 1024*(4*r+c), v)
-		}
-		inner(y, [4]int{4 + c, 8 + c, 12 + c, 16 + c})
-	}
-	t.p("MOVD %s, R%d", dst, row)
-	for r := range 6 {
-		inner([4]int{4 * r, 4*r + 1, 4*r + 2, 4*r + 3}, [4]int{free, free + 1, free + 2, free + 3})
-		for j, v := range []int{4 * r, free, free + 1, free + 2, free + 3, 4*r + 3} {
-			t.storePosition(v, row, j)
-		}
-		t.p("ADD R25, R%d", row)
-	}
-	t.p("ADD $16, %s", src)
-	t.p("ADD $16, %s", dst)
-	t.next(n, "next")
 	t.end()
 }

@@ -164,3 +164,23 @@ func (t *arm64) program(p toomcook.Program, load, store func(register, i int)) {
 		},
 	}.run(p)
 }
+
+// positionSteps numbers the registers of steps between positions: register positionSteps+j holds j steps.
+const positionSteps = 8
+
+// loadPosition loads position j of the row of positions at a register.
+func (t *arm64) loadPosition(row, j, v int) {
+	if j == 0 {
+		t.load(fmt.Sprintf("R%d", row), 0, v)
+		return
+	}
+	t.loadAt(row, positionSteps+j, v)
+}
+
+func (t *arm64) storePosition(v, row, j int) {
+	if j == 0 {
+		t.store(v, fmt.Sprintf("R%d", row), 0)
+		return
+	}
+	t.storeAt(v, row, positionSteps+j)
+}

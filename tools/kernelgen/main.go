@@ -58,7 +58,6 @@ func (t *target) emit() {
 		}
 	}
 	t.planes()
-	t.winograd()
 	for _, k := range tileKernels {
 		t.transform(k)
 	}

@@ -346,24 +346,6 @@ func (t *target) normPlanes() {
 		affine(t.v(u), off)
 		t.p("VMOVUPS %s, %d(R8)(AX*1)", t.v(u), off)
 	}})
-	t.plane(stream{op: "opAffineSiLU", name: "affineSiLU", unroll: 3, mixed: true, setup: func() { three(); t.keepExp() }, one: func(u, off int) {
-		x := t.v(4 * u)
-		affine(x, off)
-		t.silu(x, t.v(4*u+1), t.v(4*u+2), t.v(4*u+3))
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-	}})
-	t.plane(stream{op: "opAffineSiLUBackward", name: "affineSiLUBackward", unroll: 3, mixed: true, setup: func() { three(); t.keepExp() }, one: func(u, off int) {
-		x := t.v(4 * u)
-		for _, tensor := range []string{"R9", "R10"} {
-			t.p("PREFETCHT0 %d(%s)(AX*1)", off+fetchAhead, tensor)
-		}
-		t.p("VMOVUPS %d(R9)(AX*1), %s", off, x)
-		t.p("VSUBPS %s, %[2]s, %[2]s", v(0), x)
-		t.p("VFMADD213PS %s, %s, %s", v(2), v(1), x)
-		t.siluSlope(x, t.v(4*u+1), t.v(4*u+2), t.v(4*u+3))
-		t.p("VMULPS %d(R10)(AX*1), %[2]s, %[2]s", off, x)
-		t.p("VMOVUPS %s, %d(R8)(AX*1)", x, off)
-	}})
 	backward := func(u, off int) {
 		fetch(off)
 		t.p("VMOVUPS %d(R9)(AX*1), %s", off, t.v(u))

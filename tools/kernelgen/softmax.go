@@ -68,10 +68,6 @@ func (r softmaxRow) forward(exponential func(x, a, b string)) {
 
 func (t *target) softmax() {
 	r := t.softmaxRow("softmax", "opSoftmax")
-	t.keepExp()
-	r.forward(t.exp)
-
-	r = t.softmaxRow("softmaxBase2", "opSoftmaxBase2")
 	t.keepExp2(12, 1, -exp2Limit)
 	r.forward(func(x, a, b string) {
 		t.p("VMAXPS %[1]s, %s, %[1]s", x, t.unnamed(-exp2Limit)) // keeps NaN

@@ -10,7 +10,6 @@ func (t *target) summed() {
 		}
 	}
 	t.denseTiles("summed")
-	t.winogradGradient()
 	if t == avx2 {
 		t.transpose()
 	}
@@ -53,7 +52,7 @@ func (t *target) summedProduct(family string, rows, groups int) {
 	} {
 		t.p("MOVQ summedArgs_%s(DI), %s", f.field, f.register)
 	}
-	t.winogradSteps()
+	t.positionSteps()
 
 	// R13 addresses the next lines to prefetch or, once there are none, the arguments, which are cached.
 	park := func() {
@@ -206,72 +205,5 @@ func (t *target) transpose() {
 	t.p("ADDQ transposeArgs_dstStep(DI), DX")
 	t.p("DECQ CX")
 	t.p("JNZ square")
-	t.end()
-}
-
-// winogradGradient writes A y Aᵀ, a register of the square at a time: the rows of A y by ones
-// and pairs that share their work, and from each the row of positions that R15 addresses.
-func (t *target) winogradGradient() {
-	t.open("winogradGradient", "winogradGradient", key{})
-	t.p("MOVQ winogradGradientArgs_src(DI), DX")
-	t.p("MOVQ winogradGradientArgs_dst(DI), AX")
-	t.p("MOVQ winogradGradientArgs_position(DI), BX")
-	t.winogradSteps()
-	t.p("MOVQ $%d, CX", 1024/t.width)
-	two, four := t.factorRegister("two", 14), t.factorRegister("four", 15)
-	y := func(r, c int) string { return fmt.Sprintf("%d(DX)", 1024*(4*r+c)) }
-	even, odd, other := t.v(8), t.v(9), t.v(10)
-	// near and far set two neighbours of A y from its four values.
-	near := func(y func(int) string, first, second string) {
-		t.p("VMOVUPS %s, %s", y(0), even)
-		t.p("VADDPS %s, %[2]s, %[2]s", y(2), even)
-		t.p("VMOVUPS %s, %s", y(1), odd)
-		t.p("VADDPS %s, %[2]s, %[2]s", y(3), odd)
-		t.p("VADDPS %s, %s, %s", odd, even, first)
-		t.p("VSUBPS %s, %s, %s", odd, even, second)
-	}
-	far := func(y func(int) string, first, second string) {
-		t.p("VMOVUPS %s, %s", y(0), first)
-		t.p("VFMADD231PS %s, %s, %s", y(2), four, first)
-		t.p("VMOVUPS %s, %s", y(1), odd)
-		t.p("VFMADD231PS %s, %s, %s", y(3), four, odd)
-		t.p("VMOVAPS %s, %s", first, second)
-		t.p("VFMADD231PS %s, %s, %s", odd, two, first)
-		t.p("VFNMADD231PS %s, %s, %s", odd, two, second)
-	}
-	pairs := []func(func(int) string, string, string){near, far}
-	store := func(first int) {
-		row := func(c int) string { return t.v(first + c) }
-		t.p("VMOVUPS %s, %s", row(0), place("R15", 0))
-		for i, pair := range pairs {
-			pair(row, other, t.v(11))
-			t.p("VMOVUPS %s, %s", other, place("R15", 1+2*i))
-			t.p("VMOVUPS %s, %s", t.v(11), place("R15", 2+2*i))
-		}
-		t.p("VMOVUPS %s, %s", row(3), place("R15", 5))
-		t.p("LEAQ (R15)(SI*2), R15")
-	}
-	outer := func(r int) {
-		for c := range 4 {
-			t.p("VMOVUPS %s, %s", y(r, c), t.v(c))
-		}
-		store(0)
-	}
-
-	t.label("next")
-	t.p("MOVQ AX, R15")
-	outer(0)
-	for _, pair := range pairs {
-		for c := range 4 {
-			pair(func(r int) string { return y(r, c) }, t.v(c), t.v(4+c))
-		}
-		store(0)
-		store(4)
-	}
-	outer(3)
-	t.p("ADDQ $%d, AX", t.width)
-	t.p("ADDQ $%d, DX", t.width)
-	t.p("DECQ CX")
-	t.p("JNZ next")
 	t.end()
 }

@@ -19,7 +19,6 @@ type target struct {
 	convShapes [][2]int // output channels x pixels
 	productO   int      // largest tile of a product
 	productT   int
-	winogradO  []int // output channels of the Winograd products
 
 	constants map[string]uint32
 	resident  map[string]int // registers that hold constants in this function
@@ -38,7 +37,6 @@ var avx512 = &target{
 	convShapes: [][2]int{{8, 3}, {8, 2}, {8, 1}, {4, 6}, {4, 3}, {4, 2}, {4, 1},
 		{2, 8}, {2, 4}, {2, 2}, {2, 1}, {1, 8}, {1, 4}, {1, 2}, {1, 1}},
 	productO: 4, productT: 6,
-	winogradO: []int{8, 4, 2, 1},
 	constants: map[string]uint32{},
 }
 
@@ -47,7 +45,6 @@ var avx2 = &target{
 	reg:     "Y", width: 32, regs: 16,
 	convShapes: [][2]int{{4, 3}, {4, 2}, {4, 1}, {2, 4}, {2, 2}, {2, 1}, {1, 8}, {1, 4}, {1, 2}, {1, 1}},
 	productO:   3, productT: 4,
-	winogradO: []int{3, 2, 1},
 	constants: map[string]uint32{},
 }
 

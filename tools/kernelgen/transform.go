@@ -22,7 +22,7 @@ func (t *target) transform(k tileKernel) {
 		t.p("IMUL3Q $64, transformArgs_left(DI), AX")
 		t.p("SUBQ AX, R8")
 	}
-	t.winogradSteps()
+	t.positionSteps()
 	t.p("LEAQ (SI)(BX*4), R15")
 	t.label("tile")
 	if k.transform.Back() {
@@ -188,4 +188,15 @@ func (t *target) program(p toomcook.Program, factors []float32, from, to func(i,
 			},
 		}.run(p)
 	}
+}
+
+// positionSteps sets SI and R14 from BX.
+func (t *target) positionSteps() {
+	t.p("LEAQ (BX)(BX*2), SI")
+	t.p("LEAQ (BX)(BX*4), R14")
+}
+
+// place is the address of position j of the row of positions at base.
+func place(base string, j int) string {
+	return "(" + base + ")" + []string{"", "(BX*1)", "(BX*2)", "(SI*1)", "(BX*4)", "(R14*1)"}[j]
 }

@@ -30,7 +30,7 @@ const (
 	maxBatch = 4096
 )
 
-// Parse reads "auto", "cpu", "cpu-bf16", "cpu-i16", a processor's kind such as "cpu-f32-2", "cuda", "cuda:1"
+// Parse reads "auto", "cpu", "cpu-bf16", "cpu-i16", a processor's kind such as "cpu-f32-4", "cuda", "cuda:1"
 // or "cuda:1,batch=512,precision=f32". The text "" is "auto". Its errors are one clause that follows the text.
 func Parse(text string) (Choice, error) {
 	first, rest, options := strings.Cut(text, ",")
@@ -45,7 +45,7 @@ func Parse(text string) (Choice, error) {
 		}
 		return Choice{name: name}, nil
 	case name != "cuda":
-		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-2, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
+		return Choice{}, fmt.Errorf("choose auto, cpu, cpu-bf16, cpu-i16, a device type such as cpu-f32-4, cuda, or one of several GPUs as cuda:0, cuda:1 and so on")
 	}
 	c := Choice{name: "cuda", batch: defaultBatch}
 	if numbered {

@@ -1,7 +1,6 @@
 package choice
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -35,26 +34,33 @@ func BFloat16GPU(kind string) bool { return GPU(kind) && strings.Contains(kind, 
 // Float32 reports whether a kind is that of a processor which computes in float32 throughout.
 func Float32(kind string) bool { return strings.HasPrefix(kind, "cpu-f32-") }
 
-// unnamed is the kind in float32 that an adapter without one stands for. It draws the same images
-// as the earlier ones.
-const unnamed = "cpu-f32-3"
+// Successor returns the device type that computes in the place of a stored or configured one: the
+// same, or the present version of a processor's arithmetic.
+func Successor(kind string) string {
+	switch {
+	case slices.Contains([]string{"cpu-f32-1", "cpu-f32-2", "cpu-f32-3"}, kind):
+		return cpu.New().Kind()
+	case BFloat16(kind) && strings.HasSuffix(kind, "-1"):
+		return strings.TrimSuffix(kind, "1") + "2"
+	}
+	return kind
+}
 
-// Named is what an adapter says of the kind that trained it: that, if it is a processor's and draws
-// other images than [unnamed].
+// Named returns what an adapter says of the device type that trained it: a processor's, or nothing.
 func Named(kind string) string {
-	if !processorKind.MatchString(kind) || kind == unnamed || kind == "cpu-f32-2" {
+	if !processorKind.MatchString(kind) {
 		return ""
 	}
 	return kind
 }
 
-// Drawing is the kind on which d draws the images of an adapter that names one, or none. Float32 is
-// no reason to leave a GPU.
+// Drawing returns the device type on which d draws the images of an adapter that names one, or none.
+// Float32 is no reason to leave a GPU.
 func (d *Device) Drawing(named string) string {
-	if !BFloat16(named) && !isInt16(named) && !Float32(d.Kind()) {
-		return d.Kind()
+	if BFloat16(named) || isInt16(named) {
+		return Successor(named)
 	}
-	return cmp.Or(named, unnamed)
+	return d.Kind()
 }
 
 // BFloat16 reports whether a kind is that of a processor which multiplies in bfloat16.
@@ -72,7 +78,7 @@ func Lanes(kind string) (int, error) {
 	if n, err := strconv.Atoi(kind[strings.LastIndex(kind, "-")+1:]); err == nil && GPU(kind) && n >= 1 && n <= maxBatch {
 		return n, nil
 	}
-	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-1, and of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
+	return 0, fmt.Errorf("%q is no device type that this version of dploda knows; it knows those of processors, such as %s and cpu-bf16-2, and of GPUs, such as cuda-sm90-bf16-256", kind, processor.Kind())
 }
 
 // allowed are those of a processor's kinds that the choice leaves, the fastest first.
@@ -80,7 +86,7 @@ func (c Choice) allowed(offered []string) (kinds []string) {
 	for _, family := range []string{integers, bfloat16, "cpu-f32"} {
 		whole := c.name == family || c.name == "" || c.name == "cpu" && family == "cpu-f32"
 		for _, kind := range offered {
-			if strings.HasPrefix(kind, family+"-") && (whole || c.name == kind) {
+			if strings.HasPrefix(kind, family+"-") && (whole || Successor(c.name) == kind) {
 				kinds = append(kinds, kind)
 			}
 		}
@@ -108,7 +114,7 @@ func (c Choice) processor(offered []string) (*Device, error) {
 }
 
 // Kinds are those that a cluster's worker offers, the fastest first. It offers int16 only if that was
-// chosen: earlier coordinators would take it for the newest float32.
+// chosen, since it is less exact than the others.
 func (d *Device) Kinds() []string {
 	if !slices.Contains(d.allowed, d.Kind()) || isInt16(d.Kind()) {
 		return []string{d.Kind()}
@@ -119,6 +125,7 @@ func (d *Device) Kinds() []string {
 // For is the device for work that belongs on a kind: the processor as that kind, where it has it
 // and the choice allows it, and else d.
 func (d *Device) For(kind string) *Device {
+	kind = Successor(kind)
 	if kind == d.Kind() || !slices.Contains(d.allowed, kind) {
 		return d
 	}

@@ -21,10 +21,10 @@ func parse(t *testing.T, text string) Choice {
 // TestWhatAChoiceAllows of a processor with all instructions: the fastest first, and last the one
 // that coordinators of every version know.
 func TestWhatAChoiceAllows(t *testing.T) {
-	offered := []string{"cpu-f32-3", "cpu-f32-2", "cpu-bf16-amx-1", "cpu-bf16-1", "cpu-i16-1"}
+	offered := []string{"cpu-f32-4", "cpu-bf16-amx-2", "cpu-bf16-2", "cpu-i16-1"}
 	for text, want := range map[string]string{
-		"auto": "cpu-i16-1 cpu-bf16-amx-1 cpu-bf16-1 cpu-f32-3 cpu-f32-2", "cpu": "cpu-f32-3 cpu-f32-2", "cpu-bf16": "cpu-bf16-amx-1 cpu-bf16-1",
-		"cpu-f32-2": "cpu-f32-2", "cpu-bf16-1": "cpu-bf16-1", "cpu-i16": "cpu-i16-1", "cpu-f32-1": "", "cuda": "",
+		"auto": "cpu-i16-1 cpu-bf16-amx-2 cpu-bf16-2 cpu-f32-4", "cpu": "cpu-f32-4", "cpu-bf16": "cpu-bf16-amx-2 cpu-bf16-2",
+		"cpu-f32-2": "cpu-f32-4", "cpu-bf16-1": "cpu-bf16-2", "cpu-bf16-2": "cpu-bf16-2", "cpu-i16": "cpu-i16-1", "cpu-f32-5": "", "cuda": "",
 	} {
 		if got := strings.Join(parse(t, text).allowed(offered), " "); got != want {
 			t.Errorf("%s: %q, want %q", text, got, want)
@@ -36,14 +36,14 @@ func TestWhatAChoiceAllows(t *testing.T) {
 func TestAProcessorWithoutBFloat16(t *testing.T) {
 	float32s := CPU().Kinds()
 	for text, want := range map[string]string{
-		"cpu-bf16": "no instructions for bfloat16 (AVX512_BF16 or AMX); choose cpu", "cpu-bf16-1": "does not compute as cpu-bf16-1; choose one of " + float32s[0],
+		"cpu-bf16": "no instructions for bfloat16 (AVX512_BF16 or AMX); choose cpu", "cpu-bf16-2": "does not compute as cpu-bf16-2; choose one of " + float32s[0],
 	} {
 		if _, err := parse(t, text).processor(float32s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}
-	d, err := Choice{}.processor(append(slices.Clone(float32s), "cpu-bf16-1"))
-	if err != nil || d.Kind() != cpu.New().Kind() || d.Kinds()[0] != "cpu-bf16-1" {
+	d, err := Choice{}.processor(append(slices.Clone(float32s), "cpu-bf16-2"))
+	if err != nil || d.Kind() != cpu.New().Kind() || d.Kinds()[0] != "cpu-bf16-2" {
 		t.Errorf("auto is %v, %v", d, err)
 	}
 }
@@ -69,7 +69,7 @@ func (n *notes) Note(text string) { *n = append(*n, text) }
 
 // TestWorkKeepsItsKind unless the person has chosen another one, also beside a GPU.
 func TestWorkKeepsItsKind(t *testing.T) {
-	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-16"
+	const old, gpuKind = "cpu-f32-2", "cuda-sm90-bf16-26"
 	newest := cpu.New().Kind()
 	gpu := func(Choice) (openedGPU, error) {
 		return openedGPU{Device: renamed{cpu.New(), gpuKind}, name: "Fake 100"}, nil
@@ -79,8 +79,8 @@ func TestWorkKeepsItsKind(t *testing.T) {
 		text, began, want string
 		told              bool
 	}{
-		{"cpu", old, old, false}, {"cpu", "", newest, false}, {"cpu", gpuKind, newest, false}, {"cpu", "cpu-bf16-1", newest, false},
-		{newest, old, newest, false}, {"cuda", old, gpuKind, false}, {"auto", old, old, true}, {"auto", "", gpuKind, false},
+		{"cpu", old, newest, false}, {"cpu", "", newest, false}, {"cpu", gpuKind, newest, false}, {"cpu", "cpu-bf16-2", newest, false},
+		{newest, old, newest, false}, {"cuda", old, gpuKind, false}, {"auto", old, newest, true}, {"auto", "", gpuKind, false},
 	} {
 		d, err := parse(t, c.text).open(gpu)
 		if err != nil {
@@ -109,7 +109,7 @@ func (r renamed) Kind() string { return r.kind }
 
 // TestAGPUDrawsWhatFloat32Trained, as fast as it can; bfloat16 is asked for by name.
 func TestAGPUDrawsWhatFloat32Trained(t *testing.T) {
-	const kind = "cuda-sm90-bf16-16"
+	const kind = "cuda-sm90-bf16-26"
 	gpu := &Device{Device: renamed{cpu.New(), kind}}
 	for named, want := range map[string]string{"": kind, "cpu-f32-4": kind, "cpu-bf16-2": "cpu-bf16-2", "cpu-i16-1": "cpu-i16-1"} {
 		if got := gpu.Drawing(named); got != want {

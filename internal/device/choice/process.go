@@ -25,7 +25,7 @@ func For(kind string) *Device { return process.For(kind) }
 func Resume(kind string, obs interface{ Note(string) }) device.Device {
 	d := For(kind)
 	if process.Beside() && !d.Beside() {
-		obs.Note("this goes on on the processor, as " + kind + "; --device cuda takes it to the GPU")
+		obs.Note("this goes on on the processor, as " + d.Kind() + "; --device cuda takes it to the GPU")
 	}
 	return d.Device
 }

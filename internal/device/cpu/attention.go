@@ -62,14 +62,10 @@ type probabilities struct {
 	d, t    int
 	keep    bool
 	scale   float32
-	softmax func(s []float32, rows, cols, stride int, scale float32)
 }
 
 func (c *compiler) probabilities(q, k, p device.Value, heads int, keep bool) *probabilities {
-	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep, softmax: kernel.Softmax}
-	if c.base2 {
-		r.softmax = kernel.SoftmaxBase2
-	}
+	r := &probabilities{q: c.layout(q), k: c.layout(k), p: c.layout(p), keep: keep}
 	r.d, r.t = r.q.C/heads, r.q.H*r.q.W
 	r.scale = attentionScale(r.d)
 	r.scores = c.product(scores(r.p, r.q, r.k, r.d), heads)
@@ -87,7 +83,7 @@ func (r *probabilities) of(s *stream, head int) []float32 {
 func (r *probabilities) compute(s *stream, head int) []float32 {
 	p := r.of(s, head)
 	r.scores(s, p, r.q.head(s, head, r.d), r.k.head(s, head, r.d), false)
-	r.softmax(p, r.t, r.t, r.p.row, r.scale)
+	kernel.Softmax(p, r.t, r.t, r.p.row, r.scale)
 	return p
 }
 

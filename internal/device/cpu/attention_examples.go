@@ -18,7 +18,7 @@ func (c *compiler) chooseAttentions() {
 			slices.ContainsFunc(values, func(v device.Value) bool { return v != device.NoValue && c.layout(v).halo != halo{} }) {
 			return false
 		}
-		c.byExample[p] = kernel.Attention{Pixels: q.H * q.W, Channels: q.C / heads, Scale: attentionScale(q.C / heads), Base2: c.base2}
+		c.byExample[p] = kernel.Attention{Pixels: q.H * q.W, Channels: q.C / heads, Scale: attentionScale(q.C / heads)}
 		return true
 	}
 	kept := map[device.Value]int{} // floats of a head
@@ -28,7 +28,7 @@ func (c *compiler) chooseAttentions() {
 			choose(o.P, o.Heads, o.Q, o.K, o.V, o.Y)
 		case *device.AttentionBackward:
 			_, forward := c.byExample[o.P]
-			adds := o.AddQ || o.AddK || o.AddV && !(c.rewrites && o.DV == o.DK)
+			adds := o.AddQ || o.AddK || o.AddV && !(o.DV == o.DK)
 			if o.Keep && !forward || adds || !choose(o.P, o.Heads, o.Q, o.K, o.V, o.DY, o.DQ, o.DK, o.DV) {
 				delete(c.byExample, o.P)
 				continue

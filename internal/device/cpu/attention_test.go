@@ -44,7 +44,7 @@ func TestAttentionByExampleHasTheBitsOfLanes(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if compiled, _ := newCompiler(l, float32Kinds[0]); (len(compiled.byExample) == 0) != halo {
+			if compiled, _ := newCompiler(l, rewrite(l, float32Kind), float32Kind); (len(compiled.byExample) == 0) != halo {
 				t.Fatalf("%v: with halo %t, %d ops are computed by example", c, halo, len(compiled.byExample))
 			}
 			s := readyStream(t, l)

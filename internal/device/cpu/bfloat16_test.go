@@ -18,16 +18,12 @@ import (
 // bfloat16Devices are the emulation, the twin of AMX, and what the processor has.
 func bfloat16Devices() (devices []processor) {
 	for _, m := range append([]kernel.Multiplier{kernel.Emulation(), {Tiles: true}}, kernel.Multipliers()...) {
-		devices = append(devices, devicesOf(m)...)
+		devices = append(devices, deviceOf(m))
 	}
 	return devices
 }
 
-// devicesOf are those of a multiplier, the newest first.
-func devicesOf(m kernel.Multiplier) []processor {
-	newest, earlier := bfloat16Kinds(m)
-	return []processor{{newest}, {earlier}}
-}
+func deviceOf(m kernel.Multiplier) processor { return processor{bfloat16Kind(m)} }
 
 // wideNet is just wide enough for bfloat16 in each op that can have it, which few cases of the
 // suite are. Its rows are odd, then even.
@@ -62,7 +58,7 @@ func TestBF16Conformance(t *testing.T) {
 	for _, dev := range bfloat16Devices() {
 		t.Run(dev.Kind(), func(t *testing.T) {
 			conformance.Check(t, dev, conformance.Case{Name: "wide", Build: wideNet}, conformance.BFloat16Products)
-			if full && dev.rewrites { // the golden bits hold the earlier kinds to what has passed
+			if full {
 				conformance.RunWithin(t, dev, conformance.BFloat16Products)
 			}
 		})
@@ -73,7 +69,6 @@ func TestBF16Conformance(t *testing.T) {
 // kind with a fingerprint are not known, but are not float32's.
 func TestBF16GoldenBits(t *testing.T) {
 	golden := map[string]uint64{
-		"cpu-bf16-1": 0x65204b9d7b25b273, "cpu-bf16-amx-1": 0xe40dd22c2052ec38,
 		"cpu-bf16-2": 0x95d8ee8e871144b9, "cpu-bf16-amx-2": 0x2a3d32ea211aac6c,
 	}
 	l := wideList(t)
@@ -85,7 +80,7 @@ func TestBF16GoldenBits(t *testing.T) {
 		return bitsHash(s.gradient)
 	}
 	exact := bits(New())
-	for _, dev := range append(bfloat16Devices(), devicesOf(kernel.Multiplier{})...) {
+	for _, dev := range append(bfloat16Devices(), deviceOf(kernel.Multiplier{})) {
 		if got, want := bits(dev), golden[dev.Kind()]; got == exact || dev.bf16.Fingerprint == "" && got != want {
 			t.Errorf("%s by %+v gives bits %#x, want %#x", dev.Kind(), *dev.bf16, got, want)
 		}
@@ -105,7 +100,7 @@ func TestBF16Choices(t *testing.T) {
 		false: {"Attention": 4, "AttentionBackward": 4, "Convolution": 47, "ConvolutionData": 28, "ConvolutionWeights": 20},
 		true:  {"Convolution": 83, "ConvolutionData": 63},
 	}
-	for _, dev := range append(devicesOf(kernel.Multiplier{}), devicesOf(kernel.Multiplier{Tiles: true})...) {
+	for _, dev := range []processor{deviceOf(kernel.Multiplier{}), deviceOf(kernel.Multiplier{Tiles: true})} {
 		m, want := *dev.bf16, choices[dev.bf16.Tiles]
 		compiled, err := dev.Compile(l)
 		if err != nil {
@@ -132,17 +127,17 @@ func TestBF16Kinds(t *testing.T) {
 	t.Setenv(emulationVariable, "")
 	kinds := func() []string { return slices.DeleteFunc(Kinds(), func(k string) bool { return k == int16Kind.kind }) }
 	own := kinds()
-	if own[0] != New().Kind() || len(own) != len(float32Kinds)+2*len(kernel.Multipliers()) {
+	if own[0] != New().Kind() || len(own) != 1+len(kernel.Multipliers()) {
 		t.Errorf("the kinds are %v, the multipliers %+v", own, kernel.Multipliers())
 	}
 	t.Setenv(emulationVariable, "emulated")
-	if got, want := kinds(), append(own[:len(float32Kinds)], "cpu-bf16-2", "cpu-bf16-1"); !slices.Equal(got, want) {
+	if got, want := kinds(), ([]string{own[0], "cpu-bf16-2"}); !slices.Equal(got, want) {
 		t.Errorf("with the emulation the kinds are %v, want %v", got, want)
 	}
-	if dev, err := OfKind("cpu-bf16-1"); err != nil || *dev.(processor).bf16 != kernel.Emulation() {
+	if dev, err := OfKind("cpu-bf16-2"); err != nil || *dev.(processor).bf16 != kernel.Emulation() {
 		t.Errorf("got %+v, %v for the emulation", dev, err)
 	}
-	if got := devicesOf(kernel.Multiplier{Tiles: true, Fingerprint: "0a1b2c3d"})[1].kind; got != "cpu-bf16-amx-0a1b2c3d-1" {
+	if got := deviceOf(kernel.Multiplier{Tiles: true, Fingerprint: "0a1b2c3d"}).kind; got != "cpu-bf16-amx-0a1b2c3d-2" {
 		t.Errorf("tiles that round otherwise are %s", got)
 	}
 }

@@ -35,14 +35,13 @@ type compiler struct {
 	steps     steps
 	ops       []int             // the origin of each step
 	op        int               // that is being compiled
-	taken     int               // the last op that was compiled with the one before it
 	executed  map[int]algorithm // by origin, unless the op is computed as it is defined
 	pairs     pairUse
 }
 
-func newCompiler(l *device.OpList, a arithmetic) (*compiler, error) {
-	r := rewrite(l, a)
-	c := &compiler{arithmetic: a, list: r, spans: r.Spans(), taken: -1, executed: r.executed}
+// newCompiler lays out the values of r, which is a rewriting of l.
+func newCompiler(l *device.OpList, r *rewriting, a arithmetic) (*compiler, error) {
+	c := &compiler{arithmetic: a, list: r, spans: r.Spans(), executed: r.executed}
 	c.store = weightStore{params: r.params, uses: make([][]packedUse, len(r.params))}
 	halos := halos(&r.OpList)
 	r.shareHalos(halos)
@@ -143,10 +142,6 @@ func (c *compiler) layout(v device.Value) *layout { return c.layouts[v] }
 // compile appends the steps of op i.
 func (c *compiler) compile(i int, op device.Op) error {
 	c.op = i
-	if i == c.taken {
-		c.clearHalos(i)
-		return nil
-	}
 	s := c.step(op)
 	if s == nil {
 		return fmt.Errorf("cpu: no kernel for the op %T", op)

@@ -97,9 +97,6 @@ func inputTaps(x *layout, k [2]int, c device.Conv) (taps []int32, base int) {
 
 func (c *compiler) convolution(o *device.Convolution) step {
 	x, y := c.layout(o.X), c.layout(o.Y)
-	if c.byTransforms(o) {
-		return c.transformedConvolution(o)
-	}
 	taps, base := inputTaps(x, o.Kernel, o.Conv)
 	conv := c.direct(kernel.ConvGeometry{
 		Cin: x.C, Cout: y.C, Taps: taps, Rows: y.H, Cols: y.W,
@@ -126,13 +123,6 @@ func positions(n int) []int32 {
 func (c *compiler) convolutionData(o *device.ConvolutionData) step {
 	dx, dy := c.layout(o.DX), c.layout(o.DY)
 	rows, cols := axes(dx.Shape, dy.Shape, o.Kernel, o.Conv)
-	// A single row or column of results has a better direct way, see backwardStride.
-	if min(dy.H, dy.W) > 1 && c.winogradPays(dy.C, dx.C, dx.Shape, o.Kernel, o.Conv) && !c.amxPays(dy.Shape, dx.Shape) {
-		base := dy.pixel(o.Conv.Top-2, o.Conv.Left-2)
-		w := packing{param: o.W, cout: dx.C, cin: dy.C, winograd: true, transposed: true, flipped: true}
-		of := c.transformed(c.op, dx, dy, base, w, weights{}, o.Accumulate)
-		return func(s *stream) { kernel.Winograd(dy.buffer(s), s.scratch, of(s)) }
-	}
 	var parts []convolve
 	complete := true // every pixel of dx gets a contribution
 	for _, r := range rows.parities() {

@@ -11,7 +11,7 @@ import "github.com/dploda/dploda/internal/device"
 
 // New returns the processor as a device of the newest kind that every machine has: float32,
 // fused multiply-adds in the order of package kernel.
-func New() device.Device { return processor{float32Kinds[0]} }
+func New() device.Device { return processor{float32Kind} }
 
 type processor struct{ arithmetic }
 
@@ -27,7 +27,11 @@ func (p processor) Compile(l *device.OpList) (device.Executable, error) {
 	if err := CheckEnvironment(); err != nil {
 		return nil, err
 	}
-	c, err := newCompiler(l, p.arithmetic)
+	return p.compile(l, rewrite(l, p.arithmetic))
+}
+
+func (p processor) compile(l *device.OpList, r *rewriting) (device.Executable, error) {
+	c, err := newCompiler(l, r, p.arithmetic)
 	if err != nil {
 		return nil, err
 	}

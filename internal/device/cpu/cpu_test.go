@@ -10,19 +10,12 @@ import (
 	"github.com/dploda/dploda/internal/device"
 	"github.com/dploda/dploda/internal/device/conformance"
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
-	"github.com/dploda/dploda/internal/testkit/testtier"
 )
 
 // TestConformance runs the suite with the fastest kernels of this machine.
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	kinds := float32Kinds[:1]
-	if testtier.Full(t) { // the golden bits hold the earlier ones to what has passed
-		kinds = float32Kinds
-	}
-	for _, a := range kinds {
-		t.Run(a.kind, func(t *testing.T) { conformance.Run(t, processor{a}) })
-	}
+	conformance.Run(t, New())
 }
 
 // netList is the list of a narrow version of the benchmark's U-Net.
@@ -53,7 +46,7 @@ func TestMemoryIsThePlan(t *testing.T) {
 		if got := int64(4 * len(s.weights)); m.Weights != got {
 			t.Errorf("the plan says %d bytes of weights, the stream reads %d", m.Weights, got)
 		}
-		r := rewrite(l, float32Kinds[0])
+		r := rewrite(l, float32Kind)
 		spans, end := r.Spans(), 0
 		r.shareSpans(spans) // a part lies in its whole
 		for v, a := range s.executable.layouts {
@@ -87,7 +80,7 @@ func TestGradientMemory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := readyStreamOn(t, processor{float32Kinds[2]}, l) // which sums every gradient lane by lane
+	s := readyStreamOn(t, literal{processor{float32Kind}}, l) // whose scratch holds no tiles
 	if got, want := s.executable.Memory().GradientPerStream, int64(4*l.Trainable()); got != want {
 		t.Errorf("the summed gradient takes %d bytes, want %d", got, want)
 	}

@@ -104,7 +104,7 @@ func (c *compiler) spatial(op device.Op) step {
 func (c *compiler) groupNorm(o *device.GroupNorm) step {
 	y, x, stats := c.layout(o.Y), c.layout(o.X), c.layout(o.Stats)
 	gamma, beta := c.raw(o.Gamma), c.raw(o.Beta)
-	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU, Base2: c.base2}
+	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU}
 	return func(s *stream) {
 		n := n
 		n.Share = s.share
@@ -115,7 +115,7 @@ func (c *compiler) groupNorm(o *device.GroupNorm) step {
 func (c *compiler) groupNormBackward(o *device.GroupNormBackward) step {
 	dx, dy, x, stats := c.layout(o.DX), c.layout(o.DY), c.layout(o.X), c.layout(o.Stats)
 	gamma, beta := c.raw(o.Gamma), c.raw(o.Beta)
-	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU, Base2: c.base2}
+	n := kernel.GroupNorm{Extent: x.extent(), Groups: o.Groups, Eps: o.Eps, SiLU: o.SiLU}
 	g, b := c.vectorGradient(o.Gamma, 0), c.vectorGradient(o.Beta, 1)
 	scratch := max(g.end(), b.end())
 	c.scratch = max(c.scratch, scratch+n.ScratchLen())

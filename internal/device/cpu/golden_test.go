@@ -40,9 +40,6 @@ func TestGoldenBits(t *testing.T) {
 			{"summed", "cpu-f32-4", l, 0x71d76c3b41176f26, 0x2e5b084af32abf73},
 			{"rewritten per-example", "cpu-f32-4", rewrittenList(t, device.PerExample), 0x11c4383bda90db5b, 0x3232ea9079cd788b},
 			{"rewritten summed", "cpu-f32-4", rewrittenList(t, device.Summed), 0x760b0ddb2b5fd38c, 0x23d609bbad8821db},
-			{"per-example", "cpu-f32-3", netList(t, device.PerExample), 0xa4ad8ffb77968978, 0xf81fc2977a9e02be},
-			{"summed", "cpu-f32-3", l, 0x36eb93611aa4a050, 0xbc881125b1fc827a},
-			{"summed", "cpu-f32-2", l, 0x91a28fee60bb1f2b, 0xbc881125b1fc827a},
 		} {
 			dev, err := OfKind(c.kind)
 			if err != nil {

@@ -43,11 +43,10 @@ type algorithm struct {
 	flops int64
 }
 
-// The names of [kernel.Winograd], of [kernel.Tiling], and of what a joinedLayer does in passing.
+// The names of [kernel.Tiling], and of what a joinedLayer does in passing.
 const (
-	winogradName = "winograd F(4x4,3x3)"
-	tiledName    = "winograd F(6x6,3x3)"
-	joinedName   = "joined with another"
+	tiledName  = "winograd F(6x6,3x3)"
+	joinedName = "joined with another"
 )
 
 // Algorithm implements [device.Arithmetic].

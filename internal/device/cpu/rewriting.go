@@ -19,7 +19,8 @@ type rewriting struct {
 	parts     map[device.Value]part
 }
 
-func rewrite(l *device.OpList, a arithmetic) *rewriting {
+// newRewriting returns a rewriting that has changed nothing yet.
+func newRewriting(l *device.OpList) *rewriting {
 	r := &rewriting{
 		OpList: *l, origins: map[device.Op]int{}, executed: map[int]algorithm{},
 		params: slices.Clone(l.Params()), gradients: l.Trainable(), parts: map[device.Value]part{},
@@ -28,14 +29,17 @@ func rewrite(l *device.OpList, a arithmetic) *rewriting {
 	for i, op := range l.Ops {
 		r.origins[op] = i
 	}
-	if a.rewrites {
-		r.joinProjections()
-		r.tileConvolutions(a)
-		r.tileGradients()
-		r.absorbSums()
-		r.findParts()
-		r.keepScores()
-	}
+	return r
+}
+
+func rewrite(l *device.OpList, a arithmetic) *rewriting {
+	r := newRewriting(l)
+	r.joinProjections()
+	r.tileConvolutions(a)
+	r.tileGradients()
+	r.absorbSums()
+	r.findParts()
+	r.keepScores()
 	if !a.int16Dense() {
 		r.fuseCovariances()
 	}

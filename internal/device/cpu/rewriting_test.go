@@ -106,7 +106,7 @@ func TestWhatIsRewritten(t *testing.T) {
 	} {
 		l := rewrittenList(t, mode)
 		before := fmt.Sprint(l.Shapes, l.Ops)
-		r, got := rewrite(l, float32Kinds[0]), map[string]int{}
+		r, got := rewrite(l, float32Kind), map[string]int{}
 		for _, op := range r.Ops {
 			switch op.(type) {
 			case *tiledConvolution, *tiledGradient, *joinedBackward, *device.Convolution, *device.Add, *device.AddChannels, *device.Concat, *device.SliceChannels:
@@ -181,7 +181,14 @@ func (w *wide) random(seed uint64) device.Value {
 	return w.loss(w.Add(values[len(values)-1], w.SiLU(values[r.IntN(len(values)-1)])))
 }
 
-// TestRandomRewritings compares with the kind that runs a list as it is, which is much faster than
+// literal is the processor without any rewriting.
+type literal struct{ processor }
+
+func (p literal) Compile(l *device.OpList) (device.Executable, error) {
+	return p.compile(l, newRewriting(l))
+}
+
+// TestRandomRewritings compares with a processor that runs a list as it is, which is much faster than
 // the reference.
 func TestRandomRewritings(t *testing.T) {
 	seeds := uint64(60)
@@ -190,8 +197,8 @@ func TestRandomRewritings(t *testing.T) {
 	}
 	for seed := range seeds {
 		l := listOf(t, []device.GradMode{device.Summed, device.PerExample}[seed%2], func(n conformance.Net) device.Value { return (&wide{Net: n}).random(seed) })
-		results := func(a arithmetic) (all [][]float32) {
-			s := readyStreamOn(t, processor{a}, l)
+		results := func(d device.Device) (all [][]float32) {
+			s := readyStreamOn(t, d, l)
 			s.Poison()
 			if err := s.Run(); err != nil {
 				t.Fatal(err)
@@ -208,8 +215,8 @@ func TestRandomRewritings(t *testing.T) {
 			}
 			return append(all, s.gradient)
 		}
-		got := results(float32Kinds[0])
-		for i, want := range results(float32Kinds[1]) {
+		got := results(New())
+		for i, want := range results(literal{processor{float32Kind}}) {
 			bar := float32(conformance.Float32.Gradient) * max(slices.Max(want), -slices.Min(want))
 			for j, v := range want {
 				if d := got[i][j] - v; !(max(d, -d) <= bar) {

@@ -11,7 +11,7 @@ const leastShare = 1536
 // splittable reports whether the step of an op computes no more than its stream's share. Shares
 // write different results, each by the operations of the whole op.
 func (c *compiler) splittable(op device.Op) bool {
-	direct := c.rewrites && c.bf16 == nil
+	direct := c.bf16 == nil
 	switch o := op.(type) {
 	case *tiledConvolution, *tokenwise, *device.GroupNorm, *device.Dense, *device.SelfAttention, *device.SelfAttentionBackward:
 		return true

@@ -16,7 +16,7 @@ func TestInputsReachTheirLanesAndStay(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		exe, err := processor{float32Kinds[0]}.Compile(list)
+		exe, err := processor{float32Kind}.Compile(list)
 		if err != nil {
 			t.Fatal(err)
 		}

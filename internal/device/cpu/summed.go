@@ -17,7 +17,7 @@ func summable(l *device.OpList, o *device.ConvolutionWeights) bool {
 
 // summedGradient is the step of such a gradient, or nil.
 func (c *compiler) summedGradient(o *device.ConvolutionWeights) step {
-	if !c.winogradGradients || !summable(&c.list.OpList, o) {
+	if !summable(&c.list.OpList, o) {
 		return nil
 	}
 	x, dy := c.layout(o.X), c.layout(o.DY)
@@ -26,12 +26,8 @@ func (c *compiler) summedGradient(o *device.ConvolutionWeights) step {
 		Cin: x.C, Cout: dy.C, Taps: taps, Rows: dy.H, Cols: dy.W,
 		XBase: base, XChan: x.plane, XRow: o.Conv.Stride * x.row, XPix: o.Conv.Stride * lanes,
 		DYBase: dy.base, DYChan: dy.plane, DYRow: dy.row,
-		Winograd: !c.rewrites && transformable(o.Kernel, o.Conv) && kernel.SummedWinogradPays(x.C, dy.C, dy.H, dy.W),
 	})
 	c.scratch = max(c.scratch, spec.ScratchLen())
-	if spec.Winograd {
-		c.executed[c.origin(c.op)] = algorithm{winogradName, 2 * spec.Products()}
-	}
 	w := c.summed(o.W)
 	return func(s *stream) { kernel.SummedGradient(w(s), dy.buffer(s), x.buffer(s), s.scratch, spec) }
 }

@@ -175,3 +175,6 @@ func (c *compiler) tiledConvolution(o *tiledConvolution) step {
 		conv.Run(results, inputs, w.of(s), s.scratch, s.share)
 	}
 }
+
+// transformable reports whether Winograd's transforms apply to a convolution.
+func transformable(k [2]int, c device.Conv) bool { return k == [2]int{3, 3} && c.Stride == 1 }

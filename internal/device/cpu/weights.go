@@ -7,14 +7,12 @@ import (
 	"github.com/dploda/dploda/internal/device/cpu/kernel"
 )
 
-// packing is one order of a convolution's weights, see [kernel.PackConv] and
-// [kernel.PackWinograd].
+// packing is one order of a convolution's weights, see [kernel.PackConv].
 type packing struct {
 	param             device.ParamID
 	cout, cin, kernel int
 	taps              []int32 // kernel positions; nil for the values as they are
 	transposed        bool
-	winograd, flipped bool             // see [kernel.PackWinograd]
 	pairs             bool             // see [kernel.PackPairs]
 	tiled             kernel.TiledConv // with a Tiling, the parameter is a part of its weights
 	part              kernel.TiledPart
@@ -24,9 +22,6 @@ type packing struct {
 }
 
 func (p *packing) len() int {
-	if p.winograd {
-		return kernel.WinogradPackedLen(p.cout, p.cin)
-	}
 	if p.pairs {
 		return kernel.PackedPairsLen(p.cout, p.cin, len(p.taps))
 	}
@@ -113,8 +108,6 @@ func (w *weightStore) pack(p device.ParamID, values []float32) {
 			for row, column := range u.columns {
 				dst[row] = values[row*(len(values)/len(dst))+column]
 			}
-		case u.winograd:
-			kernel.PackWinograd(dst, values, u.cout, u.cin, u.transposed, u.flipped)
 		case u.pairs:
 			kernel.PackPairs(dst, values, u.cout, u.cin, u.taps, u.kernel, u.transposed)
 		case u.taps == nil:

@@ -10,7 +10,6 @@ package kernel
 type Attention struct {
 	Pixels, Channels int // the latter a multiple of 16
 	Scale            float32
-	Base2            bool // [SoftmaxBase2] stands for [Softmax]
 }
 
 // AttentionPays reports whether [Attention] takes a head, and is faster than products of lanes:
@@ -134,7 +133,7 @@ func (w *attentionWork) kept(kept []float32, example int) matrices {
 
 func (w *attentionWork) probabilities(p, queries, keys matrices) {
 	p.multiply(keys, queries)
-	choose(w.Base2, SoftmaxBase2, Softmax)(p.data, p.groups, w.Pixels, p.step(), w.Scale)
+	Softmax(p.data, p.groups, w.Pixels, p.step(), w.Scale)
 }
 
 // multiply sets m to x·y.

@@ -167,40 +167,6 @@ func runPlane(op planeOp, a *planeArgs) {
 	}
 }
 
-// runWinogradWeights transforms a tile of weights.
-func runWinogradWeights(a *winogradWeightArgs) {
-	switch active {
-	case avx512:
-		avx512Kernels.winogradWeights.run(a)
-	case avx2:
-		second := *a
-		for t := range a.g {
-			copy(second.g[t][:], a.g[t][winogradWeightTile/2:])
-		}
-		second.dst = offset(a.dst, winogradWeightTile/2)
-		avx2Kernels.winogradWeights.run(a)
-		avx2Kernels.winogradWeights.run(&second)
-	default:
-		winogradWeightsPortable(unsafe.Slice(a.dst, (winogradPositions-1)*a.position/4+winogradWeightTile), winogradWeightTile, a)
-	}
-}
-
-// run multiplies groups of size output channels.
-func (a winogradProductArgs) run(size, tiles int) {
-	switch active {
-	case avx512:
-		avx512Kernels.winogradProduct[size][tiles].run(&a)
-	case avx2:
-		eachPart(size, 3, func(o, part int) {
-			b := a
-			b.w, b.dst = offset(a.w, o), offset(a.dst, o*a.dstChan/4)
-			avx2Kernels.winogradProduct[part][tiles].run(&b)
-		})
-	default:
-		a.portable(size, tiles)
-	}
-}
-
 // upperHalf addresses the upper half of the lanes.
 func upperHalf(p *float32) *float32 {
 	if p == nil {

@@ -101,23 +101,5 @@ func runPlane(op planeOp, a *planeArgs) {
 	}
 }
 
-// run multiplies groups of size output channels.
-func (a winogradProductArgs) run(size, tiles int) {
-	if active == portable {
-		a.portable(size, tiles)
-		return
-	}
-	neonKernels.winogradProduct[size][tiles].run(&a)
-}
-
-// runWinogradWeights transforms a tile of weights.
-func runWinogradWeights(a *winogradWeightArgs) {
-	if active == portable {
-		winogradWeightsPortable(unsafe.Slice(a.dst, (winogradPositions-1)*a.position/4+winogradWeightTile), winogradWeightTile, a)
-		return
-	}
-	neonKernels.winogradWeights.run(a)
-}
-
 // summedTile is the most rows and groups whose sums the registers hold.
 func summedTile() (rows, groups int) { return 5, 1 }

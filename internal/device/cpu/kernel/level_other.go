@@ -23,10 +23,4 @@ func (s *ProductSpec) run(dst, a, b []float32, accumulate bool) { s.portable(dst
 
 func runPlane(op planeOp, a *planeArgs) { runPlanePortable(op, a) }
 
-func (a winogradProductArgs) run(size, tiles int) { a.portable(size, tiles) }
-
-func runWinogradWeights(a *winogradWeightArgs) {
-	winogradWeightsPortable(unsafe.Slice(a.dst, (winogradPositions-1)*a.position/4+winogradWeightTile), winogradWeightTile, a)
-}
-
 func summedTile() (rows, groups int) { return 6, 1 }

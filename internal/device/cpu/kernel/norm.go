@@ -11,9 +11,7 @@ type GroupNorm struct {
 	Groups int // divides C
 	Eps    float32
 	SiLU   bool
-	// Base2 computes SiLU by powers of two: faster, and of other last bits.
-	Base2 bool
-	Share Share // of the groups
+	Share  Share // of the groups
 }
 
 // StatsLen is the length of the statistics that Forward leaves for Backward:
@@ -33,7 +31,7 @@ func (n GroupNorm) check(gamma, beta, stats []float32) {
 func (n GroupNorm) Forward(dst, x View, gamma, beta, stats []float32) {
 	n.check(gamma, beta, stats)
 	check2(n.Extent, dst, x)
-	per, op := n.C/n.Groups, choose(n.SiLU, choose(n.Base2, opSiLUBase2, opAffineSiLU), opAffine)
+	per, op := n.C/n.Groups, choose(n.SiLU, opSiLUBase2, opAffine)
 	for g, end := n.Share.Span(n.Groups); g < end; g++ {
 		mean, rstd := stats[g*2*Lanes:][:Lanes], stats[g*2*Lanes+Lanes:][:Lanes]
 		n.statistics(x, g*per, per, mean, rstd)
@@ -50,7 +48,7 @@ func (n GroupNorm) Forward(dst, x View, gamma, beta, stats []float32) {
 // setAffine sets the two vectors that follow the mean in v to a channel's factor and summand.
 func (n GroupNorm) setAffine(v, rstd []float32, gamma, beta float32) {
 	mean, factor, summand := (*laneVector)(v), (*laneVector)(v[Lanes:]), (*laneVector)(v[2*Lanes:])
-	if n.SiLU && n.Base2 {
+	if n.SiLU {
 		gamma, beta = gamma*minusLog2E, beta*minusLog2E
 		for l, r := range (*laneVector)(rstd) {
 			factor[l] = gamma * r
@@ -131,13 +129,11 @@ func (n GroupNorm) Backward(dx, dy, x View, gamma, beta, stats, dgamma, dbeta, s
 // Σ dz·x̂. The others are the mean, those of setAffine and rstd.
 func (n GroupNorm) channelSums(v *[6 * Lanes]float32, dz, dy, x View) {
 	clear(v[4*Lanes:])
-	if n.SiLU {
-		walk(choose(n.Base2, opSiLUBase2Backward, opAffineSiLUBackward), Extent{1, n.H, n.W}, dz, x, dy, &v[0])
-	}
-	if !n.SiLU || !n.Base2 {
+	if !n.SiLU {
 		reduce(opNormSums, n.Extent, View{}, x, dz, &v[0])
 		return
 	}
+	walk(opSiLUBase2Backward, Extent{1, n.H, n.W}, dz, x, dy, &v[0])
 	for l := range Lanes {
 		v[5*Lanes+l] *= v[3*Lanes+l]
 	}

@@ -51,7 +51,7 @@ func lane64(b buffer, lane int) [][]float64 {
 // TestGroupNorm holds the forward pass to the definition and the backward pass
 // to its finite differences, with a mean far from zero.
 func TestGroupNorm(t *testing.T) {
-	for _, n := range []GroupNorm{{}, {SiLU: true}, {SiLU: true, Base2: true}} {
+	for _, n := range []GroupNorm{{}, {SiLU: true}} {
 		e, silu := Extent{4, 3, 5}, n.SiLU
 		n.Extent, n.Groups, n.Eps = e, 2, 1e-5
 		x := newBuffer(e, 1).random(1, func(r *rand.Rand) float32 { return 8 + 2*normal(r) })

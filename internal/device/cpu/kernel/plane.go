@@ -30,8 +30,6 @@ const (
 	opScaledDifference                   // d = (x - y)·v0
 	opScaledDifferenceAdd                // d = fma(x - y, v0, d)
 	opAffine                             // d = fma(x - v0, v1, v2); fetches y into the caches
-	opAffineSiLU                         // d = silu(fma(x - v0, v1, v2)); fetches y into the caches
-	opAffineSiLUBackward                 // d = y·silu'(fma(x - v0, v1, v2))
 	opSiLUBase2                          // d = silu(-ln 2·fma(x, v1, v2)); fetches y into the caches
 	opSiLUBase2Backward                  // d = y·silu' of the same; then v4 += d, v5 = fma(d, x - v0, v5)
 	opNormBackward                       // d = fma(y, v1, fma(x - v0, v2, v3))
@@ -47,11 +45,13 @@ const (
 	opMaxPoolWide                        // d = max of 3x3 pixels of x, at every other pixel
 	opMaxPoolBackward                    // first pixel of d's 2x2 whose x is v's maximum += y
 	opMaxPoolWideBackward                // the same of 3x3 pixels, at every other pixel
-	opSoftmax                            // one row: d = e^(v0·(d - max)) / Σ
-	opSoftmaxBase2                       // the same with 2 for e
+	opSoftmax                            // one row: d = 2^(v0·(d - max)) / Σ
 	opSoftmaxBackward                    // one row: d = x·(d - Σ x·d)·v0
 	planeOps
 )
+
+// laneVector holds one float for each lane.
+type laneVector = [Lanes]float32
 
 // planeArgs are the arguments of a kernel on one plane. Strides between rows
 // are in floats. The assembly reads this struct by its field offsets.

@@ -13,9 +13,7 @@ func runPlanePortable(op planeOp, a *planeArgs) {
 	case opSiLUBase2, opSiLUBase2Backward:
 		siluBase2Portable(op, a)
 	case opSoftmax:
-		softmaxPortable(a, Exp)
-	case opSoftmaxBase2:
-		softmaxPortable(a, exp2Of)
+		softmaxPortable(a)
 	case opSoftmaxBackward:
 		softmaxBackwardPortable(a)
 	default:
@@ -53,7 +51,7 @@ func vectorsOf(op planeOp) int {
 	switch op {
 	case opFill, opAxpy, opScale, opAddVector, opScaledDifference, opScaledDifferenceAdd:
 		return 1
-	case opAffine, opAffineSiLU, opAffineSiLUBackward:
+	case opAffine:
 		return 3
 	case opNormBackward, opNormBackwardAdd:
 		return 4
@@ -103,10 +101,6 @@ func element(op planeOp, d, x, y float32, v *[4]*[Lanes]float32, l int) float32 
 		return fma32(float32(x-y), v[0][l], d)
 	case opAffine:
 		return fma32(float32(x-v[0][l]), v[1][l], v[2][l])
-	case opAffineSiLU:
-		return silu(fma32(float32(x-v[0][l]), v[1][l], v[2][l]))
-	case opAffineSiLUBackward:
-		return float32(y * siluSlope(fma32(float32(x-v[0][l]), v[1][l], v[2][l])))
 	case opNormBackward:
 		return fma32(y, v[1][l], fma32(float32(x-v[0][l]), v[2][l], v[3][l]))
 	case opNormBackwardAdd:
@@ -273,7 +267,7 @@ func maxSecond(a, b float32) float32 {
 	return b
 }
 
-func softmaxPortable(a *planeArgs, exponential func(float32) float32) {
+func softmaxPortable(a *planeArgs) {
 	scale := a.vector(0)
 	for l := range Lanes {
 		m := float32(math.Inf(-1))
@@ -283,7 +277,7 @@ func softmaxPortable(a *planeArgs, exponential func(float32) float32) {
 		var sum float32
 		for c := range a.cols {
 			d := pixel(a.dst, c*Lanes)
-			d[l] = exponential(float32(float32(d[l]-m) * scale[l]))
+			d[l] = exp2Of(float32(float32(d[l]-m) * scale[l]))
 			sum += d[l]
 		}
 		inverse := 1 / sum

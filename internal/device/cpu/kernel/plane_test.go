@@ -29,10 +29,9 @@ func norm(e Extent, silu bool) GroupNorm {
 	return GroupNorm{Extent: e, Groups: groups, Eps: 1e-5, SiLU: silu}
 }
 
-func normBackward(silu, base2, accumulate bool) func(Extent, operands) {
+func normBackward(silu, accumulate bool) func(Extent, operands) {
 	return func(e Extent, o operands) {
 		n := norm(e, silu)
-		n.Base2 = base2
 		gamma, beta := o.v[:e.C], o.v[Lanes:Lanes+e.C]
 		stats := make([]float32, n.StatsLen())
 		y := newBuffer(e, 0)
@@ -74,16 +73,10 @@ var planeCases = []planeCase{
 	{name: "group norm silu", run: func(e Extent, o operands) {
 		norm(e, true).Forward(o.dst.view(), o.x.view(), o.v[:e.C], o.v[Lanes:Lanes+e.C], o.w)
 	}},
-	{name: "group norm backward", run: normBackward(false, false, false)},
-	{name: "group norm backward add", run: normBackward(false, false, true)},
-	{name: "group norm silu backward", run: normBackward(true, false, false)},
-	{name: "group norm silu backward add", run: normBackward(true, false, true)},
-	{name: "group norm silu base 2", run: func(e Extent, o operands) {
-		n := norm(e, true)
-		n.Base2 = true
-		n.Forward(o.dst.view(), o.x.view(), o.v[:e.C], o.v[Lanes:Lanes+e.C], o.w)
-	}},
-	{name: "group norm silu base 2 backward", run: normBackward(true, true, false)},
+	{name: "group norm backward", run: normBackward(false, false)},
+	{name: "group norm backward add", run: normBackward(false, true)},
+	{name: "group norm silu backward", run: normBackward(true, false)},
+	{name: "group norm silu backward add", run: normBackward(true, true)},
 	{name: "upsample", scaleDst: 2, run: func(e Extent, o operands) { Upsample2x(e, o.dst.view(), o.x.view()) }},
 	{name: "upsample backward", scaleX: 2, run: func(e Extent, o operands) {
 		Upsample2xBackward(e, o.dst.view(), o.x.view(), false)

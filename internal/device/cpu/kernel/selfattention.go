@@ -65,7 +65,7 @@ func (a *SelfAttention) columnsTimes(dst, s, x []float32, n int, accumulate bool
 
 func (a *SelfAttention) probabilities(p, q, k []float32, n int) {
 	a.scores(p, q, k, n)
-	SoftmaxBase2(p, n, a.tokens, a.rowStep(), a.scale)
+	Softmax(p, n, a.tokens, a.rowStep(), a.scale)
 }
 
 // Forward sets a share of the heads of y [token][head][feature][16].

@@ -9,22 +9,13 @@ import "fmt"
 // The sum is one chain in order of j; the quotient is a product with its
 // reciprocal.
 func Softmax(s []float32, rows, cols, stride int, scale float32) {
-	softmax(opSoftmax, s, rows, cols, stride, scale)
-}
-
-// SoftmaxBase2 is [Softmax] by powers of two: faster, and of other last bits.
-func SoftmaxBase2(s []float32, rows, cols, stride int, scale float32) {
-	softmax(opSoftmaxBase2, s, rows, cols, stride, scale*log2E)
-}
-
-func softmax(op planeOp, s []float32, rows, cols, stride int, scale float32) {
 	if rows <= 0 || cols <= 0 {
 		return
 	}
 	checkRows("scores", len(s), rows, cols, stride)
-	v := broadcast(scale)
+	v := broadcast(scale * log2E) // the kernel takes powers of two
 	for i := range rows {
-		runPlane(op, &planeArgs{dst: &s[i*stride], rows: 1, cols: cols, v: &v[0]})
+		runPlane(opSoftmax, &planeArgs{dst: &s[i*stride], rows: 1, cols: cols, v: &v[0]})
 	}
 }
 

@@ -19,18 +19,18 @@ func scores(rows, cols int, seed uint64, value func(*rand.Rand) float32) ([]floa
 func TestSoftmaxLevelsAgree(t *testing.T) {
 	levels := fastLevels(t)
 	for seed := range uint64(40) {
-		rows, cols, softmax := 1+int(seed%3), 1+int(seed/2), choose(seed%2 == 0, Softmax, SoftmaxBase2)
+		rows, cols := 1+int(seed%3), 1+int(seed/2)
 		for kind, value := range map[string]func(*rand.Rand) float32{"normal": normal, "special": special} {
 			use(t, "portable")
 			want, _ := scores(rows, cols, seed, value)
 			gradient, _ := scores(rows, cols, seed+1, value)
-			softmax(want, rows, cols, cols*Lanes, 0.7)
+			Softmax(want, rows, cols, cols*Lanes, 0.7)
 			SoftmaxBackward(gradient, want, rows, cols, cols*Lanes, 0.7)
 			for _, level := range levels {
 				use(t, level)
 				got, check := scores(rows, cols, seed, value)
 				ds, checkDS := scores(rows, cols, seed+1, value)
-				softmax(got, rows, cols, cols*Lanes, 0.7)
+				Softmax(got, rows, cols, cols*Lanes, 0.7)
 				SoftmaxBackward(ds, got, rows, cols, cols*Lanes, 0.7)
 				what := fmt.Sprintf("%s, %s values, %dx%d", level, kind, rows, cols)
 				sameBits(t, what, want, got)
@@ -43,16 +43,11 @@ func TestSoftmaxLevelsAgree(t *testing.T) {
 }
 
 func TestSoftmaxReference(t *testing.T) {
-	softmaxReference(t, Softmax)
-	softmaxReference(t, SoftmaxBase2)
-}
-
-func softmaxReference(t *testing.T, softmax func(s []float32, rows, cols, stride int, scale float32)) {
 	const cols, scale = 37, 0.25
 	s, _ := scores(1, cols, 1, func(r *rand.Rand) float32 { return 20 * normal(r) })
 	ds, _ := scores(1, cols, 2, normal)
 	original, upstream := append([]float32(nil), s...), append([]float32(nil), ds...)
-	softmax(s, 1, cols, cols*Lanes, scale)
+	Softmax(s, 1, cols, cols*Lanes, scale)
 	SoftmaxBackward(ds, s, 1, cols, cols*Lanes, scale)
 	for l := range Lanes {
 		var sum, dot float64

@@ -17,8 +17,6 @@ type SummedGeometry struct {
 	XBase, XChan          int
 	XRow, XPix            int
 	DYBase, DYChan, DYRow int
-	// Winograd asks for transforms. The taps must be those of 3x3 pixels at stride 1.
-	Winograd bool
 }
 
 // SummedSpec describes one gradient of weights. It is made once by [NewSummedSpec] and then
@@ -27,7 +25,6 @@ type SummedSpec struct {
 	SummedGeometry
 	groups      int // of 16 output channels; the last one overlaps the one before
 	xLen, dyLen int // floats that x and dy must hold
-	winograd    *summedWinograd
 }
 
 // NewSummedSpec precomputes the offsets of a gradient and the buffer sizes it needs.
@@ -39,9 +36,6 @@ func NewSummedSpec(g SummedGeometry) *SummedSpec {
 	s := &SummedSpec{SummedGeometry: g, groups: (g.Cout + Lanes - 1) / Lanes}
 	s.xLen = g.XBase + (g.Cin-1)*g.XChan + (g.Rows-1)*g.XRow + (g.Cols-1)*g.XPix + high + Lanes
 	s.dyLen = g.DYBase + (g.Cout-1)*g.DYChan + (g.Rows-1)*g.DYRow + g.Cols*Lanes
-	if g.Winograd {
-		s.winograd = newSummedWinograd(s)
-	}
 	return s
 }
 
@@ -60,34 +54,18 @@ func (s *SummedSpec) sumsLen() int { return (s.Cin*len(s.Taps) + Lanes - 1) / La
 
 // ScratchLen is the length of the scratch of [SummedGradient].
 func (s *SummedSpec) ScratchLen() int {
-	if s.Winograd {
-		return s.winograd.scratchLen()
-	}
 	return (s.groups+1)*s.sumsLen() + s.groups*summedPixels*square
-}
-
-// Products is the number of multiply-adds of one example's products.
-func (s *SummedSpec) Products() int64 {
-	each := s.Rows * s.Cols * len(s.Taps)
-	if s.Winograd {
-		each = len(s.winograd.tiles) * winogradPositions
-	}
-	return int64(each) * int64(s.Cin) * int64(s.Cout)
 }
 
 // SummedGradient adds to dst[o][i][tap] the sum over all pixels and lanes of dy[o] times
 // x[i] at the tap. x and dy start at the beginning of their buffers, scratch is overwritten.
-// Each block of pixels, or of tiles, is one chain of fused multiply-adds from 0 in the order
+// Each block of pixels is one chain of fused multiply-adds from 0 in the order
 // of pixels and lanes; blocks are added in their order, and dst last.
 func SummedGradient(dst, dy, x, scratch []float32, s *SummedSpec) {
 	checkLen("gradient of weights", len(dst), s.Cout*s.Cin*len(s.Taps))
 	checkLen("convolution input", len(x), s.xLen)
 	checkLen("gradient of a convolution", len(dy), s.dyLen)
 	checkLen("scratch", len(scratch), s.ScratchLen())
-	if s.Winograd {
-		s.winograd.gradient(dst, dy, x, scratch)
-		return
-	}
 	sums, rest := cut(scratch, s.groups*s.sumsLen())
 	rows, transposed := cut(rest, s.sumsLen())
 	for r := range s.Rows {

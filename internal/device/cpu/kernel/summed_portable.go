@@ -30,26 +30,3 @@ func summedPortable(rows, groups int, a *summedArgs) {
 		}
 	}
 }
-
-// winogradGradientPortable is A y down the columns, then along the rows.
-func winogradGradientPortable(a *winogradGradientArgs) {
-	for i := range square {
-		var half [winogradOut][winogradIn]float32
-		for c := range half {
-			y := func(r int) float32 { return *offset(a.src, (r*winogradOut+c)*square+i) }
-			half[c] = winogradGradient(y(0), y(1), y(2), y(3))
-		}
-		for r := range winogradIn {
-			for c, v := range winogradGradient(half[0][r], half[1][r], half[2][r], half[3][r]) {
-				*offset(a.dst, (r*winogradIn+c)*a.position/4+i) = v
-			}
-		}
-	}
-}
-
-// winogradGradient is A y for one direction.
-func winogradGradient(y0, y1, y2, y3 float32) [winogradIn]float32 {
-	even, odd := y0+y2, y1+y3
-	farEven, farOdd := fma32(4, y2, y0), fma32(4, y3, y1)
-	return [winogradIn]float32{y0, even + odd, even - odd, fma32(2, farOdd, farEven), fma32(-2, farOdd, farEven), y3}
-}

@@ -10,7 +10,7 @@ import (
 
 type summedCase struct {
 	convCase
-	winograd, tiled bool
+	tiled bool
 }
 
 // summedCases have every tile of rows, groups that overlap, several blocks, and last tiles of
@@ -19,8 +19,6 @@ func summedCases() (cases []summedCase) {
 	for n := range 7 {
 		cases = append(cases, summedCase{convCase: convCase{
 			cin: 1 + n, cout: 16 + n*n, kernel: 1 + n%2*2, stride: 1 + n/2%2, rows: 1 + n%2, cols: 1 + n*3%10,
-		}}, summedCase{winograd: true, convCase: convCase{
-			cin: 1 + n, cout: 16 + n%3*9, kernel: 3, stride: 1, rows: 1 + n, cols: 1 + n*3%7,
 		}})
 	}
 	for n, plane := range tiledPlanes {
@@ -30,7 +28,7 @@ func summedCases() (cases []summedCase) {
 	}
 	return append(cases,
 		summedCase{convCase: convCase{cin: 19, cout: 32, kernel: 1, stride: 1, rows: 2, cols: 2}},
-		summedCase{convCase: convCase{cin: 2, cout: 16, kernel: 3, stride: 1, rows: 10, cols: 11}, winograd: true})
+		summedCase{convCase: convCase{cin: 2, cout: 16, kernel: 3, stride: 1, rows: 10, cols: 11}})
 }
 
 // run returns the factors, and the gradient before and after; with tiles, the bias's follows.
@@ -42,7 +40,7 @@ func (c summedCase) run(t *testing.T, seed uint64, value func(*rand.Rand) float3
 		taps = append(taps, int32(tap/c.kernel*x.rowStride()+tap%c.kernel*Lanes))
 	}
 	s := NewSummedSpec(SummedGeometry{
-		Cin: c.cin, Cout: c.cout, Taps: taps, Rows: c.rows, Cols: c.cols, Winograd: c.winograd,
+		Cin: c.cin, Cout: c.cout, Taps: taps, Rows: c.rows, Cols: c.cols,
 		XChan: x.chanStride(), XRow: c.stride * x.rowStride(), XPix: c.stride * Lanes, // the first tap lies in the halo
 		DYBase: dy.base(), DYChan: dy.chanStride(), DYRow: dy.rowStride(),
 	})
@@ -84,7 +82,7 @@ func TestSummedLevelsAgree(t *testing.T) {
 // square, and with transforms, as theirs, to 5e-6.
 func TestSummedReference(t *testing.T) {
 	large := convCase{cin: 2, cout: 16, kernel: 3, stride: 1, rows: 32, cols: 32}
-	for i, c := range append(summedCases(), summedCase{large, false, false}, summedCase{large, true, false}, summedCase{large, false, true}) {
+	for i, c := range append(summedCases(), summedCase{large, false}, summedCase{large, true}) {
 		dy, x, before, after := c.run(t, uint64(i), normal)
 		after, bias := cut(after, len(before))
 		for o, got := range bias {
@@ -111,11 +109,11 @@ func TestSummedReference(t *testing.T) {
 			errors, squares = errors+math.Pow(float64(got)-want, 2), squares+want*want
 		}
 		limit := 1e-6
-		if c.winograd || c.tiled {
+		if c.tiled {
 			limit = 5e-6
 		}
 		if e := math.Sqrt(errors / squares); !(e <= limit) || slices.Equal(before, after) {
-			t.Errorf("%v, transforms %v, tiles %v: the error is %.2g of the root mean square", c.convCase, c.winograd, c.tiled, e)
+			t.Errorf("%v, tiles %v: the error is %.2g of the root mean square", c.convCase, c.tiled, e)
 		}
 	}
 }

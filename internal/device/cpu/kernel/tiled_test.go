@@ -78,7 +78,7 @@ func tiledLevelsAgree(t *testing.T, cases []convCase) {
 	}
 }
 
-// TestTiledReference holds the error against the sum in float64 to that of [Winograd], 5e-6 of the
+// TestTiledReference holds the error against the sum in float64 to 5e-6 of the
 // root mean square, up to the most channels that tiles are used for.
 func TestTiledReference(t *testing.T) {
 	cases := append(tiledCases(),

@@ -10,7 +10,7 @@ import (
 
 // A Tiling covers the result of a 3x3 convolution of stride 1 exactly, by tiles of 3 to 6 pixels a
 // side, for Winograd's minimal filtering. Tiles of 6x6 take 1.8 multiply-adds a pixel for each pair
-// of channels; a plane of 14x14 takes 2.0, where the tiles of [Winograd] jut out and take 2.8.
+// of channels; a plane of 14x14 takes 2.0.
 type Tiling struct {
 	rows, cols   int
 	products     int
